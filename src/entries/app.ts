@@ -5,4 +5,4 @@
  */
 export type { App, AppSettings } from '../services/app/app.js';
 export { openApp } from '../services/app/node/open.js';
-export type { AppOptions } from '../services/app/node/options.js';
+export type { AppOptions, DatabaseAppOptions } from '../services/app/node/options.js';

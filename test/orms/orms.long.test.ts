@@ -1,5 +1,6 @@
 import { execFileSync } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
+import { openApp } from 'quorate/app';
 import { affectedRows, connectionOf, mysqlDatabase, postgresDatabase, type Query } from 'quorate/sql';
 import {
   BranchFence,
@@ -58,7 +59,7 @@ onEachDatabase(
       await run('INSERT INTO accounts VALUES (1, 100), (2, 100)');
     });
 
-    describe.each(Object.entries(orms[here.dialect]!))('%s', (_, open) => {
+    describe.each(Object.entries(orms[here.dialect]!))('%s', (name, open) => {
       let orm: Orm;
       beforeAll(() => void (orm = open(here.address)));
       afterAll(() => orm.close());
@@ -123,6 +124,20 @@ onEachDatabase(
         await expect(handle(refuse)).rejects.toThrow('refused');
         for (let i = 0; i < 2; i++) await handle(ignore);
         expect([verdicts, await money(), await keys()]).toEqual([['first', 'first', 'repeated'], [105, 100], [ODD]]);
+      });
+
+      it("adds an app's job in its own transaction, and a rollback leaves neither job nor change", async () => {
+        await using app = await openApp(here.database);
+        const mails = app.jobs.queue(name);
+        const order = (end: () => unknown) =>
+          orm.transaction((query, pay) =>
+            pay(1, 5)
+              .then(() => mails.add(ODD, { query }))
+              .then(end),
+          );
+        await expect(order(refuse)).rejects.toThrow('refused');
+        await order(ignore);
+        expect([await money(), (await mails.counts()).waiting]).toEqual([[105, 100], 1]);
       });
     });
 

@@ -7,7 +7,7 @@ import type { Database, SqlDialect, TransactionBounds } from './database.js';
 import { faultOf, fullReasonOf, isForbidden, isPermanent, isRefusedLogin } from './errors.js';
 import { checkFormatIn, prepareTables } from './format.js';
 import { listenerOf, type Listen } from './listen.js';
-import { AS_NAMED, currentQualifier, locate, qualified, qualifierOf, type Location } from './locate.js';
+import { AS_NAMED, currentQualifier, locate, qualified, qualifierIn, type Location } from './locate.js';
 import { poolOf, setsUpConnections } from './pools.js';
 import { postgresError } from './postgres-errors.js';
 import { rowsOf, type DriverQuery, type Query } from './query.js';
@@ -66,6 +66,8 @@ type Work<Session, Result> = (session: Session) => Promise<Result>;
 /** What an engine works on. */
 export interface Connections extends LogOptions {
   readonly database: Database;
+  /** The same pool for the user's statements, if `database` suits only ours. */
+  readonly forUser?: Database;
   readonly listen: Listen | undefined;
   /** The schema of the tables, if their prefix has none. @defaultValue what `locate` finds */
   readonly schema?: string | undefined;
@@ -219,7 +221,7 @@ export class Access<Session> {
     const { schema } = this.#connections;
     const { lastTable } = this.#tables;
     if (schema !== undefined && !lastTable.includes('.'))
-      return { qualifier: qualifierOf(schema, '"'), mayVary: false };
+      return { qualifier: qualifierIn(this.database.dialect, schema), mayVary: false };
     const { database } = this;
     const known = locations.get(this.#connections);
     if (!isExplicit) return known ?? locate(database, query, lastTable, setsUpConnections(database), this.#connections);
@@ -316,7 +318,7 @@ async function checkServer(dialect: SqlDialect, query: Query, what: string): Pro
 }
 
 /** Gives the code `unavailable` to errors that may pass. */
-function engineError(error: unknown, ifLost: Outcome): unknown {
+export function engineError(error: unknown, ifLost: Outcome): unknown {
   const passing = (outcome: Outcome, message = `the database failed: ${fullReasonOf(error)}; try again`): unknown =>
     new QuorateError('unavailable', message, { cause: error, outcome });
   if (isQuorateError(error, 'commit-unknown')) return passing('unknown');

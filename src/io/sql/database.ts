@@ -216,7 +216,7 @@ export class Database {
   }
 
   async #lend<Result>(work: (connection: LentConnection) => Promise<Result>): Promise<Result> {
-    const connection = await this.#open();
+    const connection = await this.reserve();
     const lent = new LentConnection(connection);
     try {
       return await work(lent);
@@ -225,7 +225,8 @@ export class Database {
     }
   }
 
-  async #open(): Promise<SqlConnection> {
+  /** Takes a connection, which the caller must release. @internal */
+  async reserve(): Promise<SqlConnection> {
     try {
       return await this.#connect();
     } catch (error) {

@@ -19,10 +19,18 @@ const FOLLOWING = { followsSession: true } as const;
 
 export const AS_NAMED: Location = { qualifier: '', mayVary: false };
 
+const PATH_SOURCE = "(SELECT source FROM pg_settings WHERE name = 'search_path')";
+
+/** Whether the first schema of the path was chosen to keep this connection apart from the table `c`. */
+const IS_KEPT_APART = `(${PATH_SOURCE} IN ('client', 'session')
+  OR ${PATH_SOURCE} IN ('user', 'database user') AND pg_get_userbyid(relowner) <> current_user AND current_schema() <> current_user)`;
+
 const IN_POSTGRES = `SELECT current_schema()::text AS first, has_schema_privilege(current_schema(), 'CREATE') AS writable,
-    (SELECT source = 'session' FROM pg_settings WHERE name = 'search_path') AS switched,
+    ${PATH_SOURCE} = 'session' AS switched, bool_and(${IS_KEPT_APART}) AS apart,
     min(nspname::text) FILTER (WHERE pg_table_is_visible(c.oid)) AS visible,
-    min(nspname::text) FILTER (WHERE nspname <> current_schema()) AS other
+    min(nspname::text) FILTER (WHERE nspname <> current_schema()) AS other,
+    (current_schemas(false))[min(array_position(current_schemas(false), nspname)) FILTER (
+      WHERE nspname <> current_schema() AND has_table_privilege(c.oid, 'INSERT') AND NOT ${IS_KEPT_APART})]::text AS inherited
   FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace WHERE relname = lower($1)::name`;
 
 const IN_MYSQL = 'SELECT table_schema AS name FROM information_schema.tables WHERE table_name = ?';
@@ -30,7 +38,8 @@ const IN_MYSQL = 'SELECT table_schema AS name FROM information_schema.tables WHE
 /**
  * Finds the schema of a table whose name has none. An application may switch a connection to a tenant with
  * `SET search_path`: a table that is visible then is used, and no second one is created in front of it. A path in the
- * settings of the pool or the role is the user's choice of where tables belong.
+ * settings of the pool or of another role than the table's owner is the user's choice of where tables belong. A schema that
+ * is first for any other reason, such as `$user`, hides no table that the role may write.
  *
  * Compatibility: released programs find their data by these rules. Add no case; new programs name the schema.
  *
@@ -54,24 +63,35 @@ export async function locate(
     const follows = configured === undefined ? hasTwin : differs;
     if (differs && (configured || (configured === '' && hasTwin)))
       warnOfChoice(owner, table, name, ` instead of ${configured || 'another'}, because of USE`);
-    return { qualifier: qualifierOf(name, '`'), mayVary: true, ...(follows && FOLLOWING) };
+    return { qualifier: qualifierIn(dialect, name), mayVary: true, ...(follows && FOLLOWING) };
   }
-  const [row = {}] = await query(IN_POSTGRES, [table]).catch((error: unknown): Row[] => {
-    if (isForbidden(error)) return [];
-    throw error;
-  });
-  const { first, writable, switched, visible, other } = row;
-  const schema = (switched === true && !isChosen) || writable !== true ? (visible ?? first) : first;
+  const { schema, first, switched, apart, visible, other } = await findInPostgres(query, table, isChosen);
   const hasTwin = typeof other === 'string' && other !== schema;
   const isNew = schema !== visible;
-  const isInDoubt = switched === true ? isNew || hasTwin || schema !== first : isNew && hasTwin;
+  const isInDoubt =
+    switched === true ? isNew || hasTwin || schema !== first : isNew && hasTwin && (apart !== true || visible !== null);
   if (isInDoubt) {
     const twin = hasTwin ? `, and the schema ${other} has a separate one` : ', because of SET search_path';
     warnOfChoice(owner, table, schema, twin);
   }
   const isOfSession = switched === true && schema === first;
   const follows = isOfSession && (hasTwin || !isChosen);
-  return { qualifier: qualifierOf(schema, '"'), mayVary: hasTwin || isOfSession, ...(follows && FOLLOWING) };
+  return { qualifier: qualifierIn(dialect, schema), mayVary: hasTwin || isOfSession, ...(follows && FOLLOWING) };
+}
+
+/**
+ * The columns of {@link IN_POSTGRES}, and the `schema` that they lead to; none if the role may not read the catalog.
+ * `inherited` is a later schema of the path whose table is meant for this connection too.
+ */
+export async function findInPostgres(query: Query, table: string, isChosen: boolean): Promise<Row> {
+  const [row] = await query(IN_POSTGRES, [table]).catch((error: unknown): Row[] => {
+    if (isForbidden(error)) return [];
+    throw error;
+  });
+  if (row === undefined) return {};
+  const { first, writable, switched, visible, inherited } = row;
+  const takesVisible = (switched === true && !isChosen) || writable !== true || visible === inherited;
+  return { ...row, schema: takesVisible ? (visible ?? first) : first };
 }
 
 /** The qualifier of the schema that a connection is switched to now, or `undefined` if that schema lacks the table. */
@@ -81,7 +101,7 @@ export async function currentQualifier(dialect: SqlDialect, query: Query, table:
       ? `${IN_MYSQL} AND table_schema = DATABASE()`
       : 'SELECT schemaname::text AS name FROM pg_tables WHERE tablename = lower($1)::name AND schemaname = current_schema()';
   const [row] = await query(text, [table]);
-  return row && qualifierOf(textOf(row['name']), dialect === 'mysql' ? '`' : '"');
+  return row && qualifierIn(dialect, textOf(row['name']));
 }
 
 function warnOfChoice(owner: LogOptions, table: string, schema: unknown, detail: string): void {
@@ -90,7 +110,8 @@ function warnOfChoice(owner: LogOptions, table: string, schema: unknown, detail:
 }
 
 /** A name that would need escaping is left to the connection. */
-export function qualifierOf(schema: unknown, quote: string): string {
+export function qualifierIn(dialect: SqlDialect, schema: unknown): string {
+  const quote = dialect === 'mysql' ? '`' : '"';
   return typeof schema === 'string' && /^[\p{L}\w-]+$/u.test(schema) ? `${quote}${schema}${quote}.` : '';
 }
 

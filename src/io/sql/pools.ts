@@ -88,7 +88,10 @@ function copyPool(pool: DriverPool, options: object, event: string): DriverPool 
 }
 
 /** Takes one connection of a new pool, and ends the pool with it. */
-export async function connectOnce(pool: DriverPool, connectorOf: (pool: never) => Connect): Promise<SqlConnection> {
+export async function connectOnce(
+  pool: Pick<DriverPool, 'end'>,
+  connectorOf: (pool: never) => Connect,
+): Promise<SqlConnection> {
   const end = (): void => void pool.end().catch(() => {}); // the connection may be gone
   try {
     const connection = await connectorOf(pool as never)();

@@ -54,6 +54,7 @@ export class PostgresClient {
   /** Replaces `reserve()` in version 3 of the package. */
   readonly #pool3: Postgres3Pool | undefined;
   #sql: postgres.Sql;
+  #arrayTypes: Promise<postgres.Sql['options']> | undefined;
   #replacements = 0;
   /** How often the server has said that it answers a commit which no standby has confirmed. */
   #unconfirmed = 0;
@@ -89,16 +90,20 @@ export class PostgresClient {
     }
   }
 
-  /** Takes a connection for several statements. */
-  async reserve(): Promise<SqlConnection> {
-    if (this.#pool3 !== undefined) return this.#reserveFrom(this.#pool3);
+  /**
+   * Takes a connection for several statements.
+   *
+   * @param infersTypes - whether the server finds the types of strings too, as users' statements expect
+   */
+  async reserve(infersTypes = false): Promise<SqlConnection> {
+    if (this.#pool3 !== undefined) return this.#reserveFrom(this.#pool3, infersTypes);
     const sql = this.#sql;
     const connection = await sql.reserve();
     let last: PromiseLike<readonly Row[]> | undefined;
     return {
       driver: connection,
       query: (text, values) => {
-        last = connection.unsafe(text, typed(sql, values));
+        last = connection.unsafe(text, typed(sql, values, infersTypes));
         return this.#answerTo(sql, last);
       },
       release: (isBroken) => {
@@ -116,17 +121,38 @@ export class PostgresClient {
     await Promise.all([this.#sql.end({ timeout: 0 }), this.#pool3?.close()]).catch(this.#options.report);
   }
 
-  async #reserveFrom(pool: Postgres3Pool): Promise<SqlConnection> {
+  async #reserveFrom(pool: Postgres3Pool, infersTypes: boolean): Promise<SqlConnection> {
+    const types = infersTypes && (await this.#fetchArrayTypes());
     const client = await pool.take();
     const { sql } = client;
+    if (types) {
+      Object.assign(sql.options.parsers, types.parsers);
+      Object.assign(sql.options.serializers, types.serializers);
+    }
     return {
       driver: sql,
       query: async (text, values) => {
         if (client.isLost) throw new Error('Connection closed');
-        return this.#answerTo(sql, sql.unsafe(text, typed(sql, values)));
+        return this.#answerTo(sql, sql.unsafe(text, typed(sql, values, infersTypes)));
       },
       release: (isBroken) => pool.release(client, isBroken),
     };
+  }
+
+  /** Once, and not with each connection: version 3 has an unhandled rejection if a connection ends during that query. */
+  #fetchArrayTypes(): Promise<postgres.Sql['options']> {
+    const fetch = async (sql: postgres.Sql): Promise<postgres.Sql['options']> => {
+      try {
+        await sql`SELECT 1`;
+        return sql.options;
+      } catch (error) {
+        this.#arrayTypes = undefined;
+        throw error;
+      } finally {
+        await sql.end({ timeout: 0 });
+      }
+    };
+    return (this.#arrayTypes ??= fetch(this.#connect({ max: 1, fetch_types: true })));
   }
 
   async #answerTo(sql: postgres.Sql, query: PromiseLike<readonly Row[]>): Promise<readonly Row[]> {
@@ -193,7 +219,8 @@ function optionsOfVersion3({ url, ssl }: SecuredUrl): object {
 }
 
 /** The server infers the types of other values, such as numbers. */
-function typed(sql: postgres.Sql, values: readonly unknown[]): never[] {
+function typed(sql: postgres.Sql, values: readonly unknown[], infersAll = false): never[] {
+  if (infersAll) return values as never[];
   return values.map((value) => {
     if (typeof value === 'string') return sql.typed(value, TEXT);
     return isBytes(value) ? sql.typed(value, BYTEA) : value;

@@ -84,6 +84,9 @@ export function checkDatabase(database: Database): Database {
 /** Calls that begin within this many milliseconds share one check of the format. Later ones do not: it may hang. */
 const SHARED_CHECK_MS = 100;
 
+/** A schema as `qualifierIn` writes it. An app passes the one that it has found. */
+const QUALIFIER = /^(["`])[\p{L}\w-]+\1\.(?=\w+$)/u;
+
 /** A table of this package in a database of the user's. */
 export class SqlTable {
   readonly database: Database;
@@ -104,7 +107,8 @@ export class SqlTable {
     indexed: string | null = 'created',
   ) {
     this.database = checkDatabase(database);
-    this.name = checkTable('table', name);
+    checkTable('table', typeof name === 'string' ? name.replace(QUALIFIER, '') : name);
+    this.name = name;
     const { dialect } = database;
     const index = `${name.slice(name.indexOf('.') + 1)}_${indexed}`;
     const all = [...columns(columnTypes[dialect])];

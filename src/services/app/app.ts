@@ -1,5 +1,6 @@
 import type { Clock } from '../../base/core/clock.js';
 import type { ReportOptions } from '../../base/core/report.js';
+import type { Database } from '../../io/sql/database.js';
 import type { StateClient } from '../../replication/state/client.js';
 import type { AnyState } from '../../replication/state/define.js';
 import type { Replica } from '../../replication/state/replica.js';
@@ -52,6 +53,11 @@ export interface App<State extends AnyState = AnyState> extends AsyncDisposable 
    * @throws QuorateError with code `not-supported` on Redis
    */
   readonly sagas: Coordinator;
+  /**
+   * The database of an app on SQL: the one that you passed, or else the app's own pool, which closes with the app. Use it
+   * for your transactions, for exactly-once consumers and for a `BranchFence`. Other engines have none.
+   */
+  readonly database?: Database;
   /** This process's member, if it is one: for its status, watches of the state, and changes of the cluster. */
   readonly member?: Replica<State>;
   /** The same for a client of an embedded cluster. */
@@ -79,7 +85,7 @@ export interface App<State extends AnyState = AnyState> extends AsyncDisposable 
 /** What an engine gives to an app. */
 export interface AppEngine<State extends AnyState = AnyState> extends Pick<
   App<State>,
-  'rateLimiter' | 'store' | 'jobs' | 'streams' | 'member' | 'cluster'
+  'rateLimiter' | 'store' | 'jobs' | 'streams' | 'database' | 'member' | 'cluster'
 > {
   readonly state?: App<State>['state'] | undefined;
   /** Missing on Redis. */

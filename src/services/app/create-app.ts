@@ -53,7 +53,7 @@ export function createApp<State extends AnyState>(engine: AppEngine<State>, sett
   engine.streams.setDefaultAttempts(RECORD_ATTEMPTS);
   if (settings.sagas?.length) parts.coordinator = startSagas();
   const app: App<State> = {
-    ...pickOptions(engine, 'store jobs streams member cluster'),
+    ...pickOptions(engine, 'store jobs streams database member cluster'),
     state: engine.state!,
     get sagas() {
       return (parts.coordinator ??= startSagas());

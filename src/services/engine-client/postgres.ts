@@ -6,7 +6,7 @@ import type { EngineTlsOptions } from '../../io/client/tls.js';
 import { checkUrl } from '../../io/client/url.js';
 import type { Connections } from '../../io/sql/access.js';
 import { Database } from '../../io/sql/database.js';
-import { ofPool, type Connect } from '../../io/sql/pools.js';
+import { connectOnce, ofPool, type Connect } from '../../io/sql/pools.js';
 import { loadPostgres, PostgresClient } from '../../io/sql/postgres-client.js';
 import { readPostgresUrl } from '../../io/sql/postgres-url.js';
 import { untilEnded } from '../../io/sql/share.js';
@@ -58,10 +58,18 @@ export function ownConnections(
 ): Connections & { readonly close: () => Promise<void> } {
   const client = open(max);
   const connect: Connect = () => client.reserve();
-  const database = ofPool(client, new Database({ dialect: 'postgres', connect, clock }), { share, connect });
+  const forUser: Connect = () => client.reserve(true);
+  const connectExtra: Connect = () => {
+    const extra = open(1);
+    return connectOnce({ end: () => extra.close() }, () => () => extra.reserve());
+  };
+  // Only a pool that engines share with the user can be held up by the user.
+  const facts = { size: max, share, connect, connectExtra: share < max ? connectExtra : undefined };
+  const database = ofPool(client, new Database({ dialect: 'postgres', connect, clock }), facts);
   const listeners = new Map<string, PostgresClient>();
   return {
     database,
+    forUser: ofPool({ listen: client.listen }, database.through(forUser), { size: max, share, connect: forUser }),
     async listen(channel, ...given) {
       void listeners.get(channel)?.close(); // its connection may be silent
       const own = open(1);

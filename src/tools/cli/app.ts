@@ -1,8 +1,11 @@
 /** How a command reaches one part of an app. */
+import { qualifierIn } from '../../io/sql/locate.js';
+import type { Query } from '../../io/sql/query.js';
 import type { AppEngine } from '../../services/app/app.js';
 import { noSagas } from '../../services/app/create-app.js';
 import { GROUP } from '../../services/app/embedded/state.js';
 import { openPool } from '../../services/app/node/databases.js';
+import { findSchema, namingOf } from '../../services/app/node/layout.js';
 import { connectAppMembers } from '../../services/app/node/member.js';
 import { openEngine } from '../../services/app/node/open.js';
 import { readAppUrl, tablesOf, type MembersPlace, type ServerPlace } from '../../services/app/node/place.js';
@@ -45,14 +48,17 @@ export async function partOnServer<Name extends PartName>(
 }
 
 /** Opening would create an empty app, also for a misspelt URL. */
-async function requireApp({ url, prefix, tls }: ServerPlace, { name }: AppUrl): Promise<void> {
+async function requireApp(place: ServerPlace, { name }: AppUrl): Promise<void> {
+  const { url, prefix, tls } = place;
   const { database, close } = await openPool(url, {
     ...FOR_ONE_COMMAND,
     source: { name, error: wrong },
     tls: tls ?? false,
   });
   const remedy = `check ${name} and its prefix, or run your app once to create the tables`;
-  await requireTable(database, `${tablesOf(prefix).jobs}_jobs`, remedy).finally(close);
+  const find = async (query: Query): Promise<string> =>
+    qualifierIn(database.dialect, await findSchema(database, query, namingOf(place)));
+  await requireTable(database, `${tablesOf(prefix).jobs}_jobs`, remedy, find).finally(close);
 }
 
 /**

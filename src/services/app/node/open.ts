@@ -1,14 +1,27 @@
 import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
 import { checkOptions, checkProtectedKeys } from '../../../base/core/options.js';
+import type { Database } from '../../../io/sql/database.js';
 import type { AnyState } from '../../../replication/state/define.js';
 import { stopping } from '../../engine-client/node/stopping.js';
 import type { App, AppEngine } from '../app.js';
 import { createApp, noSagas } from '../create-app.js';
 import { waitForServer } from './late-server.js';
-import { APP_KEYS, type AppOptions } from './options.js';
-import { readAppUrl, type AppPlace, type ServerPlace } from './place.js';
+import { APP_KEYS, type AppOptions, type DatabaseAppOptions } from './options.js';
+import { placeIn, readAppUrl, type AppPlace, type DatabasePlace, type ServerPlace } from './place.js';
 import '../embedded/add-job-type.js';
 
+/**
+ * Opens all parts of an application on your own pool or SQLite handle, and creates missing tables. Closing the app leaves
+ * the database open.
+ *
+ * @param database - what `postgresDatabase`, `mysqlDatabase` or `sqliteDatabase` returns
+ * @throws QuorateError with code `not-supported` for the options `state`, `tls` and `encryption`
+ * @throws QuorateError with code `no-permission`, `unavailable`, `timeout`, `unauthorized` or `wrong-server`
+ */
+export function openApp(
+  database: Database,
+  options?: DatabaseAppOptions,
+): Promise<App & Required<Pick<App, 'database'>>>;
 /**
  * Opens all parts of an application on the engine that a URL names, and loads only that engine. On a server it creates
  * missing tables. A member or a client resolves without waiting for a leader.
@@ -20,16 +33,23 @@ import '../embedded/add-job-type.js';
  * @throws QuorateError with code `missing-package`, `unavailable`, `timeout`, `unauthorized` or `wrong-server`
  * @throws whatever `openMember` throws, such as `journal-mismatch` for the directory of another opener
  */
-export async function openApp<State extends AnyState = AnyState>(
+export function openApp<State extends AnyState = AnyState>(
   url: string | undefined,
-  options: AppOptions<State> = {},
+  options?: AppOptions<State>,
+): Promise<App<State>>;
+export async function openApp<State extends AnyState>(
+  target: Database | string | undefined,
+  options: AppOptions<State> & DatabaseAppOptions = {},
 ): Promise<App<State>> {
-  const place = await readAppUrl(url);
-  checkProtectedKeys('openApp', checkOptions('options', options), APP_KEYS);
+  const { prefix } = checkOptions('options', options);
+  const isDatabase = typeof (Object(target) as Partial<Database>).dialect === 'string';
+  const place = isDatabase ? placeIn(target as Database, prefix) : await readAppUrl(target);
+  if (isDatabase) checkProtectedKeys('openApp', options, `${APP_KEYS} prefix`);
+  else checkProtectedKeys('openApp', options as AppOptions<State>, APP_KEYS);
   const { sagas = [] } = options;
   if (!Array.isArray(sagas)) throw new InvalidOptionError('sagas', sagas, 'an array of sagas, such as [checkout]');
   const open = (): Promise<AppEngine> => openEngine(place, options);
-  const engine = await ('url' in place ? waitForServer(options, open) : open());
+  const engine = await (isDatabase || 'url' in place ? waitForServer(options, open) : open());
   try {
     const state = options.state && engine.state;
     return stopping(createApp({ ...engine, state } as unknown as AppEngine<State>, options), options);
@@ -39,7 +59,7 @@ export async function openApp<State extends AnyState = AnyState>(
   }
 }
 
-export async function openEngine(place: AppPlace, options: AppOptions): Promise<AppEngine> {
+export async function openEngine(place: AppPlace | DatabasePlace, options: AppOptions): Promise<AppEngine> {
   switch (place.engine) {
     case 'memory':
       if (options.state === undefined) return (await import('../memory.js')).memoryEngine(options);
@@ -49,23 +69,24 @@ export async function openEngine(place: AppPlace, options: AppOptions): Promise<
     case 'sql':
       refuseUnsupported(place, options);
       return (await import('./sql.js')).openSql(place, options);
+    case 'database':
+      refuseUnsupported(place, options);
+      return (await import('./sql.js')).openOnDatabase(place, options);
     case 'redis':
       refuseUnsupported(place, options);
       return (await import('./redis.js')).openRedis(place, options);
   }
 }
 
-function refuseUnsupported({ engine, url }: ServerPlace, options: AppOptions): void {
+function refuseUnsupported(place: ServerPlace | DatabasePlace, options: AppOptions): void {
+  const name = 'url' in place ? place.url.split(':')[0] : place.database.dialect;
   const remedies = {
     state: 'use quorate://, or leave it out and keep that data in the server yourself',
     encryption: "leave it out, and encrypt the server's disk",
-    tls: 'leave it out, and add tls=true or ca-file=FILE to the URL',
+    tls: 'leave it out, and add tls=true or ca-file=FILE to the URL, or set up TLS in your pool',
   };
   for (const [option, remedy] of Object.entries(remedies))
     if (options[option as keyof typeof remedies])
-      throw new QuorateError(
-        'not-supported',
-        `an app on ${url.split(':')[0]} cannot take the option ${option}; ${remedy}`,
-      );
-  if (engine === 'redis' && options.sagas?.length) throw noSagas();
+      throw new QuorateError('not-supported', `an app on ${name} cannot take the option ${option}; ${remedy}`);
+  if (place.engine === 'redis' && options.sagas?.length) throw noSagas();
 }

@@ -42,6 +42,18 @@ export interface AppOptions<State extends AnyState = AnyState>
   readonly stopOnSignals?: boolean;
 }
 
+/** Options of {@link openApp} on your own database. */
+export interface DatabaseAppOptions
+  extends AppSettings, Pick<AppOptions, 'timeoutMs' | 'callTimeoutMs' | 'pollMs' | 'stopOnSignals'> {
+  /**
+   * The start of the table names, which keeps apps apart: up to 24 lowercase letters, digits and `_`. On a server it may
+   * name the schema too, as in `staging.quorate`.
+   *
+   * @defaultValue `'quorate'`
+   */
+  readonly prefix?: string | undefined;
+}
+
 /** Written out, since importing the keys of a member would load Raft on every engine. The compiler finds a missing one. */
 export const APP_KEYS = `state sagas coordinator poolSize maxBytes maxKeys segmentBytes onWarning revertTo
   timeoutMs pollMs cluster keepAliveMs tls codec codecs maxFrameBytes maxQueuedBytes maxConnections

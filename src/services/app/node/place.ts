@@ -1,6 +1,8 @@
 import { parseAddress } from '../../../base/core/address.js';
+import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkNodeId } from '../../../base/core/node-id.js';
 import type { EngineTlsOptions } from '../../../io/client/tls.js';
+import type { Database } from '../../../io/sql/database.js';
 import { ARGUMENT, driverUrl, readStoreUrl, shownScheme, type StoreUrl, type UrlSource } from './url.js';
 
 /** The members of an embedded cluster. */
@@ -22,6 +24,14 @@ export interface ServerPlace {
   readonly tls: EngineTlsOptions | undefined;
 }
 
+/** A database that the user has opened. */
+export interface DatabasePlace {
+  readonly engine: 'database';
+  readonly database: Database;
+  readonly schema: string | undefined;
+  readonly prefix: string | undefined;
+}
+
 /** Where the data of an app is. */
 export type AppPlace = { readonly engine: 'memory' } | MembersPlace | ServerPlace;
 
@@ -32,7 +42,9 @@ export async function readAppUrl(given: unknown, source = ARGUMENT): Promise<App
   if (typeof given !== 'string' || given === '') {
     const found = given === '' ? 'an empty string' : typeof given;
     const remedy =
-      found === 'object' ? 'pass a string, such as url.href' : 'if you pass QUORATE_URL, set that variable';
+      found === 'object'
+        ? 'pass a string, such as url.href, or wrap your pool with postgresDatabase, mysqlDatabase or sqliteDatabase'
+        : 'if you pass QUORATE_URL, set that variable';
     throw source.error(`${source.name} must be like ${FORMS}, found ${found}; ${remedy}`);
   }
   const text = given.trim();
@@ -48,7 +60,18 @@ export async function readAppUrl(given: unknown, source = ARGUMENT): Promise<App
   return { engine: isRedis ? 'redis' : 'sql', url: driverUrl(url), prefix, tls: url.tls };
 }
 
-/** The names of the tables of an app. On PostgreSQL, the store has the schema `prefix` instead. */
+/** @param given - the option `prefix` @throws InvalidOptionError */
+export function placeIn(database: Database, given: string | undefined): DatabasePlace {
+  const [, schema, prefix] = /^(?:([\w-]+)\.)?([a-z][a-z\d_]{0,23})$/.exec(given ?? '') ?? [];
+  if (given !== undefined && (prefix === undefined || (schema !== undefined && database.dialect === 'sqlite'))) {
+    const allowed =
+      'up to 24 lowercase letters, digits and _, with a letter first; on a server, a schema and a dot may precede it';
+    throw new InvalidOptionError('prefix', given, allowed);
+  }
+  return { engine: 'database', database, schema, prefix };
+}
+
+/** The names of the tables of an app, or their prefixes. */
 export function tablesOf(prefix = 'quorate'): Record<'store' | 'jobs' | 'streams' | 'transactions' | 'limits', string> {
   return {
     store: `${prefix}_store`,

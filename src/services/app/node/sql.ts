@@ -1,15 +1,15 @@
 import { checkNumber, pickOptions } from '../../../base/core/options.js';
-import { warn } from '../../../base/core/report.js';
 import { withLimit } from '../../../base/waiting/index.js';
-import type { Connections } from '../../../io/sql/access.js';
-import { hasTable } from '../../../io/sql/create.js';
-import { shareOf } from '../../../io/sql/pools.js';
-import { readPostgresUrl } from '../../../io/sql/postgres-url.js';
-import { besideEngines } from '../../../io/sql/share.js';
+import { borrowed, engineError, type Connections } from '../../../io/sql/access.js';
+import type { Database } from '../../../io/sql/database.js';
+import { prepareTables } from '../../../io/sql/format.js';
+import { qualifierIn } from '../../../io/sql/locate.js';
+import { knownPoolOf, shareOf } from '../../../io/sql/pools.js';
+import { besideEngines, forCall } from '../../../io/sql/share.js';
 import { SqlRateLimiter } from '../../../traffic/resilience/fleet/sql-rate-limiter.js';
+import { limitTable } from '../../../traffic/resilience/fleet/sql-store.js';
 import { postgresStoreOn } from '../../coordination/postgres/connect.js';
-import { sqlStore } from '../../coordination/sql/sql-store.js';
-import type { CoordinationStore } from '../../coordination/store.js';
+import { sqlStoreOn } from '../../coordination/sql/sql-store.js';
 import { LINK_KEYS } from '../../engine-client/link.js';
 import { SqlJobs } from '../../jobs/sql/sql-jobs.js';
 import { SqlStreams } from '../../stream/sql/sql-streams.js';
@@ -17,66 +17,71 @@ import { TransactionTable } from '../../transaction/store/table.js';
 import { COMMON_KEYS, type AppEngine } from '../app.js';
 import { closerOf } from '../closer.js';
 import { openPool } from './databases.js';
+import { namingOf, prepareLayout, type Naming, type Part } from './layout.js';
 import type { AppOptions } from './options.js';
-import { tablesOf, type ServerPlace } from './place.js';
+import { tablesOf, type DatabasePlace, type ServerPlace } from './place.js';
+import { betweenUserStatements } from './sqlite.js';
 import { ARGUMENT } from './url.js';
 
 /** One for sagas, one for renewals, and two for all other calls. */
 const MIN_CONNECTIONS = 4;
+const POOL_SIZE = 10;
 
-/** Opens all parts on one pool, and creates the tables that are missing. */
+/** Opens all parts on a pool of their own. */
 export async function openSql(place: ServerPlace, options: AppOptions): Promise<AppEngine> {
-  const maxConnections = checkNumber('poolSize', options.poolSize ?? 10, { min: MIN_CONNECTIONS });
+  const maxConnections = checkNumber('poolSize', options.poolSize ?? POOL_SIZE, { min: MIN_CONNECTIONS });
   const settings = { ...pickOptions(options, COMMON_KEYS), tls: place.tls ?? false, maxConnections };
   const { close, ...pool } = await openPool(place.url, { ...settings, source: ARGUMENT, creates: true });
   try {
-    const { database } = pool;
-    database.ownerLogging = { log: options.log };
-    const schema = database.dialect === 'postgres' ? readPostgresUrl(place.url).schema : undefined;
-    const tables = tablesOf(place.prefix);
-    const link = pickOptions(options, LINK_KEYS);
-    const jobs = new SqlJobs({ ...pool, schema, log: options.log }, { ...link, prefix: tables.jobs });
-    const streams = new SqlStreams({ ...pool, schema, log: options.log }, { ...link, prefix: tables.streams });
-    const ofSagas = besideEngines(database, maxConnections - shareOf(maxConnections));
-    const transactions = new TransactionTable(ofSagas, { table: tables.transactions });
-    const limit = { clock: database.clock, timeoutMs: options.timeoutMs ?? 30_000, what: 'the database' };
-    const store = await withLimit(limit, async () => {
-      for (const part of [jobs, streams, transactions]) await part.createTables();
-      return openStore({ ...pool, schema }, place.prefix, options);
-    });
-    const rateLimiter: AppEngine['rateLimiter'] = (name, rule) =>
-      new SqlRateLimiter({ ...rule, name, database, table: tables.limits });
-    return { store, jobs, streams, transactions, rateLimiter, close: closerOf({ store, jobs, streams }, close) };
+    const { database, forUser = database } = pool;
+    database.ownerLogging = forUser.ownerLogging = { log: options.log };
+    const parts = await openParts(pool, namingOf(place), options);
+    return { ...parts, database: forUser, close: closerOf(parts, close) };
   } catch (error) {
     await close();
     throw error;
   }
 }
 
-/** Compatibility: on PostgreSQL an app uses the tables of `sqlStore` if they exist, or a lock could have two owners. */
-async function openStore(
-  pool: Connections,
-  prefix: string | undefined,
+/** Opens all parts on the user's database, which stays open. */
+export async function openOnDatabase(
+  { database, schema, prefix }: DatabasePlace,
   options: AppOptions,
-): Promise<CoordinationStore> {
-  const { database, schema } = pool;
-  const tables = tablesOf(prefix).store;
-  const settings = pickOptions(options, `${COMMON_KEYS} callTimeoutMs pollMs`);
-  if (
-    database.dialect !== 'postgres' ||
-    (await database.connection((query) => hasTable('postgres', query, `${tables}_head`)))
-  ) {
-    const store = sqlStore({ ...settings, database, ...(prefix !== undefined && { prefix: tables }) });
-    await store.createTables();
-    return store;
-  }
-  if (schema !== undefined && prefix === undefined) {
-    const found = `the URL names the schema ${schema}, but the store is in the schema quorate, which other apps may share`;
-    warn(
-      options,
-      'unsafe-setting',
-      `${found}; add prefix=quorate to the URL to keep it, or give a new app its own prefix`,
-    );
-  }
-  return postgresStoreOn(pool, { ...settings, ...(prefix !== undefined && { schema: prefix }) });
+): Promise<AppEngine> {
+  const pool = borrowed(database.dialect === 'sqlite' ? betweenUserStatements(database) : database);
+  const parts = await openParts(pool, { schema, prefix, isUrl: false }, options);
+  return { ...parts, database, close: closerOf(parts) };
+}
+
+/** Creates the tables that are missing. Every statement names its schema, so a later change of the search path has no effect. */
+function openParts(pool: Connections, naming: Naming, options: AppOptions): Promise<Omit<AppEngine, 'close'>> {
+  const { database } = pool;
+  const size = knownPoolOf(database)?.size ?? POOL_SIZE;
+  const tables = tablesOf(naming.prefix);
+  const link = pickOptions(options, LINK_KEYS);
+  const ofStore = pickOptions(options, `${COMMON_KEYS} callTimeoutMs pollMs`);
+  const limit = { clock: database.clock, timeoutMs: options.timeoutMs ?? 30_000, what: 'the database' };
+  return withLimit(limit, async () => {
+    const { schemaOf, hasStoreSchema } = await prepareLayout(database, naming, options);
+    const poolFor = (part: Part): Connections => ({ ...pool, schema: schemaOf(part), log: options.log });
+    const tableOf = (part: Part): string => qualifierIn(database.dialect, schemaOf(part)) + tables[part];
+    const jobs = new SqlJobs(poolFor('jobs'), { ...link, prefix: tables.jobs });
+    const streams = new SqlStreams(poolFor('streams'), { ...link, prefix: tables.streams });
+    const ofSagas = besideEngines(database, Math.max(1, size - shareOf(size)));
+    const transactions = new TransactionTable(ofSagas, { table: tableOf('transactions') });
+    const inTables = hasStoreSchema ? undefined : sqlStoreOn(poolFor('store'), { ...ofStore, prefix: tables.store });
+    for (const part of [jobs, streams, transactions, inTables]) await part?.createTables();
+    await createIfAllowed(database, limitTable(database, tableOf('limits')).schema);
+    const store = inTables ?? (await postgresStoreOn(pool, { ...ofStore, schema: naming.prefix ?? 'quorate' }));
+    const rateLimiter: AppEngine['rateLimiter'] = (name, rule) =>
+      new SqlRateLimiter({ ...rule, name, database, table: tableOf('limits') });
+    return { store, jobs, streams, transactions, rateLimiter };
+  }).catch((error: unknown) => {
+    throw engineError(error, 'failed');
+  });
+}
+
+/** For a table that not every app needs. Its first user tries again, and reports a failure. */
+function createIfAllowed(database: Database, schema: readonly string[]): Promise<void> {
+  return prepareTables(forCall(database), schema).catch(() => {});
 }

@@ -1,47 +1,132 @@
-import { existsSync } from 'node:fs';
+import { existsSync, statSync } from 'node:fs';
 import nodeModule from 'node:module'; // many bundles declare `createRequire` in a banner
 import { dirname, sep } from 'node:path';
+import { setImmediate } from 'node:timers/promises';
+import { QuorateError } from '../../../base/core/errors.js';
 import { notLoaded } from '../../../base/core/optional-package.js';
 import { pickOptions } from '../../../base/core/options.js';
 import { reasonOf } from '../../../base/core/reason.js';
+import { pause } from '../../../base/waiting/index.js';
 import { borrowed } from '../../../io/sql/access.js';
+import { type Database, type SqlConnection } from '../../../io/sql/database.js';
 import { sqliteDatabase, type SqliteHandle } from '../../../io/sql/drivers.js';
-import { type Drivers, type Open } from './databases.js';
+import type { DriverQuery } from '../../../io/sql/query.js';
+import { sqliteQuery } from '../../../io/sql/sqlite-query.js';
+import type { Drivers, Open, OpenedDatabase } from './databases.js';
+
+/** Opening a handle touches neither the file nor its log. */
+const FIRST_READ = 'SELECT count(*) FROM sqlite_master';
 
 /** SQLite blocks the event loop while it waits for a lock. So an app waits briefly, and retries the transaction. */
-const SHARED_SQLITE = 'PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL; PRAGMA busy_timeout = 20';
+const SHARED_SQLITE = `PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL; ${FIRST_READ}; PRAGMA busy_timeout = 20`;
 
-async function load<Module>(name: string, path = name): Promise<Module> {
+/** How often, and how long, a call checks whether the user's transaction has ended. */
+const POLL_MS = 5;
+const MAX_WAIT_MS = 5000;
+
+/** Bundlers do not follow this import. A native addon works only from `node_modules`. */
+async function load<Module>(name: string): Promise<Module> {
   try {
-    return (await import(path)) as Module;
+    return (await import(name)) as Module;
   } catch (cause) {
     throw notLoaded(name, 'this database', cause);
   }
 }
 
-type SqliteClass = new (path: string) => SqliteHandle & { exec(text: string): unknown; close(): unknown };
+type Handle = SqliteHandle & { exec(text: string): unknown; close(): unknown };
 
 function sqliteDriver(name: string, className = 'default'): Open {
   return async (address, settings) => {
     const { source, creates } = settings;
-    const Sqlite = (await load<Record<string, SqliteClass>>(name))[className]!;
+    const Sqlite = (await load<Record<string, new (path: string) => Handle>>(name))[className]!;
     const path = address.slice('sqlite:'.length);
     if (!creates && !existsSync(path)) throw source.error(`${source.name} names a file that does not exist: ${path}`);
     if (!existsSync(dirname(path))) throw source.error(`${source.name} names ${path}; create its directory first`);
-    let handle: InstanceType<SqliteClass> | undefined;
+    let handle: Handle | undefined;
     const close = async (): Promise<void> => void handle?.close();
     try {
       handle = new Sqlite(path);
       handle.exec('PRAGMA busy_timeout = 5000');
-      handle.prepare('SELECT name FROM sqlite_master').all(); // the first statement that reads the file
+      handle.exec(FIRST_READ);
       const database = sqliteDatabase(handle, pickOptions(settings, 'clock'));
-      if (creates) await database.retryConflicts(async () => handle?.exec(SHARED_SQLITE));
-      return { ...borrowed(database), close };
+      if (!creates) return { ...borrowed(database), close };
+      database.ownerLogging = { log: settings.log };
+      await database.retryConflicts(async () => handle?.exec(SHARED_SQLITE));
+      return reopening(database, handle, (file) => new Sqlite(file));
     } catch (error) {
       await close();
       throw source.error(`${source.name} names ${path}, which SQLite cannot read: ${reasonOf(error)}`);
     }
   };
+}
+
+const inodeOf = (path: string): bigint | undefined => statSync(path, { bigint: true, throwIfNoEntry: false })?.ino;
+
+/**
+ * Opens the file again when its write-ahead log was deleted. Another copy of SQLite in this process does not see our locks, so
+ * when it closes, it checkpoints the log and deletes it. Commits to the deleted log would end with the process.
+ */
+function reopening(database: Database, first: Handle, open: (file: string) => Handle): OpenedDatabase {
+  const [{ file }] = first.prepare('PRAGMA database_list').all() as [{ readonly file: string }];
+  const [wal, inode, handles] = [`${file}-wal`, inodeOf(file), [first]];
+  const use = (driver: Handle) => ({ driver, query: sqliteQuery(driver), walInode: inodeOf(wal) });
+  let current = use(first);
+  let isClosed = false;
+  const isStale = (): boolean => !isClosed && inodeOf(wal) !== current.walInode && inodeOf(file) === inode;
+  const closeAll = (): void => {
+    while (handles.length > 0) handles.pop()!.close();
+  };
+  const problem = `${wal} was deleted while the app had it open, as a second SQLite driver in this process does`;
+  const reopen = (): void => {
+    const remedy = 'two drivers can corrupt the file, so pass your own handle: openApp(sqliteDatabase(handle))';
+    database.warnOnce(wal, 'unsafe-setting', () => `${problem}; ${remedy}`);
+    if (inodeOf(wal) === undefined) closeAll(); // otherwise closing would delete the other driver's log
+    current.walInode = -1n; // stale until the new handle works
+    handles.push(open(file));
+    handles.at(-1)!.exec(`PRAGMA busy_timeout = 5000; ${SHARED_SQLITE}`);
+    current = use(handles.at(-1)!);
+  };
+  const query: DriverQuery = (text, values) => {
+    if (text === 'COMMIT' && isStale()) throw new QuorateError('database-unavailable', `${problem}; try again`);
+    return current.query(text, values);
+  };
+  const connect = async (): Promise<SqlConnection> => {
+    const { release } = await database.reserve();
+    try {
+      if (isStale()) reopen();
+      return { driver: current.driver, query, release };
+    } catch (error) {
+      release(false);
+      throw error;
+    }
+  };
+  const close = async (): Promise<void> => {
+    isClosed = true;
+    closeAll();
+  };
+  return { ...borrowed(database.through(connect)), close };
+}
+
+/**
+ * The user's database for the app's own statements, which must not mix with those that the user runs on the same handle. They
+ * wait while the user has a transaction open. They also begin in a new turn of the event loop, and await nothing but SQLite,
+ * so no code of the user runs before they end.
+ */
+export function betweenUserStatements(database: Database): Database {
+  return database.through(async () => {
+    for (let waitedMs = 0; waitedMs < MAX_WAIT_MS; waitedMs += POLL_MS) {
+      const connection = await database.reserve();
+      await setImmediate();
+      const handle = Object(connection.driver) as Readonly<Record<string, unknown>>;
+      const isClosed = (handle['isOpen'] ?? handle['open']) === false;
+      if (isClosed || (handle['inTransaction'] ?? handle['isTransaction']) !== true) return connection;
+      connection.release(false);
+      await pause(database.clock, POLL_MS);
+    }
+    throw new Error(
+      'a transaction has been open on its handle for seconds; inside one, pass its query to calls of the app',
+    );
+  });
 }
 
 const candidates: Drivers = {

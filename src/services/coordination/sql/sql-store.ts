@@ -2,6 +2,7 @@ import type { Clock } from '../../../base/core/clock.js';
 import { checkNumber, checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.js';
 import { reporter } from '../../../base/core/report.js';
 import { checkClock } from '../../../base/core/system.js';
+import type { Connections } from '../../../io/sql/access.js';
 import type { Database } from '../../../io/sql/database.js';
 import { checkDatabase, checkTable } from '../../../io/sql/table.js';
 import type { StoreOptions } from '../background.js';
@@ -48,7 +49,7 @@ export interface SqlStore extends CoordinationStore {
 export function sqlStore(options: SqlStoreOptions): SqlStore {
   const keys = `database prefix pollMs callTimeoutMs clock ${STORE_KEYS}`;
   checkOptionKeys('sqlStore', checkOptions('options', options, 'an object with database'), keys);
-  const { database, prefix = 'quorate_store', pollMs, callTimeoutMs } = options;
+  const { database, prefix = 'quorate_store' } = options;
   const opening: Opening = {
     opener: 'sqlStore',
     table: `${checkTable('prefix', prefix)}_head`,
@@ -56,17 +57,26 @@ export function sqlStore(options: SqlStoreOptions): SqlStore {
     query: (text) => database.connection((query) => query(text)),
     log: options.log,
   };
-  const engine = new SqlStoreEngine(
-    { database: checkDatabase(database), listen: undefined, log: options.log },
-    {
-      prefix,
-      clock: checkClock(options.clock),
-      report: reporter(options, 'the store has lost data'),
-      ...(database.dialect === 'postgres' && { aroundCreation: (create) => createUnlessOtherStore(opening, create) }),
-      ...(pollMs !== undefined && { pollMs: checkNumber('pollMs', pollMs, { min: 1 }) }),
-      ...(callTimeoutMs !== undefined && { callTimeoutMs: checkNumber('callTimeoutMs', callTimeoutMs, { min: 1 }) }),
-    },
-  );
+  const connections = { database: checkDatabase(database), listen: undefined, log: options.log };
+  if (database.dialect !== 'postgres') return sqlStoreOn(connections, { ...options, prefix });
+  return sqlStoreOn(connections, { ...options, prefix }, (create) => createUnlessOtherStore(opening, create));
+}
+
+/** The same store on connections that other engines use too. */
+export function sqlStoreOn(
+  connections: Connections,
+  options: Omit<SqlStoreOptions, 'database'> & { readonly prefix: string },
+  aroundCreation?: (create: () => Promise<void>) => Promise<void>,
+): SqlStore {
+  const { prefix, pollMs, callTimeoutMs } = options;
+  const engine = new SqlStoreEngine(connections, {
+    prefix,
+    clock: checkClock(options.clock),
+    report: reporter(options, 'the store has lost data'),
+    ...(aroundCreation && { aroundCreation }),
+    ...(pollMs !== undefined && { pollMs: checkNumber('pollMs', pollMs, { min: 1 }) }),
+    ...(callTimeoutMs !== undefined && { callTimeoutMs: checkNumber('callTimeoutMs', callTimeoutMs, { min: 1 }) }),
+  });
   return Object.assign(createStore(engine, pickOptions(options, STORE_KEYS)), {
     schema: engine.access.schema,
     createTables: () => engine.access.createTables(),

@@ -2,6 +2,7 @@ import { QuorateError } from '../../../base/core/errors.js';
 import { withLimit } from '../../../base/waiting/index.js';
 import { hasTable } from '../../../io/sql/create.js';
 import type { Database } from '../../../io/sql/database.js';
+import { locate } from '../../../io/sql/locate.js';
 import type { Query } from '../../../io/sql/query.js';
 import { openPool, type OpenedDatabase, type PoolSettings } from '../../../services/app/node/databases.js';
 import { wrong } from '../shell.js';
@@ -21,9 +22,16 @@ export function openDatabase(address: string): Promise<OpenedDatabase> {
 }
 
 /** An engine would create the table, also for a misspelt prefix. @throws QuorateError with code `missing-table` */
-export async function requireTable(database: Database, table: string, remedy: string): Promise<void> {
+export async function requireTable(
+  database: Database,
+  table: string,
+  remedy: string,
+  findQualifier = async (query: Query): Promise<string> =>
+    (await locate(database, query, table, false, { log() {} })).qualifier,
+): Promise<void> {
   const limit = { clock: database.clock, what: 'the database', ...LIMIT };
-  const look = (query: Query): Promise<boolean> => hasTable(database.dialect, query, table);
+  const look = async (query: Query): Promise<boolean> =>
+    hasTable(database.dialect, query, (await findQualifier(query)) + table);
   if (await withLimit(limit, () => database.connection(look))) return;
   throw new QuorateError('missing-table', `the database has no table ${table}; ${remedy}`);
 }

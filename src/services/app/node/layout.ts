@@ -1,0 +1,177 @@
+/** Where the tables of an app are in a database, and which kind of store it has. */
+import { QuorateError } from '../../../base/core/errors.js';
+import { warn, type LogOptions } from '../../../base/core/report.js';
+import { END_IF_SILENT } from '../../../io/sql/access.js';
+import { localBounds, type Database } from '../../../io/sql/database.js';
+import { faultOf } from '../../../io/sql/errors.js';
+import { findInPostgres, qualifierIn } from '../../../io/sql/locate.js';
+import { setsUpConnections } from '../../../io/sql/pools.js';
+import { readPostgresUrl } from '../../../io/sql/postgres-url.js';
+import type { Query, Row } from '../../../io/sql/query.js';
+import { textOrNull } from '../../../io/sql/template.js';
+import { creation } from '../../coordination/postgres/schema.js';
+import { storeSchemaOf } from '../../coordination/sql/tables.js';
+import { tablesOf, type ServerPlace } from './place.js';
+
+/** What the user said about the place of an app. */
+export interface Naming {
+  readonly schema: string | undefined;
+  readonly prefix: string | undefined;
+  /** Whether the app is opened by a URL, and not on the user's own `Database`. */
+  readonly isUrl: boolean;
+}
+
+export function namingOf({ url, prefix }: ServerPlace): Naming {
+  return { schema: url.startsWith('postgres') ? readPostgresUrl(url).schema : undefined, prefix, isUrl: true };
+}
+
+export type Part = keyof ReturnType<typeof tablesOf>;
+
+export interface Layout {
+  /** The schema that has the tables of a part, or will get them. SQLite has none. */
+  readonly schemaOf: (part: Part) => string | undefined;
+  /** Whether the store is that of `connectPostgres`, in the schema that is named like the prefix. */
+  readonly hasStoreSchema: boolean;
+}
+
+/** What the catalog of PostgreSQL says about one schema. */
+interface Schema {
+  readonly name: string;
+  /** Its index in the search path. */
+  readonly position: number | null;
+  readonly writable: boolean;
+  /** Whether a role has its name, and so has it first in the default search path. */
+  readonly personal: boolean;
+  /** Whether it has the store of `connectPostgres`. */
+  readonly store: boolean;
+  /** The parts of this app that have tables in it, separated by spaces. */
+  readonly parts: string | null;
+}
+
+const SCHEMAS = `SELECT nspname::text AS name, array_position(current_schemas(false), nspname) AS position,
+    has_schema_privilege(n.oid, 'CREATE') AS writable, to_regrole(quote_ident(nspname)) IS NOT NULL AS personal,
+    EXISTS (SELECT FROM pg_proc WHERE pronamespace = n.oid AND proname = 'next_revision') AS store,
+    (SELECT string_agg(key, ' ') FROM json_each_text($1::text::json)
+      JOIN pg_class ON relname = value::name AND relnamespace = n.oid) AS parts
+  FROM pg_namespace n ORDER BY position, name`;
+
+/** Whether the schema `$1` can take a store without changing what any name means to the user's own statements. */
+const IS_FREE = `SELECT 1 WHERE to_regrole(quote_ident($1)) IS NULL AND current_setting('search_path') !~* ('\\m' || $1 || '\\M')
+  AND COALESCE((SELECT has_schema_privilege(n.oid, 'CREATE') AND NOT EXISTS (SELECT FROM pg_class WHERE relnamespace = n.oid)
+    FROM pg_namespace n WHERE nspname = $1), has_database_privilege(current_database(), 'CREATE'))`;
+
+const LOCK_TIMEOUT_MS = 5000;
+
+const has = (schema: Schema | undefined, part: Part): boolean => schema?.parts?.includes(part) === true;
+const hasApp = (schema: Schema): boolean =>
+  has(schema, 'jobs') && has(schema, 'streams') && has(schema, 'transactions');
+
+/** Finds the tables of an app. On PostgreSQL it also settles the kind of store, for all later processes. */
+export async function prepareLayout(database: Database, naming: Naming, owner: LogOptions): Promise<Layout> {
+  if (database.dialect !== 'postgres') {
+    const schema = await database.connection((query) => findSchema(database, query, naming));
+    return { schemaOf: () => schema, hasStoreSchema: false };
+  }
+  const look = (): Promise<Survey> => database.connection((query) => survey(database, query, naming));
+  let found = await look();
+  if (found.store === undefined) {
+    // Processes with different roles may choose differently, so only the first one chooses.
+    const choose = async (query: Query): Promise<void> => {
+      await query(`SELECT ${END_IF_SILENT}, pg_advisory_xact_lock(hashtext('quorate app'))`);
+      const { store, home } = await survey(database, query, naming);
+      if (store === undefined) await createStore(query, home, naming);
+    };
+    await database.transaction(choose, localBounds('BEGIN ISOLATION LEVEL READ COMMITTED')).catch((error: unknown) => {
+      if (faultOf(error) !== 'duplicate') throw error; // another opener was faster
+    });
+    found = await look();
+  }
+  const problem = problemOf(found, naming);
+  if (problem !== undefined) warn(owner, 'unsafe-setting', problem);
+  return { schemaOf: (part) => found.placeOf(part).name, hasStoreSchema: found.store === 'schema' };
+}
+
+/** The schema of an app, or the one that it would be created in. It changes nothing. */
+export async function findSchema(database: Database, query: Query, naming: Naming): Promise<string | undefined> {
+  if (database.dialect === 'sqlite') return undefined;
+  if (database.dialect === 'postgres') return (await survey(database, query, naming)).home.name;
+  return naming.schema ?? textOrNull((await query('SELECT DATABASE() AS name'))[0]?.['name']) ?? undefined;
+}
+
+interface Survey {
+  readonly home: Schema;
+  readonly placeOf: (part: Part) => Schema;
+  /** `undefined` if the app has no store yet. */
+  readonly store: 'tables' | 'schema' | undefined;
+  /** The other schemas that have an app with this prefix. */
+  readonly others: readonly Schema[];
+  /** The one among them that this process would use if `home` had no tables. */
+  readonly hidden: Schema | undefined;
+}
+
+async function survey(database: Database, query: Query, { schema, prefix = 'quorate' }: Naming): Promise<Survey> {
+  const names = tablesOf(prefix);
+  const tables = {
+    ...names,
+    store: `${names.store}_head`,
+    jobs: `${names.jobs}_jobs`,
+    streams: `${names.streams}_records`,
+  };
+  const located: Row =
+    schema === undefined ? await findInPostgres(query, tables.jobs, setsUpConnections(database)) : { schema };
+  const all = (await query(SCHEMAS, [JSON.stringify(tables)])) as unknown as readonly Schema[];
+  const named = (name: unknown): Schema | undefined => all.find((each) => each.name === name);
+  const onPath = all.filter(({ position }) => position !== null);
+  const first = 'schema' in located ? named(located['schema']) : onPath[0];
+  if (first === undefined) throw noSchema(schema);
+  const path = schema === undefined ? onPath : [first, ...all.filter(({ name }) => name === 'public')];
+  const ofStore = named(prefix)?.store === true ? named(prefix) : undefined;
+  // By creating the store's schema, version 0.3.0 may have put it in front of the app.
+  const isInFront = schema === undefined && first === ofStore;
+  const behind = isInFront ? path.find((each) => each !== first && hasApp(each)) : named(located['inherited']);
+  const home = isInFront && !has(first, 'jobs') ? (behind ?? first) : first;
+  const reach = home.writable ? path.slice(0, path.indexOf(home) + 1) : path;
+  const placeOf = (part: Part): Schema => (part === 'jobs' ? home : (reach.find((each) => has(each, part)) ?? home));
+  const others = all.filter((each) => each !== home && hasApp(each));
+  // A new app takes over a store of `connectPostgres`, unless that belongs to another app.
+  const usesSchema = ofStore !== undefined && (hasApp(home) || others.every((each) => has(each, 'store')));
+  const store = has(placeOf('store'), 'store') ? 'tables' : usesSchema ? 'schema' : undefined;
+  return { home, placeOf, store, others, hidden: others.find((each) => each === behind) };
+}
+
+/** Creates enough of a store that other processes find it. */
+async function createStore(query: Query, home: Schema, { prefix = 'quorate', isUrl }: Naming): Promise<void> {
+  // Compatibility: programs share the locks of an app through `connectPostgres` with the same URL.
+  const isUsual = isUrl && (home.writable ? home.name === 'public' : hasApp(home));
+  if (isUsual && (await query(IS_FREE, [prefix])).length > 0)
+    return void (await query(creation(prefix, LOCK_TIMEOUT_MS)));
+  if (!home.writable) {
+    const remedy = 'grant it CREATE on that schema, or open the app once with a role that has this permission';
+    throw new QuorateError(
+      'no-permission',
+      `this role may not create the app's tables in the schema ${home.name}; ${remedy}`,
+    );
+  }
+  await query(storeSchemaOf('postgres', qualifierIn('postgres', home.name) + tablesOf(prefix).store)[0]!);
+}
+
+function problemOf({ home, store, others, hidden }: Survey, naming: Naming): string | undefined {
+  const guide = 'docs/guide/engines/app-sql.md';
+  if (hidden !== undefined && hasApp(home))
+    return `this app has tables in two schemas: it uses those in ${home.name}, and does not see the jobs, records and sagas in ${hidden.name}; follow "Recover a split app" in ${guide}`;
+  const nearby = others.find(({ position, personal }) => position !== null || personal);
+  if (nearby !== undefined && !has(home, 'jobs') && naming.schema === undefined)
+    return `a new app is created in the schema ${home.name}, separate from the app in ${nearby.name}; if they should be one, name its schema as ${guide} shows`;
+  const sharer = others.find((each) => !has(each, 'store'));
+  if (sharer !== undefined && store === 'schema' && naming.prefix === undefined)
+    return `the apps in the schemas ${home.name} and ${sharer.name} share the store in the schema quorate; add prefix=quorate to the URL to keep it so, or separate them as ${guide} shows`;
+  return undefined;
+}
+
+function noSchema(name: string | undefined): QuorateError {
+  const problem =
+    name === undefined
+      ? 'no schema of the search path exists that this role may use'
+      : `the schema ${name} does not exist`;
+  return new QuorateError('wrong-server', `${problem}; check the name, or run CREATE SCHEMA first`);
+}

@@ -1,0 +1,183 @@
+import { execFile } from 'node:child_process';
+import { promisify } from 'node:util';
+import { createPool } from 'mysql2/promise';
+import pg from 'pg';
+import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { openApp } from '../../../src/entries/app.js';
+import { Mutex } from '../../../src/entries/coordination.js';
+import { connectPostgres } from '../../../src/entries/coordination/postgres.js';
+import { mysqlDatabase, postgresDatabase, type Database } from '../../../src/entries/sql.js';
+import { isInstalled } from '../../engines/installed.js';
+import { startMariadb } from '../../engines/mariadb.js';
+import { administer, startPostgres, type PostgresServer } from '../../engines/postgres.js';
+import { doubling, RULE } from './all-parts.js';
+import { expectOwnTransactions } from './own-transactions.js';
+
+const log = vi.fn();
+const warnings = (): string => JSON.stringify(log.mock.calls);
+const open = (place: string | Database) => openApp(place as string, { log });
+beforeEach(() => void log.mockClear());
+
+/** Leaves one item in each of the five parts, and returns how many of them were there already. */
+async function visit(place: string | Database): Promise<number> {
+  await using app = await open(place);
+  const found = [
+    await app.store.get('key'),
+    await app.jobs.queue('mails').get('job'),
+    ...(await app.sagas.operator.list()),
+  ];
+  let records = 0;
+  for await (const _ of app.streams.stream('sales').read()) records = 1;
+  const isLimited = !(await app.rateLimiter('visits', { ...RULE, limit: 1 }).allow('ann'));
+  await app.store.put('key', 'value');
+  await app.jobs.queue('mails').add(1, { id: 'job' });
+  await app.streams.stream('sales').append({ data: 1 });
+  await app.sagas.start(doubling, 'saga', 1);
+  return found.filter(Boolean).length + records + Number(isLimited);
+}
+
+describe.runIf(isInstalled('postgres'))('an app on PostgreSQL', () => {
+  let server: PostgresServer;
+  let count = 0;
+  beforeAll(async () => {
+    server = await startPostgres(true);
+    await administer(server.port, ...['shop', 'web'].map((role) => `CREATE ROLE ${role} LOGIN`));
+  });
+  afterAll(() => server.stop());
+  beforeEach(async () => void (await administer(server.port, `CREATE DATABASE d${++count} OWNER shop`)));
+
+  const at = (role: string, query = ''): string => `postgres://${role}@127.0.0.1:${server.port}/d${count}?${query}`;
+  const path = (schemas: string): string => `options=${encodeURIComponent(`-c search_path=${schemas}`)}`;
+  function poolOf(role: string, max = 10): pg.Pool {
+    const pool = new pg.Pool({ connectionString: at(role), max });
+    onTestFinished(() => pool.end());
+    return pool;
+  }
+  const run = (text: string, role = 'postgres') => poolOf(role).query(text.replace('$db', `d${count}`));
+  const GRANT = 'GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA public TO web';
+  const schema = (name: string): string => `CREATE SCHEMA "${name}" AUTHORIZATION shop;`;
+
+  it.each([
+    ['its role is named like its prefix', 'prefix=shop', '', ''],
+    ['its prefix is on the search path', `prefix=work&${path('work,public')}`, '', ''],
+    ['its prefix is the schema of a table named store', 'prefix=public', 'CREATE TABLE store (id int)', ''],
+    ['its role gets a schema', '', '', schema('shop')],
+    ['its role gets a search path', '', schema('a'), 'ALTER ROLE shop IN DATABASE $db SET search_path = a, public'],
+    ['its database gets a search path', '', schema('a'), 'ALTER DATABASE $db SET search_path = a, public'],
+    ['its schema needs quotes', 'schema=My-Shop', schema('My-Shop'), ''],
+    ['it may not create schemas', '', 'REVOKE CREATE ON DATABASE $db FROM shop', 'GRANT ALL ON DATABASE $db TO shop'],
+  ])('finds its data again if %s', async (_, query, before, between) => {
+    await run(before);
+    await visit(at('shop', query));
+    await run(between);
+    expect([await visit(at('shop', query)), warnings()]).toEqual([5, '[]']);
+  });
+
+  it.each(['', 'CREATE SCHEMA AUTHORIZATION web'])(
+    'needs only to read and write after a migration: %s',
+    async (more) => {
+      await (await open(postgresDatabase(poolOf('shop')))).close();
+      await run(`${GRANT}; ${more}`);
+      await visit(at('web'));
+      expect([await visit(at('shop')), warnings()]).toEqual([5, '[]']);
+    },
+  );
+
+  it.each([path('staging'), 'schema=staging'])('shares nothing with an app at %s', async (query) => {
+    await run(schema('staging'));
+    await visit(at('shop'));
+    expect([await visit(at('shop', query)), await visit(at('shop', query)), warnings()]).toEqual([0, 5, '[]']);
+  });
+
+  it("hides none of the user's tables", async () => {
+    await run('CREATE TABLE sessions AS SELECT 1 AS own', 'shop');
+    await visit(at('shop', 'prefix=shop'));
+    expect((await run('SELECT * FROM sessions', 'shop')).rows).toEqual([{ own: 1 }]);
+  });
+
+  it('has one store if it is first opened by a URL and on a pool at once', async () => {
+    const apps = await Promise.all([at('shop'), postgresDatabase(poolOf('shop')), at('shop')].map(open));
+    const locks = await Promise.all(apps.map(({ store }) => new Mutex(store, 'books').tryLock()));
+    await Promise.all(apps.map((app) => app.close()));
+    expect(locks.filter(Boolean).length).toBeLessThanOrEqual(1);
+  });
+
+  it('names a missing schema', async () => {
+    await expect(open(at('shop', 'schema=typo'))).rejects.toThrow('the schema typo does not exist');
+  });
+
+  it('joins transactions on a pool of one connection, and leaves it open', async () => {
+    const pool = poolOf('shop', 1);
+    const app = await open(postgresDatabase(pool));
+    await expectOwnTransactions(app);
+    await app.close();
+    expect((await pool.query('SELECT FROM orders')).rowCount).toBe(3);
+  });
+
+  it('lends its own pool, on which strings and arrays have the types that the server expects', async () => {
+    await using app = await open(at('shop'));
+    await expectOwnTransactions(app);
+    const [row] = await app.database!.connection((query) => query('SELECT $1::int[] AS ids', [[1, 2]]));
+    expect(row).toEqual({ ids: [1, 2] });
+  });
+
+  it('renews a lock while the user holds its whole pool', async () => {
+    await using app = await openApp(at('shop'), { poolSize: 4 });
+    const lock = await new Mutex(app.store, 'kept', { ttlMs: 2000 }).lock();
+    await Promise.all([1, 2, 3, 4].map(() => app.database!.connection((query) => query('SELECT pg_sleep(2.2)'))));
+    expect(lock.signal.aborted).toBe(false);
+  });
+
+  describe('whose store is in a schema that is named like its role', () => {
+    beforeEach(async () => {
+      await (await connectPostgres({ url: at('shop'), schema: 'shop' })).close();
+      await visit(at('shop', `prefix=shop&${path('public')}`));
+    });
+
+    it.each(['', path('shop,public')])('keeps its tables behind that schema: %s', async (query) => {
+      expect([await visit(at('shop', `prefix=shop&${query}`)), warnings()]).toEqual([5, '[]']);
+    });
+
+    it('reports a split, and recovers as the guide says', async () => {
+      const [oldUrl, newUrl] = [at('shop', `prefix=shop&${path('public')}`), at('shop', 'prefix=shop&schema=shop')];
+      await (await open(newUrl)).close();
+      await run('DROP TABLE shop.shop_store_head');
+      await using split = await open(at('shop', 'prefix=shop'));
+      expect(warnings()).toMatch(/uses those in shop, and does not see .* in public/);
+      await split.jobs.queue('mails').add(2);
+      log.mockClear();
+
+      const command = ['--import', 'tsx', 'src/tools/cli/main.ts', 'jobs', 'move', '--to', newUrl];
+      await promisify(execFile)(process.execPath, command, { env: { ...process.env, QUORATE_URL: oldUrl } });
+      const old = await open(oldUrl);
+      old.sagas.work([doubling]);
+      await old.sagas.send('saga', 'more', 10);
+      expect(await old.sagas.result('saga')).toBe(12);
+      const handle = vi.fn();
+      old.streams.stream('sales').consume('revenue', handle);
+      await old.streams.stream('sales').group('revenue').untilCaughtUp();
+      await old.close();
+      await run('DROP TABLE public.shop_transactions, public.shop_transactions_steps');
+
+      await using app = await open(at('shop', 'prefix=shop'));
+      const { waiting } = await app.jobs.queue('mails').counts();
+      expect([waiting, handle.mock.calls.length, (await app.store.get('key'))?.text, warnings()]).toEqual([
+        2,
+        1,
+        'value',
+        '[]',
+      ]);
+    });
+  });
+});
+
+it.runIf(isInstalled('mariadb'))('an app on a MariaDB pool is the app of its URL, and joins transactions', async () => {
+  const server = await startMariadb();
+  onTestFinished(() => server.stop());
+  const url = `mysql://root@127.0.0.1:${server.port}/test`;
+  const pool = createPool(url);
+  onTestFinished(() => pool.end());
+  expect([await visit(url), await visit(mysqlDatabase(pool))]).toEqual([0, 5]);
+  await using app = await open(mysqlDatabase(pool));
+  await expectOwnTransactions(app);
+});

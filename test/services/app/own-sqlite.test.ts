@@ -1,0 +1,73 @@
+import { copyFileSync, existsSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import Sqlite from 'libsql';
+import { describe, expect, it, vi } from 'vitest';
+import { openApp } from '../../../src/entries/app.js';
+import { sqliteDatabase } from '../../../src/entries/sql.js';
+import { temporaryDirectory } from '../../io/storage/temporary-place.js';
+import { expectOwnTransactions } from './own-transactions.js';
+
+describe("an app on the user's SQLite handle", () => {
+  it('joins transactions of the user, and leaves the handle open', async () => {
+    const handle = new Sqlite(':memory:');
+    const app = await openApp(sqliteDatabase(handle));
+    await expectOwnTransactions(app);
+    await app.close();
+    expect(handle.prepare('SELECT * FROM orders').all()).toHaveLength(3);
+  });
+
+  it('does not read a transaction that the user later rolls back', async () => {
+    const handle = new Sqlite(':memory:');
+    const database = sqliteDatabase(handle);
+    await using app = await openApp(database);
+    await app.store.put('key', 'kept');
+    handle.exec('BEGIN; DELETE FROM quorate_store_entries');
+    const reserve = vi.spyOn(database, 'reserve');
+    const reading = app.store.get('key');
+    await expect.poll(() => reserve.mock.calls.length).toBeGreaterThan(1);
+    handle.exec('ROLLBACK');
+    expect((await reading)?.text).toBe('kept');
+  });
+
+  it('does not roll back statements that the user runs during a call', async () => {
+    const handle = new Sqlite(':memory:');
+    await using app = await openApp(sqliteDatabase(handle));
+    handle.exec('CREATE TABLE orders (id integer)');
+    const refused = app.store.put('key', 'value', { ifRevision: 7n }).catch(() => {});
+    for (let id = 0; id < 300; id++) await Promise.resolve(handle.exec(`INSERT INTO orders VALUES (${id})`));
+    await refused;
+    expect(handle.prepare('SELECT * FROM orders').all()).toHaveLength(300);
+  });
+
+  it('is separate from an app with another prefix', async () => {
+    const database = sqliteDatabase(new Sqlite(':memory:'));
+    await using live = await openApp(database);
+    await using staging = await openApp(database, { prefix: 'staging' });
+    await live.store.put('bank', 'real');
+    expect(await staging.store.get('bank')).toBeNull();
+  });
+
+  it('names the wrapper that a bare handle needs', async () => {
+    await expect(openApp(new Sqlite(':memory:') as never)).rejects.toThrow('sqliteDatabase');
+  });
+});
+
+describe('an app on a sqlite: URL', () => {
+  it('lends its database', async () => {
+    await using app = await openApp('sqlite::memory:');
+    await expectOwnTransactions(app);
+  });
+
+  it('keeps its commits on disk after another driver has deleted the write-ahead log', async () => {
+    const file = join(await temporaryDirectory(), 'app.db');
+    const log = vi.fn();
+    await using app = await openApp(`sqlite:${file}`, { log });
+    await app.database!.connection((query) => query('PRAGMA wal_checkpoint(TRUNCATE)'));
+    for (const suffix of ['-wal', '-shm']) rmSync(file + suffix);
+    await app.store.put('key', 'kept');
+    for (const suffix of ['', '-wal']) if (existsSync(file + suffix)) copyFileSync(file + suffix, `${file}2${suffix}`);
+    await using afterCrash = await openApp(`sqlite:${file}2`);
+    expect((await afterCrash.store.get('key'))?.text).toBe('kept');
+    expect(log).toHaveBeenCalledOnce();
+  });
+});
