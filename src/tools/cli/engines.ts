@@ -5,7 +5,7 @@ import type { ConnectStoreOptions } from '../../services/coordination/node/membe
 import { wrong, type parseOptions } from './shell.js';
 import { appUrlOf, STORE_OPTIONS, storeChoice, warnOfIgnoredUrl, type StoreChoice } from './store/choice.js';
 import { connectionOf, given } from './store/connect.js';
-import { LIMIT, openDatabase, requireTable } from './transactions/load.js';
+import { LIMIT, openDatabase, requireTable, schemaWith } from './transactions/load.js';
 
 /** How a call names an engine of jobs or streams. */
 export const ENGINE_OPTIONS = { ...STORE_OPTIONS, database: { type: 'string' }, prefix: { type: 'string' } } as const;
@@ -48,7 +48,7 @@ export interface Engines<Opened> {
   readonly kept: string;
   /** The usual prefix in a database, and what follows it in the name of one table. */
   readonly tables: readonly [prefix: string, table: string];
-  readonly sql: (options: Limited<{ database: Database; prefix: string }>) => Opened;
+  readonly sql: (options: Limited<{ database: Database; prefix: string }>, schema?: string) => Opened;
   /** `null` unless the call names an app on a server. */
   readonly app: (choice: StoreChoice) => Promise<Opened | null>;
   readonly members: (options: Limited<ConnectStoreOptions>, choice: StoreChoice) => Promise<Opened>;
@@ -67,15 +67,17 @@ export async function withEngine<Opened extends AsyncDisposable, Result>(
     await using opened = (await engines.app(at)) ?? (await connect(at, engines));
     return await use(opened);
   }
-  const { database, close } = await openDatabase(at.database);
+  const pool = await openDatabase(at.database);
   try {
     const { prefix = engines.tables[0] } = at;
-    await using opened = engines.sql({ database, prefix, ...LIMIT });
+    const table = `${prefix}_${engines.tables[1]}`;
+    const schema = await schemaWith(pool, table);
+    await using opened = engines.sql({ database: pool.database, prefix, ...LIMIT }, schema);
     const remedy = `name the prefix of your ${engines.kept} with --prefix, or run your program once to create the tables`;
-    await requireTable(database, `${prefix}_${engines.tables[1]}`, remedy);
+    if (schema === undefined) await requireTable(pool.database, table, remedy);
     return await use(opened);
   } finally {
-    await close();
+    await pool.close();
   }
 }
 

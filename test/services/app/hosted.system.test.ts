@@ -1,11 +1,13 @@
 import { createRequire } from 'node:module';
 import { build } from 'esbuild';
-import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { openApp } from '../../../src/entries/app.js';
 import { isInstalled } from '../../engines/installed.js';
 import { startMariadb } from '../../engines/mariadb.js';
 import { administer, postgresUrl, startPgbouncer, startPostgres, type PostgresServer } from '../../engines/postgres.js';
 import { writeTlsFiles } from '../../engines/tls-files.js';
 import { freePorts } from '../../process/free-ports.js';
+import { quorate } from '../../tools/cli/in-process.js';
 import type * as Program from './hosted-program.js';
 
 let files: Awaited<ReturnType<typeof writeTlsFiles>>;
@@ -38,6 +40,18 @@ describe.runIf(isInstalled('postgres') && isInstalled('pgbouncer'))('hosted Post
     pooler = await startPgbouncer(server.port);
   });
   afterAll(() => Promise.all([pooler.stop(), standby.stop(), server.stop()]));
+
+  it('has commands that find the tables of a schema through a pooler', async () => {
+    await administer(server.port, 'CREATE SCHEMA "Shop"');
+    const url = urlWith('schema=Shop', pooler);
+    await using app = await openApp(url, { log() {} });
+    await app.jobs.queue('mails').add(1);
+    expect((await quorate('jobs', 'add', 'mails', '2', '--id', 'b', '--database', url)).out).toBe('added b\n');
+    expect(await quorate('transactions', 'list', '--database', url)).toMatchObject({ code: 0 });
+    vi.stubEnv('QUORATE_URL', url);
+    onTestFinished(() => void vi.unstubAllEnvs());
+    expect((await quorate('jobs', 'add', 'mails', '3', '--id', 'c')).out).toBe('added c\n');
+  });
 
   describe.each(['postgres', 'postgres3', 'pg'])('with %s', (driver) => {
     beforeAll(() => bundleWith(driver));

@@ -1,7 +1,8 @@
+import { borrowed } from '../../../io/sql/access.js';
 import type { Jobs } from '../../../services/jobs/jobs.js';
 import { connectJobs } from '../../../services/jobs/node/member.js';
 import { connectRedisJobs } from '../../../services/jobs/redis/connect.js';
-import { sqlJobs } from '../../../services/jobs/sql/sql-jobs.js';
+import { SqlJobs } from '../../../services/jobs/sql/sql-jobs.js';
 import { partOnMembers, partOnServer } from '../app.js';
 import type { Engines } from '../engines.js';
 import { wrong } from '../shell.js';
@@ -9,7 +10,7 @@ import { wrong } from '../shell.js';
 export const JOB_ENGINES: Engines<Jobs> = {
   kept: 'queues',
   tables: ['quorate_jobs', 'jobs'],
-  sql: sqlJobs,
+  sql: (options, schema) => new SqlJobs({ ...borrowed(options.database), schema }, options),
   app: (choice) => partOnServer('jobs', choice),
   members: (options, choice) => partOnMembers('jobs', choice, options, connectJobs),
   redis: connectRedisJobs,

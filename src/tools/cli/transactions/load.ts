@@ -35,3 +35,11 @@ export async function requireTable(
   if (await withLimit(limit, () => database.connection(look))) return;
   throw new QuorateError('missing-table', `the database has no table ${table}; ${remedy}`);
 }
+
+/** The URL's `?schema=`, if the table is in it. Behind a pooler, that schema is not on the search path. */
+export async function schemaWith({ database, schema }: OpenedDatabase, table: string): Promise<string | undefined> {
+  if (schema === undefined || table.includes('.')) return undefined;
+  const limit = { clock: database.clock, what: 'the database', ...LIMIT };
+  const look = (query: Query): Promise<boolean> => hasTable(database.dialect, query, `"${schema}".${table}`);
+  return (await withLimit(limit, () => database.connection(look))) ? schema : undefined;
+}

@@ -1,4 +1,5 @@
 import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
+import { qualifierIn } from '../../../io/sql/locate.js';
 import { connect } from '../../../replication/state/node/connect.js';
 import type { ConnectStoreOptions } from '../../../services/coordination/node/member.js';
 import { listStuckFirst, TransactionOperator } from '../../../services/transaction/coordinator/operator.js';
@@ -11,7 +12,7 @@ import { helpOf } from '../help.js';
 import type { Streams } from '../shell.js';
 import { connectionOf } from '../store/connect.js';
 import type { ChangeCommand, PlaceChoice, TransactionCommand } from './arguments.js';
-import { openDatabase } from './load.js';
+import { openDatabase, schemaWith } from './load.js';
 import { runNodeCommand } from './nodes.js';
 import { historyText, listText, meaningText, outcomeText } from './text.js';
 
@@ -101,9 +102,11 @@ async function openTransactions(choice: PlaceChoice): Promise<{ store: Transacti
       (await partOnMembers('transactions', choice, await connectionOf(choice), connectAlone));
     return { store, close: () => store[Symbol.asyncDispose]() };
   }
-  const { database, close } = await openDatabase(address);
+  const pool = await openDatabase(address);
+  const { database, close } = pool;
   try {
-    return { store: new TransactionTable(database, { table }), close };
+    const qualifier = qualifierIn(database.dialect, await schemaWith(pool, table));
+    return { store: new TransactionTable(database, { table: qualifier + table }), close };
   } catch (error) {
     await close();
     throw error;
