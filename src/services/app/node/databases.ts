@@ -82,7 +82,13 @@ const postgresDrivers: Drivers = {
   }),
   pg: withSearchPath(async (url, settings) => {
     const config = { max: settings.maxConnections, connectionTimeoutMillis: CONNECT_MS };
-    const pool = createPgPool(await loadPg(), readUrlTls(url, checkEngineTls(settings.tls)), config);
+    // Compatibility: given only files, this driver verifies the certificate and its name.
+    const hasOnlyFiles = /[?&]ssl(root)?cert=/.test(url) && !/[?&](ssl(mode|accept)?|uselibpqcompat)=/.test(url);
+    const pool = createPgPool(
+      await loadPg(),
+      readUrlTls(hasOnlyFiles ? `${url}&sslmode=verify-full` : url, checkEngineTls(settings.tls)),
+      config,
+    );
     return { ...borrowed(postgresDatabase(pool, pickOptions(settings, 'clock'))), close: () => pool.end() };
   }),
 };
