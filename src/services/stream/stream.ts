@@ -208,6 +208,7 @@ export class Stream<Input = unknown, Data = Input> {
   group(name: string, options: GroupOptions = {}): Group<Input> {
     const table = tableOf(
       checkOptionKeys('group', Object(options) as GroupOptions, 'database table', this.#log.link.reporting),
+      this.#log.link.engine,
     );
     return new Group(this.#parts, checkGroupName(name), table);
   }

@@ -102,6 +102,21 @@ describe.runIf(isInstalled('postgres'))('an app on PostgreSQL', () => {
     expect(locks.filter(Boolean).length).toBeLessThanOrEqual(1);
   });
 
+  it.each([true, false])('keeps the positions of a consumer on any pool (first on its own: %s)', async (isOwn) => {
+    await run(schema('staging'));
+    const [pool, handle] = [postgresDatabase(poolOf('shop')), vi.fn()];
+    for (const round of [1, 2, 3]) {
+      await using app = await (round === 2
+        ? openApp(pool, { prefix: 'staging.quorate' })
+        : open(at('shop', 'schema=staging')));
+      const [sales, database] = [app.streams.stream('sales'), round === 1 && !isOwn ? pool : app.database!];
+      await sales.append({ data: round });
+      sales.consume('revenue', handle, { database });
+      await sales.group('revenue', { database }).untilCaughtUp();
+    }
+    expect(handle).toHaveBeenCalledTimes(3);
+  });
+
   it('names a missing schema', async () => {
     await expect(open(at('shop', 'schema=typo'))).rejects.toThrow('the schema typo does not exist');
   });

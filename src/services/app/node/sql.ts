@@ -12,6 +12,7 @@ import { postgresStoreOn } from '../../coordination/postgres/connect.js';
 import { sqlStoreOn } from '../../coordination/sql/sql-store.js';
 import { LINK_KEYS } from '../../engine-client/link.js';
 import { SqlJobs } from '../../jobs/sql/sql-jobs.js';
+import { namedSchemas } from '../../stream/groups/rules.js';
 import { SqlStreams } from '../../stream/sql/sql-streams.js';
 import { TransactionTable } from '../../transaction/store/table.js';
 import { COMMON_KEYS, type AppEngine } from '../app.js';
@@ -67,6 +68,9 @@ function openParts(pool: Connections, naming: Naming, options: AppOptions): Prom
     const tableOf = (part: Part): string => qualifierIn(database.dialect, schemaOf(part)) + tables[part];
     const jobs = new SqlJobs(poolFor('jobs'), { ...link, prefix: tables.jobs });
     const streams = new SqlStreams(poolFor('streams'), { ...link, prefix: tables.streams });
+    const { forUser = database } = pool;
+    if (naming.schema !== undefined)
+      namedSchemas.set(streams.engine, { database: forUser, qualifier: qualifierIn(database.dialect, naming.schema) });
     const ofSagas = besideEngines(database, Math.max(1, size - shareOf(size)));
     const transactions = new TransactionTable(ofSagas, { table: tableOf('transactions') });
     const inTables = hasStoreSchema ? undefined : sqlStoreOn(poolFor('store'), { ...ofStore, prefix: tables.store });

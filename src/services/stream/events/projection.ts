@@ -91,7 +91,10 @@ export class Projection<Written = unknown, Event = Written> {
     this.name = name;
     this.#stream = stream;
     this.#versions = new Versions(this.#log.link, name);
-    this.#table = tableOf(checkOptionKeys('Projection', checkOptions('options', options), 'database table'));
+    this.#table = tableOf(
+      checkOptionKeys('Projection', checkOptions('options', options), 'database table'),
+      this.#log.link.engine,
+    );
   }
 
   /**

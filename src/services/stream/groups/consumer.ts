@@ -79,7 +79,7 @@ export class Consumer implements AsyncDisposable {
   ) {
     const { link, name: stream } = parts.appender.log;
     const { clock } = link;
-    const checked = warningTo(link.warnOnce, () => rulesOf(options, link.newId(), link.defaultAttempts));
+    const checked = warningTo(link.warnOnce, () => rulesOf(options, link.newId(), link.defaultAttempts, link.engine));
     const rules = { ...checked, mayGiveUp };
     const reporting = link.reportingOf(options);
     const report = reporter<[FailedRecord]>(reporting, 'a record failed', (record) => ({ ...record }));

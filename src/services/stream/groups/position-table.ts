@@ -58,9 +58,11 @@ export class PositionTable {
   #table: string;
   #isThere = false;
   readonly #logging: LogOptions;
+  readonly #qualifier: string | undefined;
 
-  /** @throws InvalidOptionError */
-  constructor(database: Database, name: string, { log }: LogOptions = {}) {
+  /** @param qualifier - of the app's schema, if the user named one @throws InvalidOptionError */
+  constructor(database: Database, name: string, { log }: LogOptions = {}, qualifier?: string) {
+    this.#qualifier = qualifier;
     this.#logging = { log };
     this.database = checkDatabase(database);
     this.#table = checkTable('table', name);
@@ -82,7 +84,7 @@ export class PositionTable {
     note: Note = {},
   ): Promise<StoredOffset & Resumption> {
     const { database } = this;
-    if (!this.#isThere) await this.prepare();
+    if (!this.#isThere) await this.prepare(claim.name);
     const table = this.#table;
     this.#isThere = false; // until the statements show it
     const owner = database.dialect === 'mysql' ? `CONCAT($2, ${LAST})` : `$2 || ${LAST}`;
@@ -130,7 +132,10 @@ export class PositionTable {
     const { database } = this;
     const names = Array.from({ length: stream.partitions }, (_, partition) => rowName(stream, group, partition));
     const marks = names.map((_, at) => `$${at + 1}`).join(', ');
-    const select = statement(database.dialect, `SELECT name, place FROM ${this.#table} WHERE name IN (${marks})`);
+    const select = statement(
+      database.dialect,
+      `SELECT name, place FROM ${await this.#tableFor(names[0]!)} WHERE name IN (${marks})`,
+    );
     try {
       // The open transaction of SQLite may be waiting for this read. If it ends first, a connection serves.
       const open = this.#isThere ? database.openTransaction : undefined;
@@ -182,12 +187,32 @@ export class PositionTable {
     await this.#run(query, insert, claim, offset);
   }
 
-  /** Creates the table if it is missing, and finds its schema. */
-  async prepare(): Promise<void> {
-    const name = this.#table;
+  /** Creates the table if it is missing, and finds its schema. @param row - the name of any row of the group */
+  async prepare(row: string): Promise<void> {
+    const [before, name] = [this.#table, await this.#tableFor(row)];
     const schema = positionSchemaOf(this.database.dialect, name);
     const { qualifier } = await prepareLocated(this.database, schema, undefined, this.#logging);
-    if (this.#table === name) this.#table = qualifier + name;
+    if (this.#table === before) this.#table = qualifier + name;
+  }
+
+  /** A group starts in its app's schema. One that began on a separate pool stays in the table that has its positions. */
+  async #tableFor(row: string): Promise<string> {
+    const [{ database }, name] = [this, this.#table];
+    if (this.#qualifier === undefined || name.includes('.')) return name;
+    const group = row.replace(/\d+$/, '');
+    const candidates = [this.#qualifier + name, name, ...(database.dialect === 'postgres' ? [`public.${name}`] : [])];
+    for (const table of candidates) {
+      const select = statement(
+        database.dialect,
+        `SELECT 1 FROM ${table} WHERE substr(name, 1, ${group.length}) = $1 LIMIT 1`,
+      );
+      try {
+        if ((await database.connection((query) => select(query, group))).length > 0) return table;
+      } catch (error) {
+        if (!isQuorateError(error, 'missing-table') && !isQuorateError(error, 'no-permission')) throw error;
+      }
+    }
+    return candidates[0]!;
   }
 
   #run(query: Query, text: string, claim: Claim, ...values: readonly unknown[]): Promise<readonly Row[]> {

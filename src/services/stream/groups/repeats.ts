@@ -34,7 +34,7 @@ export class Repeats {
   async add(dead: Log, positions: Offsets, signal: AbortSignal): Promise<void> {
     const range = await deadLogOf(dead, this.#group, signal);
     if (range === undefined) return;
-    await this.#table.prepare();
+    await this.#table.prepare(rowName(this.#stream, this.#group, 0));
     for (let { from } = range; from < range.until;) {
       const page = await dead.call(signal, (info, signal) => dead.read(info, 0, from, signal));
       for (const letter of page.records.map(openLetter)) {

@@ -131,11 +131,19 @@ export interface GroupOptions {
   readonly table?: string;
 }
 
+/** By stream engine: the database of an app whose schema is named, and that schema as it stands before a table. */
+export const namedSchemas = /* @__PURE__ */ new WeakMap<
+  object,
+  { readonly database: Database; readonly qualifier: string }
+>();
+
 /** @throws InvalidOptionError */
-export function tableOf(options: GroupOptions & LogOptions): PositionTable | undefined {
+export function tableOf(options: GroupOptions & LogOptions, engine?: object): PositionTable | undefined {
   const { table = 'quorate_stream_positions' } = options;
   const hasDatabase = 'database' in options || 'table' in options; // an undefined one must not lose exactly once
-  return hasDatabase ? new PositionTable(options.database!, table, options) : undefined;
+  const app = engine && namedSchemas.get(engine);
+  const qualifier = app?.database === options.database && !table.includes('.') ? app?.qualifier : undefined;
+  return hasDatabase ? new PositionTable(options.database!, table, options, qualifier) : undefined;
 }
 
 /** The options of a consumer, checked. */
@@ -145,7 +153,12 @@ export interface ConsumerRules extends BackOff, Required<Omit<ConsumeOptions, 'o
 }
 
 /** @throws InvalidOptionError */
-export function rulesOf(options: Partial<ConsumeInOptions>, newId: string, defaultAttempts = 10): ConsumerRules {
+export function rulesOf(
+  options: Partial<ConsumeInOptions>,
+  newId: string,
+  defaultAttempts = 10,
+  engine?: object,
+): ConsumerRules {
   const keys =
     'from concurrency maxAttempts backoffMs maxBackoffMs timeoutMs maxStuckMs whenTrimmed ttlMs drainMs id database table onError log';
   checkOptionKeys('consume', checkOptions('options', options), keys);
@@ -158,7 +171,7 @@ export function rulesOf(options: Partial<ConsumeInOptions>, newId: string, defau
     id = newId,
   } = options;
   const { whenTrimmed = 'stop' } = options;
-  const table = tableOf(options);
+  const table = tableOf(options, engine);
   const { concurrency = table === undefined ? 16 : 4, maxBackoffMs = Math.max(60_000, backoffMs) } = options;
   if (!['stop', 'skip'].includes(whenTrimmed))
     throw new InvalidOptionError('whenTrimmed', whenTrimmed, "'stop' or 'skip'");
