@@ -23,6 +23,7 @@ const RECONNECTS = { backoffMs: 50, maxBackoffMs: 1000 };
 /** Types of PostgreSQL, by their numbers: without them each statement would be described first, which takes a round trip. */
 const TEXT = 25;
 const BYTEA = 17;
+const UNKNOWN = 705;
 
 /** URL parameters that version 3 would send to the server. */
 const SINCE_VERSION_4 = /^(channel_binding|query_timeout|host|port|user|password|dbname)$/;
@@ -220,8 +221,9 @@ function optionsOfVersion3({ url, ssl }: SecuredUrl): object {
 
 /** The server infers the types of other values, such as numbers. */
 function typed(sql: postgres.Sql, values: readonly unknown[], infersAll = false): never[] {
-  if (infersAll) return values as never[];
   return values.map((value) => {
+    // As `pg` does. Left to this driver, a string of JSON would be encoded twice.
+    if (infersAll && ['string', 'number', 'bigint'].includes(typeof value)) return sql.typed(String(value), UNKNOWN);
     if (typeof value === 'string') return sql.typed(value, TEXT);
     return isBytes(value) ? sql.typed(value, BYTEA) : value;
   }) as never[];

@@ -132,8 +132,10 @@ describe.runIf(isInstalled('postgres'))('an app on PostgreSQL', () => {
   it('lends its own pool, on which strings and arrays have the types that the server expects', async () => {
     await using app = await open(at('shop'));
     await expectOwnTransactions(app);
-    const [row] = await app.database!.connection((query) => query('SELECT $1::int[] AS ids', [[1, 2]]));
-    expect(row).toEqual({ ids: [1, 2] });
+    const [row] = await app.database!.connection((query) =>
+      query('SELECT $1::int[] AS ids, $2::jsonb AS json', [[1, 2], '[3]']),
+    );
+    expect(row).toEqual({ ids: [1, 2], json: [3] });
   });
 
   it('renews a lock while the user holds its whole pool', async () => {

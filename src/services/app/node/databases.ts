@@ -104,6 +104,7 @@ const mysqlDrivers: Drivers = {
       uri: url,
       connectionLimit: settings.maxConnections,
       connectTimeout: CONNECT_MS,
+      supportBigNumbers: true, // or a large BIGINT of the user's would be rounded
       ...(typeof ssl === 'object' && { ssl }),
     });
     return { ...borrowed(mysqlDatabase(pool, pickOptions(settings, 'clock'))), close: () => pool.end() };

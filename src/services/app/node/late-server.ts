@@ -9,7 +9,8 @@ import type { AppOptions } from './options.js';
 const BACK_OFF = { backoffMs: 100, maxBackoffMs: 1000 };
 
 /** A running app retries these, but at startup they mean a wrong URL. Several have no error code. */
-const MISCONFIGURED = /certificate\b|not support (SSL|secure)|insecure transport|Invalid URL|SASL:|no such database/i;
+const MISCONFIGURED =
+  /certificate\b|not support (SSL|secure)|insecure transport|Invalid URL|SASL:|channel.binding|no such database/i;
 
 function mayBeStarting(error: unknown): boolean {
   if (causesOf(error).some(({ message }) => MISCONFIGURED.test(message))) return false;
