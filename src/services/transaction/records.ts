@@ -18,6 +18,17 @@ export const EVENT = `${MARK}event `;
 /** Before a token: an operator asked for a retry during that claim. */
 export const RETRY = `${MARK}retry `;
 
+/** The name under which the transactions of a saga's version are stored, so that older code does not claim them. */
+export function storedName(name: string, version = 1): string {
+  return version === 1 ? name : `${name}${MARK}v${version}`;
+}
+
+/** The reverse of {@link storedName}. */
+export function parseStoredName(stored: string): { readonly name: string; readonly version: number } {
+  const [, name = stored, version = 1] = /^(.+)~v(\d+)$/s.exec(stored) ?? [];
+  return { name, version: Number(version) };
+}
+
 /** The name of the record which says that a step was confirmed or cancelled. */
 export function finishedMark(operation: 'confirm' | 'cancel', step: string): string {
   return `${MARK}${operation} ${step}`;

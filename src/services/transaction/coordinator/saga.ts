@@ -9,6 +9,7 @@ import {
 } from '../../../base/core/options.js';
 import { checkName } from '../../../io/sql/table.js';
 import type { Branch, BranchContext } from '../branch.js';
+import { storedName } from '../records.js';
 
 /** What the function of a step gets. */
 export interface StepContext extends BranchContext {
@@ -128,12 +129,24 @@ export interface SagaErrorOptions {
   readonly errors?: readonly (abstract new (...values: never[]) => Error)[];
 }
 
+/** Options of {@link saga} for deploying a changed function. */
+export interface SagaVersionOptions {
+  /**
+   * The version of the function, from 1 to 1000. Raise it when you add, remove or rename a step or a wait, and branch on
+   * `step.version`. A transaction stores the version that started it, and only processes with that version or a higher
+   * one run it. Operators see version 2 of `order` under the name `order~v2`.
+   *
+   * @defaultValue 1
+   */
+  readonly version?: number;
+}
+
 /** A kind of transaction. Made by {@link saga}. */
 export interface Saga<Input = unknown, Result = unknown> {
   readonly name: string;
   /** The function that runs the steps. */
   readonly run: (step: Step, input: Input) => Result | Promise<Result>;
-  readonly options: Required<SagaOptions> & SagaErrorOptions;
+  readonly options: Required<SagaOptions> & SagaErrorOptions & SagaVersionOptions;
 }
 
 /** Any {@link Saga}. */
@@ -151,12 +164,15 @@ export type AnySaga = Saga<any, any>;
 export function saga<Input, Result>(
   name: string,
   run: (step: SagaStep, input: Input) => Result | Promise<Result>,
-  options: SagaOptions & SagaErrorOptions = {},
+  options: SagaOptions & SagaErrorOptions & SagaVersionOptions = {},
 ): Saga<Input, Result> {
   const given = checkOptions('options', options);
-  checkOptionKeys('saga', given, 'timeoutMs firstPauseMs maxPauseMs attentionAfter errors');
+  checkOptionKeys('saga', given, 'timeoutMs firstPauseMs maxPauseMs attentionAfter errors version');
   const { timeoutMs = Infinity, attentionAfter = 10 } = given;
   const { firstPauseMs = defaultUpTo(100, given.maxPauseMs), maxPauseMs = Math.max(60_000, firstPauseMs) } = given;
+  const { version } = given;
+  if (version !== undefined)
+    checkName('name', storedName(name, checkNumber('version', version, { min: 1, max: 1000 })));
   return Object.freeze({
     name: checkName('name', name),
     run: checkFunction('run', run) as Saga<Input, Result>['run'], // tests of users may call it with a plain Step
@@ -165,6 +181,7 @@ export function saga<Input, Result>(
       firstPauseMs: checkNumber('firstPauseMs', firstPauseMs, { min: 1 }),
       maxPauseMs: checkNumber('maxPauseMs', maxPauseMs, { min: firstPauseMs }),
       attentionAfter: checkNumber('attentionAfter', attentionAfter, { min: 1 }),
+      ...(version !== undefined && { version }),
       ...(given.errors !== undefined && { errors: checkErrorClasses(given.errors) }),
     },
   });

@@ -156,6 +156,18 @@ export interface TransactionStore {
    */
   suspend?(id: string, token: number, change: TransactionChange, wakeOn: readonly string[]): Promise<boolean>;
   /**
+   * Gives a transaction a fresh history, in one atomic write. It becomes `open` and due, with the next token, no owner, no
+   * failed attempts, no problem and no output. Its input and age stay. Resolves with `false`, and changes nothing, unless
+   * the token is current, the state is `open` or `committing`, and the transaction has exactly `stepCount` step records.
+   *
+   * Without this method, a saga that calls `continueAsNew` needs attention.
+   */
+  restart?(
+    id: string,
+    token: number,
+    next: { readonly name: string; readonly steps: readonly StepRecord[]; readonly stepCount: number },
+  ): Promise<boolean>;
+  /**
    * Returns the distinct names of the transactions that have been claimable for more than `overdueMs`, without reading
    * those that are not due. Without this method, each coordinator calls {@link count} once a minute.
    */
