@@ -89,3 +89,14 @@ export const branchKinds = new WeakMap<object, BranchKind>();
 export function kindOf(branch: object): BranchKind | undefined {
   return preparedBranches.has(branch) ? 'XA' : branchKinds.get(branch);
 }
+
+/** How a branch that can be lost takes part in the decision. */
+export interface Voter {
+  /** Promises that the branch waits for the decision. @throws QuorateError with code `branch-lost` if it cannot */
+  vote(transaction: string, branch: string): Promise<void>;
+  /** Releases the branch from that promise, since no decision follows. */
+  withdraw(transaction: string, branch: string): void;
+}
+
+/** By the `confirm` function of the branch, so that a copy of the branch votes too. */
+export const voters = new WeakMap<object, Voter>();

@@ -25,6 +25,7 @@ import {
 } from './step.js';
 import { ErrorClasses } from './thrown.js';
 import { Turns } from './turns.js';
+import { collectVotes, isHeld } from './votes.js';
 import { checkWait, Waits, type Wait } from './waits.js';
 
 /** Why the function does not go on. */
@@ -381,8 +382,11 @@ export class Execution {
       if (this.#isRewinding) await this.#attempts.recall(step);
       else if (step.hasOtherKind)
         this.#needsAttention(`${label} began as another kind of step; run it with the earlier function`);
-      else if (this.#requireSameWay(isPivot(step)))
+      else if (this.#requireSameWay(isPivot(step))) {
+        const isDeciding = isPivot(step) && this.#ledger.state === 'open' && !this.isAtPivot;
+        if (isDeciding && this.steps.some(isHeld)) await collectVotes(this.#ledger.id, this.steps);
         await (wait === undefined ? this.#attempts.run(step, begun) : this.waits.begin(step, wait, begun));
+      }
     });
   }
 
@@ -405,7 +409,7 @@ export class Execution {
 
   #stopFor(error: unknown): void {
     if (error instanceof ClaimLost) return this.interrupt({ type: 'lost' });
-    if (!(error instanceof NotCommitted)) return this.interrupt({ type: 'threw', error }); // of the option isFinal
+    if (!(error instanceof NotCommitted)) return this.interrupt({ type: 'threw', error }); // of a vote, or of isFinal
     // What the function got may be wrong, so it begins again with what is stored.
     const problem = `a step did not commit: ${fullReasonOf(error)}`;
     this.interrupt({ type: 'pause', attempts: this.#ledger.attempts + 1, problem });

@@ -9,6 +9,7 @@ import type { Ledger } from './ledger.js';
 import type { CoordinatorSettings } from './options.js';
 import type { SagaOptions } from './saga.js';
 import { askedMsOf, contextOf, pauseMsAfter, type ExecutedStep } from './step.js';
+import { isHeld } from './votes.js';
 
 /** What came of confirming or undoing steps. */
 export interface Finished {
@@ -52,7 +53,8 @@ export async function finishSteps(
     if (ledger.history.isFinished(operation, label)) return;
     const context = contextOf(ledger.id, label, operation, signal);
     if (step.effect === 'done' && jointWorks.has(branch)) callsAfterRun.add(context);
-    for (let attempt = 1; !signal.aborted; attempt++) {
+    // No other process can end a held branch, so it gets one attempt even during a shutdown.
+    for (let attempt = 1; !signal.aborted || (attempt === 1 && isHeld(step)); attempt++) {
       try {
         if (branch[operation] === undefined) await requireNoEffect(step, context);
         else checkResponse(await branch[operation](context), clock);

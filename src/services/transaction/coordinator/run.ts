@@ -8,7 +8,7 @@ import type { StepRecord, TransactionHistory } from '../store/store.js';
 import type { Beginning } from './beginning.js';
 import { isFinal, storedError } from './errors.js';
 import { Execution, type ExecutionEnd } from './execution.js';
-import { finishSteps } from './finish.js';
+import { finishSteps, type Finished } from './finish.js';
 import type { Pause } from './history.js';
 import { ClaimLost, Ledger, NotCommitted, type Release } from './ledger.js';
 import { isToCancel, keptSteps, lostDuties, lostDuty, strandedSteps, type Ending } from './loose-ends.js';
@@ -17,6 +17,7 @@ import type { StoredResult } from './results.js';
 import type { AnySaga } from './saga.js';
 import { mayHaveHappened, pauseMsAfter, type ExecutedStep, type Progress } from './step.js';
 import { unrecordedSteps } from './unrecorded.js';
+import { collectVotes, isHeld, withdrawVotes } from './votes.js';
 
 /** How a run ended: the transaction has ended, waits for its next attempt, or is left, perhaps after an error or against the will of the run. */
 export type RunEnd =
@@ -166,15 +167,15 @@ export class Run {
         return this.#commit(end.output);
       case 'overdue':
         return this.#abort(this.#timeout());
-      case 'threw':
+      case 'threw': {
         if (ledger.state === 'open' && execution.isAtPivot)
           await waitAtMost({ clock: this.#settings.clock, timeoutMs: GRACE_MS }, execution.rest()); // its answer decides
         if (ledger.state === 'open') return this.#abort(end.error);
         await execution.rest();
-        return this.#wait(
-          ledger.attempts + 1,
-          `the transaction can no longer abort, but its function threw: ${fullReasonOf(end.error)}`,
-        );
+        const problem = `the transaction can no longer abort, but its function threw: ${fullReasonOf(end.error)}`;
+        const { done } = await this.#finishEarly();
+        return this.#giveBack({ ...this.#waiting(ledger.attempts + 1, problem), steps: done });
+      }
       case 'pause': {
         await execution.rest();
         const attempts = Math.max(end.attempts, this.#most('attempts'));
@@ -186,8 +187,10 @@ export class Run {
       case 'wait':
         return this.#suspend({ attempts: 0, problem: null, dueInMs: this.#withinLimit(Infinity) });
       case 'stop':
+        if (ledger.state === 'open' && execution.isAtPivot && execution.steps.some(isHeld))
+          await waitAtMost({ clock: this.#settings.clock, timeoutMs: GRACE_MS }, execution.rest()); // they need its answer
         await execution.endSteps(GRACE_MS);
-        return this.#leave(Math.max(ledger.attempts, this.#most('attempts')));
+        return this.#leave(Math.max(ledger.attempts, this.#most('attempts')), (await this.#finishEarly()).done);
       case 'lost':
         throw new ClaimLost('a write failed');
     }
@@ -202,6 +205,11 @@ export class Run {
     if (ledger.state !== 'open') {
       await ledger.flush();
       return this.#finish('committed', this.#output ?? output, true);
+    }
+    try {
+      if (steps.some(isHeld)) await collectVotes(ledger.id, steps);
+    } catch (error) {
+      return this.#abort(error);
     }
     // With the result in the decision, an end that is lost only has prepared branches confirmed again.
     const isTwoPhase = due.every(({ branch }) => preparedBranches.has(branch));
@@ -254,10 +262,18 @@ export class Run {
       if (isCommit) this.#reportKept([...keptSteps(ending), ...unrecorded]);
       return { type: 'ended', state, output };
     }
-    const attempts = ledger.attempts + 1;
-    const needsAttention = finished.isFinal || lost.length > 0 || attempts >= options.attentionAfter;
-    const change = this.#waiting(attempts, needsAttention ? problems.join('. ') : null, finished.askedMs);
+    const change = this.#retrying({ ...finished, problems, isFinal: finished.isFinal || lost.length > 0 });
     return this.#giveBack({ ...change, steps: finished.done });
+  }
+
+  /** Before the transaction is given back, ends the steps whose fate is known: after a pivot, it confirms those that are done. */
+  async #finishEarly(): Promise<Finished> {
+    const [ledger, { steps, isAtPivot }] = [this.#ledger, this.#execution];
+    if (ledger.state === 'open' && !isAtPivot) withdrawVotes(ledger.id, steps);
+    const confirm = ledger.state === 'committing' ? steps.filter(isToConfirm) : [];
+    if (confirm.length > 0) await ledger.flush(); // the decision is stored first
+    const settings = { ...this.#settings, options: this.#definition.options, signal: this.#stopped.signal };
+    return finishSteps({ cancel: [], confirm, stranded: [] }, ledger, settings);
   }
 
   /** @param problems - gets the reason if a fence does not answer */
@@ -281,11 +297,23 @@ export class Run {
     return this.#giveBack(this.#waiting(attempts, problem));
   }
 
-  /** Gives the transaction back, at most until one of its waits ends. */
-  #suspend(change: Waiting): Promise<RunEnd> {
+  /** Gives the transaction back, at most until one of its waits ends, or a confirmation is to be retried. */
+  async #suspend(change: Waiting): Promise<RunEnd> {
+    const finished = await this.#finishEarly();
+    if (this.#stopped.signal.aborted && this.#ledger.state === 'committing')
+      return this.#leave(change.attempts, finished.done);
+    const retry = finished.problems.length > 0 ? this.#retrying(finished) : change;
     const { waits } = this.#execution;
-    const dueInMs = Math.min(change.dueInMs, waits.dueInMs);
-    return this.#giveBack({ ...change, dueInMs }, waits.wakeOn);
+    const dueInMs = Math.min(change.dueInMs, retry.dueInMs, waits.dueInMs);
+    const [attempts, problem] = [Math.max(change.attempts, retry.attempts), change.problem ?? retry.problem];
+    return this.#giveBack({ attempts, problem, dueInMs, steps: finished.done }, waits.wakeOn);
+  }
+
+  /** When the steps that could not be confirmed or undone are tried again. */
+  #retrying(finished: Finished): Waiting {
+    const attempts = this.#ledger.attempts + 1;
+    const needsAttention = finished.isFinal || attempts >= this.#definition.options.attentionAfter;
+    return this.#waiting(attempts, needsAttention ? finished.problems.join('. ') : null, finished.askedMs);
   }
 
   async #giveBack(change: Waiting, events: readonly string[] = []): Promise<RunEnd> {

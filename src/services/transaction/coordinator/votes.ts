@@ -1,0 +1,22 @@
+import { voters, type Voter } from '../branch.js';
+import type { ExecutedStep } from './step.js';
+
+function voterOf({ branch, effect }: ExecutedStep): Voter | undefined {
+  const { confirm }: { confirm?: object } = branch;
+  return effect === 'done' ? confirm && voters.get(confirm) : undefined;
+}
+
+/** Whether the work of a step waits in an open database transaction, which ends with its process. */
+export function isHeld(step: ExecutedStep): boolean {
+  return voterOf(step) !== undefined;
+}
+
+/** Asks the held branches whether they can commit. @throws QuorateError with code `branch-lost` if one cannot */
+export async function collectVotes(transaction: string, steps: readonly ExecutedStep[]): Promise<void> {
+  await Promise.all(steps.flatMap((step) => voterOf(step)?.vote(transaction, step.label) ?? []));
+}
+
+/** Lets the held branches time out again, after a pivot that had no effect. */
+export function withdrawVotes(transaction: string, steps: readonly ExecutedStep[]): void {
+  for (const step of steps) voterOf(step)?.withdraw(transaction, step.label);
+}
