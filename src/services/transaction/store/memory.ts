@@ -5,12 +5,15 @@ import { checkClock } from '../../../base/core/system.js';
 import { checkName } from '../../../io/sql/table.js';
 import { SortedPages } from '../../../replication/state/collections/sorted-pages.js';
 import {
+  checkFreshHistory,
   Counts,
   hasEnded,
   idToFind,
   LIST_OPTIONS,
+  RESTARTED,
   statesBefore,
   type ClaimOptions,
+  type FreshHistory,
   type ListOptions,
   type NewTransaction,
   type StepRecord,
@@ -113,6 +116,15 @@ export class MemoryTransactionStore implements TransactionStore {
     const { steps } = this.#find(id)!;
     if (wakeOn.some((name) => steps.has(name))) this.#update(id, token, { dueInMs: 0 });
     return true;
+  }
+
+  /** Gives a transaction a fresh history, unless it has changed since the caller read it. */
+  async restart(id: string, token: number, next: FreshHistory): Promise<boolean> {
+    checkFreshHistory(next);
+    const entry = this.#open.get(id);
+    if (entry?.token !== token || entry.state === 'aborting' || entry.steps.size !== next.stepCount) return false;
+    this.#keep({ ...entry, ...RESTARTED, name: next.name, token: token + 1, steps: new Map() });
+    return this.#update(id, token + 1, { steps: next.steps, dueInMs: 0 });
   }
 
   #update(id: string, token: number, change: TransactionChange): boolean {

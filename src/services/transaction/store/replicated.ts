@@ -4,6 +4,7 @@ import { checkName } from '../../../io/sql/table.js';
 import type { Calls } from '../../../replication/state/define.js';
 import type { transactionState } from './state.js';
 import {
+  checkFreshHistory,
   hasEnded,
   idToFind,
   LIST_OPTIONS,
@@ -15,7 +16,7 @@ import {
 import { overdueNamesByCount, suspendByUpdates } from './fallbacks.js';
 
 type AllCalls = Calls<typeof transactionState>;
-type NewerCall = 'claimable' | 'cleanable' | 'listIds' | 'overdueNames' | 'page' | 'suspend';
+type NewerCall = 'claimable' | 'cleanable' | 'listIds' | 'overdueNames' | 'page' | 'restart' | 'suspend';
 
 /** A program that wraps the calls may have only those of release 0.2.0. */
 type StateCalls = Omit<AllCalls, NewerCall> & Partial<Pick<AllCalls, NewerCall>>;
@@ -58,6 +59,12 @@ export function replicatedTransactions(calls: StateCalls): TransactionStore {
         suspendByUpdates(store, id, token, change, wakeOn),
       );
     },
+    ...(calls.restart && {
+      async restart(id, token, next) {
+        checkFreshHistory(next);
+        return calls.restart!(id, token, next);
+      },
+    }),
     overdueNames: (overdueMs) =>
       orOnOlderMembers(calls.overdueNames?.(overdueMs), () => overdueNamesByCount(store, overdueMs)),
     count: () => calls.count(),
@@ -111,7 +118,10 @@ async function listInPages(calls: PageCalls, stuck: boolean, limit: number): Pro
   return found.filter(isStillListed).map(({ steps: _, ...record }) => record);
 }
 
-/** Steps never change, so each history has at least the steps that it had when its record was read. */
+/**
+ * Each history has at least the steps that it had when its record was read. The exception is a `restart` between two
+ * pages; the record then has an old token, so no write can be based on it.
+ */
 async function readPages(calls: PageCalls, ids: readonly string[], withSteps: boolean): Promise<TransactionHistory[]> {
   const found: (TransactionRecord & { readonly steps: StepRecord[] })[] = [];
   let left = ids;

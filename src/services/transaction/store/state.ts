@@ -4,7 +4,9 @@ import { defineState, type CommandState, type QueryState } from '../../../replic
 import {
   Counts,
   hasEnded,
+  RESTARTED,
   statesBefore,
+  type FreshHistory,
   type NewTransaction,
   type StepRecord,
   type TransactionChange,
@@ -87,6 +89,15 @@ export const transactionState = /* @__PURE__ */ defineState(
       if (!update(state, id, token, change)) return false;
       if (wakeOn.some((name) => state.steps.has(`${id}\0${name}`))) update(state, id, token, { dueInMs: 0 });
       return true;
+    },
+    /** Gives a transaction a fresh history. Returns `false` if it has changed since the caller read it. */
+    restart(state, id: string, token: number, { name, steps, stepCount }: FreshHistory): boolean {
+      const row = state.rows.get(id);
+      if (row?.token !== token || !statesBefore.committing.includes(row.state)) return false;
+      if ([...state.steps.keys(stepsOf(id))].length !== stepCount) return false;
+      removeSteps(state, id);
+      put(state, id, { ...row, ...RESTARTED, name, token: token + 1 });
+      return update(state, id, token + 1, { steps, dueInMs: 0 });
     },
     /** Returns how many were deleted. */
     clean(state, olderThanMs: number, limit: number): number {
@@ -214,9 +225,13 @@ function put({ rows, due, ended, sagaBytes }: Writable, id: string, row: StoredT
   (hasEnded(row.state) ? ended : due).set(placeOf(row.at, id), id);
 }
 
-function remove({ rows, steps, sagaBytes }: Writable, id: string): void {
-  sagaBytes?.add(-rowBytes(id, rows.get(id)));
-  rows.delete(id);
+function remove(state: Writable, id: string): void {
+  state.sagaBytes?.add(-rowBytes(id, state.rows.get(id)));
+  state.rows.delete(id);
+  removeSteps(state, id);
+}
+
+function removeSteps({ steps, sagaBytes }: Writable, id: string): void {
   for (const [key, value] of steps.entries(stepsOf(id))) {
     sagaBytes?.add(-stepBytes(key, value));
     steps.delete(key);

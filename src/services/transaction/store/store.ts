@@ -194,6 +194,18 @@ export function hasEnded(state: TransactionState): boolean {
   return state === 'committed' || state === 'aborted';
 }
 
+/** The name and records with which {@link TransactionStore.restart} continues a transaction. */
+export type FreshHistory = Parameters<Required<TransactionStore>['restart']>[2];
+
+/** The fields that {@link TransactionStore.restart} resets. */
+export const RESTARTED = { state: 'open', owner: null, output: null, attempts: 0, problem: null } as const;
+
+/** @throws InvalidOptionError */
+export function checkFreshHistory({ name, steps }: FreshHistory): void {
+  checkName('name', name);
+  for (const step of steps) checkName('step', step.name);
+}
+
 /** @throws InvalidOptionError for what is not a store */
 export function checkStore(store: TransactionStore): TransactionStore {
   const { claim } = Object(store) as { readonly claim?: unknown };

@@ -18,10 +18,12 @@ import {
 } from './bulk-writes.js';
 import { SharedWrites, type WriteKind } from './shared-writes.js';
 import {
+  checkFreshHistory,
   idToFind,
   LIST_OPTIONS,
   statesBefore,
   type ClaimOptions,
+  type FreshHistory,
   type ListOptions,
   type NewTransaction,
   type StepRecord,
@@ -191,6 +193,25 @@ export class TransactionTable implements TransactionStore {
   /** As `update`, but the transaction is due at once if it has a step record with a name in `wakeOn`. */
   suspend(id: string, token: number, change: TransactionChange, wakeOn: readonly string[]): Promise<boolean> {
     return this.#write({ id, token, change, wakeOn });
+  }
+
+  /** Gives a transaction a fresh history, unless it has changed since the caller read it. */
+  async restart(id: string, token: number, next: FreshHistory): Promise<boolean> {
+    checkFreshHistory(next);
+    const { dialect } = this.database;
+    const claimed = `FROM ${this.#table.name} WHERE id = $1 AND token = $2 AND ${allowing('committing')}`;
+    const records = `FROM ${this.#steps.name} WHERE transaction_id = $1`;
+    return this.#writes.transaction(async (query) => {
+      // Every writer of a record locks this row, so its record is either counted here or refused for its old token.
+      const lock = `SELECT id ${claimed} ${dialect === 'sqlite' ? '' : 'FOR UPDATE'}`;
+      if ((await this.#run(query, lock, [id, token])).length === 0) return false;
+      const [counted] = await this.#run(query, `SELECT COUNT(*) AS number ${records} ${LATEST[dialect]}`, [id]);
+      if (Number(counted!['number']) !== next.stepCount) return false;
+      await this.#run(query, `DELETE ${records}`, [id]);
+      const reset = "name = $1, token = token + 1, state = 'open', output = NULL, attempts = 0, problem = NULL";
+      await this.#run(query, `UPDATE ${this.#table.name} SET ${reset} WHERE id = $2`, [next.name, id]);
+      return this.updateIn(query, id, token + 1, { steps: next.steps, dueInMs: 0 });
+    });
   }
 
   async #write(update: Update): Promise<boolean> {

@@ -297,6 +297,56 @@ export function storeConformance(title: string, open: () => StoreScene | Promise
       expect(await store.list({ limit: 0 })).toEqual([]);
     });
 
+    const records = (...names: string[]) => names.map((one) => ({ name: one, value: '{}' }));
+
+    it('restarts a transaction with only the new records, and keeps its input and age', async () => {
+      await store.create({ id, name: 'before', input: 'input', owner: 'a', dueInMs: 60_000 });
+      await store.update(id, 1, {
+        state: 'committing',
+        output: 'x',
+        attempts: 2,
+        problem: 'x',
+        steps: records('a', 'b', 'c'),
+      });
+      await scene.pass(10_000);
+      const steps = [{ name: 'b', value: 'new' }];
+      expect(await store.restart!(id, 1, { name, steps, stepCount: 3 })).toBe(true);
+      const found = (await store.get(id))!;
+      expect(found).toMatchObject({ name, state: 'open', token: 2, input: 'input', steps });
+      expect(found).toMatchObject({ owner: null, output: null, attempts: 0, problem: null });
+      expect(found.ageMs).toBeGreaterThanOrEqual(10_000);
+      expect(await claimOne()).toMatchObject({ id, token: 3 });
+    });
+
+    it.each([
+      ['open', 2, 2],
+      ['open', 1, 1],
+      ['open', 1, 3],
+      ['aborting', 1, 2],
+      ['committed', 1, 2],
+    ] as const)('refuses a restart in state %s with token %i and a count of %i', async (state, token, stepCount) => {
+      await create();
+      await store.update(id, 1, { state, steps: records('a', 'b') });
+      expect(await store.restart!(id, token, { name, steps: [], stepCount })).toBe(false);
+      expect(await store.get(id)).toMatchObject({ state, token: 1, steps: records('a', 'b') });
+    });
+
+    it('accepts either a restart or a concurrent record, never both', async () => {
+      for (let reads = 0; reads < 6; reads++) {
+        const one = `${id}-${reads}`;
+        await create(one);
+        const add = async () => {
+          for (let i = 0; i < reads; i++) await store.get('another'); // varies the interleaving
+          return store.update(one, 1, { steps: records('event') });
+        };
+        const [isAdded, isRestarted] = await Promise.all([
+          add(),
+          store.restart!(one, 1, { name, steps: [], stepCount: 0 }),
+        ]);
+        expect([isRestarted, (await store.get(one))!.steps.length]).toEqual([!isAdded, Number(isAdded)]);
+      }
+    });
+
     it('deletes old transactions that have ended, a limited number at once', async () => {
       for (let i = 0; i < 4; i++) await create(`${id}-${i}`);
       const claimed = await claim('a');
