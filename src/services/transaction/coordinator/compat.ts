@@ -18,7 +18,7 @@ const ROUNDING_MS = 5;
 export function noteStarted(registration: Registration | undefined, definition: AnySaga, now: number): void {
   if (registration?.listedAt === undefined) return;
   registration.startedAt ??= now;
-  registration.definition = definition;
+  if (definition.options.version === registration.definition.options.version) registration.definition = definition;
 }
 
 /** Whether a transaction of this age may run too early. Once the program starts a saga itself, it is ready for new ones. */

@@ -3,6 +3,7 @@ import { checkOptionKeys } from '../../../base/core/options.js';
 import { reasonOf } from '../../../base/core/reason.js';
 import { backOffMs, checkSignal, holdProcess, waitAtMost, WakeablePause } from '../../../base/waiting/index.js';
 import { addWork, afterOtherWork, drainBackground } from '../../../base/waiting/work.js';
+import { parseStoredName, storedName } from '../records.js';
 import {
   isLocal,
   type LocalStore,
@@ -193,7 +194,7 @@ export class Coordinator implements AsyncDisposable {
   #check(definition: AnySaga, id: string, input: unknown): Begun {
     this.#requireOpen();
     if (!isSaga(definition)) throw new InvalidOptionError('the transaction', definition, 'created by saga()');
-    const { name } = definition;
+    const name = storedName(definition.name, definition.options.version);
     noteStarted(this.#sagas.byName.get(name), definition, this.#options.clock.now());
     return { id, name, input: encodeResult('the input', input, this.#options) };
   }
@@ -208,11 +209,8 @@ export class Coordinator implements AsyncDisposable {
     const { store, leaseMs } = this.#options;
     const saga = this.#sagas.byName.get(begun.name);
     const hasRoom = saga !== undefined && this.#room > 0;
-    const transaction = { ...begun, owner: hasRoom ? this.#owner : null, dueInMs: hasRoom ? leaseMs : 0 };
-    const creation =
-      saga === undefined
-        ? enqueue(this.#options, { ...begun, owner: this.#owner })
-        : this.#reserve(Number(hasRoom), () => store.create(transaction));
+    const transaction = { ...begun, owner: this.#owner, dueInMs: leaseMs };
+    const creation = hasRoom ? this.#reserve(1, () => store.create(transaction)) : enqueue(this.#options, transaction);
     this.#keepOthersWaiting(begun.id, creation);
     const existing = await creation;
     requireSame(existing, begun);
@@ -474,6 +472,7 @@ function historyOf(transaction: Begun & Pick<TransactionRecord, 'owner' | 'dueIn
 
 /** @throws QuorateError with code `id-reused` */
 function requireSame(existing: TransactionRecord | null, { id, name, input }: Begun): void {
-  if (existing === null || (existing.name === name && existing.input === input)) return;
+  if (existing === null) return;
+  if (parseStoredName(existing.name).name === parseStoredName(name).name && existing.input === input) return;
   throw new QuorateError('id-reused', `there is a transaction ${id} with another name or input; choose a new id`);
 }

@@ -1,3 +1,4 @@
+import { parseStoredName } from '../records.js';
 import { overdueNamesByCount } from '../store/fallbacks.js';
 import { needsAttention } from './errors.js';
 import type { CoordinatorSettings } from './options.js';
@@ -39,8 +40,17 @@ export class Housekeeping {
     const added = missing.filter((name) => !this.missing.includes(name));
     this.missing = missing;
     for (const name of added) {
-      const message = `transactions "${name}" wait, and no process runs them; start a coordinator, and pass that saga to its work()`;
+      const message = this.#describeMissing(name);
       report.missing(null, message, needsAttention(message));
     }
+  }
+
+  #describeMissing(stored: string): string {
+    const { name, version } = parseStoredName(stored);
+    const own = this.#sagas.byName.get(name)?.definition.options;
+    const problem = `transactions "${stored}" wait, and no process runs them`;
+    if (own === undefined) return `${problem}; start a coordinator, and pass that saga to its work()`;
+    const cause = `they need version ${version} of the saga ${name}, and this process has version ${own.version ?? 1}`;
+    return `${problem}: ${cause}, as after a rollback; run a worker with version ${version} or higher until they have ended`;
   }
 }

@@ -1,5 +1,5 @@
 import { QuorateError } from '../../../base/core/errors.js';
-import { BEGIN, PAUSE, RETRY } from '../records.js';
+import { BEGIN, parseStoredName, PAUSE, RETRY } from '../records.js';
 import {
   checkStore,
   type ListOptions,
@@ -51,10 +51,13 @@ export class TransactionOperator {
 
   /**
    * Returns, for each transaction name, how many transactions have not ended, how many of them are stuck or wait, and
-   * the age of the oldest.
+   * the age of the oldest. Each version of a saga is counted separately.
    */
-  count(): Promise<readonly TransactionCount[]> {
-    return this.#store.count();
+  async count(): Promise<readonly TransactionCount[]> {
+    return (await this.#store.count()).map((count) => {
+      const { version } = parseStoredName(count.name);
+      return version === 1 ? count : { ...count, version };
+    });
   }
 
   /**

@@ -1,3 +1,4 @@
+import { storedName } from '../records.js';
 import type { AnySaga } from './saga.js';
 
 /** Runs sagas in this process until it is closed. Returned by `Coordinator.work`. */
@@ -21,7 +22,10 @@ export interface Registration {
 /** The sagas that a coordinator works on. Of several with one name, the newest counts. */
 export class Registrations {
   #all: readonly Registration[] = [];
-  /** Replaced at each change, so a request to the store can keep the map that it began with. */
+  /**
+   * Has each saga under the stored names of all versions up to its own. Replaced at each change, so a request to the
+   * store can keep the map that it began with.
+   */
   byName: ReadonlyMap<string, Registration> = new Map();
 
   add(added: readonly Registration[]): void {
@@ -38,6 +42,10 @@ export class Registrations {
 
   #set(all: readonly Registration[]): void {
     this.#all = all;
-    this.byName = new Map(all.map((one) => [one.definition.name, one]));
+    this.byName = new Map(all.flatMap((one) => storedNamesOf(one.definition).map((name) => [name, one])));
   }
+}
+
+function storedNamesOf({ name, options: { version = 1 } }: AnySaga): string[] {
+  return Array.from({ length: version }, (_, at) => storedName(name, at + 1));
 }

@@ -98,6 +98,11 @@ export interface ClaimOptions {
 /** Counts of the unfinished transactions that have the same name. */
 export interface TransactionCount {
   readonly name: string;
+  /**
+   * The saga's version, if it is 2 or higher; `name` then ends with it, as in `order~v2`. `TransactionOperator` adds this
+   * field; stores do not.
+   */
+  readonly version?: number;
   readonly open: number;
   /** The number of unfinished transactions that have a `problem`. */
   readonly stuck: number;
