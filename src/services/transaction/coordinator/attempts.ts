@@ -187,7 +187,7 @@ export class Attempts {
   }
 
   #encode({ name }: ExecutedStep, result: unknown): string {
-    checkResponse(result, this.#settings.clock);
+    checkResponse(result, this.#settings.clock, this.#settings);
     return encodeResult(name, result, this.#settings);
   }
 

@@ -2,10 +2,12 @@ import type { Clock } from '../../../base/core/clock.js';
 import { meaningOf } from '../../../base/core/error-meaning.js';
 import { hasBrand, isQuorateError, QuorateError, type Outcome } from '../../../base/core/errors.js';
 import { causesOf, reasonOf } from '../../../base/core/reason.js';
+import type { WarningOwner } from '../../../base/core/report.js';
 import { isFailedResponse } from '../../../base/core/response.js';
 import { parseRetryAfter } from '../../../base/core/system.js';
 import { FinalError } from '../../../base/waiting/verdict.js';
 import { fullReasonOf, isPermanent } from '../../../io/sql/errors.js';
+import { warnIfRedirected } from '../messages/message.js';
 import type { Effect } from './step.js';
 import type { Thrown } from './thrown.js';
 
@@ -79,7 +81,8 @@ const TEMPORARY_STATUSES: readonly number[] = [401, 408, 425, 429];
  * @throws FinalError for a refusal
  * @throws QuorateError with code `not-received` for a status after which the request is repeated
  */
-export function checkResponse(result: unknown, clock: Clock): void {
+export function checkResponse(result: unknown, clock: Clock, owner?: WarningOwner): void {
+  warnIfRedirected('a step of a transaction', result, owner);
   if (!isFailedResponse(result, 'transaction')) return;
   const { status, headers } = result;
   const message = `the service answered with status ${status}`;

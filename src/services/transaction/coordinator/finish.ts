@@ -57,7 +57,7 @@ export async function finishSteps(
     for (let attempt = 1; !signal.aborted || (attempt === 1 && isHeld(step)); attempt++) {
       try {
         if (branch[operation] === undefined) await requireNoEffect(step, context);
-        else checkResponse(await branch[operation](context), clock);
+        else checkResponse(await branch[operation](context), clock, settings);
         done.push({ name: finishedMark(operation, label), value: '' });
         break;
       } catch (error) {

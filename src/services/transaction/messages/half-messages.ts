@@ -44,7 +44,8 @@ export type CheckOptions = RelayOptions & FailureOptions;
  * Messages that are sent if, and only if, a local transaction commits, where that transaction and the outbox are in
  * different databases. A message is stored before the transaction and released after it. If the process dies in
  * between, a background check asks the transaction's database whether the transaction committed. With a single
- * database, use an {@link Outbox} alone: it needs fewer writes.
+ * database, use an {@link Outbox} alone: it needs fewer writes. A half message costs two extra transactions, one query,
+ * and two rows in the fence. It loses its trace if the check releases it.
  */
 export class HalfMessages {
   readonly #outbox: Outbox;
@@ -85,7 +86,8 @@ export class HalfMessages {
 
   /**
    * Runs a local transaction with a message that is sent if it commits. Calling it again with the same id does nothing
-   * twice, also while the first call runs. Messages with the same key are sent in the order of their transactions.
+   * twice, also while the first call runs. Messages with the same key are sent in the order of their transactions,
+   * if these change a common row or follow each other.
    *
    * @returns what `work` returns
    * @throws what `work` throws, and the same errors as {@link BranchFence.run}. If the transaction committed despite
@@ -200,7 +202,7 @@ export class HalfMessages {
 
   /**
    * Lists messages whose checks failed and will be retried, the next due first. Fix the cause, or call `submit` or
-   * `discard`.
+   * `discard`. `branch-busy` means that the transaction is still open.
    */
   failing(options: { readonly limit?: number } = {}): Promise<readonly FailingMessage[]> {
     return this.#table.failing(options);

@@ -223,20 +223,20 @@ export class MessageTable {
     }
   }
 
-  /** How many messages there are, how many of them have failed, and for how long the oldest has been there. */
-  async count(): Promise<MessageCount> {
+  /** How many messages match a condition, how many of them have failed, and for how long the oldest has been there. */
+  async count(which = '1 = 1'): Promise<MessageCount> {
     await this.#table.checkFormat();
     const failing = 'SUM(CASE WHEN attempts > 0 THEN 1 ELSE 0 END)';
-    const text = `SELECT COUNT(*) AS waiting, ${failing} AS failing, MIN(added) AS oldest FROM ${this.name}`;
+    const text = `SELECT COUNT(*) AS waiting, ${failing} AS failing, MIN(added) AS oldest FROM ${this.name} WHERE ${which}`;
     const [row] = await this.database.connection((query) => this.run(query, text));
     const waiting = Number(row!['waiting']);
     const oldestMs = waiting === 0 ? 0 : this.database.clock.wall() - Number(row!['oldest']);
     return { waiting, failing: Number(row!['failing']), oldestMs };
   }
 
-  /** All messages of a key, in the order in which they were added. */
-  ofKey(key: string, limit: number): Promise<readonly StoredMessage[]> {
-    const text = `SELECT ${COLUMNS} FROM ${this.name} WHERE message_key = $1 ORDER BY id LIMIT ${limit}`;
+  /** The messages of a key after a place, in the order in which they were added. */
+  ofKey(key: string, limit: number, after = 0): Promise<readonly StoredMessage[]> {
+    const text = `SELECT ${COLUMNS} FROM ${this.name} WHERE message_key = $1 AND id > ${after} ORDER BY id LIMIT ${limit}`;
     return this.#select(text, checkName('key', key));
   }
 

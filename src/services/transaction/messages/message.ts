@@ -1,7 +1,7 @@
 import { warnIfUndone } from '../../../base/core/answers.js';
 import type { Clock } from '../../../base/core/clock.js';
 import { QuorateError } from '../../../base/core/errors.js';
-import type { WarnOnce } from '../../../base/core/report.js';
+import { warnerOf, warnOnce as warnProcessOnce, type WarningOwner, type WarnOnce } from '../../../base/core/report.js';
 import { isErrorResponse } from '../../../base/core/response.js';
 import { parseRetryAfter, systemRandom } from '../../../base/core/system.js';
 import { tracingChannel, type TracedWork } from '../../../io/requests/traced.js';
@@ -54,12 +54,31 @@ export function randomId(): string {
  * @throws QuorateError with code `not-received`
  */
 export function checkAnswer(answer: unknown, clock: Clock, warnOnce?: WarnOnce, name = 'a send function'): void {
+  warnIfRedirected(name, answer, warnOnce);
   // Compatibility: any `{ ok: false }` fails, as some SDKs return it.
   const { ok, status } = Object(answer) as Partial<Response>;
   if (ok !== false) return warnIfUndone(name, answer, warnOnce);
   const error = new QuorateError('not-received', `the receiver answered with status ${String(status)}`);
   const askedMs = isErrorResponse(answer) ? parseRetryAfter(answer.headers.get('retry-after') ?? '', clock) : undefined;
   throw askedMs === undefined ? error : Object.assign(error, { retryAfterMs: Math.min(askedMs, MAX_RETRY_AFTER_MS) });
+}
+
+/**
+ * Warns of a success that came through a redirect. It cannot count as a failure: a response does not say which status
+ * `fetch` followed, and 307 and 308 do deliver the request.
+ */
+export function warnIfRedirected(name: string, answer: unknown, owner: WarningOwner = warnProcessOnce): void {
+  const { ok, redirected, url } = Object(answer) as Partial<Response>;
+  if (ok !== true || redirected !== true) return;
+  const fact = `${name} followed a redirect`;
+  const risk = 'after status 301, 302 or 303, fetch turns a POST into a GET without its body';
+  const remedy = "use the final URL, and pass redirect: 'manual' to fetch";
+  warnerOf(owner)(fact, 'invalid-option', () => `${fact} to ${originOf(String(url))}; ${risk}; ${remedy}`);
+}
+
+/** The scheme and the host of a URL; any other string as it is. */
+export function originOf(to: string): string {
+  return /^\w+:\/\/[^/?#]+/.exec(to)?.[0] ?? to;
 }
 
 /** A receiver's `Retry-After` counts up to an hour, so that a wrong one cannot stop a key for good. */

@@ -1,15 +1,15 @@
 import { tell } from '../../../base/core/call-listener.js';
 import { InvalidOptionError } from '../../../base/core/errors.js';
-import { checkFunction, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { warner } from '../../../base/core/report.js';
 import { checkHandler } from '../../../base/core/returned.js';
 import { verdictOf } from '../../../base/waiting/verdict.js';
 import type { Database } from '../../../io/sql/database.js';
 import type { DriverQuery } from '../../../io/sql/query.js';
-import { limitOf, tableOf } from '../../../io/sql/table.js';
+import { tableOf } from '../../../io/sql/table.js';
 import { BACK_OFF, checkPauses, failureReporter, HOUR, MINUTE, SECOND, type Pauses } from './failures.js';
-import { MessageTable, NEVER, toText, type StoredMessage } from './message-table.js';
-import { checkAnswer, randomId, type FailingMessage } from './message.js';
+import { MessageTable, NEVER, toText, type MessageCount, type StoredMessage } from './message-table.js';
+import { checkAnswer, originOf, randomId, type FailingMessage } from './message.js';
 import { Relay, RELAY_KEYS, type RelayOptions, type RelayWork } from './relay.js';
 
 /** Options of {@link Notifications}. */
@@ -41,7 +41,10 @@ export interface Notice<Body = unknown> extends Required<NewNotice<Body>> {
   readonly attempt: number;
   /** The body as a JSON string. The signature covers this string. */
   readonly text: string;
-  /** HTTP headers: the content type, and the id, timestamp and signature as specified by Standard Webhooks. */
+  /**
+   * HTTP headers: the content type; the id, timestamp and signature as specified by Standard Webhooks; and
+   * `webhook-sequence`, which has `sequence` and is not covered by the signature.
+   */
   readonly headers: Readonly<Record<string, string>>;
 }
 
@@ -69,19 +72,19 @@ export interface NotificationRelayOptions extends RelayOptions {
    */
   readonly pausesMs?: Pauses;
   /**
-   * Returns the value of the header `webhook-signature`. The argument is the string to sign: the notice's id, the
-   * timestamp in seconds and the JSON body, joined by dots.
+   * Returns the value of the header `webhook-signature`. The first argument is the string to sign: the notice's id, the
+   * timestamp in seconds and the JSON body, joined by dots. Use the second to choose the receiver's secret.
    *
    * @defaultValue none: no signature
    */
-  readonly sign?: (content: string) => string | Promise<string>;
+  readonly sign?: (content: string, notice: Omit<Notice, 'headers'>) => string | Promise<string>;
   /** Called for a notice whose last attempt failed. @defaultValue none: each failure goes to `onError` or `log` */
   readonly onAlarm?: (notice: FailingMessage) => void;
 }
 
 /**
  * Sends a notice. The notice counts as received unless the function throws, or resolves with a `Response` that is not
- * `ok`.
+ * `ok`. If receivers must reply with a specific string, such as `success`, throw on any other reply.
  */
 export type SendNotice<Body = unknown> = (notice: Notice<Body>, options: { readonly signal: AbortSignal }) => unknown;
 
@@ -92,7 +95,10 @@ const THREE_DAYS: Pauses = [
 
 /**
  * Delivers notices, such as webhooks to customers' servers. Retries with growing pauses, for days, until a notice is
- * received. Notices do not wait for each other, so a later one may arrive first.
+ * received. Notices do not wait for each other, so a later one may arrive first. They are not traced.
+ *
+ * A host whose last call took over a second gets an equal share of a relay's slots, and at most half. Hosts that time
+ * out share the half that retries use. Waiting for a slot costs no attempt.
  */
 export class Notifications {
   readonly #table: MessageTable;
@@ -149,15 +155,11 @@ export class Notifications {
     const work: RelayWork = {
       send: async (message, signal) => {
         const { id, about, to, body, sequence } = toStatus(message);
-        const text = JSON.stringify(body);
-        const headers = await headersOf(id, Math.floor(clock.wall() / 1000), text, sign);
         const attempt = message.attempts + 1;
-        checkAnswer(
-          await send({ id, about, to, body: body as Body, sequence, attempt, text, headers }, { signal }),
-          clock,
-          warnOnce,
-          `the send function of ${this.#table.name}`,
-        );
+        const notice = { id, about, to, body: body as Body, sequence, attempt, text: JSON.stringify(body) };
+        const headers = await headersOf(notice, Math.floor(clock.wall() / 1000), sign);
+        const answer = await send({ ...notice, headers }, { signal });
+        checkAnswer(answer, clock, warnOnce, `the send function of ${this.#table.name}`);
       },
       receiverOf: (message) => originOf(toStatus(message).to),
       finish: (messages) => this.#table.keep(messages),
@@ -173,10 +175,21 @@ export class Notifications {
 
   /**
    * Lists the notices about one subject, oldest first. Use it to let a receiver catch up on notices that it may have
-   * missed.
+   * missed. It returns up to `limit` notices, 100 by default. For the next page, pass the last `sequence` as `after`.
    */
-  async about(about: string, options: { readonly limit?: number } = {}): Promise<readonly NoticeStatus[]> {
-    return (await this.#table.ofKey(about, limitOf('about', options))).map(toStatus);
+  async about(
+    about: string,
+    options: { readonly limit?: number; readonly after?: number } = {},
+  ): Promise<readonly NoticeStatus[]> {
+    const { limit = 100, after = 0 } = checkOptionKeys('about', options, 'limit after');
+    checkNumber('limit', limit, { min: 1 });
+    checkNumber('after', after, { min: 0 });
+    return (await this.#table.ofKey(about, limit, after)).map(toStatus);
+  }
+
+  /** Counts the notices that are still to be sent. Those with no attempts left are only listed by `failing`. */
+  status(): Promise<MessageCount> {
+    return this.#table.count(`due > 0 AND due < ${NEVER}`);
   }
 
   /** Lists failed notices: first those that will be retried, the next due first; then those with no attempts left. */
@@ -189,6 +202,11 @@ export class Notifications {
     return this.#table.retry(id);
   }
 
+  /** Deletes a notice that `failing` lists, and forgets its id. @returns whether a failed notice had this id */
+  drop(id: string): Promise<boolean> {
+    return this.#table.drop(id);
+  }
+
   /**
    * Deletes up to `limit` notices that were received or have failed, and were added at least `olderThanMs` ago.
    *
@@ -199,11 +217,6 @@ export class Notifications {
   }
 }
 
-/** The scheme and the host of a URL; other text as it is. */
-function originOf(to: string): string {
-  return /^\w+:\/\/[^/?#]+/.exec(to)?.[0] ?? to;
-}
-
 function toStatus({ place, id, key, text, attempts, reason, due }: StoredMessage): NoticeStatus {
   const { to, body } = JSON.parse(text) as { readonly to: string; readonly body: unknown };
   const state = due === 0 ? 'received' : due === NEVER ? 'failed' : 'waiting';
@@ -211,11 +224,18 @@ function toStatus({ place, id, key, text, attempts, reason, due }: StoredMessage
 }
 
 async function headersOf(
-  id: string,
+  notice: Omit<Notice, 'headers'>,
   seconds: number,
-  text: string,
   sign: NotificationRelayOptions['sign'],
 ): Promise<Readonly<Record<string, string>>> {
-  const headers = { 'content-type': 'application/json', 'webhook-id': id, 'webhook-timestamp': String(seconds) };
-  return sign === undefined ? headers : { ...headers, 'webhook-signature': await sign(`${id}.${seconds}.${text}`) };
+  const { id, text, sequence } = notice;
+  const headers = {
+    'content-type': 'application/json',
+    'webhook-id': id,
+    'webhook-timestamp': String(seconds),
+    'webhook-sequence': String(sequence),
+  };
+  return sign === undefined
+    ? headers
+    : { ...headers, 'webhook-signature': await sign(`${id}.${seconds}.${text}`, notice) };
 }

@@ -18,14 +18,17 @@ export interface OutboxOptions {
   readonly table?: string;
   /**
    * Whether each transaction with a message sends NOTIFY to the channel `quorate_outbox`, so that other processes learn
-   * of it at once. Only for PostgreSQL. Transactions that send NOTIFY commit one at a time.
+   * of it at once. Only for PostgreSQL. Transactions that send NOTIFY commit one at a time, so avoid it with many
+   * concurrent commits. An XA branch sends no NOTIFY. With the `postgres` package, listen with
+   * `await sql.listen('quorate_outbox', relay.wake)`.
    *
    * @defaultValue `false`: other processes poll for messages every `pollMs`
    */
   readonly notify?: boolean;
   /**
    * Whether messages keep the trace in which they were added, in the column `traceparent`. `createTable` adds the
-   * column if it is missing. Processes without this option, and older versions, can use the same table.
+   * column if it is missing. Processes without this option, and older versions, can use the same table. In your own
+   * migrations, run `ALTER TABLE quorate_outbox ADD COLUMN traceparent text`.
    *
    * @defaultValue `false`: the table needs no such column
    */
@@ -36,9 +39,9 @@ export interface OutboxOptions {
 export interface OutboxMessage<Body = unknown> {
   /** What the message is about, such as the id of an order: messages with the same key are sent in order. At most 128 characters. */
   readonly key: string;
-  /** The content of the message, stored as JSON of at most a million characters. */
+  /** The content of the message, stored as JSON of at most a million characters. A `Map` or `Set` becomes `{}`, with a warning. */
   readonly body: Body;
-  /** The message's id, by which receivers detect duplicates. @defaultValue a random id */
+  /** The message's id, by which receivers detect duplicates. At most 128 characters. @defaultValue a random id */
   readonly id?: string;
 }
 
@@ -63,7 +66,11 @@ export type OutboxRelayOptions = RelayOptions &
     /**
      * A name for the destination of the messages: 1 to 80 ASCII characters. Relays with the same name share the
      * messages, even if their send functions differ. A relay that finds another relay with a different name takes no
-     * messages, and reports `relay-conflict`.
+     * messages, and reports `relay-conflict`. It takes over when all relays with the other name have ended, so a rolling
+     * deploy can change the target. Stop a relay that was started by mistake before you restart the right ones.
+     *
+     * A relay without a target shares the messages with any other. The default names no server, so set a target if
+     * two servers of one kind have the same stream or queue.
      *
      * @defaultValue the stream of `toStream`, or the queue or exchange of `toRabbitMq`; none for your own function
      */
@@ -128,7 +135,7 @@ export class Outbox {
    * goes to one relay, so all relays of an outbox must send to the same place.
    *
    * @throws InvalidOptionError; QuorateError with code `relay-conflict` if this process already has a relay for this
-   * outbox with a different `target`
+   * outbox with a different `target`, on the same `Database` object
    */
   relay<Body = unknown>(send: SendMessage<Body>, options: OutboxRelayOptions = {}): Relay {
     checkHandler('send', send, 'a function that sends a message');

@@ -10,6 +10,7 @@ import { Lanes, type Group } from './lanes.js';
 import type { MessageTable, StoredMessage } from './message-table.js';
 import { randomId } from './message.js';
 import { RangeLeases, rangeOf } from './range-leases.js';
+import { Receivers } from './receivers.js';
 import type { Rivals } from './target.js';
 
 /**
@@ -63,12 +64,15 @@ const BATCH_SIZE = 100;
 /** For how many milliseconds a key keeps its place while others wait. */
 const TURN_MS = 1000;
 
-/** How many receivers that do not answer are remembered. */
-const MAX_SILENT = 1000;
-
 /**
  * Sends the messages of a table in the background: those of one key in order, each at least once. Relays of several processes divide the keys
- * among them.
+ * among them. Busy keys take turns, and a relay keeps at most 100 messages in memory per active key.
+ *
+ * Each poll reads the keys of all failing messages. In PostgreSQL, they must fit into one `jsonb` value (256 MB). In
+ * SQLite, a process that freezes while it writes blocks all other writers.
+ *
+ * Clock skew between processes shifts retry delays, but does not affect leases. A forward jump of a clock counts only
+ * once it has lasted 5 s.
  */
 export class Relay implements AsyncDisposable {
   readonly #table: MessageTable;
@@ -86,8 +90,7 @@ export class Relay implements AsyncDisposable {
   readonly #runner: Runner;
   /** The keys whose last send has timed out but not returned. */
   readonly #stuck = new Set<string>();
-  /** The receivers whose last call ran out of time. */
-  readonly #silent = new Set<string>();
+  readonly #receivers: Receivers;
   #retriesReadAt = -Infinity;
   #reads = 0;
   /** Whether there may be more messages than were read. */
@@ -106,6 +109,7 @@ export class Relay implements AsyncDisposable {
     this.#clock = clock;
     this.#lanes = new Lanes(checkNumber('concurrency', concurrency, { min: 1, max: 1000 }));
     this.#timeoutMs = checkNumber('timeoutMs', timeoutMs, { min: 1, integer: false });
+    this.#receivers = new Receivers(concurrency, timeoutMs);
     this.#holdMs = work.keepsOrder === true ? checkMaxStuck(options.maxStuckMs, timeoutMs) : 0;
     this.#ttlMs = checkNumber('ttlMs', ttlMs, { min: 10, max: 1e9 });
     this.#pollMs = Math.min(checkNumber('pollMs', pollMs, { min: 1, max: 1e9 }), ttlMs / 3);
@@ -173,7 +177,11 @@ export class Relay implements AsyncDisposable {
       await this.#pause.wait(pauseMs, this.#closing.signal);
     }
     this.#table.listeners.delete(this.wake);
-    while (this.#groups.size > 0) await this.#pause.wait(this.#pollMs);
+    while (this.#groups.size > 0) {
+      await this.#pause.wait(this.#pollMs);
+      // If the leases expired, another relay would overtake the sends in progress.
+      if (this.#groups.size > 0) await this.#watch(this.#renew()).catch(this.#report);
+    }
     await this.#watch(this.#leases.release()).catch(this.#report);
     await end?.();
     for (const resolve of this.#idlers) resolve();
@@ -193,9 +201,13 @@ export class Relay implements AsyncDisposable {
     }
   }
 
+  #renew(): Promise<void> {
+    return this.#leases.renew((range) => Array.from(this.#groups.keys()).some((key) => rangeOf(key) === range));
+  }
+
   /** Reads messages if there is room for them. @returns whether there is nothing to do */
   async #look(): Promise<boolean> {
-    await this.#leases.renew((range) => Array.from(this.#groups.keys()).some((key) => rangeOf(key) === range));
+    await this.#renew();
     // Retries that have waited for long are read again: others may have failed less often, or an operator has dropped them.
     if (this.#clock.now() >= this.#retriesReadAt + this.#pollMs)
       for (const { key } of this.#lanes.takeSuspects()) this.#groups.delete(key);
@@ -249,26 +261,23 @@ export class Relay implements AsyncDisposable {
 
   /** @returns whether the next message of its key may follow */
   async #send(message: StoredMessage, group: Group): Promise<boolean> {
-    let receiver: string | undefined;
-    const attempt = new Attempt();
     try {
-      receiver = this.#work.receiverOf?.(message);
-      if (receiver !== undefined && this.#silent.has(receiver) && !this.#lanes.suspect(group)) {
-        await this.#write(() => this.#table.setAside(message, this.#timeoutMs));
-        return false;
-      }
-      await this.#call(message, group.key, attempt);
-      this.#note(receiver, false);
-      return true;
+      const receiver = this.#work.receiverOf?.(message);
+      const delayMs = receiver === undefined ? 0 : this.#receivers.delayMs(receiver, () => this.#lanes.suspect(group));
+      if (delayMs > 0) await this.#write(() => this.#table.setAside(message, delayMs));
+      else await this.#call(message, group.key, receiver);
+      return delayMs === 0;
     } catch (error) {
-      this.#note(receiver, attempt.reason !== undefined);
       await this.#write(() => this.#work.fail(message, error));
       return false;
     }
   }
 
   /** A stuck send fails at once, so that operators see it. Its key is not read again until the send returns or is abandoned. */
-  #call(message: StoredMessage, key: string, attempt: Attempt): Promise<unknown> {
+  #call(message: StoredMessage, key: string, receiver: string | undefined): Promise<unknown> {
+    const attempt = new Attempt();
+    const startedAt = this.#clock.now();
+    if (receiver !== undefined) this.#receivers.begin(receiver);
     return new Promise((resolve, reject) => {
       const terms = {
         what: `the send function for the message ${message.id}`,
@@ -283,14 +292,13 @@ export class Relay implements AsyncDisposable {
         .run(terms, ({ signal }) => this.#work.send(message, signal), attempt)
         .finally(() => this.#stuck.delete(key))
         .then(resolve, reject);
+    }).finally(() => {
+      if (receiver === undefined) return;
+      this.#receivers.end(receiver, {
+        tookMs: this.#clock.now() - startedAt,
+        hasTimedOut: attempt.reason !== undefined,
+      });
     });
-  }
-
-  #note(receiver: string | undefined, isSilent: boolean): void {
-    if (receiver === undefined) return;
-    this.#silent.delete(receiver);
-    if (isSilent) this.#silent.add(receiver);
-    if (this.#silent.size > MAX_SILENT) this.#silent.delete(this.#silent.values().next().value!);
   }
 
   /** Writes something, again until it succeeds or the relay closes: then messages are sent once more. */

@@ -211,7 +211,6 @@ class Subscription {
   /** A message without a key is its own key. The option `prefetch` limits how many wait. */
   readonly #turns = new KeyTurns<unknown>('messages of one key', Infinity);
   readonly #unfinished = new Set<Promise<unknown>>();
-  #tag: string | undefined;
 
   constructor(line: Line, rules: Rules, closing: AbortSignal) {
     this.#line = line;
@@ -233,7 +232,7 @@ class Subscription {
     const what = `the subscription to the RabbitMQ queue ${queue}`;
     await withLimit({ clock, timeoutMs: CONNECT_MS, signal: this.#stopping.signal, what }, async () => {
       await channel.prefetch(prefetch);
-      this.#tag = (await channel.consume(queue, (delivery) => this.#receive(delivery))).consumerTag;
+      await channel.consume(queue, (delivery) => this.#receive(delivery));
     });
   }
 
@@ -243,11 +242,13 @@ class Subscription {
     this.#stopping.signal.throwIfAborted();
   }
 
-  /** Lets handlers finish, and closes the line. The broker takes back what is not acknowledged. */
+  /**
+   * Lets handlers finish, and closes the line. The broker takes back what is not acknowledged. Cancelling the
+   * subscription first would activate a standby consumer, which would overtake the messages prefetched here.
+   */
   async end(): Promise<void> {
     const { clock, drainMs } = this.#rules;
     this.#stopping.abort();
-    if (this.#tag !== undefined) this.#line.channel.cancel(this.#tag).catch(() => null); // the channel may be gone
     const stop = (): void => this.#drained.abort(new ClosedError('the RabbitMQ subscription'));
     await drain(clock, drainMs, Promise.all(this.#unfinished), stop);
     await this.#line.close();

@@ -114,6 +114,31 @@ export function notificationCases(here: DatabasesHere): void {
     });
   });
 
+  it('sends the sequence as a header, and tells the signer the receiver', async () => {
+    for (const id of 'abc') await add(id);
+    const sent: Record<string, unknown> = {};
+    await using relay = notifications.relay(({ id, headers }) => (sent[id] = headers), { sign: (_, { to }) => to });
+    await relay.idle();
+    expect(sent['c']).toMatchObject({ 'webhook-sequence': '3', 'webhook-signature': 'https://shop.example' });
+  });
+
+  it('lists the notices of a subject in pages', async () => {
+    for (const id of 'abcde') await add(id);
+    const after = (await notifications.about('order-7', { limit: 2 })).at(-1)!.sequence;
+    expect(await notifications.about('order-7', { limit: 2, after })).toMatchObject([{ id: 'c' }, { id: 'd' }]);
+  });
+
+  it('counts no notice that was received, dropped or given up', async () => {
+    for (const id of 'abcd') await add(id);
+    await using relay = notifications.relay(({ id }) => ({ ok: id === 'a' }), { pausesMs: [10], onAlarm() {} });
+    await relay.idle();
+    expect([await notifications.drop('a'), await notifications.drop('b')]).toEqual([false, true]);
+    expect(await notifications.status()).toMatchObject({ waiting: 2, failing: 2 });
+    clock.advance(10);
+    await relay.idle();
+    expect(await notifications.status()).toEqual({ waiting: 0, failing: 0, oldestMs: 0 });
+  });
+
   it('deletes old notices that were received, a limited number at once', async () => {
     for (const id of ['a', 'b', 'c']) await add(id);
     const relay = notifications.relay(() => {});

@@ -221,6 +221,45 @@ it('notices for a receiver that does not answer are set aside, without an attemp
   void relay.close();
 });
 
+it.each([
+  { hosts: 1, tookMs: 20_000 },
+  { hosts: 3, tookMs: 5000 },
+  { hosts: 1, tookMs: 1100 },
+])('$hosts hosts that take $tookMs ms leave slots free, and keep using their share', async ({ hosts, tookMs }) => {
+  const notifications = new Notifications(outbox.database);
+  await notifications.createTable();
+  const notify = (to: string) =>
+    outbox.database.transaction((query) => notifications.add(query, { to, about: 'a', body: to }));
+  for (let n = 0; n < 120; n++) await notify(`https://slow${n % hosts}.example/${n}`);
+  const slowly = () => new Promise<void>((end) => clock.after(tookMs, end));
+  const relay = notifications.relay((notice) => (notice.to === 'fast' ? send(notice) : slowly()));
+  await clock.run(2.5 * tookMs);
+  await notify('fast');
+  await clock.run(0);
+  expect(sent).toEqual(['fast']);
+  await clock.run(22 * tookMs);
+  expect(await notifications.status()).toMatchObject({ waiting: 0 });
+  await relay.close();
+});
+
+it('a closing relay keeps its keys until a send that outlasts the lease has ended', async () => {
+  await add(1, 2);
+  const first = outbox.relay((message) => new Promise((end) => clock.after(25_000, () => end(send(message)))));
+  await pass(0);
+  void first.close();
+  await using _ = outbox.relay(send);
+  await pass(31_000);
+  expect(sent).toEqual([1, 2]);
+});
+
+it('a relay warns of a success that came through a redirect', async () => {
+  await add(1, 2);
+  const log = vi.fn();
+  await using relay = outbox.relay(() => ({ ok: true, redirected: true, url: 'https://a.example/secret' }), { log });
+  await relay.idle();
+  expect(log.mock.calls).toEqual([['warn', expect.stringContaining('to https://a.example;'), expect.anything()]]);
+});
+
 it('a relay reports a statement that has no answer, and closes without it', async () => {
   const onError = vi.fn();
   const relay = new Outbox(intercept(outbox.database, never, clock)).relay(send, { ttlMs: 1000, onError });

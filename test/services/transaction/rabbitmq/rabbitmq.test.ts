@@ -250,7 +250,7 @@ describe('a RabbitMQ consumer', () => {
     deliver({ content: Buffer.from([34, 255, 34]), properties: { messageId: 'a' } });
     deliver(null);
     await pass(200);
-    expect(lines.map(({ calls }) => calls.join())).toEqual(['prefetch 32,reject a,cancel', 'prefetch 32']);
+    expect(lines.map(({ calls }) => calls.join())).toEqual(['prefetch 32,reject a', 'prefetch 32']);
   });
 
   it('holds back no message without a key, and rejects none if attempts have no limit', async () => {
@@ -269,13 +269,12 @@ describe('a RabbitMQ consumer', () => {
     lines[0]!.ack = () => {
       throw cut();
     };
-    lines[0]!.cancel = () => Promise.reject(cut());
     lines[0]!.deliver('a1');
     await pass(200);
     expect(lines.map(({ isClosed }) => isClosed)).toEqual([true, false]);
   });
 
-  it('finishes the running handler when it closes, and leaves all other messages to the broker', async () => {
+  it('stays subscribed until the running handler has finished, so that no standby overtakes its messages', async () => {
     const end = new Moment();
     const consumer = await consume(() => end.comes, { prefetch: 5 });
     lines[0]!.deliver('a1', 'a2');
@@ -285,7 +284,7 @@ describe('a RabbitMQ consumer', () => {
     lines[0]!.deliver('b1', '');
     end.come();
     await closed;
-    expect(lines[0]!.calls).toEqual(['prefetch 5', 'cancel', 'ack a1']);
+    expect(lines[0]!.calls).toEqual(['prefetch 5', 'ack a1']);
   });
 
   it('logs a failed message without its content', async () => {
@@ -337,7 +336,7 @@ describe('a RabbitMQ consumer', () => {
     expect([signals[0]!.aborted, lines[0]!.isClosed]).toEqual([true, false]);
     await pass(1000);
     await closed;
-    expect([signals[0]!.aborted, lines[0]!.isClosed, lines[0]!.calls]).toEqual([true, true, ['prefetch 32', 'cancel']]);
+    expect([signals[0]!.aborted, lines[0]!.isClosed, lines[0]!.calls]).toEqual([true, true, ['prefetch 32']]);
   });
 
   it.each([

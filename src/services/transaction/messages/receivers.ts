@@ -1,0 +1,54 @@
+/** A receiver is slow if its last call took longer than this, in milliseconds. */
+const SLOW_MS = 1000;
+
+/** How many slow receivers are remembered. */
+const MAX_SLOW = 1000;
+
+interface LastCall {
+  readonly tookMs: number;
+  readonly hasTimedOut: boolean;
+}
+
+/** Tracks the receivers of a relay, so that a slow one cannot take the slots of all others. */
+export class Receivers {
+  readonly #concurrency: number;
+  readonly #timeoutMs: number;
+  /** The number of calls in progress, by receiver. */
+  readonly #calls = new Map<string, number>();
+  /** `deferred` counts the messages that were delayed since the last call. */
+  readonly #slow = new Map<string, LastCall & { deferred: number }>();
+
+  constructor(concurrency: number, timeoutMs: number) {
+    this.#concurrency = concurrency;
+    this.#timeoutMs = timeoutMs;
+  }
+
+  /**
+   * How long a message must wait before it asks for a slot again; 0 if it may be sent now.
+   *
+   * @param takeRetrySlot - tries to take one of the slots for calls that are likely to fail
+   */
+  delayMs(receiver: string, takeRetrySlot: () => boolean): number {
+    const slow = this.#slow.get(receiver);
+    if (slow === undefined) return 0;
+    if (slow.hasTimedOut) return takeRetrySlot() ? 0 : this.#timeoutMs;
+    // One share stays free for receivers that have no call in progress.
+    const share = Math.max(Math.floor(this.#concurrency / (this.#calls.size + 1)), 1);
+    if ((this.#calls.get(receiver) ?? 0) < share) return 0;
+    // Spread the backlog at the receiver's pace. If it all came due at once, the slots would be idle in between.
+    return slow.tookMs / share + (((slow.deferred++ * slow.tookMs) / share) % this.#timeoutMs);
+  }
+
+  begin(receiver: string): void {
+    this.#calls.set(receiver, (this.#calls.get(receiver) ?? 0) + 1);
+  }
+
+  end(receiver: string, call: LastCall): void {
+    const calls = this.#calls.get(receiver)! - 1;
+    if (calls === 0) this.#calls.delete(receiver);
+    else this.#calls.set(receiver, calls);
+    this.#slow.delete(receiver);
+    if (call.hasTimedOut || call.tookMs > SLOW_MS) this.#slow.set(receiver, { ...call, deferred: 0 });
+    if (this.#slow.size > MAX_SLOW) this.#slow.delete(this.#slow.keys().next().value!);
+  }
+}
