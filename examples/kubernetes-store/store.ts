@@ -46,7 +46,7 @@ export function storeEvents(members: Pick<Members, 'urls' | 'leader'>): Source {
 }
 
 async function post(url: string, body: object, signal: AbortSignal | null = null): Promise<Response> {
-  const answer = await fetch(url, { method: 'POST', body: JSON.stringify(body), signal });
+  const answer = await fetch(url, { method: 'POST', redirect: 'manual', body: JSON.stringify(body), signal });
   if (answer.ok) return answer;
   throw new Error(`${url} answered ${await answer.text()}`);
 }

@@ -36,7 +36,7 @@ export class Fleet {
       stop: (node) => this.#stop(node),
       start: (node) => this.#start(portOf(node), version),
       startPrevious: (node) => this.#start(portOf(node), this.#previous),
-      isHealthy: async (node) => (await fetch(`http://${node}/health`)).ok,
+      isHealthy: async (node) => (await fetch(`http://${node}/health`, { redirect: 'manual' })).ok,
     };
   }
 
@@ -75,7 +75,7 @@ async function ended(child: ChildProcess): Promise<never> {
 }
 
 async function ask(node: string, path: string, method = 'GET'): Promise<string> {
-  const response = await fetch(`http://${node}${path}`, { method });
+  const response = await fetch(`http://${node}${path}`, { method, redirect: 'manual' });
   if (!response.ok) throw new Error(`${node} answered ${response.status} to ${method} ${path}`);
   return await response.text();
 }

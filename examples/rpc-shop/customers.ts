@@ -71,6 +71,7 @@ export class Customers {
   async #send(customer: string, item: string): Promise<'paid' | 'unpaid' | 'limited'> {
     const response = await fetch(`${this.#web}/front/order`, {
       method: 'POST',
+      redirect: 'manual',
       headers: { 'content-type': 'application/json', customer },
       body: JSON.stringify({ customer, item }),
     });
