@@ -15,6 +15,17 @@ export interface Accepted {
 /** A failure that fits none of the reasons is a break: fix the source. */
 export const ACCEPTED: readonly Accepted[] = [
   {
+    reason: 'corrected wrong result',
+    change: 'A closing RabbitMQ consumer does not cancel its subscription, which let a standby overtake it.',
+    tests: {
+      'services/transaction/rabbitmq/rabbitmq.test.ts': [
+        'a RabbitMQ consumer rejects content that is not UTF-8, and subscribes again when the broker cancels it',
+        'a RabbitMQ consumer finishes the running handler when it closes, and leaves all other messages to the broker',
+        'a RabbitMQ consumer closes after drainMs though a handler hangs, and aborts its signal',
+      ],
+    },
+  },
+  {
     reason: 'accepts more',
     change: 'jobs move takes a job that waits for a retry.',
     tests: { 'tools/cli/move.test.ts': ['jobs move names what must stay, and keeps the jobs of a key together'] },
