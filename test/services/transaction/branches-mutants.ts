@@ -108,8 +108,8 @@ export const branchesMutants: readonly Mutant[] = [
   {
     name: 'held branches take all connections of the pool',
     suite: held,
-    file: 'services/transaction/held/branches.ts',
-    find: "if (this.#open.size >= this.#options.maxOpen) throw new OverloadedError('HeldBranches', this.#options.maxOpen);",
+    file: 'services/transaction/held/slots.ts',
+    find: ' && this.#holdersOf(pool).length < pool.maxOpen',
     replace: '',
   },
   {

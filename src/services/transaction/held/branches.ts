@@ -1,12 +1,14 @@
-import { InvalidOptionError, OverloadedError, TimeoutError } from '../../../base/core/errors.js';
+import { InvalidOptionError, QuorateError, TimeoutError } from '../../../base/core/errors.js';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions, defaultUpTo } from '../../../base/core/options.js';
+import { reasonOf } from '../../../base/core/reason.js';
 import { reporter, type Report, type ReportOptions } from '../../../base/core/report.js';
 import { pauseInBackground, withLimit } from '../../../base/waiting/index.js';
 import type { Database } from '../../../io/sql/database.js';
-import { branchKinds, type Branch, type BranchContext, type BranchWork } from '../branch.js';
+import { branchKinds, voters, type Branch, type BranchContext, type BranchWork, type Voter } from '../branch.js';
 import { checkStore, decisionOf, type Decision, type DecisionStore } from '../decision.js';
 import { BranchFence } from '../fence.js';
-import { endBranch, workOn, type BranchNames } from '../finish.js';
+import { endBranch, nameOf, workOn, type BranchNames } from '../finish.js';
+import { HeldSlots } from './slots.js';
 import { HeldTransaction } from './transaction.js';
 
 /** Options of {@link HeldBranches}. `onError` is called when a branch is rolled back before the coordinator has decided, and when its commit or rollback fails. */
@@ -15,20 +17,20 @@ export interface HeldOptions extends ReportOptions {
   readonly store: DecisionStore;
   /**
    * How long a branch waits for `confirm` or `cancel` before it asks the store for the decision, in milliseconds. The
-   * branch rolls back if the store does not answer within the same time.
+   * branch rolls back if the store does not answer within the same time, unless the branch has voted.
    *
    * @defaultValue 8000, or `maxHoldMs` if that is less
    */
   readonly askAfterMs?: number;
   /**
-   * How long a branch waits for a decision before it rolls back, in milliseconds.
+   * How long a branch waits for a decision before it rolls back, in milliseconds. A branch that has voted keeps waiting.
    *
    * @defaultValue 60,000, or `askAfterMs` if that is more
    */
   readonly maxHoldMs?: number;
   /**
    * How many branches may be open at the same time. Each open branch holds a connection, so keep this number below the
-   * size of the pool.
+   * size of the pool. Further steps of sagas wait for a slot.
    *
    * @defaultValue 5
    */
@@ -47,8 +49,10 @@ export interface HeldOptions extends ReportOptions {
 /**
  * Branches that keep an ordinary transaction open until the decision (known as LCN). They need no settings and no undo, and cost one forced write.
  *
+ * The branches of a saga vote before its decision or pivot, and the saga aborts if one of them is lost by then.
+ *
  * **They do not guarantee atomicity.** A transaction that is open is lost when its connection, its process or the
- * database ends. If that happens after the decision to commit, other branches may be committed, and `confirm` of this
+ * database ends. If that happens between its vote and its COMMIT, other branches may be committed, and `confirm` of this
  * one throws `branch-lost`. Use `XaBranches` where that must not happen.
  */
 export class HeldBranches {
@@ -103,30 +107,61 @@ export class HeldBranches {
   /**
    * Makes a branch whose work is done by statements in this database. Its `run`, `confirm` and `cancel` must be called in the same process.
    *
-   * `run` throws {@link OverloadedError} when `maxOpen` branches are open, `branch-ended` if it is called after
-   * `cancel`, and `lock-timeout` if it waits longer than `lockTimeoutMs` for a lock.
+   * Pass the branch itself to `step`: it does not vote behind a `confirm` function of your own.
+   *
+   * `run` throws `overloaded` when it gets none of the `maxOpen` slots, `branch-ended` if it is called after
+   * `cancel`, and `lock-timeout` if it waits longer than `lockTimeoutMs` for a lock, or is in a deadlock over slots.
    */
   branch<Result>(work: BranchWork<Result>): Required<Branch<Result>> {
     checkFunction('work', work);
+    const confirm = (context: BranchContext): Promise<void> => this.#end(context, 'commit');
+    voters.set(confirm, this.#voter);
     const branch: Required<Branch<Result>> = {
-      run: async (context) => this.#run(context, work),
-      confirm: (context) => this.#end(context, 'commit'),
+      run: (context) => this.#run(context, work),
+      confirm,
       cancel: (context) => this.#end(context, 'abort'),
     };
     branchKinds.set(branch, 'held');
     return branch;
   }
 
-  #run<Result>(context: BranchContext, work: BranchWork<Result>): Promise<Result> {
+  readonly #voter: Voter = {
+    vote: (transaction, branch) => this.#vote({ transaction, branch }),
+    withdraw: (transaction, branch) => {
+      const held = this.#open.get(keyOf({ transaction, branch }));
+      if (held !== undefined) held.hasVoted = false;
+    },
+  };
+
+  /** A branch that is open in another process counts as lost: that process has promised nothing, and may be shutting down. */
+  async #vote(names: BranchNames): Promise<void> {
+    const limit = { clock: this.#fence.database.clock, timeoutMs: this.#options.maxHoldMs, what: 'the database' };
+    const messageOf = (why: string): string => `${nameOf(names)} cannot commit: ${why}; begin another transaction`;
+    const isOpen = await withLimit(limit, () => this.#open.get(keyOf(names))?.vote()).catch((cause: unknown) => {
+      throw new QuorateError('branch-lost', messageOf(reasonOf(cause)), { cause });
+    });
+    if (isOpen !== true)
+      throw new QuorateError('branch-lost', messageOf('it was rolled back, or ran in another process'));
+  }
+
+  async #run<Result>(context: BranchContext, work: BranchWork<Result>): Promise<Result> {
     const key = keyOf(context);
+    const slots = HeldSlots.of(this.#fence.database.clock);
+    const taken = this.#open.has(key) ? null : slots.take(this.#options, context);
+    const free = taken instanceof Promise ? await taken : taken;
     const open = this.#open.get(key);
-    if (open !== undefined) return (open as HeldTransaction<Result>).result;
-    if (this.#open.size >= this.#options.maxOpen) throw new OverloadedError('HeldBranches', this.#options.maxOpen);
+    if (open !== undefined) {
+      free?.();
+      return (open as HeldTransaction<Result>).result;
+    }
     const held = new HeldTransaction(this.#fence.database, this.#options.lockTimeoutMs, (query) =>
       workOn(this.#fence, query, context, () => work(query, context)),
     );
     this.#open.set(key, held);
-    const forget = (): void => void this.#open.delete(key);
+    const forget = (): void => {
+      this.#open.delete(key);
+      free?.();
+    };
     held.ended.then(forget, forget);
     const watch = (): void => void this.#watch(held, context);
     held.result.then(watch, () => {}); // while it works, it waits for nobody
@@ -146,7 +181,7 @@ export class HeldBranches {
     });
   }
 
-  /** Asks for the decision when none arrives. No answer counts as `abort`. */
+  /** Asks for the decision when none arrives. No answer counts as `abort`, unless the branch has voted. */
   async #watch(held: HeldTransaction<unknown>, names: BranchNames): Promise<void> {
     const { store, askAfterMs, maxHoldMs } = this.#options;
     const { clock } = this.#fence.database;
@@ -157,18 +192,21 @@ export class HeldBranches {
     held.ended.then(end, end);
     const limit = { clock, signal, timeoutMs: askAfterMs, letsProcessEnd: true, what: 'the store of decisions' };
     let decision: Decision = 'open';
-    try {
-      while (decision === 'open') {
+    while (decision === 'open') {
+      try {
         await pauseInBackground(clock, askAfterMs, signal);
         decision = await withLimit(limit, () => decisionOf(store, names.transaction, names.branch));
-        if (decision === 'open' && clock.now() >= giveUpAt) throw new TimeoutError('the coordinator', maxHoldMs);
+        if (decision === 'open' && !held.hasVoted && clock.now() >= giveUpAt)
+          throw new TimeoutError('the coordinator', maxHoldMs);
+      } catch (error) {
+        if (signal.aborted) return;
+        if (held.hasVoted) continue;
+        this.#report(error, names);
+        break;
       }
-    } catch (error) {
-      if (signal.aborted) return;
-      this.#report(error, names);
     }
     await held.end(decision === 'open' ? 'abort' : decision).catch((error: unknown) => this.#report(error, names));
   }
 }
 
-const keyOf = ({ transaction, branch }: BranchContext): string => JSON.stringify([transaction, branch]);
+const keyOf = ({ transaction, branch }: BranchNames): string => JSON.stringify([transaction, branch]);

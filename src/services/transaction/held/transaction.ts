@@ -13,6 +13,9 @@ export class HeldTransaction<Result> {
   readonly result: Promise<Result>;
   /** How it ended. Rejects when its work failed, or COMMIT did. */
   readonly ended: Promise<Ending>;
+  /** Whether it has promised the coordinator to wait for the decision. */
+  hasVoted = false;
+  #check: (() => Promise<unknown>) | null = null;
   #ending: Ending | null = null;
   readonly #decided = deferred();
 
@@ -29,6 +32,8 @@ export class HeldTransaction<Result> {
       end: async (query) => {
         if (this.#ending === 'abort')
           throw new QuorateError('branch-ended', 'the branch was cancelled during its work');
+        // A deferred constraint would otherwise fail at COMMIT, after the decision.
+        this.#check = () => query(database.dialect === 'postgres' ? 'SET CONSTRAINTS ALL IMMEDIATE' : 'SELECT 1');
         finished.resolve(result);
         await this.#decided.promise;
         await (this.#ending === 'commit' ? commit(query) : query('ROLLBACK').catch(() => {}));
@@ -42,6 +47,14 @@ export class HeldTransaction<Result> {
     this.ended = transaction.then(() => this.#ending!);
     this.ended.catch(finished.reject);
     this.result = finished.promise;
+  }
+
+  /** Resolves with whether it still waits for the decision. Rejects if its connection has ended, or a constraint fails. */
+  async vote(): Promise<boolean> {
+    if (this.#ending !== null || this.#check === null) return false;
+    this.hasVoted = true;
+    await this.#check();
+    return true;
   }
 
   /** Ends it; the first call counts. Resolves with how it ended. */

@@ -1,0 +1,110 @@
+import type { Clock } from '../../../base/core/clock.js';
+import { OverloadedError, QuorateError } from '../../../base/core/errors.js';
+import { deferred, waitAtMost, type Deferred } from '../../../base/waiting/index.js';
+import { firstCalls, type BranchContext } from '../branch.js';
+
+/** The limits of one `HeldBranches`. The object also identifies its slots. */
+interface Pool {
+  readonly maxOpen: number;
+  readonly maxHoldMs: number;
+  readonly lockTimeoutMs: number;
+}
+
+interface Request {
+  readonly pool: Pool;
+  readonly transaction: string;
+  readonly turn: Deferred;
+}
+
+const ofClocks = new WeakMap<Clock, HeldSlots>();
+
+/** Enforces `maxOpen`. It covers all databases, because a transaction holds a slot in one while it waits for a slot in another. */
+export class HeldSlots {
+  readonly #clock: Clock;
+  readonly #granted = new Set<Request>();
+  readonly #waiting = new Set<Request>();
+
+  private constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** There is one for each process or simulation. */
+  static of(clock: Clock): HeldSlots {
+    if (!ofClocks.has(clock)) ofClocks.set(clock, new HeldSlots(clock));
+    return ofClocks.get(clock)!;
+  }
+
+  /**
+   * Takes a slot. A saga's new step waits for one, as does a transaction that already has a slot.
+   *
+   * @returns a function that frees the slot; at once if a slot is free, so that a repeated `run` finds the branch
+   * @throws OverloadedError; QuorateError with code `lock-timeout` in a deadlock; the reason of the signal
+   */
+  take(pool: Pool, context: BranchContext): (() => void) | Promise<() => void> {
+    const request = { pool, transaction: context.transaction, turn: deferred() };
+    const free = (): void => {
+      this.#waiting.delete(request);
+      this.#granted.delete(request);
+      this.#admit();
+    };
+    const mayWait = firstCalls.has(context) || this.#hasSlot(request);
+    const mustQueue = mayWait && [...this.#waiting].some((other) => other.pool === pool);
+    if (!mustQueue && this.#holdersOf(pool).length < pool.maxOpen) this.#granted.add(request);
+    else if (mayWait) this.#waiting.add(request);
+    else throw new OverloadedError('HeldBranches', pool.maxOpen);
+    this.#admit();
+    return this.#granted.has(request) ? free : this.#wait(request, context.signal, free);
+  }
+
+  async #wait(request: Request, signal: AbortSignal, free: () => void): Promise<() => void> {
+    const { pool, turn } = request;
+    const timeoutMs = this.#hasSlot(request) ? pool.maxHoldMs : pool.lockTimeoutMs;
+    try {
+      await waitAtMost({ clock: this.#clock, timeoutMs, signal }, turn.promise);
+      if (!this.#granted.has(request)) throw new OverloadedError('HeldBranches', pool.maxOpen);
+      return free;
+    } catch (error) {
+      free();
+      throw error;
+    }
+  }
+
+  /** Transactions that have a slot go first. The others leave the last slot to them, which prevents most deadlocks. */
+  #admit(): void {
+    for (const request of [...this.#started, ...this.#waiting]) {
+      const { pool, turn } = request;
+      const limit = this.#hasSlot(request) ? pool.maxOpen : Math.max(pool.maxOpen - 1, 1);
+      if (this.#holdersOf(pool).length >= limit || !this.#waiting.delete(request)) continue;
+      this.#granted.add(request);
+      turn.resolve();
+    }
+    const victim = this.#deadlocked(this.#started).at(-1);
+    if (victim === undefined) return;
+    this.#waiting.delete(victim);
+    const message = `transaction ${victim.transaction} is in a deadlock over the ${victim.pool.maxOpen} slots of HeldBranches; begin another transaction, or raise maxOpen`;
+    victim.turn.reject(new QuorateError('lock-timeout', message));
+  }
+
+  /** The requests that wait only for each other's slots. */
+  #deadlocked(requests: Request[]): Request[] {
+    const isWaiting = (holder: Request): boolean => requests.some((one) => one.transaction === holder.transaction);
+    const blocked = requests.filter(({ pool }) => {
+      const holders = this.#holdersOf(pool);
+      return holders.length >= pool.maxOpen && holders.every(isWaiting);
+    });
+    return blocked.length === requests.length ? blocked : this.#deadlocked(blocked);
+  }
+
+  /** The waiting requests of transactions that have a slot. */
+  get #started(): Request[] {
+    return [...this.#waiting].filter((request) => this.#hasSlot(request));
+  }
+
+  #hasSlot({ transaction }: Request): boolean {
+    return [...this.#granted].some((holder) => holder.transaction === transaction);
+  }
+
+  #holdersOf(pool: Pool): Request[] {
+    return [...this.#granted].filter((holder) => holder.pool === pool);
+  }
+}

@@ -1,0 +1,102 @@
+import { afterEach, beforeEach, expect, it, vi } from 'vitest';
+import { pause } from '../../../../src/base/waiting/index.js';
+import {
+  FinalError,
+  HeldBranches,
+  MemoryTransactionStore,
+  openCoordinator,
+  saga,
+  type SagaStep,
+} from '../../../../src/entries/transaction.js';
+import { cut } from '../intercept.js';
+import { MockServer } from '../mock-server.js';
+
+let server: MockServer;
+let store: MemoryTransactionStore;
+let banks: HeldBranches[];
+let close: () => Promise<void>;
+beforeEach(() => {
+  server = new MockServer('postgres');
+  store = new MemoryTransactionStore({ clock: server.clock });
+  banks = [0, 1].map(() => new HeldBranches(server.database, { store, onError() {} }));
+});
+afterEach(() => server.settle(close()));
+
+const book = (note: string, bank = 0) => banks[bank]!.branch(server.note(note));
+
+/** Starts sagas, and returns their states after some time. */
+async function run(body: (step: SagaStep, at: number) => Promise<unknown>, count = 1, ms = 200_000) {
+  const transfer = saga('transfer', body);
+  const coordinator = openCoordinator({ store, clock: server.clock, transactions: [transfer], onProblem() {} });
+  close = () => coordinator.close();
+  const ids = Array.from({ length: count }, (_, at) => `t${at}`);
+  await Promise.all(ids.map((id, at) => coordinator.start(transfer, id, at)));
+  await server.clock.run(ms);
+  return Promise.all(ids.map(async (id) => (await store.get(id))!.state));
+}
+
+it.each([false, true])('a saga aborts if a held branch has timed out (pivot: %s)', async (pivot) => {
+  const states = await run(async (step) => {
+    await step('debit', book('debit'));
+    await step.sleep('delay', 70_000);
+    await step('credit', book('credit'), { pivot });
+  });
+  expect([states, server.notes]).toEqual([['aborted'], []]);
+});
+
+it('a saga aborts if the connection of a held branch has ended', async () => {
+  server.before = (text) => {
+    if (text.startsWith('SET CONSTRAINTS')) throw cut();
+  };
+  expect([await run((step) => step('debit', book('debit'))), server.notes]).toEqual([['aborted'], []]);
+});
+
+it('a branch that has voted outlasts maxHoldMs and failed reads of the store', async () => {
+  await run(async (step) => {
+    await step('debit', book('debit'));
+    vi.spyOn(store, 'get').mockRejectedValueOnce(cut());
+    await step('pay', () => pause(server.clock, 100_000), { pivot: true });
+  });
+  expect(server.notes).toEqual(['debit']);
+});
+
+it('a branch times out again after a refused pivot', async () => {
+  await run(async (step) => {
+    await step('debit', book('debit'));
+    await step('pay', () => Promise.reject(new FinalError('no')), { pivot: true }).catch(() => step.event('card'));
+  });
+  expect(banks[0]!.size).toBe(0);
+});
+
+it.each([false, true])('a close after the vote commits the branches (pivot: %s)', async (pivot) => {
+  server.before = (text) => {
+    if (text.startsWith('SET CONSTRAINTS') && !pivot) void close();
+  };
+  const body = async (step: SagaStep) => {
+    await step('debit', book('debit'));
+    if (pivot) await step('pay', ({ signal }) => pause(server.clock, 1000, signal), { pivot });
+  };
+  await run(body, 1, 100);
+  await server.settle(close());
+  expect(server.notes).toEqual(['debit']);
+});
+
+it('opposite transfers beyond maxOpen wait, and a deadlock aborts only one', async () => {
+  const body = async (step: SagaStep, at: number) => {
+    await step('debit', book(`debit ${at}`, at % 2));
+    await step('credit', book(`credit ${at}`, 1 - (at % 2)));
+  };
+  const states = await run(body, 32, 1000);
+  expect([states.filter((state) => state !== 'committed'), server.notes.length]).toEqual([['aborted'], 62]);
+});
+
+it.each([0, 5])('after a pivot, a step is confirmed once while the saga waits (%i failures)', async (failures) => {
+  let calls = 0;
+  await run(async (step) => {
+    await step('room', { run() {}, confirm: () => ++calls <= failures && Promise.reject(cut()) });
+    await step('pay', () => {}, { pivot: true });
+    await step.sleep('stay', 100_000);
+    await step.event('review');
+  });
+  expect(calls).toBe(failures + 1);
+});
