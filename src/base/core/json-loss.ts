@@ -15,7 +15,7 @@ function hasCollection(value: unknown): boolean {
   let isFound = false;
   JSON.stringify(value, (_, part: unknown) => {
     isFound ||= (part instanceof Map || part instanceof Set) && part.size > 0;
-    return part;
+    return typeof part === 'bigint' ? undefined : part;
   });
   return isFound;
 }
@@ -39,7 +39,7 @@ export function warnOfJsonChange(what: string, value: unknown, options: LogOptio
   let change: string | undefined;
   JSON.stringify(value, function (this: Record<string, unknown>, key, part: unknown) {
     change ??= changeOf(this[key], Array.isArray(this)); // `part` has been through `toJSON`
-    return change === undefined ? part : undefined;
+    return change === undefined && typeof part !== 'bigint' ? part : undefined;
   });
   if (change !== undefined) reportLoss(options, `${what} has ${change}; convert it to plain data`);
 }

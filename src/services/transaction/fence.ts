@@ -6,6 +6,7 @@ import { faultOf } from '../../io/sql/errors.js';
 import { changedRows, type DriverQuery, type Query } from '../../io/sql/query.js';
 import { statement, type Statement } from '../../io/sql/statement.js';
 import { checkName, SqlTable, tableOf } from '../../io/sql/table.js';
+import { stringifyValue, valueOf, type StoredValue } from './stored-value.js';
 
 /**
  * Identifies an operation of a branch, which the fence lets happen at most once. Each name has at most 128 characters.
@@ -107,8 +108,8 @@ export class BranchFence {
    * connection ends before COMMIT is answered. So either the work happens once, or the call throws and nothing
    * happened.
    *
-   * @param work - does the work, using the function that it gets to run statements. Its result is stored as JSON, and
-   * repeated calls return that result
+   * @param work - does the work, using the function that it gets to run statements. Its result is stored as JSON, with
+   * any bigints, and repeated calls return that result
    * @throws what `work` throws
    * @throws InvalidOptionError; QuorateError with code `missing-table` if the fence's table does not exist; the same
    * errors as {@link Database.transaction}
@@ -155,7 +156,7 @@ export class BranchFence {
     }
     const [row] = verdict === 'repeated' ? await this.#select(query, ...namesOf(operation)) : [];
     const text = row?.['result'];
-    return { verdict, result: typeof text === 'string' ? (JSON.parse(text) as Result) : undefined };
+    return { verdict, result: typeof text === 'string' ? (resultOf(text) as Result) : undefined };
   }
 
   /**
@@ -252,10 +253,23 @@ export type Fence = BranchFence;
 /** @deprecated use {@link BranchFenceOptions} */
 export type FenceOptions = BranchFenceOptions;
 
+/** Precedes a result that is stored as a {@link StoredValue}. No JSON begins with it. */
+const WITH_BIGINTS = 'bigints:';
+
+function resultOf(text: string): unknown {
+  if (!text.startsWith(WITH_BIGINTS)) return JSON.parse(text);
+  return valueOf(JSON.parse(text.slice(WITH_BIGINTS.length)) as StoredValue);
+}
+
 /** @throws InvalidOptionError, so that the work is not repeated for a result that can never be stored */
 function textOf(result: unknown): string | null {
   try {
     return JSON.stringify(result) ?? null;
+  } catch {
+    // It may contain a bigint.
+  }
+  try {
+    return WITH_BIGINTS + stringifyValue(result);
   } catch (error) {
     throw new InvalidOptionError('the result of the work', result, `data that JSON can hold (${reasonOf(error)})`);
   }

@@ -57,13 +57,19 @@ export function toJsonText(value: unknown): string {
   return stringify(value);
 }
 
+/** Refuses what {@link toJsonText} refuses, except bigints. @throws NotEncodableError */
+export function checkJsonWithBigints(value: unknown): void {
+  stringify(value, undefined, true);
+}
+
 type Holder = Readonly<Record<string, unknown>>;
 
 /** @param onChange - gets the problems that lose no contents; without it they are refused too */
-function stringify(whole: unknown, onChange?: (whole: unknown, problem: string) => void): string {
+function stringify(whole: unknown, onChange?: (whole: unknown, problem: string) => void, skipsBigints = false): string {
   let refused: string | undefined;
   try {
     const text = JSON.stringify(whole ?? null, function (this: Holder, key, value: unknown) {
+      if (skipsBigints && typeof value === 'bigint') return null;
       const problem = problemOf(this, key, value);
       if (problem === undefined) return value;
       if (onChange === undefined || losesContents(value) || isBytes(this[key]))

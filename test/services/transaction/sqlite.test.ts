@@ -157,6 +157,8 @@ it('a table of transactions stores the other writes of a batch when the database
 it('a fence refuses a result that JSON cannot hold by an error that is final', async () => {
   const fence = new BranchFence(sqliteDatabase(new Sqlite(':memory:')));
   await fence.createTable();
-  const ended = fence.run({ transaction: 't1', branch: 'a', operation: 'run' }, () => ({ count: 1n }));
+  const cycle: unknown[] = [];
+  cycle.push(cycle);
+  const ended = fence.run({ transaction: 't1', branch: 'a', operation: 'run' }, () => cycle);
   await expect(ended).rejects.toMatchObject({ code: 'invalid-option' });
 });

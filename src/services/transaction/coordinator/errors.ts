@@ -8,6 +8,7 @@ import { parseRetryAfter } from '../../../base/core/system.js';
 import { FinalError } from '../../../base/waiting/verdict.js';
 import { fullReasonOf, isPermanent } from '../../../io/sql/errors.js';
 import { warnIfRedirected } from '../messages/message.js';
+import { storedValue, valueOf, type StoredValue } from '../stored-value.js';
 import type { Effect } from './step.js';
 import type { Thrown } from './thrown.js';
 
@@ -39,6 +40,9 @@ const DURING_RELEASE: readonly string[] = [
   'version-differs',
 ];
 
+/** Refusals that pass when there is capacity again. An embedded engine sends them as a `RequestError`. */
+const WHILE_FULL: readonly string[] = ['queue-full', 'stream-full', 'too-many-sessions'];
+
 /**
  * Returns whether an error of a step is final, so that the step is not retried. Final errors are: codes that the table
  * of errors marks as final, statements that a database would refuse again (such as for a CHECK), and refusals by a
@@ -50,7 +54,7 @@ export function isFinal(error: unknown): boolean {
   if (own === undefined) return false;
   if (own.code === 'database-unavailable') return isPermanent(own.cause);
   const refusal = own.code === 'not-supported' && isQuorateError(own.cause) ? own.cause : own;
-  if (DURING_RELEASE.includes(refusal.code)) return false;
+  if (DURING_RELEASE.includes(refusal.code) || WHILE_FULL.includes(refusal.code)) return false;
   const { kind, duration, outcome } = meaningOf(own);
   if (duration !== 'unsure') return duration === 'final';
   return hasBrand(own, 'RequestError') && outcome === 'failed' && (kind === 'other' || kind === 'outdated');
@@ -104,8 +108,8 @@ export function noteStep(error: unknown, step: string): void {
   if (error instanceof Error) origins.set(error, step);
 }
 
-/** An error as it is stored. */
-export interface StoredError {
+/** An error as it is stored. `bigints` refers to `details`. */
+export interface StoredError extends Pick<StoredValue, 'bigints'> {
   /** The step that it came from. */
   readonly step?: string;
   readonly code: string;
@@ -124,16 +128,16 @@ export function storedError(error: unknown): StoredError {
   const { code, message, outcome } = error;
   const { details } = error as { readonly details?: unknown };
   try {
-    JSON.stringify(details);
+    const { value, ...paths } = storedValue(details);
+    return { ...from, code, message, outcome, ...(value !== undefined && { details: value }), ...paths };
   } catch {
     return { ...from, code, message, outcome };
   }
-  return { ...from, code, message, outcome, ...(details !== undefined && { details }) };
 }
 
 /** The error as callers get it after a restart: with code, message, outcome and details, and without its class, unless that is `FinalError`. */
-export function restoredError({ step, code, message, outcome, details }: StoredError): QuorateError {
+export function restoredError({ step, code, message, outcome, details, bigints = [] }: StoredError): QuorateError {
   const error = code === 'final' ? new FinalError(message, { outcome }) : new QuorateError(code, message, { outcome });
   if (step !== undefined) noteStep(error, step);
-  return details === undefined ? error : Object.assign(error, { details });
+  return details === undefined ? error : Object.assign(error, { details: valueOf({ value: details, bigints }) });
 }

@@ -11,7 +11,7 @@ import { noteStep, restoredError, storedError } from './errors.js';
 import type { Begun, Outcome, Trace } from './history.js';
 import { ClaimLost, NotCommitted, type Ledger } from './ledger.js';
 import type { CoordinatorSettings } from './options.js';
-import { encodeResult, type StoredResult } from './results.js';
+import { encodeResult, valueOf, type StoredResult } from './results.js';
 import type { AnySaga, EventOptions, FunctionStepOptions, SagaStep } from './saga.js';
 import {
   branchOf,
@@ -416,7 +416,8 @@ export class Execution {
   }
 
   #replay(step: ExecutedStep, outcome: Outcome): void {
-    const { value, error } = outcome;
+    const { error } = outcome;
+    const value = valueOf(outcome);
     step.hasOutcome = true;
     step.result = value;
     this.#turns.add(outcome.order ?? 0, () => {
@@ -432,13 +433,13 @@ export class Execution {
     const ledger = this.#ledger;
     const result = JSON.parse(value) as StoredResult; // what a resumed function would get
     const order = ++this.#order;
-    Object.assign(step, { effect: 'done', hasOutcome: true, result: result.value });
+    Object.assign(step, { effect: 'done', hasOutcome: true, result: valueOf(result) });
     if (!this.#isRewinding) {
       ledger.attempts = 0;
       ledger.add(step.label, { ...result, order, ...this.#traceOf(step) });
       if (isPivot(step)) ledger.passPivot();
     }
-    this.#turns.add(order, () => this.#giveNew(step, { value: result.value }));
+    this.#turns.add(order, () => this.#giveNew(step, { value: step.result }));
   }
 
   #failed(step: ExecutedStep, cause: unknown): void {

@@ -2,12 +2,15 @@ import type { Outcome } from '../../../base/core/errors.js';
 import { warnOfJsonChange, warnOfJsonLoss } from '../../../base/core/json-loss.js';
 import type { LogOptions } from '../../../base/core/report.js';
 import { FinalError } from '../../../base/waiting/verdict.js';
+import { checkJsonWithBigints } from '../../../traffic/rpc/json.js';
 import { encode } from '../../engine-client/texts.js';
+import { storedValue, stringifyValue, type StoredValue } from '../stored-value.js';
 import type { StoredError } from './errors.js';
 
-/** How a step or a transaction ended, as it is stored: JSON has no `undefined`. */
-export interface StoredResult {
-  readonly value?: unknown;
+export { valueOf } from '../stored-value.js';
+
+/** How a step or a transaction ended, as it is stored: JSON has no `undefined`. Read its value with `valueOf`. */
+export interface StoredResult extends StoredValue {
   readonly error?: StoredError;
 }
 
@@ -29,7 +32,8 @@ export function encodeResult(what: string, value: unknown, options: LogOptions):
 
 /** The value of an event as it is stored. @throws QuorateError with code `not-encodable` or `too-large` */
 export function encodeEvent(name: string, value: unknown, options: LogOptions): string {
-  const text = encode(`the event ${name}`, { value } satisfies StoredResult, MAX_RESULT_LENGTH);
+  checkJsonWithBigints({ value });
+  const text = encode(`the event ${name}`, storedValue(value), MAX_RESULT_LENGTH);
   warnOfJsonChange(`the event ${name}`, value, options);
   return text;
 }
@@ -42,7 +46,7 @@ export function encodeEvent(name: string, value: unknown, options: LogOptions): 
 export function checkResult(what: string, value: unknown, outcome: Outcome): string {
   let text: string;
   try {
-    text = JSON.stringify({ value } satisfies StoredResult);
+    text = stringifyValue(value);
   } catch (cause) {
     const message = `the result of ${what} cannot be stored: ${(cause as Error).message}; return plain data`;
     throw new FinalError(message, { cause, outcome });

@@ -13,7 +13,7 @@ import type { Pause } from './history.js';
 import { ClaimLost, Ledger, NotCommitted, type Release } from './ledger.js';
 import { isToCancel, keptSteps, lostDuties, lostDuty, strandedSteps, type Ending } from './loose-ends.js';
 import type { CoordinatorSettings } from './options.js';
-import type { StoredResult } from './results.js';
+import { valueOf, type StoredResult } from './results.js';
 import type { AnySaga } from './saga.js';
 import { mayHaveHappened, pauseMsAfter, type ExecutedStep, type Progress } from './step.js';
 import { unrecordedSteps } from './unrecorded.js';
@@ -137,7 +137,7 @@ export class Run {
   }
 
   get #inputValue(): unknown {
-    return (JSON.parse(this.#input) as StoredResult).value;
+    return valueOf(JSON.parse(this.#input) as StoredResult);
   }
 
   /** Whether a pivot has begun, has no outcome, and may have happened. */

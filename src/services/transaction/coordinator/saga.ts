@@ -1,4 +1,5 @@
 import { InvalidOptionError } from '../../../base/core/errors.js';
+import { isPlain } from '../../../base/core/is-plain.js';
 import {
   checkFunction,
   checkList,
@@ -121,12 +122,17 @@ export interface SagaOptions {
 /** Options of {@link saga} for the errors of its steps. */
 export interface SagaErrorOptions {
   /**
-   * The error classes that your saga tests with `instanceof`. A process that resumes a transaction needs them to
-   * rebuild stored errors.
+   * The error classes that your saga tests with `instanceof`, such as `{ SoldOut }`. A step's error is stored under its
+   * key, so keep the key when you rename the class. Its fields of plain data, bigints and dates are stored whole, up to
+   * 100,000 characters in all, so keep credentials out of them.
+   *
+   * An array identifies classes by name, or by position if they are minified. Prefer keys.
    *
    * @defaultValue none
    */
-  readonly errors?: readonly (abstract new (...values: never[]) => Error)[];
+  readonly errors?:
+    | Readonly<Record<string, abstract new (...values: never[]) => Error>>
+    | readonly (abstract new (...values: never[]) => Error)[];
 }
 
 /** Options of {@link saga} for deploying a changed function. */
@@ -188,7 +194,9 @@ export function saga<Input, Result>(
 }
 
 function checkErrorClasses(errors: Required<SagaErrorOptions>['errors']): typeof errors {
-  const classes = checkList('errors', errors, 'classes of errors');
-  if (classes.every((one) => typeof one === 'function' && one.prototype instanceof Error)) return classes;
-  throw new InvalidOptionError('errors', errors, 'a list of classes that extend Error');
+  const classes =
+    errors && isPlain(errors) ? { ...errors } : checkList('errors', errors as readonly never[], 'classes of errors');
+  if (Object.values(classes).every((one) => typeof one === 'function' && one.prototype instanceof Error))
+    return classes;
+  throw new InvalidOptionError('errors', errors, 'an object or a list of classes that extend Error');
 }

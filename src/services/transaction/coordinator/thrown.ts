@@ -11,13 +11,16 @@ import { isPlain } from '../../../base/core/is-plain.js';
 import { isError } from '../../../base/core/reason.js';
 import { FinalError } from '../../../base/waiting/verdict.js';
 import { RequestError } from '../../../io/requests/request.js';
+import { storedValue, stringifyValue, valueOf, type StoredValue } from '../stored-value.js';
 import { TransactionAbortedError } from './errors.js';
 import type { AnySaga } from './saga.js';
 
-/** What a step threw, as it is stored. */
-export interface Thrown {
+/** What a step threw, as it is stored. `bigints` and `dates` refer to `data`. */
+export interface Thrown extends Omit<StoredValue, 'value'> {
   /** Its class and those that it extends, below `Error`. Absent for a value that is not an `Error`. */
   readonly classes?: readonly string[];
+  /** Its nearest class in the option `errors`, or `null` if it has none there. Absent if stored without that option. */
+  readonly listed?: Listed | null;
   readonly isQuorate?: boolean;
   /** The fields of an error, or the value. */
   readonly data?: unknown;
@@ -26,6 +29,9 @@ export interface Thrown {
   /** Whether some fields were left out or cut. */
   readonly isPartial?: boolean;
 }
+
+/** Identifies a class in the option `errors`: by its key, or by its position and name in an array. */
+type Listed = { readonly key: string } | { readonly index: number; readonly name: string };
 
 /** How much of an error is kept: levels of causes and of data, fields of each, characters of each text and in all. */
 const [MAX_DEPTH, MAX_FIELDS, MAX_TEXT_LENGTH, MAX_LENGTH] = [4, 50, 10_000, 100_000];
@@ -47,6 +53,8 @@ const known = new WeakMap<AnySaga, ErrorClasses>();
 /** Stores the errors of the steps of a saga, and makes them again. */
 export class ErrorClasses {
   readonly #prototypes = new Map<string, object>();
+  /** The prototypes of the option `errors`, in its order. */
+  readonly #listed: readonly { readonly prototype: object; readonly id: Listed }[];
 
   /** Knows the classes of the platform, of this package, of the option `errors`, and those that steps threw in this process. */
   static of(definition: AnySaga): ErrorClasses {
@@ -60,7 +68,12 @@ export class ErrorClasses {
     const core = [QuorateError, ClosedError, InvalidOptionError, MalformedError, OverloadedError, TimeoutError];
     for (const { prototype } of [...platform, ...core, RequestError, FinalError, TransactionAbortedError])
       this.#learn(prototype);
-    for (const { prototype } of options.errors ?? []) this.#learn(prototype as object);
+    const { errors = [] } = options;
+    this.#listed = Object.entries(errors).map(([key, { name, prototype }], index) => ({
+      prototype: prototype as object,
+      id: Array.isArray(errors) ? { index, name } : { key },
+    }));
+    for (const { prototype } of this.#listed) this.#learn(prototype);
   }
 
   #learn(prototype: object): string[] {
@@ -70,34 +83,71 @@ export class ErrorClasses {
     return classes;
   }
 
+  #nearestListed(prototype: object): Listed | null {
+    const listed = prototypesFrom(prototype).flatMap((one) => this.#listed.filter((entry) => entry.prototype === one));
+    return listed[0]?.id ?? null;
+  }
+
+  #findListed(stored: Listed): object | undefined {
+    const wanted = 'key' in stored ? stored.key : stored.name;
+    const named = this.#listed.find(({ id }) => ('key' in id ? id.key : id.name) === wanted)?.prototype;
+    const placed = 'key' in stored ? undefined : this.#listed[stored.index]?.prototype;
+    if (placed === undefined) return named;
+    const { name } = placed.constructor;
+    if (name === wanted || isMinified(wanted)) return placed;
+    return named ?? (isMinified(name) ? placed : undefined);
+  }
+
+  /** The nearest known class of a stored error. The option `errors` overrules names, which a build may have changed. */
+  #prototypeOf(classes: readonly string[], listed: Thrown['listed']): object {
+    const base = listed ? this.#findListed(listed) : undefined;
+    for (const [at, name] of classes.entries()) {
+      const named =
+        this.#prototypes.get(classes.slice(at).join()) ?? (listed ? undefined : this.#findListed({ key: name }));
+      if (named === undefined || (base && !prototypesFrom(named).includes(base))) continue;
+      const isTrusted = listed === undefined || !isMinified(name);
+      if (isTrusted || this.#nearestListed(named) === this.#nearestListed(base ?? Error.prototype)) return named;
+    }
+    return base ?? Error.prototype;
+  }
+
   store(error: unknown): Thrown {
     const thrown = this.#store(error, MAX_DEPTH);
     const text = JSON.stringify(thrown);
-    const kept = text.length <= MAX_LENGTH ? (JSON.parse(text) as Thrown) : this.#store(error, 0);
+    const kept = text.length <= MAX_LENGTH ? (JSON.parse(text) as Thrown) : this.#store(error, 0, true);
     return isWhole(this.restore(kept), error) ? kept : { ...kept, isPartial: true };
   }
 
-  #store(error: unknown, depth: number): Thrown {
-    if (!isError(error)) return { data: plain(error, Math.max(depth, 1)) };
+  #store(error: unknown, depth: number, isTooLarge = false): Thrown {
+    if (!isError(error)) return storedData(plain(error, Math.max(depth, 1)), false);
     const { name, message, cause, errors, details } = error as AggregateError & { readonly details?: unknown };
     const prototype = Object.getPrototypeOf(error) as object;
-    const fields = fieldsOf(error, keysOf(error), depth);
+    const listed = this.#nearestListed(prototype);
+    const fields = {
+      ...fieldsOf(error, keysOf(error), depth),
+      name,
+      message: plain(message, 0),
+      ...(depth > 0 && isJson(details) && { details }),
+      ...(listed !== null && !isTooLarge && wholeFieldsOf(error)),
+    };
     const hasErrors = depth > 0 && Array.isArray(errors) && errors.every(isError);
     return {
       classes: this.#learn(prototype),
       ...(isQuorateError(error) && { isQuorate: true }),
-      data: { ...fields, name, message: plain(message, 0), ...(depth > 0 && isJson(details) && { details }) },
+      ...(this.#listed.length > 0 && { listed }),
+      ...storedData(fields, listed !== null),
       ...(depth > 0 && cause !== undefined && { cause: this.#store(cause, depth - 1) }),
       ...(hasErrors && { errors: errors.slice(0, MAX_FIELDS).map((one) => this.#store(one, 0)) }),
     };
   }
 
   /** Makes the error again, of the nearest class that is known. */
-  restore({ classes, isQuorate, data, cause, errors }: Thrown): unknown {
+  restore(thrown: Thrown): unknown {
+    const { classes, listed, isQuorate, cause, errors } = thrown;
+    const data = valueOf({ ...thrown, value: thrown.data });
     if (classes === undefined) return data;
     const error = isQuorate === true ? new QuorateError('failed', '') : new Error();
-    const prototypes = classes.map((_, at) => this.#prototypes.get(classes.slice(at).join()));
-    Object.setPrototypeOf(error, prototypes.find((one) => one !== undefined) ?? Error.prototype);
+    Object.setPrototypeOf(error, this.#prototypeOf(classes, listed));
     const fields = {
       ...(data as object),
       ...(cause && { cause: this.restore(cause) }),
@@ -121,10 +171,33 @@ export class ErrorClasses {
   }
 
   /** A class of the error or its causes that this process does not know. */
-  #missingIn({ classes, cause }: Thrown): string | undefined {
-    if (classes !== undefined && !this.#prototypes.has(classes.join())) return classes[0];
+  #missingIn({ classes, listed, cause }: Thrown): string | undefined {
+    if (classes !== undefined && prototypesFrom(this.#prototypeOf(classes, listed)).length < classes.length)
+      return classes[0];
     return cause && this.#missingIn(cause);
   }
+}
+
+/** Compatibility: a class without a key has only its name, which the next build may give to another class. */
+function isMinified(name: string): boolean {
+  return name.length <= 3;
+}
+
+function storedData(data: unknown, keepsDates: boolean): Thrown {
+  const { value, ...paths } = storedValue(data, keepsDates);
+  return { data: value, ...paths };
+}
+
+/** The fields of an error that can be stored as they are. */
+function wholeFieldsOf(error: Error): Record<string, unknown> {
+  const fields = ['message', ...keysOf(error)].map((key) => [key, read(error, key)] as const);
+  return Object.fromEntries(fields.filter(([, value]) => isJson(value) && isData(value)));
+}
+
+/** @param value - has passed {@link isJson}, so only a `toJSON` can hide a cycle */
+function isData(value: unknown): boolean {
+  if (typeof value !== 'object' || value === null || value instanceof Date) return typeof value !== 'function';
+  return (Array.isArray(value) || isPlain(value)) && !('toJSON' in value) && Object.values(value).every(isData);
 }
 
 /** A prototype and those that it extends, below that of `Error`. */
@@ -144,6 +217,7 @@ function keysOf(error: Error): string[] {
 /** Whether a copy, which has no cycles, has all the data of the original. */
 function isWhole(copy: unknown, original: unknown): boolean {
   if (copy === original) return true;
+  if (copy instanceof Date) return original instanceof Date;
   if (typeof copy !== 'object' || copy === null || typeof original !== 'object' || original === null) return false;
   if (!isError(original) && !Array.isArray(original) && !isPlain(original)) return false;
   const keys = [...Object.getOwnPropertyNames(original), ...(isError(original) ? keysOf(original) : [])];
@@ -155,7 +229,7 @@ function isWhole(copy: unknown, original: unknown): boolean {
 
 function isJson(value: unknown): boolean {
   try {
-    return (JSON.stringify(value) as string | undefined) !== undefined;
+    return stringifyValue(value) !== '{}';
   } catch {
     return false;
   }
@@ -164,7 +238,7 @@ function isJson(value: unknown): boolean {
 /** The part of a value that is plain data. */
 function plain(value: unknown, depth: number): unknown {
   if (typeof value === 'string') return value.slice(0, MAX_TEXT_LENGTH);
-  if (typeof value === 'number' || typeof value === 'boolean' || value === null) return value;
+  if (['number', 'bigint', 'boolean'].includes(typeof value) || value === null) return value;
   if (depth === 0 || typeof value !== 'object') return undefined;
   if (Array.isArray(value)) return value.slice(0, MAX_FIELDS).map((item) => plain(item, depth - 1) ?? null);
   if (value instanceof Response) return fieldsOf(value, ['ok', 'status', 'statusText'], 0);

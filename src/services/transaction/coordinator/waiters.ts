@@ -2,7 +2,7 @@ import { OverloadedError } from '../../../base/core/errors.js';
 import { onAbort } from '../../../base/waiting/index.js';
 import { hasEnded, type TransactionRecord } from '../store/store.js';
 import { restoredError, TransactionAbortedError } from './errors.js';
-import type { StoredResult } from './results.js';
+import { valueOf, type StoredResult } from './results.js';
 
 interface Waiter {
   readonly resolve: (value: unknown) => void;
@@ -68,9 +68,10 @@ export class Waiters {
   /** Tells those who wait for a transaction how it ended, if it has. */
   settle({ id, state, output }: Pick<TransactionRecord, 'id' | 'state' | 'output'>): void {
     if (!hasEnded(state)) return;
-    const { value, error } = JSON.parse(output ?? '{}') as StoredResult;
+    const stored = JSON.parse(output ?? '{}') as StoredResult;
+    const { error } = stored;
     for (const waiter of [...(this.#waiters.get(id) ?? [])]) {
-      if (state === 'committed') waiter.resolve(value);
+      if (state === 'committed') waiter.resolve(valueOf(stored));
       else
         waiter.reject(
           new TransactionAbortedError(id, error === undefined ? 'it was settled' : restoredError(error), error?.step),

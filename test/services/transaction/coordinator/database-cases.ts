@@ -78,10 +78,12 @@ export function sagaCases(here: DatabasesHere): void {
     expect([await moneyOf(from), await moneyOf(to)]).toEqual([7, 13]);
   });
 
-  it('aborts when a step returns a BigInt, and finds no transaction by what is not an id', async () => {
+  it('stores the BigInt that a step returns, and finds no transaction by what is not an id', async () => {
     const kind = saga('count', (step: Step) => step('count', inDatabase(fence, { run: () => 1n })));
     await using coordinator = openCoordinator({ store, transactions: [kind] });
-    await expect(coordinator.run(kind, 'big')).rejects.toThrow('cannot be stored');
+    expect(await coordinator.run(kind, 'big')).toBe(1n);
+    const repeated = await fence.run({ transaction: 'big', branch: 'count', operation: 'run' }, () => 2n);
+    expect(repeated.result).toBe(1n);
     for (const id of [0, {}, 'big ']) expect(await store.get(id as string)).toBeNull();
   });
 

@@ -269,9 +269,12 @@ it('gives a step what a resumed run would get', async () => {
   expect(result).toEqual({ at: '1970-01-01T00:00:00.000Z' });
 });
 
+const cycle: unknown[] = [];
+cycle.push(cycle);
+
 it('undoes a step whose result cannot be stored', async () => {
-  const failing = run((step) => step('count', () => 5n, { undo: scene.note('undo count') }));
-  await expect(failing).rejects.toThrow(/the result of count cannot be stored.*return plain data/);
+  const failing = run((step) => step('count', () => cycle, { undo: scene.note('undo count') }));
+  await expect(failing).rejects.toThrow(/the result of count cannot be stored.*return plain data/s);
   expect(scene.log).toEqual(['undo count']);
 });
 
@@ -299,7 +302,7 @@ it('a step may fail before its function waits for it, and the process lives on',
 
 it.each([
   ['more than a store takes', 'x'.repeat(1_000_000)],
-  ['what JSON cannot hold', 1n],
+  ['what JSON cannot hold', cycle],
 ])('aborts when a step or its function returns %s', async (_, value) => {
   const undo = scene.note('undo');
   await expect(run((step) => step('first', () => value, { undo }))).rejects.toThrow('cannot be stored');

@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
-import { FinalError, saga, type Step } from '../../../../src/entries/transaction.js';
-import { restoredError, storedError } from '../../../../src/services/transaction/coordinator/errors.js';
+import { FinalError, saga, type SagaErrorOptions, type Step } from '../../../../src/entries/transaction.js';
+import { RequestError } from '../../../../src/io/requests/request.js';
+import { isFinal, restoredError, storedError } from '../../../../src/services/transaction/coordinator/errors.js';
 import { ErrorClasses } from '../../../../src/services/transaction/coordinator/thrown.js';
 import { dyingStore, Scene } from './scene.js';
 
@@ -125,4 +126,56 @@ it('another process doubts a cause whose class it does not know', () => {
 it('callers get the details of an error, if JSON can hold them', () => {
   expect(restoredError(storedError(declined({ details: [7] })))).toHaveProperty('details', [7]);
   expect(storedError(declined({ details: cycle }))).not.toHaveProperty('details');
+});
+
+const named = (name: string) => Object.defineProperty(class extends Error {}, 'name', { value: name });
+const listing = (errors: Required<SagaErrorOptions>['errors']) => ErrorClasses.of(saga('any', () => null, { errors }));
+
+it.each([
+  ['keys', 'First Second Third', 'Second First Other'],
+  ['keys', 'a b c', 'b c a'],
+  ['an array', 'a b c', 'b c a'],
+  ['an array', 'First Second Third', 'a b c'],
+  ['an array', 'Same Same Third', 'Same Same Third'],
+])('errors listed by %s keep their classes when the names %s become %s', (form, ...builds) => {
+  const [before, after] = builds.map((names) => {
+    const all = names.split(' ').map(named);
+    return { all, known: listing(form === 'keys' ? { x: all[0]!, y: all[1]! } : all.slice(0, 2)) };
+  });
+  const restored = before!.all.map((Class) => after!.known.restore(before!.known.store(new Class())));
+  expect(restored.map((error) => after!.all.findIndex((Class) => error instanceof Class))).toEqual([0, 1, -1]);
+});
+
+it('an array of errors can be reordered', () => {
+  const stored = listing([Rooted, Masked]).store(new Rooted('no'));
+  expect(listing([Masked, Rooted]).restore(stored)).toBeInstanceOf(Rooted);
+});
+
+it('a listed error keeps its fields, whatever their names', () => {
+  const fields = { options: Array(60).fill('tea'), authorizationId: 'a', hold: { cents: 5n, until: new Date(5) } };
+  const known = listing({ FinalError });
+  const stored = known.store(declined(fields));
+  expect(known.restore(stored)).toMatchObject(fields);
+  expect(known.doubtOf(stored)).toBeUndefined();
+});
+
+it('bigints in inputs, results, events and errors survive a replay', async () => {
+  const scene = new Scene();
+  const data = { list: [1n, '2', { '': -(2n ** 70n) }] };
+  const order = saga('order', async (step, input: bigint) => [
+    input,
+    await step('read', () => data),
+    await step('card', () => Promise.reject(declined({ due: 4n }))).catch(({ due }: { due: bigint }) => due),
+    await step.event('paid'),
+  ]);
+  const coordinator = scene.open([order]);
+  const result = coordinator.run(order, 't1', 3n);
+  await scene.clock.run(5000);
+  await coordinator.send('t1', 'paid', data);
+  expect(await scene.settle(result)).toEqual([3n, data, 4n, data]);
+  expect(restoredError(storedError(declined({ details: data })))).toHaveProperty('details', data);
+});
+
+it.each(['queue-full', 'stream-full'])('a step is retried after %s from another member', (code) => {
+  expect(isFinal(new RequestError(code, 'full', { outcome: 'failed' }))).toBe(false);
 });

@@ -1,0 +1,53 @@
+/** The keys that lead from a value to one of its parts. */
+type Path = readonly string[];
+
+/** A value in a form that JSON can hold. Parts of other types are strings in `value`, and are listed by their paths. */
+export interface StoredValue {
+  readonly value?: unknown;
+  readonly bigints?: readonly Path[];
+  readonly dates?: readonly Path[];
+}
+
+type Holder = Record<string, unknown>;
+
+/** Returns the JSON of a {@link StoredValue}. Dates become strings. @throws as `JSON.stringify`, except for a bigint */
+export function stringifyValue(value: unknown): string {
+  try {
+    return JSON.stringify({ value }); // several times as fast as with a replacer
+  } catch {
+    return JSON.stringify(storedValue(value));
+  }
+}
+
+/** @throws as `JSON.stringify`, except for a bigint */
+export function storedValue(value: unknown, keepsDates = false): StoredValue {
+  const paths = new Map<unknown, Path>();
+  const bigints: Path[] = [];
+  const dates: Path[] = [];
+  const text = JSON.stringify(value, function (this: Holder, key, part: unknown) {
+    const path = paths.get(this)?.concat(key) ?? [];
+    if (typeof part === 'object') paths.set(part, path);
+    if (keepsDates && this[key] instanceof Date) dates.push(path);
+    if (typeof part !== 'bigint') return part;
+    bigints.push(path);
+    return String(part);
+  }) as string | undefined;
+  if (text === undefined) return {};
+  return { value: JSON.parse(text), ...(bigints.length > 0 && { bigints }), ...(dates.length > 0 && { dates }) };
+}
+
+/** The reverse of {@link storedValue}. */
+export function valueOf({ value, bigints = [], dates = [] }: StoredValue): unknown {
+  if (bigints.length + dates.length === 0) return value;
+  const copy = JSON.parse(JSON.stringify({ value })) as Holder;
+  for (const path of bigints) revive(copy, ['value', ...path], BigInt);
+  for (const path of dates) revive(copy, ['value', ...path], (text) => new Date(text));
+  return copy['value'];
+}
+
+function revive(holder: Holder, [key, ...rest]: Path, parse: (text: string) => unknown): void {
+  if (key === undefined || !Object.hasOwn(holder, key)) return;
+  const part = holder[key];
+  if (typeof part === 'string') holder[key] = parse(part);
+  else revive(Object(part) as Holder, rest, parse);
+}
