@@ -22,9 +22,12 @@ export type {
   SagaErrorOptions,
   SagaOptions,
   SagaStep,
+  SagaVersionOptions,
+  SendEventOptions,
   Step,
   StepContext,
   StepOptions,
+  VersionedStep,
 } from '../services/transaction/coordinator/saga.js';
 export type { DecisionStore } from '../services/transaction/decision.js';
 export { BranchFence, Fence } from '../services/transaction/fence.js';

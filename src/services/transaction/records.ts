@@ -15,6 +15,9 @@ export const PAUSE = `${MARK}pause `;
 /** Before the name of an event: its value, or that its time limit came first. */
 export const EVENT = `${MARK}event `;
 
+/** What `continueAsNew` passed on from the previous run. */
+export const RUN = `${MARK}run`;
+
 /** Before a token: an operator asked for a retry during that claim. */
 export const RETRY = `${MARK}retry `;
 

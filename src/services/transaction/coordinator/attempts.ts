@@ -1,11 +1,12 @@
-import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
-import { pauseInBackground } from '../../../base/waiting/index.js';
+import { isQuorateError, QuorateError, TimeoutError } from '../../../base/core/errors.js';
+import { pauseInBackground, withAnySignal, withLimit } from '../../../base/waiting/index.js';
 import { fullReasonOf } from '../../../io/sql/errors.js';
 import type { Query } from '../../../io/sql/query.js';
 import { firstCalls, type JointWork } from '../branch.js';
 import { BEGIN } from '../records.js';
 import { isUninitialized } from './compat.js';
-import { checkResponse, effectOfError, isFinal } from './errors.js';
+import { checkResponse, effectOfError, isFinal, needsAttention } from './errors.js';
+import { finishSteps } from './finish.js';
 import type { Begun } from './history.js';
 import { ClaimLost, NotCommitted, type Ledger } from './ledger.js';
 import type { CoordinatorSettings } from './options.js';
@@ -15,8 +16,10 @@ import {
   askedMsOf,
   contextOf,
   greaterEffect,
+  hasTimeout,
   HELD_PAUSE_MS,
   isPivot,
+  mayHaveHappened,
   pauseMsAfter,
   type ExecutedStep,
 } from './step.js';
@@ -27,6 +30,8 @@ export interface AttemptsHost {
   readonly signal: AbortSignal;
   /** Whether another attempt may begin. */
   mayAttempt(): boolean;
+  /** Whether the function no longer runs, so that its steps may have been undone. */
+  hasEnded(): boolean;
   /** Whether the function waits for one step only. */
   hasOneStep(): boolean;
   /** Gives the transaction back until its next attempt. */
@@ -65,12 +70,16 @@ export class Attempts {
       return host.failed(step, new QuorateError('failed', message, { outcome: 'unknown' }));
     }
     if (!host.mayAttempt()) return;
-    if ((step.retryAtAgeMs ?? 0) > ledger.ageMs) return host.pause(step.attempts, step.problem!);
-    const work = isPivot(step) ? null : ledger.jointWorkOf(step.branch);
-    if (work === null || ledger.isResumed) this.#begin(step, begun);
+    if (hasTimeout(step)) this.#setDeadline(step);
+    const restMs = Math.min((step.retryAtAgeMs ?? 0) - ledger.ageMs, this.#leftMs(step));
+    if (restMs > HELD_PAUSE_MS) return host.pause(step.attempts, step.problem!);
+    if (restMs > 0) await this.#backOff(restMs);
+    const work = isPivot(step) || hasTimeout(step) ? null : ledger.jointWorkOf(step.branch);
+    if (work === null || ledger.isResumed) this.#begin(step, { ...begun, untilAgeMs: step.untilAgeMs ?? undefined });
     else if (step.cause !== undefined) ledger.requireState();
     await ledger.flush();
     while (host.mayAttempt()) {
+      if (this.#leftMs(step) <= 0) return this.#timeOut(step);
       const before = step.effect;
       const context = this.#contextOf(step);
       if (before === 'none' && !ledger.history.hasGaps) firstCalls.add(context);
@@ -84,18 +93,64 @@ export class Attempts {
         const effect = effectOfError(error, isRefusal);
         // A refusal answers the lost attempt too, as far as can be told. That is not enough for a pivot.
         step.effect = greaterEffect(isRefusal && before === 'unanswered' ? 'possible' : before, effect);
+        if (!isRefusal && this.#leftMs(step) <= 0) return this.#timeOut(step);
         step.problem = `${step.label} fails: ${fullReasonOf(error)}`;
         if (this.#settings.isStarting === true && isUninitialized(error, maxAttempts > 1)) return this.postpone(error);
         if (++step.attempts >= maxAttempts || isRefusal) return host.failed(step, error);
         await ledger.begin(); // it is to go on after a crash
         const askedMs = askedMsOf(error);
-        step.retryAtAgeMs = ledger.ageMs + askedMs;
-        const pauseMs = Math.max(this.#pauseMs(step.attempts), askedMs);
-        const needsAttention = step.attempts >= this.#definition.options.attentionAfter;
-        if (needsAttention || pauseMs > HELD_PAUSE_MS) return host.pause(step.attempts, step.problem);
+        const pauseMs = Math.min(Math.max(this.#pauseMs(step.attempts), askedMs), this.#leftMs(step));
+        step.retryAtAgeMs = ledger.ageMs + (pauseMs > HELD_PAUSE_MS ? pauseMs : askedMs);
+        const isStuck = step.attempts >= this.#definition.options.attentionAfter;
+        if (isStuck || pauseMs > HELD_PAUSE_MS) return host.pause(step.attempts, step.problem);
         await this.#backOff(pauseMs);
       }
     }
+  }
+
+  #setDeadline(step: ExecutedStep): void {
+    const { history, ageMs } = this.#ledger;
+    const { untilAgeMs = history.begunOf(step.label)?.untilAgeMs } = step;
+    step.untilAgeMs = untilAgeMs ?? Math.ceil(ageMs + step.options.timeoutMs!);
+  }
+
+  #leftMs(step: ExecutedStep): number {
+    return hasTimeout(step) ? step.untilAgeMs! - this.#ledger.ageMs : Infinity;
+  }
+
+  #timeOut(step: ExecutedStep): void {
+    const { label, options, effect, problem } = step;
+    const outcome = mayHaveHappened(effect) ? 'unknown' : 'failed';
+    const cause = problem === undefined ? {} : { cause: new Error(problem) };
+    step.untilAgeMs = null;
+    this.#host.failed(step, new TimeoutError(`the step ${label}`, options.timeoutMs!, { outcome, ...cause }));
+  }
+
+  /** Calls a step, and stops waiting for it at its deadline. */
+  #runInTime(step: ExecutedStep, context: StepContext): unknown {
+    if (!hasTimeout(step)) return step.branch.run(context);
+    const limit = { clock: this.#settings.clock, timeoutMs: this.#leftMs(step), what: `the step ${step.label}` };
+    return withLimit({ ...limit, letsProcessEnd: true }, (timeout) =>
+      withAnySignal([context.signal, timeout], async (signal) => {
+        const own = { ...context, signal };
+        if (firstCalls.has(context)) firstCalls.add(own);
+        const result = await step.branch.run(own);
+        if (timeout.aborted) await this.#succeededLate(step, result);
+        return result;
+      }),
+    );
+  }
+
+  /** A step has ignored its signal. If its undo may have run already, that found nothing to undo. */
+  async #succeededLate(step: ExecutedStep, result: unknown): Promise<void> {
+    step.result = result;
+    if (!step.hasOutcome || !this.#host.hasEnded() || step.branch.cancel === undefined) return;
+    const settings = { ...this.#settings, options: this.#definition.options, signal: new AbortController().signal };
+    const [problem] = (await finishSteps({ cancel: [step], confirm: [], stranded: [] }, this.#ledger, settings))
+      .problems;
+    if (problem === undefined) return;
+    const message = `a step of transaction ${this.#ledger.id} succeeded after its timeout, and ${problem}; undo it by hand`;
+    settings.report.attention(this.#ledger.id, message, needsAttention(message));
   }
 
   /** Compatibility: retries the transaction later, without using up an attempt of a step. See `compat.ts`. */
@@ -130,7 +185,7 @@ export class Attempts {
         await this.#ledger.flush();
       }
     }
-    const run = async (): Promise<string> => this.#encode(step, await step.branch.run(context));
+    const run = async (): Promise<string> => this.#encode(step, await this.#runInTime(step, context));
     const value = await run().catch((error: unknown) => {
       // The first call may have committed, whatever the second one fails with.
       if (work === null || isFinal(error)) throw error;

@@ -1,8 +1,9 @@
 import { ClosedError, InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
-import { checkOptionKeys } from '../../../base/core/options.js';
+import { checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { reasonOf } from '../../../base/core/reason.js';
 import { backOffMs, checkSignal, holdProcess, waitAtMost, WakeablePause } from '../../../base/waiting/index.js';
 import { addWork, afterOtherWork, drainBackground } from '../../../base/waiting/work.js';
+import { checkName } from '../../../io/sql/table.js';
 import { parseStoredName, storedName } from '../records.js';
 import {
   isLocal,
@@ -14,6 +15,7 @@ import {
 import { Beginning } from './beginning.js';
 import { mayBeStarting, noteStarted } from './compat.js';
 import { needsAttention } from './errors.js';
+import { sendEvent } from './events.js';
 import { Housekeeping } from './housekeeping.js';
 import { TransactionOperator } from './operator.js';
 import {
@@ -23,10 +25,10 @@ import {
   type CoordinatorOptions,
   type CoordinatorSettings,
 } from './options.js';
-import { enqueue, sendEvent, unknownTransaction } from './requests.js';
+import { enqueue, unknownTransaction } from './requests.js';
 import { encodeEvent, encodeResult } from './results.js';
 import { Run, type RunEnd } from './run.js';
-import type { AnySaga, Saga } from './saga.js';
+import { type AnySaga, type Saga, type SendEventOptions } from './saga.js';
 import { checkStepName } from './step.js';
 import { Waiters } from './waiters.js';
 import { Registrations, type Registration, type SagaWorker } from './workers.js';
@@ -268,21 +270,23 @@ export class Coordinator implements AsyncDisposable {
 
   /**
    * Sends an event to a transaction that any process runs. The transaction gets it from `step.event`, now or when it gets
-   * there. The first event of each name counts, so a call is safe to repeat.
+   * there. A call is safe to repeat. For several events of one name, give each an `id`.
    *
    * @param value - plain data, of at most a million bytes of JSON
-   * @returns `true` if the event is stored with this value. `false` if it came too late: after the time limit of its
-   * wait, after an event of this name with another value, or after the transaction was aborted or had ended.
-   * @throws QuorateError with code `unknown-transaction`, `too-large` or `not-encodable`
+   * @returns `true` if the event is stored. `false` if the transaction has ended or was aborted. Without an `id`, also
+   * `false` if a timeout or another value came first, and the transaction does not wait for this name again.
+   * @throws QuorateError with code `unknown-transaction`, `too-large`, `not-encodable`, or `overloaded` at 1000 unread events
    * @throws ClosedError; InvalidOptionError; what the store throws
    */
-  async send(id: string, name: string, value?: unknown): Promise<boolean> {
+  async send(id: string, name: string, value?: unknown, options: SendEventOptions = {}): Promise<boolean> {
     this.#requireOpen();
     checkStepName(name, 'an event');
-    const { store, clock } = this.#options;
+    const { clock } = this.#options;
+    const { id: eventId } = checkOptionKeys('send', checkOptions('options', options), 'id', this.#options);
+    if (eventId !== undefined) checkName('id', eventId);
     const result = encodeEvent(name, value, this.#options);
     await this.#beginnings.get(id);
-    const isStored = await sendEvent(store, id, name, result);
+    const isStored = await sendEvent(this.#options, id, name, { result, id: eventId });
     const running = this.#runs.get(id);
     running?.run.notify();
     // A run may be giving the transaction back just now.

@@ -1,22 +1,24 @@
 import type { Cancel } from '../../../base/core/clock.js';
-import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
-import { checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { deferred, pauseInBackground, waitAtMost } from '../../../base/waiting/index.js';
+import { QuorateError } from '../../../base/core/errors.js';
+import { deferred, onDeadline, pauseInBackground, waitAtMost } from '../../../base/waiting/index.js';
 import { fullReasonOf } from '../../../io/sql/errors.js';
 import { kindOf } from '../branch.js';
-import { MARK } from '../records.js';
 import { Attempts } from './attempts.js';
+import { Changes } from './changes.js';
 import { isUninitialized } from './compat.js';
+import type { Continuation } from './continuation.js';
 import { noteStep, restoredError, storedError } from './errors.js';
 import type { Begun, Outcome, Trace } from './history.js';
 import { ClaimLost, NotCommitted, type Ledger } from './ledger.js';
 import type { CoordinatorSettings } from './options.js';
 import { encodeResult, valueOf, type StoredResult } from './results.js';
-import type { AnySaga, EventOptions, FunctionStepOptions, SagaStep } from './saga.js';
+import { createSagaStep, type Call } from './saga-step.js';
+import type { AnySaga, FunctionStepOptions } from './saga.js';
 import {
   branchOf,
-  checkStepName,
+  causesOf,
   dutiesOf,
+  hasTimeout,
   HELD_PAUSE_MS,
   isPivot,
   mayHaveHappened,
@@ -26,7 +28,7 @@ import {
 import { ErrorClasses } from './thrown.js';
 import { Turns } from './turns.js';
 import { collectVotes, isHeld } from './votes.js';
-import { checkWait, Waits, type Wait } from './waits.js';
+import { Waits, type Wait, type WaitCall } from './waits.js';
 
 /** Why the function does not go on. */
 export type Interruption =
@@ -62,7 +64,9 @@ export class Execution {
   /** In the order in which they were called. Without waits, which have no effect. */
   readonly steps: ExecutedStep[] = [];
   readonly waits: Waits;
-  readonly #waitSteps = new Map<ExecutedStep, Wait>();
+  /** Set once the function has called `continueAsNew`, which counts as returning. */
+  continuation: Continuation | undefined;
+  readonly #waitSteps = new Map<ExecutedStep, WaitCall>();
   readonly #definition: AnySaga;
   readonly #ledger: Ledger;
   readonly #settings: CoordinatorSettings;
@@ -72,14 +76,14 @@ export class Execution {
   readonly #ended = deferred<ExecutionEnd>();
   readonly #counts = new Map<string, number>();
   /** Steps whose outcome the function has not got, and how to give it. */
-  readonly #awaited = new Map<ExecutedStep, { resolve(value: unknown): void; reject(error: unknown): void }>();
-  /** Names of steps that were called at another point than before. */
-  readonly #moved = new Set<string>();
+  readonly #awaited = new Map<ExecutedStep, Call>();
+  readonly #changes: Changes;
   readonly #unseen: Set<string>;
   #running = 0;
   #resting: (() => void)[] = [];
   #order: number;
   #lastGiven: ExecutedStep | undefined;
+  #cancelComputing: Cancel = ignore;
   /** Stores the failure that the function got last. That waits until it goes on: after a pivot, a step that makes it throw is tried again. */
   #storeFailure: () => void = ignore;
   #cancelStoring: Cancel = ignore;
@@ -100,12 +104,14 @@ export class Execution {
     this.#settings = settings;
     this.#order = ledger.history.lastOrder;
     this.#unseen = new Set(ledger.history.labels);
+    this.#changes = new Changes(ledger);
     this.#turns = new Turns(settings.clock, () => this.#isParallel, this.#check);
     const outcomes = { done: this.#done.bind(this), failed: this.#failed.bind(this) };
     this.waits = new Waits(ledger, settings, { ...outcomes, wake: this.#check });
     this.#attempts = new Attempts(definition, ledger, settings, {
       signal: this.#controller.signal,
       mayAttempt: () => this.#mayAttempt(),
+      hasEnded: () => this.#hasEnded,
       hasOneStep: () => this.#awaited.size === 1,
       pause: (attempts, problem, isFinal = false) => this.#pauseStep({ type: 'pause', attempts, problem, isFinal }),
       ...outcomes,
@@ -115,7 +121,9 @@ export class Execution {
   /** Runs the function, and the steps that are not done. Also waits for the steps that the function does not wait for. */
   run(input: unknown): Promise<ExecutionEnd> {
     if (this.#interruption !== null) return this.#ended.promise;
-    const result = (async () => this.#definition.run(this.#step, input) as unknown)();
+    const host = { step: this.#callStep, wait: this.#callWait, continueAsNew: this.#continueAsNew };
+    const step = createSagaStep(host, this.#ledger.history.version, this.#settings);
+    const result = (async () => this.#definition.run(step, input) as unknown)();
     result.then((value) => this.#returned(value)).catch((error: unknown) => this.#threw(error));
     return this.#ended.promise;
   }
@@ -136,7 +144,7 @@ export class Execution {
       const isComplete = this.#isAtRest && this.unseen.length === 0;
       if (isComplete || this.#interruption !== null || clock.now() >= deadline) break;
     }
-    const hasReturned = this.#output !== null && !this.#awaitsStep && this.#skippedWait(true) === undefined;
+    const hasReturned = this.#output !== null && !this.#awaitsStep && !this.#changes.skippedWait(this.unseen, true);
     return this.#interruption ?? (hasReturned ? { type: 'returned', output: this.#output! } : null);
   }
 
@@ -180,9 +188,10 @@ export class Execution {
     return [...this.#unseen];
   }
 
-  /** A step that keeps failing must not hold up the steps that follow a parallel wait. */
+  /** A step that keeps failing must not hold up the steps that follow a parallel wait or timeout. */
   #pauseStep(pause: Interruption): void {
-    if (this.#waitSteps.size === 0 || this.#isRewinding) this.interrupt(pause);
+    const hasDeadlines = this.#waitSteps.size > 0 || this.steps.some(hasTimeout);
+    if (!hasDeadlines || this.#isRewinding) this.interrupt(pause);
     else this.#pendingPause ??= pause;
   }
 
@@ -198,6 +207,7 @@ export class Execution {
   /** Looks whether it has ended. */
   readonly #check = (): void => {
     if (this.#isAtRest) for (const resolve of this.#resting.splice(0)) resolve();
+    this.#cancelComputing();
     if (this.#hasEnded || this.#isRewinding) return;
     if (!this.waits.isEmpty && this.#output === null) this.#checkWaits();
     if (this.#isAtRest && this.#output !== null) this.#requireSameWay();
@@ -219,9 +229,14 @@ export class Execution {
   #checkWaits(): void {
     const { waits } = this;
     if (!this.#turns.isIdle || this.#interruption !== null) return;
-    if (waits.mayHaveEnded) void this.#work(() => waits.endFirst());
-    else if (this.#isAtRest && waits.dueInMs > HELD_PAUSE_MS)
-      this.#interruption = this.#pendingPause ?? { type: 'wait' };
+    if (waits.mayHaveEnded) return void this.#work(() => waits.endFirst());
+    if (!this.#isAtRest || waits.dueInMs <= HELD_PAUSE_MS || this.#pendingPause !== null) return;
+    // A function that has called nothing since its last outcome may await a computation, such as a hash.
+    if (waits.areAwaited && this.#lastGiven?.hasFollower !== false) this.#interruption = { type: 'wait' };
+    else {
+      const giveBack = (): void => void (this.#isAtRest && this.interrupt({ type: 'wait' }));
+      this.#cancelComputing = onDeadline(this.#settings.clock, waits.areAwaited ? HELD_PAUSE_MS : REPLAY_MS, giveBack);
+    }
   }
 
   #returned(value: unknown): void {
@@ -229,6 +244,12 @@ export class Execution {
     if (!this.#awaitsStep) this.#cancelStoring();
     this.#check();
   }
+
+  readonly #continueAsNew = (input: string): void => {
+    this.continuation ??= { input, taken: this.waits.taken((step) => !this.#awaited.has(step)) };
+    for (const step of this.#waitSteps.keys()) this.#awaited.delete(step); // their events are for the next run
+    this.#returned(undefined);
+  };
 
   #threw(error: unknown): void {
     if (this.#isRewinding) return;
@@ -250,76 +271,48 @@ export class Execution {
     return this.#interruption === null && !this.#hasEnded;
   }
 
-  readonly #step = Object.assign(
-    (name: string, action: unknown, options: FunctionStepOptions<unknown> = {}) =>
-      this.#call(() => {
-        checkStepName(name);
-        const step = this.#stepOf(name, action, options);
-        this.steps.push(step);
-        return step;
-      }),
-    {
-      sleep: (name: string, ms: number) => this.#call(() => this.#waitOf(checkWait('sleep', name, ms))),
-      event: (name: string, options: EventOptions = {}) =>
-        this.#call(() => {
-          const { timeoutMs = Infinity } = checkOptionKeys(
-            'event',
-            checkOptions('options', options),
-            'timeoutMs',
-            this.#settings,
-          );
-          return this.#waitOf(checkWait('event', name, timeoutMs));
-        }),
-    },
-  ) as SagaStep;
+  readonly #callStep = (call: Call, name: string, action: unknown, options: FunctionStepOptions<unknown>): void => {
+    const step = this.#stepOf(name, action, options);
+    this.steps.push(step);
+    this.#call(step, call);
+  };
 
-  /** @param make - if it throws, the call rejects */
-  #call(make: () => ExecutedStep): Promise<unknown> {
-    const result = new Promise((resolve, reject) => {
-      const step = make();
-      this.#unseen.delete(step.label);
-      this.#awaited.set(step, { resolve, reject });
-      this.#isParallel ||= this.#awaited.size > 1;
-      this.#requireSamePlace(step);
-      const outcome = this.#ledger.history.outcomeOf(step.label);
-      if (outcome === undefined) void this.#begin(step);
-      else this.#replay(step, outcome);
-    });
-    result.catch(ignore); // the function may wait for it later; until then Node.js would end the process
-    return result;
-  }
-
-  #waitOf(wait: Wait): ExecutedStep {
-    const step = this.#stepOf(`${wait.name} (${wait.type})`, ignore, {});
-    if (wait.type === 'event' && step.label !== step.name) {
-      const allowed = 'used once in a transaction; await the first promise again, or choose another name';
-      throw new InvalidOptionError('the name of an event', wait.name, allowed);
-    }
+  readonly #callWait = (call: Call, given: Wait): void => {
+    const step = this.#stepOf(`${given.name} (${given.type})`, ignore, {});
+    const wait = { ...given, step, promise: call.promise };
     this.#waitSteps.set(step, wait);
-    return step;
+    const { previous, isReplaced } = wait.type === 'event' ? this.waits.addEvent(wait) : {};
+    if (previous && isReplaced) this.#awaited.delete(previous);
+    else if (previous && this.#awaited.has(previous) && previous.cause !== step.cause)
+      this.#needsAttention(
+        `it waits for ${wait.name} while an earlier wait for that event is open; await the earlier promise again, or use another name`,
+      );
+    this.#call(step, call, isReplaced ? previous?.label : undefined);
+  };
+
+  #call(step: ExecutedStep, call: Call, replaces?: string): void {
+    this.#unseen.delete(step.label);
+    this.#awaited.set(step, call);
+    this.#isParallel ||= this.#awaited.size > 1;
+    const problem = this.#changes.movedStep(step);
+    if (problem !== undefined) this.#needsAttention(problem);
+    const outcome = this.#ledger.history.outcomeOf(step.label);
+    if (outcome === undefined) void this.#begin(step, replaces);
+    else this.#replay(step, outcome);
   }
 
   #stepOf(name: string, action: unknown, options: FunctionStepOptions<unknown>): ExecutedStep {
-    checkOptionKeys('step', options, 'pivot maxAttempts isFinal undo', this.#settings);
+    if (this.#lastGiven && !this.#turns.isIdle) this.#lastGiven.hasFollower = true;
     const count = (this.#counts.get(name) ?? 0) + 1;
     this.#counts.set(name, count);
-    const label = count === 1 ? name : `${name} ${MARK}${count}`;
+    const label = this.#ledger.history.labelOf(name, count);
     const given = branchOf(action, options, () => step.result);
     const hasOtherKind = this.#ledger.history.hasOtherKind(label, kindOf(given));
     const branch: ExecutedStep['branch'] = hasOtherKind ? { run: ignore } : given;
     const progress = this.#ledger.history.progressOf(label) ?? this.#progressWithoutRecord(branch.cancel !== undefined);
     const duties = dutiesOf(branch, options);
-    const step: ExecutedStep = {
-      name,
-      label,
-      branch,
-      options,
-      duties,
-      hasOtherKind,
-      cause: this.#lastGiven,
-      hasOutcome: false,
-      ...progress,
-    };
+    const flags = { hasOtherKind, hasOutcome: false, hasFollower: false };
+    const step: ExecutedStep = { name, label, branch, options, duties, cause: this.#lastGiven, ...flags, ...progress };
     return step;
   }
 
@@ -333,47 +326,27 @@ export class Execution {
     return { attempts, effect: isAfterNew ? 'none' : 'possible' };
   }
 
-  /** Steps of one name are told apart by their order. In parallel chains, a change of the function can change that order. */
-  #requireSamePlace(step: ExecutedStep): void {
-    const { history } = this.#ledger;
-    const { name, label } = step;
-    const after = history.begunOf(label)?.after;
-    if (after !== undefined && step.cause?.label !== after) {
-      const nearest = causesOf(step.cause).find((cause) => cause.label === after || cause.name === name);
-      if (nearest?.label !== after) this.#moved.add(name);
-    }
-    if (this.#moved.has(name) && (label !== name || history.progressOf(`${name} ${MARK}2`) !== undefined))
-      this.#needsAttention(
-        `its function has changed, and its parallel steps ${name} cannot be told apart; run it with the earlier function`,
-      );
-  }
-
   /** A release, or the stored copy of an error, may have sent the function another way. @returns whether it may go on */
-  #requireSameWay(isDeciding = true): boolean {
-    const problem = this.#doubt !== undefined && this.unseen.length > 0 ? this.#doubt : this.#skippedWait(isDeciding);
+  #requireSameWay(next?: ExecutedStep): boolean {
+    const isDeciding = next === undefined || isPivot(next);
+    const isReversible = !isDeciding && next.branch.cancel !== undefined;
+    const skipped = isReversible ? undefined : this.#changes.skippedWait(this.unseen, isDeciding);
+    const problem = this.#doubt !== undefined && this.#unseen.size > 0 ? this.#doubt : skipped;
     if (problem !== undefined) this.#needsAttention(problem);
     return problem === undefined;
-  }
-
-  /** Describes a stored wait that the function has not called, and must not go past. */
-  #skippedWait(isDeciding: boolean): string | undefined {
-    const { history, ageMs } = this.#ledger;
-    const label = this.unseen.find((unseen) => history.isBlocking(unseen, ageMs, isDeciding));
-    const remedy = 'run it with the function that began this wait, or abort it';
-    return label && `its function has changed, and would go on without ${label}; ${remedy}`;
   }
 
   #needsAttention(problem: string): void {
     this.interrupt({ type: 'pause', attempts: this.#ledger.attempts + 1, problem, isFinal: true });
   }
 
-  async #begin(step: ExecutedStep): Promise<void> {
+  async #begin(step: ExecutedStep, replaces?: string): Promise<void> {
     if (this.#interruption !== null || this.#hasEnded) return;
     this.#cancelStoring();
     this.#storeFailure();
     const { cause, label } = step;
     const isRacing = cause !== undefined && this.#awaited.keys().next().value!.cause !== cause;
-    const begun: Begun = { ...this.#traceOf(step), ...(isRacing && { after: cause.label }) };
+    const begun: Begun = { ...this.#traceOf(step), ...(isRacing && { after: cause.label }), replaces };
     const wait = this.#waitSteps.get(step);
     await this.#work(async () => {
       const { lastOrder } = this.#ledger.history;
@@ -382,10 +355,10 @@ export class Execution {
       if (this.#isRewinding) await this.#attempts.recall(step);
       else if (step.hasOtherKind)
         this.#needsAttention(`${label} began as another kind of step; run it with the earlier function`);
-      else if (this.#requireSameWay(isPivot(step))) {
+      else if (this.#requireSameWay(step)) {
         const isDeciding = isPivot(step) && this.#ledger.state === 'open' && !this.isAtPivot;
         if (isDeciding && this.steps.some(isHeld)) await collectVotes(this.#ledger.id, this.steps);
-        await (wait === undefined ? this.#attempts.run(step, begun) : this.waits.begin(step, wait, begun));
+        await (wait === undefined ? this.#attempts.run(step, begun) : this.waits.begin(wait, begun));
       }
     });
   }
@@ -418,8 +391,7 @@ export class Execution {
   #replay(step: ExecutedStep, outcome: Outcome): void {
     const { error } = outcome;
     const value = valueOf(outcome);
-    step.hasOutcome = true;
-    step.result = value;
+    Object.assign(step, { hasOutcome: true, result: value, slot: outcome.slot });
     this.#turns.add(outcome.order ?? 0, () => {
       if (error === undefined) return this.#give(step, { value });
       if (error.thrown === undefined) return this.#give(step, { thrown: restoredError(error) });
@@ -436,7 +408,7 @@ export class Execution {
     Object.assign(step, { effect: 'done', hasOutcome: true, result: valueOf(result) });
     if (!this.#isRewinding) {
       ledger.attempts = 0;
-      ledger.add(step.label, { ...result, order, ...this.#traceOf(step) });
+      ledger.add(step.label, { ...result, order, slot: step.slot, ...this.#traceOf(step) });
       if (isPivot(step)) ledger.passPivot();
     }
     this.#turns.add(order, () => this.#giveNew(step, { value: step.result }));
@@ -480,18 +452,12 @@ export class Execution {
   }
 
   #give(step: ExecutedStep, given: Given): void {
-    const waiting = this.#awaited.get(step)!;
+    const waiting = this.#awaited.get(step);
+    if (waiting === undefined) return; // a later wait has replaced it
     this.#awaited.delete(step);
     this.#lastGiven = step;
     if ('value' in given) return waiting.resolve(given.value);
     noteStep(given.thrown, step.label);
     waiting.reject(given.thrown);
   }
-}
-
-/** A step, the one that led to it, and so on. */
-function causesOf(step: ExecutedStep | undefined): ExecutedStep[] {
-  const causes: ExecutedStep[] = [];
-  for (let cause = step; cause !== undefined; { cause } = cause) causes.push(cause);
-  return causes;
 }

@@ -1,5 +1,5 @@
 import type { BranchKind } from '../branch.js';
-import { BEGIN, EVENT, finishedMark, MARK, PAUSE, RETRY } from '../records.js';
+import { BEGIN, EVENT, finishedMark, MARK, parseStoredName, PAUSE, RETRY, RUN } from '../records.js';
 import type { StepRecord, TransactionHistory } from '../store/store.js';
 import type { StoredResult } from './results.js';
 import type { Duty, Effect, Progress } from './step.js';
@@ -17,6 +17,10 @@ export interface Begun extends Trace {
   /** The step whose outcome led to this one, if other steps were under way then. */
   readonly after?: string;
   readonly wait?: StoredWait;
+  /** The label of a wait for the same event that lost its race. This wait takes its place. */
+  readonly replaces?: string | undefined;
+  /** The age of the transaction at which a step with `timeoutMs` fails. */
+  readonly untilAgeMs?: number | undefined;
 }
 
 /** A call of `step.sleep` or `step.event`. */
@@ -33,11 +37,21 @@ export interface StoredEvent {
   readonly ageMs: number;
   /** The JSON of a {@link StoredResult}; absent if the time limit came first. */
   readonly result?: string;
+  /** The option `id` of `send`. */
+  readonly id?: string | undefined;
+  /** Its place in the queue of its name, unless that is the first. */
+  readonly slot?: number | undefined;
 }
 
-export function eventIn(records: readonly StepRecord[], name: string): StoredEvent | undefined {
-  const found = records.find((record) => record.name === EVENT + name);
-  return found && (JSON.parse(found.value) as StoredEvent);
+/** One run of a saga's function, from its start or from `continueAsNew`. */
+export interface StoredRun {
+  readonly number: number;
+  /** Lower tokens belong to earlier runs. */
+  readonly firstToken: number;
+  /** Replaces the input of the transaction. */
+  readonly input?: string;
+  /** The keys of the last events that earlier runs have read. */
+  readonly received: readonly string[];
 }
 
 /** How a step ended. Older coordinators store only `value`, or `error` and `hadEffect`. */
@@ -47,6 +61,8 @@ export interface Outcome extends StoredResult, Trace {
   /** Whether a step that failed may have had an effect. */
   readonly hadEffect?: boolean;
   readonly effect?: Effect;
+  /** The {@link StoredEvent.slot} of the event that a wait has taken. */
+  readonly slot?: number | undefined;
 }
 
 /** What is stored when a transaction is given back. */
@@ -61,6 +77,10 @@ const MAX_PAUSES = 100;
 
 /** The records that earlier claims stored for a transaction, and the facts derived from them. */
 export class History {
+  readonly run: StoredRun = { number: 1, firstToken: 1, received: [] };
+  /** The version of the saga that began this run. */
+  readonly version: number;
+  readonly records: readonly StepRecord[];
   /** The highest `order` among the stored outcomes. */
   readonly lastOrder: number = 0;
   /**
@@ -82,23 +102,32 @@ export class History {
   readonly #pauses = new Map<number, Pause>();
   readonly #marks = new Map<string, string>();
 
-  constructor({ token, attempts, steps }: TransactionHistory) {
+  constructor({ name: storedName, token, attempts, steps }: TransactionHistory) {
+    this.version = parseStoredName(storedName).version;
+    this.records = steps;
     this.#token = token;
     this.#attempts = attempts;
     for (const { name, value } of steps) {
       if (name.startsWith(BEGIN)) this.#begun.set(name.slice(BEGIN.length), JSON.parse(value) as Begun);
       else if (name.startsWith(PAUSE)) this.#pauses.set(Number(name.slice(PAUSE.length)), JSON.parse(value) as Pause);
+      else if (name === RUN) this.run = JSON.parse(value) as StoredRun;
       else if (name.startsWith(MARK)) this.#marks.set(name, value);
       else this.#outcomes.set(name, JSON.parse(value) as Outcome);
     }
     for (const { order = 0 } of this.#outcomes.values()) this.lastOrder = Math.max(this.lastOrder, order);
     const claims = new Set([...this.#begun.values(), ...this.#outcomes.values()].flatMap(({ claim }) => claim ?? []));
-    this.hasGaps = new Set([...claims, ...this.#pauses.keys()]).size < token - 1;
+    this.hasGaps = new Set([...claims, ...this.#pauses.keys()]).size < token - this.run.firstToken;
     const lastPause = Math.max(0, ...this.#pauses.keys());
     const olderPauses = Math.max(attempts - (this.#pauses.get(lastPause)?.attempts ?? 0), 0);
     const lost = token - Math.max(lastPause + 1, ...claims) - olderPauses;
-    this.isStalled = token - Math.max(1, ...claims) >= MAX_PAUSES;
+    this.isStalled = token - Math.max(this.run.firstToken, ...claims) >= MAX_PAUSES;
     this.lostClaims = this.isStalled || claims.size + lastPause === 0 ? 0 : Math.max(lost, 0);
+  }
+
+  /** The label of the `count`th step of a name. It is part of the step's idempotency key, so no two runs share one. */
+  labelOf(name: string, count: number): string {
+    if (this.run.number > 1) return `${name} ${MARK}${this.run.number}.${count}`;
+    return count === 1 ? name : `${name} ${MARK}${count}`;
   }
 
   outcomeOf(label: string): Outcome | undefined {
@@ -120,7 +149,20 @@ export class History {
 
   /** The waits that have begun and have no outcome. */
   get waits(): readonly StoredWait[] {
-    return [...this.#begun].flatMap(([label, { wait }]) => (this.#outcomes.has(label) ? [] : (wait ?? [])));
+    const replaced = new Set(Array.from(this.#begun.values(), ({ replaces }) => replaces));
+    return [...this.#begun].flatMap(([label, { wait }]) =>
+      this.#outcomes.has(label) || replaced.has(label) ? [] : (wait ?? []),
+    );
+  }
+
+  /** The last slot that a wait for this event has taken, or 0. */
+  lastSlotOf(name: string): number {
+    let last = 0;
+    for (const [label, { error, slot = 1 }] of this.#outcomes) {
+      const wait = this.#begun.get(label)?.wait;
+      if (error === undefined && wait?.type === 'event' && wait.name === name) last = Math.max(last, slot);
+    }
+    return last;
   }
 
   /**
@@ -167,7 +209,13 @@ export class History {
     const lost = this.#token - since - [...this.#pauses.keys()].filter((claim) => claim >= since).length;
     const attempts = Math.min(progress.attempts, this.#attempts) + lost; // an operator's retry counts from 0
     const isRetried = this.#attempts === 0 || this.#marks.has(`${RETRY}${this.#token - 1}`);
-    return { ...(!isRetried && progress), attempts, effect: lost > 0 ? 'unanswered' : progress.effect };
+    const { untilAgeMs } = progress;
+    return {
+      ...(!isRetried && progress),
+      ...(untilAgeMs !== undefined && { untilAgeMs }),
+      attempts,
+      effect: lost > 0 ? 'unanswered' : progress.effect,
+    };
   }
 }
 

@@ -1,5 +1,5 @@
 import { QuorateError } from '../../../base/core/errors.js';
-import { BEGIN, parseStoredName, PAUSE, RETRY } from '../records.js';
+import { BEGIN, parseStoredName, PAUSE, RETRY, RUN } from '../records.js';
 import {
   checkStore,
   type ListOptions,
@@ -78,7 +78,7 @@ export class TransactionOperator {
   async get(id: string): Promise<TransactionHistory | null> {
     const found = await this.#store.get(id);
     if (found === null) return null;
-    const steps = found.steps.filter(({ name }) => ![BEGIN, PAUSE, RETRY].some((mark) => name.startsWith(mark)));
+    const steps = found.steps.filter(({ name }) => ![BEGIN, PAUSE, RETRY, RUN].some((mark) => name.startsWith(mark)));
     return { ...found, ...waitsOf(found), steps };
   }
 

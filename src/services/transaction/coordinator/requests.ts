@@ -5,7 +5,7 @@
  * owner does the same in the opposite order (`Ledger.giveBack`), so at least one of the two sees the other.
  */
 import { QuorateError } from '../../../base/core/errors.js';
-import { EVENT, PAUSE, RETRY } from '../records.js';
+import { PAUSE, RETRY } from '../records.js';
 import {
   hasEnded,
   type NewTransaction,
@@ -14,7 +14,7 @@ import {
   type TransactionHistory,
   type TransactionStore,
 } from '../store/store.js';
-import { eventIn, History, type Pause, type StoredEvent } from './history.js';
+import type { Pause } from './history.js';
 import type { CoordinatorSettings } from './options.js';
 
 /**
@@ -63,33 +63,7 @@ export async function requestRetry(store: TransactionStore, id: string): Promise
   if (before.owner !== null) await changeTransaction(store, id, (found) => (isPaused(found) ? atOnce : null));
 }
 
-/**
- * Stores an event, and makes the transaction due if it waits for that event.
- *
- * @param result - the value, as it is stored
- * @returns whether the stored event has this value
- */
-export async function sendEvent(store: TransactionStore, id: string, name: string, result: string): Promise<boolean> {
-  const waitIn = (found: TransactionHistory) =>
-    new History(found).waits.find((wait) => wait.type === 'event' && wait.name === name);
-  const waking = (found: TransactionHistory): TransactionChange | null =>
-    takesEvents(found) && isPaused(found) && waitIn(found) !== undefined ? { dueInMs: 0 } : null;
-  await changeTransaction(store, id, (found) => {
-    const { state, steps, ageMs } = found;
-    if (!takesEvents(found) || eventIn(steps, name) !== undefined) return null;
-    const untilAgeMs = waitIn(found)?.untilAgeMs ?? Infinity;
-    const event: StoredEvent = ageMs < untilAgeMs ? { ageMs, result } : { ageMs: untilAgeMs };
-    return { state, steps: [{ name: EVENT + name, value: JSON.stringify(event) }], ...waking(found) };
-  });
-  const { steps } = await changeTransaction(store, id, waking);
-  return eventIn(steps, name)?.result === result;
-}
-
-function takesEvents({ state }: TransactionHistory): boolean {
-  return state === 'open' || state === 'committing';
-}
-
-function isPaused({ owner, dueInMs }: TransactionHistory): boolean {
+export function isPaused({ owner, dueInMs }: TransactionHistory): boolean {
   return owner === null && dueInMs !== null && dueInMs > 0;
 }
 

@@ -6,6 +6,7 @@ import { preparedBranches } from '../branch.js';
 import { PAUSE } from '../records.js';
 import type { StepRecord, TransactionHistory } from '../store/store.js';
 import type { Beginning } from './beginning.js';
+import { continueAsNew, type Continuation } from './continuation.js';
 import { isFinal, storedError } from './errors.js';
 import { Execution, type ExecutionEnd } from './execution.js';
 import { finishSteps, type Finished } from './finish.js';
@@ -15,7 +16,7 @@ import { isToCancel, keptSteps, lostDuties, lostDuty, strandedSteps, type Ending
 import type { CoordinatorSettings } from './options.js';
 import { valueOf, type StoredResult } from './results.js';
 import type { AnySaga } from './saga.js';
-import { mayHaveHappened, pauseMsAfter, type ExecutedStep, type Progress } from './step.js';
+import { hasTimeout, mayHaveHappened, pauseMsAfter, type ExecutedStep, type Progress } from './step.js';
 import { unrecordedSteps } from './unrecorded.js';
 import { collectVotes, isHeld, withdrawVotes } from './votes.js';
 
@@ -56,7 +57,7 @@ export class Run {
     this.#settings = settings;
     this.#beginning = beginning;
     this.#ledger = new Ledger(history, settings, beginning);
-    this.#input = history.input;
+    this.#input = this.#ledger.history.run.input ?? history.input;
     this.#output = history.output;
     this.#remainingMs = definition.options.timeoutMs - history.ageMs;
     this.#execution = new Execution(definition, this.#ledger, settings);
@@ -253,10 +254,15 @@ export class Run {
     const settings = { ...this.#settings, options, signal: this.#stopped.signal };
     const finished = await finishSteps(work, ledger, settings);
     if (this.#stopped.signal.aborted) return this.#leave(ledger.attempts, finished.done);
-    const unrecorded = ledger.history.hasGaps ? await this.#unrecorded(isCommit, finished.problems) : [];
+    const unrecorded =
+      ledger.history.hasGaps && ledger.history.run.number === 1
+        ? await this.#unrecorded(isCommit, finished.problems)
+        : [];
     const lost = lostDuties(ending, isCommit);
     if (!isCommit) lost.push(...unrecorded.map((label) => lostDuty(label, 'cancel', true)));
     const problems = [...finished.problems, ...lost];
+    const { continuation } = this.#execution;
+    if (problems.length === 0 && isCommit && continuation !== undefined) return this.#continue(continuation, finished);
     if (problems.length === 0) {
       await ledger.write({ state, output, problem: null }, isForced);
       if (isCommit) this.#reportKept([...keptSteps(ending), ...unrecorded]);
@@ -266,14 +272,29 @@ export class Run {
     return this.#giveBack({ ...change, steps: finished.done });
   }
 
-  /** Before the transaction is given back, ends the steps whose fate is known: after a pivot, it confirms those that are done. */
+  async #continue(continuation: Continuation, finished: Finished): Promise<RunEnd> {
+    try {
+      await continueAsNew(this.#settings.store, this.#ledger, this.#definition, continuation);
+      return { type: 'waits', dueInMs: 0, problem: null };
+    } catch (error) {
+      if (error instanceof ClaimLost || error instanceof NotCommitted) throw error;
+      const problems = [`its history cannot be replaced: ${fullReasonOf(error)}`];
+      return this.#giveBack({
+        ...this.#retrying({ ...finished, problems, isFinal: isFinal(error) }),
+        steps: finished.done,
+      });
+    }
+  }
+
+  /** Before the transaction is given back, undoes failed steps that have a timeout, and confirms done steps after a pivot. */
   async #finishEarly(): Promise<Finished> {
     const [ledger, { steps, isAtPivot }] = [this.#ledger, this.#execution];
     if (ledger.state === 'open' && !isAtPivot) withdrawVotes(ledger.id, steps);
     const confirm = ledger.state === 'committing' ? steps.filter(isToConfirm) : [];
-    if (confirm.length > 0) await ledger.flush(); // the decision is stored first
+    const cancel = steps.filter((step) => hasTimeout(step) && step.hasOutcome && isToCancel(step, true));
+    if (confirm.length + cancel.length > 0) await ledger.flush(); // their fate is stored first
     const settings = { ...this.#settings, options: this.#definition.options, signal: this.#stopped.signal };
-    return finishSteps({ cancel: [], confirm, stranded: [] }, ledger, settings);
+    return finishSteps({ cancel, confirm, stranded: [] }, ledger, settings);
   }
 
   /** @param problems - gets the reason if a fence does not answer */
@@ -300,11 +321,11 @@ export class Run {
   /** Gives the transaction back, at most until one of its waits ends, or a confirmation is to be retried. */
   async #suspend(change: Waiting): Promise<RunEnd> {
     const finished = await this.#finishEarly();
-    if (this.#stopped.signal.aborted && this.#ledger.state === 'committing')
+    if (this.#stopped.signal.aborted && (this.#ledger.state === 'committing' || this.#execution.steps.some(hasTimeout)))
       return this.#leave(change.attempts, finished.done);
     const retry = finished.problems.length > 0 ? this.#retrying(finished) : change;
     const { waits } = this.#execution;
-    const dueInMs = Math.min(change.dueInMs, retry.dueInMs, waits.dueInMs);
+    const dueInMs = Math.min(change.dueInMs, retry.dueInMs, waits.dueInMs, this.#untilStepIsDue);
     const [attempts, problem] = [Math.max(change.attempts, retry.attempts), change.problem ?? retry.problem];
     return this.#giveBack({ attempts, problem, dueInMs, steps: finished.done }, waits.wakeOn);
   }
@@ -358,6 +379,18 @@ export class Run {
     return [{ name: `${PAUSE}${token}`, value: JSON.stringify(pause) }];
   }
 
+  /** The time until the first step without an outcome times out, or may be retried beside a wait. */
+  get #untilStepIsDue(): number {
+    const [{ steps, waits }, { ageMs }] = [this.#execution, this.#ledger];
+    const dueOf = (step: ExecutedStep): number => {
+      const { untilAgeMs, retryAtAgeMs = 0 } = step;
+      const isRetried = (hasTimeout(step) || !waits.isEmpty) && retryAtAgeMs > ageMs;
+      return Math.min((hasTimeout(step) ? untilAgeMs : null) ?? Infinity, isRetried ? retryAtAgeMs : Infinity);
+    };
+    const open = this.#ledger.state === 'aborting' ? [] : steps.filter(({ hasOutcome }) => !hasOutcome);
+    return Math.max(Math.ceil(Math.min(...open.map(dueOf)) - ageMs), 0);
+  }
+
   /** The greatest value among the steps without an outcome. */
   #most(field: 'attempts' | 'retryAtAgeMs'): number {
     return this.#execution.steps.reduce((most, step) => Math.max(most, step.hasOutcome ? 0 : (step[field] ?? 0)), 0);
@@ -372,10 +405,13 @@ export class Run {
   }
 }
 
-/** Includes a pause that an error asked for, since a parallel wait may wake the transaction before its end. */
-function storedProgress({ attempts, effect, problem, retryAtAgeMs = 0 }: Progress, ageMs: number): Progress {
-  if (problem === undefined || retryAtAgeMs <= ageMs) return { attempts, effect };
-  return { attempts, effect, problem: storableReason(problem), retryAtAgeMs };
+/** Includes the backoff, since a parallel wait may wake the transaction before its end. */
+function storedProgress(
+  { attempts, effect, problem, untilAgeMs, retryAtAgeMs = 0 }: Progress,
+  ageMs: number,
+): Progress {
+  if (problem === undefined || retryAtAgeMs <= ageMs) return { attempts, effect, untilAgeMs };
+  return { attempts, effect, problem: storableReason(problem), retryAtAgeMs, untilAgeMs };
 }
 
 function isToConfirm({ effect, branch }: ExecutedStep): boolean {

@@ -37,6 +37,14 @@ export interface StepOptions {
    */
   readonly maxAttempts?: number;
   /**
+   * How long the step may take with all its attempts, in milliseconds, including restarts. Then its signal aborts, and it
+   * rejects with a `TimeoutError`. If it may have had an effect, it is undone before the saga next waits or ends. If it
+   * ignores the signal and succeeds after that, its undo is called again.
+   *
+   * @defaultValue no limit
+   */
+  readonly timeoutMs?: number;
+  /**
    * Returns `true` for additional errors that must not be retried, such as certain HTTP statuses.
    *
    * @defaultValue none
@@ -83,11 +91,36 @@ export interface SagaStep extends Step {
   readonly sleep: (name: string, ms: number) => Promise<void>;
   /**
    * Waits for the event that `coordinator.send` sends under this name, and resolves with its value. The event may have
-   * been sent earlier. A transaction can use each name once.
+   * been sent earlier. Each call gets the next event of that name, except that a call which lost a
+   * `Promise.race` leaves its event to the next call. Any other earlier wait for the name must have ended, or have been
+   * called together with this one; otherwise the transaction needs attention.
    *
    * @throws TimeoutError if the time limit comes first. Unless you catch it, the transaction aborts.
    */
   readonly event: <Value = unknown>(name: string, options?: EventOptions) => Promise<Value>;
+}
+
+/** What the function of a saga gets: a {@link SagaStep}, with what a saga needs to outlive releases. */
+export interface VersionedStep<Input = unknown> extends SagaStep {
+  /** The saga's `version` when this transaction started, or when it last called `continueAsNew`. */
+  readonly version: number;
+  /**
+   * Commits the steps so far, and runs the function again with this input, an empty history and the current version.
+   * The transaction keeps its id, its `timeoutMs` and its unread events, and still recognises redeliveries of its last
+   * 1000 events. Return the promise, which never resolves.
+   */
+  readonly continueAsNew: (input: Input) => Promise<never>;
+}
+
+/** Options of `Coordinator.send`. */
+export interface SendEventOptions {
+  /**
+   * Identifies the event, in at most 128 characters, such as the id of a webhook. An event with a new id is queued until
+   * the saga waits for it, and one with a known id is ignored.
+   *
+   * @defaultValue none: the value identifies the event, and after the first of a name, only an open wait accepts another
+   */
+  readonly id?: string | undefined;
 }
 
 /** Options of {@link saga}. */
@@ -169,7 +202,7 @@ export type AnySaga = Saga<any, any>;
  */
 export function saga<Input, Result>(
   name: string,
-  run: (step: SagaStep, input: Input) => Result | Promise<Result>,
+  run: (step: VersionedStep<Input>, input: Input) => Result | Promise<Result>,
   options: SagaOptions & SagaErrorOptions & SagaVersionOptions = {},
 ): Saga<Input, Result> {
   const given = checkOptions('options', options);

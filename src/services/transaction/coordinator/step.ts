@@ -31,8 +31,10 @@ export interface Progress {
   effect: Effect;
   /** The reason for the last failed attempt. */
   problem?: string;
-  /** The age of the transaction until which the error of that attempt asked for a pause. */
+  /** The age of the transaction before which there is no further attempt. */
   retryAtAgeMs?: number;
+  /** The age at which it times out. `null` once it has: if it must be retried after a pivot, it gets its time again. */
+  untilAgeMs?: number | null | undefined;
 }
 
 /** A step that the function of a transaction has called. */
@@ -49,6 +51,21 @@ export interface ExecutedStep extends Progress {
   readonly cause: ExecutedStep | undefined;
   hasOutcome: boolean;
   result?: unknown;
+  /** Whether the function answered its outcome with another call. */
+  hasFollower: boolean;
+  /** See `Outcome.slot`. */
+  slot?: number | undefined;
+}
+
+/** A step, the one that led to it, and so on. */
+export function causesOf(step: ExecutedStep | undefined): ExecutedStep[] {
+  const causes: ExecutedStep[] = [];
+  for (let cause = step; cause !== undefined; { cause } = cause) causes.push(cause);
+  return causes;
+}
+
+export function hasTimeout({ options: { timeoutMs = Infinity } }: ExecutedStep): boolean {
+  return timeoutMs < Infinity;
 }
 
 export function isPivot({ duties }: ExecutedStep): boolean {

@@ -3,11 +3,12 @@ import { InvalidOptionError, TimeoutError } from '../../../base/core/errors.js';
 import { checkNumber } from '../../../base/core/options.js';
 import { onDeadline } from '../../../base/waiting/index.js';
 import { UNIX_TIME_MS } from '../../../base/waiting/verdict.js';
-import { BEGIN, EVENT } from '../records.js';
-import type { StepRecord } from '../store/store.js';
-import { eventIn, type Begun, type StoredWait } from './history.js';
+import { BEGIN } from '../records.js';
+import { inSlot, queuesIn, slotName, timesOut } from './events.js';
+import type { Begun, StoredEvent, StoredWait } from './history.js';
 import type { Ledger } from './ledger.js';
 import type { CoordinatorSettings } from './options.js';
+import type { StepPromise } from './step-promise.js';
 import { checkStepName, type ExecutedStep } from './step.js';
 
 /** What the function asks for with `step.sleep` or `step.event`. */
@@ -36,16 +37,27 @@ interface WaitsHost {
   failed(step: ExecutedStep, error: unknown): void;
 }
 
-interface OpenWait extends Wait {
+/** A call of `step.sleep` or `step.event`. */
+export interface WaitCall extends Wait {
   readonly step: ExecutedStep;
+  readonly promise: StepPromise;
+}
+
+interface OpenWait extends WaitCall {
   readonly untilAgeMs: number;
 }
+
+/** Whether no code has got the outcome of a wait, or will get it. */
+const isAbandoned = ({ promise, step }: WaitCall): boolean => promise.hasLost && !step.hasFollower;
 
 /** The sleeps and events that one run of a function waits for. All times are ages of the transaction. */
 export class Waits {
   readonly #ledger: Ledger;
   readonly #settings: CoordinatorSettings;
   readonly #host: WaitsHost;
+  /** The calls for each event name, without those that a later call has replaced. */
+  readonly #calls = new Map<string, WaitCall[]>();
+  #queues: ReadonlyMap<string, readonly StoredEvent[]>;
   #open: OpenWait[] = [];
   #hasNews = false;
   #isLooking = false;
@@ -56,6 +68,7 @@ export class Waits {
     this.#ledger = ledger;
     this.#settings = settings;
     this.#host = host;
+    this.#queues = queuesIn(ledger.history.records);
   }
 
   get isEmpty(): boolean {
@@ -75,20 +88,64 @@ export class Waits {
 
   /** The names of the records that would end a wait. */
   get wakeOn(): string[] {
-    return this.#open.filter(({ type }) => type === 'event').map(({ name }) => EVENT + name);
+    return this.#open.filter(({ type }) => type === 'event').map((wait) => slotName(wait.name, this.#slotFor(wait)));
+  }
+
+  /** Whether the function awaits any of the open waits. */
+  get areAwaited(): boolean {
+    return this.#open.some(({ promise }) => promise.isUsed);
+  }
+
+  /** The records of the events that the function has read. */
+  taken(isGiven: (step: ExecutedStep) => boolean): ReadonlySet<string> {
+    const read = [...this.#calls.values()]
+      .flat()
+      .filter(({ step, promise }) => step.effect === 'done' && isGiven(step) && (promise.isUsed || step.hasFollower));
+    return new Set(read.map(({ name, step }) => slotName(name, step.slot ?? 1)));
+  }
+
+  /**
+   * Notes a call of `step.event`. It takes the place of the previous call for that name if that has lost its race, and
+   * then gets its event too.
+   */
+  addEvent(call: WaitCall): { readonly previous: ExecutedStep | undefined; readonly isReplaced: boolean } {
+    const calls = this.#calls.get(call.name) ?? [];
+    const previous = calls.at(-1);
+    const isReplaced = previous !== undefined && isAbandoned(previous);
+    if (isReplaced) {
+      calls.pop();
+      this.#open = this.#open.filter(({ step }) => step !== previous.step);
+    }
+    calls.push(call);
+    this.#calls.set(call.name, calls);
+    return { previous: previous?.step, isReplaced };
+  }
+
+  /** The first slot that is empty, has an event that no wait has taken, or has the timeout of this wait. */
+  #slotFor({ name, untilAgeMs }: OpenWait): number {
+    const queue = this.#queues.get(name) ?? [];
+    const taken = new Set(this.#calls.get(name)!.map(({ step }) => step.effect === 'done' && (step.slot ?? 1)));
+    const at = queue.findIndex((one, at) =>
+      one.result === undefined ? timesOut(one, untilAgeMs) : !taken.has(at + 1),
+    );
+    return 1 + (at < 0 ? queue.length : at);
+  }
+
+  #eventFor(wait: OpenWait): StoredEvent | undefined {
+    return wait.type === 'event' ? this.#queues.get(wait.name)?.[this.#slotFor(wait) - 1] : undefined;
   }
 
   /** Begins a wait, or continues it with its stored deadline. @throws ClaimLost; NotCommitted */
-  async begin(step: ExecutedStep, wait: Wait, begun: Begun): Promise<void> {
-    if (this.#isClosed) return;
+  async begin(wait: WaitCall, begun: Begun): Promise<void> {
+    const { type, name, ms, step } = wait;
+    if (this.#isClosed || (type === 'event' && !this.#calls.get(name)!.includes(wait))) return;
     const ledger = this.#ledger;
-    const { type, name, ms } = wait;
     let stored = ledger.history.begunOf(step.label)?.wait;
     if (stored === undefined) {
       stored = { type, name, untilAgeMs: ms === Infinity ? null : Math.ceil(ledger.ageMs + ms) };
       ledger.add(BEGIN + step.label, { ...begun, wait: stored });
     }
-    this.#open.push({ ...wait, step, untilAgeMs: stored.untilAgeMs ?? Infinity });
+    this.#open.push({ ...wait, untilAgeMs: stored.untilAgeMs ?? Infinity });
     this.#hasNews = true;
     await ledger.flush();
   }
@@ -110,24 +167,27 @@ export class Waits {
     this.#hasNews = false;
     this.#isLooking = true;
     const { ageMs } = this.#ledger;
-    const records = this.wakeOn.length === 0 ? [] : await this.#ledger.read();
+    if (this.#open.some(({ type }) => type === 'event')) this.#queues = queuesIn(await this.#ledger.read());
     if (this.#isClosed) return;
-    const sentAt = ({ type, name }: Wait) => (type === 'event' ? eventIn(records, name)?.ageMs : undefined);
+    const sentAt = (wait: OpenWait) => this.#eventFor(wait)?.ageMs;
     const [first] = this.#open
       .filter((wait) => sentAt(wait) !== undefined || wait.untilAgeMs <= ageMs)
       .sort((one, other) => (sentAt(one) ?? one.untilAgeMs) - (sentAt(other) ?? other.untilAgeMs));
     this.#isLooking = false;
-    if (first !== undefined) return this.#end(first, records);
-    const { clock, pollMs } = this.#settings;
-    this.#cancelTimer = onDeadline(clock, Math.min(this.dueInMs, pollMs), this.notify);
+    if (first !== undefined) return this.#end(first);
+    this.#cancelTimer = onDeadline(this.#settings.clock, this.dueInMs, this.notify);
   }
 
-  #end(wait: OpenWait, records: readonly StepRecord[]): void {
+  #end(wait: OpenWait): void {
     const { type, name, ms, step, untilAgeMs } = wait;
     this.#hasNews = true;
-    const event = type === 'sleep' ? { result: '{}' } : eventIn(records, name);
+    const event = type === 'sleep' ? { ageMs: untilAgeMs, result: '{}' } : this.#eventFor(wait);
     // The time limit competes with `send` for one record. The next look reads which of them the store has kept.
-    if (event === undefined) return this.#ledger.add(EVENT + name, { ageMs: untilAgeMs });
+    if (event === undefined) {
+      const slot = this.#slotFor(wait);
+      return this.#ledger.add(slotName(name, slot), inSlot(slot, { ageMs: untilAgeMs }));
+    }
+    step.slot = event.slot;
     this.#open = this.#open.filter((other) => other !== wait);
     if (event.result !== undefined) this.#host.done(step, event.result);
     else this.#host.failed(step, new TimeoutError(`the wait for ${name}`, ms, { outcome: 'failed' }));

@@ -218,7 +218,6 @@ describe('a wait', () => {
     ['must be a number', (step) => step.sleep('a', Infinity)],
     ['Unix time', (step) => step.event('a', { timeoutMs: 1e12 })],
     ['name of a step', (step) => step.event('~a')],
-    ['used once', (step) => Promise.all([step.event('a'), step.event('a')])],
   ])('is refused: %s', async (message, run) => {
     await expect((await start(run)).result('t')).rejects.toThrow(message);
   });

@@ -1,0 +1,38 @@
+import type { Ledger } from './ledger.js';
+import { causesOf, type ExecutedStep } from './step.js';
+
+/**
+ * Compatibility: notices two ways in which a function can differ from the one that wrote its history. A saga that
+ * branches on `step.version` needs neither check, so add no cases. Each method returns the problem, if there is one.
+ */
+export class Changes {
+  readonly #ledger: Ledger;
+  /** Names of steps that were called at another point than before. */
+  readonly #moved = new Set<string>();
+
+  constructor(ledger: Ledger) {
+    this.#ledger = ledger;
+  }
+
+  /** Steps of one name are told apart by their order. In parallel chains, a change of the function can change that order. */
+  movedStep({ name, label, cause }: ExecutedStep): string | undefined {
+    const { history } = this.#ledger;
+    const after = history.begunOf(label)?.after;
+    if (after !== undefined && cause?.label !== after) {
+      const nearest = causesOf(cause).find((one) => one.label === after || one.name === name);
+      if (nearest?.label !== after) this.#moved.add(name);
+    }
+    if (!this.#moved.has(name)) return undefined;
+    if (label === history.labelOf(name, 1) && history.progressOf(history.labelOf(name, 2)) === undefined)
+      return undefined;
+    return `its function has changed, and its parallel steps ${name} cannot be told apart; run it with the earlier function`;
+  }
+
+  /** A stored wait that the function has not called, and must not go past. */
+  skippedWait(unseen: readonly string[], isDeciding: boolean): string | undefined {
+    const { history, ageMs } = this.#ledger;
+    const label = unseen.find((one) => history.isBlocking(one, ageMs, isDeciding));
+    const remedy = 'raise the version of the saga and keep the old path for step.version, or abort it';
+    return label && `its function has changed, and would go on without ${label}; ${remedy}`;
+  }
+}

@@ -1,0 +1,66 @@
+import { QuorateError } from '../../../base/core/errors.js';
+import { PAUSE, RUN, storedName } from '../records.js';
+import type { StepRecord, TransactionStore } from '../store/store.js';
+import { inSlot, keyOf, queuesIn, slotName } from './events.js';
+import type { Pause, StoredRun } from './history.js';
+import type { Ledger } from './ledger.js';
+import type { AnySaga } from './saga.js';
+
+/** How many events of earlier runs are recognised if they are delivered again. */
+const MAX_RECEIVED = 1000;
+
+/** What a function that calls `continueAsNew` passes on. */
+export interface Continuation {
+  /** As it is stored. */
+  readonly input: string;
+  /** The records of the events that the function has read. */
+  readonly taken: ReadonlySet<string>;
+}
+
+/**
+ * Replaces the history of a transaction with the start of its next run, under the current version of its saga.
+ *
+ * @throws ClaimLost; NotCommitted; what the store throws
+ */
+export async function continueAsNew(
+  store: TransactionStore,
+  ledger: Ledger,
+  saga: AnySaga,
+  next: Continuation,
+): Promise<void> {
+  if (store.restart === undefined)
+    throw new QuorateError('not-supported', 'continueAsNew needs a store with the method restart');
+  const name = storedName(saga.name, saga.options.version);
+  for (;;) {
+    ledger.requireState(); // ends the loop if the claim is lost, or an operator has aborted
+    const records = await ledger.read();
+    const steps = recordsOf(records, ledger, next);
+    // It is refused if an event has arrived since the read.
+    if (await store.restart(ledger.id, ledger.token, { name, steps, stepCount: records.length })) return;
+  }
+}
+
+/** The unread events stay. Of the others, only their keys do. */
+function recordsOf(
+  before: readonly StepRecord[],
+  { history, token }: Ledger,
+  { input, taken }: Continuation,
+): StepRecord[] {
+  const received = [...history.run.received];
+  const records: [name: string, value: object][] = [];
+  for (const [name, queue] of queuesIn(before)) {
+    let slot = 0;
+    for (const [at, event] of queue.entries()) {
+      if (taken.has(slotName(name, at + 1))) received.push(keyOf(name, event));
+      else if (event.result !== undefined) records.push([slotName(name, ++slot), inSlot(slot, event)]);
+    }
+  }
+  const run: StoredRun = {
+    number: history.run.number + 1,
+    firstToken: token + 1,
+    input,
+    received: received.slice(-MAX_RECEIVED),
+  };
+  records.push([RUN, run], [`${PAUSE}${run.firstToken}`, { attempts: 0, steps: [] } satisfies Pause]);
+  return records.map(([name, value]) => ({ name, value: JSON.stringify(value) }));
+}

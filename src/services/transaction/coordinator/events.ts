@@ -1,0 +1,109 @@
+/*
+ * The events of one name form a queue of records in numbered slots. A record is an event, or a marker that a wait timed
+ * out first. Records never change, and each writer takes the first empty slot, so the store decides every race.
+ */
+import { crc32 } from '../../../base/core/crc32.js';
+import { OverloadedError } from '../../../base/core/errors.js';
+import { warn } from '../../../base/core/report.js';
+import { encoder } from '../../../base/core/utf8.js';
+import { EVENT, MARK } from '../records.js';
+import type { StepRecord, TransactionChange, TransactionHistory } from '../store/store.js';
+import { History, type StoredEvent } from './history.js';
+import type { CoordinatorSettings } from './options.js';
+import { changeTransaction, isPaused } from './requests.js';
+
+/** How many events of one name may be unread. */
+const MAX_UNREAD = 1000;
+
+/** A longer value is remembered by its checksum. */
+const MAX_KEY_LENGTH = 128;
+
+/** An event that `send` got. */
+type Sent = Pick<StoredEvent, 'id'> & { readonly result: string };
+
+/** The name of a record in the queue. Slots count from 1. */
+export function slotName(name: string, slot: number): string {
+  return slot === 1 ? EVENT + name : `${EVENT}${name} ${MARK}${slot}`;
+}
+
+/** The queue of each event name. */
+export function queuesIn(records: readonly StepRecord[]): Map<string, StoredEvent[]> {
+  const queues = new Map<string, StoredEvent[]>();
+  for (const record of records.filter(({ name }) => name.startsWith(EVENT))) {
+    const event = JSON.parse(record.value) as StoredEvent;
+    const { slot = 1 } = event;
+    const name = record.name.slice(EVENT.length, slot === 1 ? undefined : record.name.lastIndexOf(' '));
+    if (!queues.has(name)) queues.set(name, []);
+    queues.get(name)![slot - 1] = event;
+  }
+  return queues;
+}
+
+/** An event as it is stored in a slot. */
+export function inSlot(slot: number, event: StoredEvent): StoredEvent {
+  return { ...event, slot: slot === 1 ? undefined : slot };
+}
+
+/** What an event has in common with its redeliveries: its id, or else its value. */
+export function keyOf(name: string, { id, result = '' }: Partial<Sent>): string {
+  if (id !== undefined) return `${name} ${MARK}id ${id}`;
+  const value = result.length <= MAX_KEY_LENGTH ? result : `${result.length}:${crc32(encoder.encode(result))}`;
+  return `${name} ${MARK}value ${value}`;
+}
+
+/**
+ * Stores an event, and makes the transaction due if it waits for that name.
+ *
+ * @returns whether the event is stored
+ */
+export async function sendEvent(
+  settings: CoordinatorSettings,
+  id: string,
+  name: string,
+  event: Sent,
+): Promise<boolean> {
+  let answer: boolean | undefined;
+  let hasWritten = false;
+  // Only the next read shows who got the slot.
+  const changeOf = (found: TransactionHistory): TransactionChange | null => {
+    const { state } = found;
+    const history = new History(found);
+    const takesEvents = state === 'open' || state === 'committing';
+    const isAwaited = history.waits.some((wait) => wait.type === 'event' && wait.name === name);
+    const waking = takesEvents && isPaused(found) && isAwaited ? { dueInMs: 0 } : null;
+    const { queue, unread, wait } = standingOf(found, history, name);
+    const key = keyOf(name, event);
+    const isStored = history.run.received.includes(key) || queue.some((one) => keyOf(name, one) === key);
+    const mayAdd = event.id !== undefined || queue.length === 0 || wait !== undefined;
+    if (isStored || !takesEvents || !mayAdd) {
+      if (isStored && takesEvents && !hasWritten && wait !== undefined && event.id === undefined) {
+        const fact = `transaction ${id} waits for another event ${name}, and one with an earlier value was taken as a redelivery`;
+        warn(settings, 'unsafe-setting', `${fact}; pass the option id to send`);
+      }
+      answer = isStored;
+      return waking;
+    }
+    if (unread >= MAX_UNREAD) throw new OverloadedError(`the unread events ${name} of transaction ${id}`, MAX_UNREAD);
+    const [untilAgeMs, slot] = [wait?.untilAgeMs ?? Infinity, queue.length + 1];
+    const stored = found.ageMs < untilAgeMs ? { ageMs: found.ageMs, ...event } : { ageMs: untilAgeMs };
+    [answer, hasWritten] = [undefined, true];
+    return { state, steps: [{ name: slotName(name, slot), value: JSON.stringify(inSlot(slot, stored)) }], ...waking };
+  };
+  while (answer === undefined) await changeTransaction(settings.store, id, changeOf);
+  return answer;
+}
+
+/** The queue of a name, how many of its events no wait has taken, and the wait that the next event would end. */
+function standingOf({ steps }: TransactionHistory, history: History, name: string) {
+  const queue = queuesIn(steps).get(name) ?? [];
+  const unread = queue.slice(history.lastSlotOf(name)).filter(({ result }) => result !== undefined).length;
+  const waits = history.waits.filter(
+    (wait) => wait.type === 'event' && wait.name === name && !queue.some((one) => timesOut(one, wait.untilAgeMs)),
+  );
+  return { queue, unread, wait: waits[unread] };
+}
+
+/** Whether a record is the marker of a timeout that also ends a wait with this deadline. */
+export function timesOut({ result, ageMs }: StoredEvent, untilAgeMs: number | null): boolean {
+  return result === undefined && ageMs >= (untilAgeMs ?? Infinity);
+}

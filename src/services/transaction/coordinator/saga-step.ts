@@ -1,0 +1,62 @@
+import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import type { LogOptions } from '../../../base/core/report.js';
+import { encodeResult } from './results.js';
+import type { EventOptions, FunctionStepOptions, VersionedStep } from './saga.js';
+import { StepPromise } from './step-promise.js';
+import { checkStepName } from './step.js';
+import { checkWait, type Wait } from './waits.js';
+
+/** The promise of one call of the function, and how to settle it. */
+export interface Call {
+  readonly promise: StepPromise;
+  readonly resolve: (value: unknown) => void;
+  readonly reject: (error: unknown) => void;
+}
+
+/** What gets the calls of a saga's function, once their arguments are checked. */
+interface Host {
+  step(call: Call, name: string, action: unknown, options: FunctionStepOptions<unknown>): void;
+  wait(call: Call, wait: Wait): void;
+  /** @param input - as it is stored */
+  continueAsNew(input: string): void;
+}
+
+/** Creates the first argument of a saga's function. */
+export function createSagaStep(host: Host, version: number, logging: LogOptions): VersionedStep {
+  const step = (name: string, action: unknown, options: FunctionStepOptions<unknown> = {}) =>
+    promiseOf((call) => {
+      checkStepName(name);
+      checkOptionKeys('step', options, 'pivot maxAttempts timeoutMs isFinal undo', logging);
+      const { timeoutMs = Infinity } = options;
+      if (timeoutMs !== Infinity) checkNumber('timeoutMs', timeoutMs, { min: 1, integer: false });
+      host.step(call, name, action, options);
+    });
+  return Object.assign(step, {
+    version,
+    sleep: (name: string, ms: number) => promiseOf((call) => host.wait(call, checkWait('sleep', name, ms))),
+    event: (name: string, options: EventOptions = {}) =>
+      promiseOf((call) => {
+        const { timeoutMs = Infinity } = checkOptionKeys(
+          'event',
+          checkOptions('options', options),
+          'timeoutMs',
+          logging,
+        );
+        host.wait(call, checkWait('event', name, timeoutMs));
+      }),
+    continueAsNew: (input: unknown) => promiseOf(() => host.continueAsNew(encodeResult('the input', input, logging))),
+  }) as VersionedStep;
+}
+
+/** @param begin - if it throws, the call rejects */
+function promiseOf(begin: (call: Call) => void): Promise<unknown> {
+  let settle!: Omit<Call, 'promise'>;
+  const promise = new StepPromise((resolve, reject) => (settle = { resolve, reject }));
+  promise.markHandled();
+  try {
+    begin({ promise, ...settle });
+  } catch (error) {
+    settle.reject(error);
+  }
+  return promise;
+}

@@ -1,0 +1,260 @@
+import { beforeEach, describe, expect, it, vi } from 'vitest';
+import { pauseInBackground } from '../../../../src/base/waiting/index.js';
+import { seededRandom, TimeoutError } from '../../../../src/entries/core.js';
+import { saga, type Coordinator, type StepContext, type VersionedStep } from '../../../../src/entries/transaction.js';
+import { seedsFor } from '../../../budget.js';
+import { catchWarnings } from '../../../warnings.js';
+import { dyingStore, Scene } from './scene.js';
+
+const HOUR = 3_600_000;
+const DAY = 24 * HOUR;
+const SLOW = { pollMs: HOUR, leaseMs: 4 * HOUR, keepMs: 999 * DAY };
+
+type Run = (step: VersionedStep<number>, input: number) => unknown;
+let scene: Scene;
+beforeEach(() => void (scene = new Scene()));
+
+async function start(run: Run, options: Parameters<typeof saga>[2] = {}, store = scene.store) {
+  const kind = saga('test', run, options);
+  const coordinator = scene.open([], { ...SLOW, store });
+  coordinator.work([kind]);
+  await coordinator.start(kind, 't', 0);
+  await scene.clock.run(10);
+  return coordinator;
+}
+
+const after = (ms: number) => scene.clock.run(ms).then(async () => (await scene.store.get('t'))!);
+const takes = (ms: number) => () => pauseInBackground(scene.clock, ms);
+const away = () => Promise.reject(new Error('away'));
+const note = (step: VersionedStep<number>, what: unknown) => step('note', scene.note(String(what)));
+
+describe('an event that is awaited repeatedly', () => {
+  const reminders: Run = async (step) => {
+    for (let day = 0; day < 3; day++) {
+      if (await step.event('paid', { timeoutMs: DAY }).catch(() => false)) return note(step, 'ship');
+      await step('remind', () => takes(HOUR)().then(scene.note('remind')));
+    }
+    return note(step, 'cancel');
+  };
+  const inbox: Run = async (step) => {
+    for (;;) await note(step, await step.event('mail'));
+  };
+
+  it.each([
+    [1.5 * DAY, {}, true],
+    [DAY + HOUR / 2, { id: 'p' }, true],
+    [DAY + HOUR / 2, {}, false],
+  ])('is accepted after %i ms with %j: %s', async (ms, options, isAccepted) => {
+    const coordinator = await start(reminders);
+    await after(ms);
+    expect(await coordinator.send('t', 'paid', 1, options)).toBe(isAccepted);
+    await after(3 * DAY);
+    expect(scene.log.join()).toBe(isAccepted ? 'remind,ship' : 'remind,remind,remind,cancel');
+  });
+
+  it('arrives once for each id, also from concurrent senders', async () => {
+    const coordinator = await start(inbox);
+    await Promise.all([...'abcabc'].map((id) => coordinator.send('t', 'mail', 'same', { id })));
+    await after(HOUR);
+    expect(scene.log).toHaveLength(3);
+  });
+
+  it('is told from a redelivery by its value if it has no id, with a warning', async () => {
+    const [warnings, coordinator] = [catchWarnings(), await start(inbox)];
+    for (const value of 'aba') await coordinator.send('t', 'mail', value).then(() => after(HOUR));
+    expect([scene.log, warnings.length]).toEqual([['a', 'b'], 1]);
+  });
+
+  it('is refused beyond 1000 unread ones', async () => {
+    const coordinator = await start((step) => step.sleep('rest', DAY));
+    for (let id = 0; id < 1000; id++) await coordinator.send('t', 'mail', 0, { id: `${id}` });
+    await expect(coordinator.send('t', 'mail', 0, { id: 'more' })).rejects.toMatchObject({ code: 'overloaded' });
+  });
+
+  it('ends only one of two waits that were called together', async () => {
+    const coordinator = await start(async (step) =>
+      note(step, await Promise.all([step.event('ok'), step.event('ok')])),
+    );
+    for (const name of ['ann', 'ben']) await coordinator.send('t', 'ok', name);
+    await after(HOUR);
+    expect(scene.log).toEqual(['ann,ben']);
+  });
+
+  it('is not given again after the loser of a race was awaited', async () => {
+    const coordinator = await start(async (step) => {
+      for (;;) {
+        const paid = step.event('paid');
+        await Promise.race([paid, step.sleep('patience', 0)]);
+        await step('remind', takes(HOUR));
+        await note(step, await paid);
+      }
+    });
+    await coordinator.send('t', 'paid', 1);
+    await after(DAY);
+    expect(scene.log).toEqual(['1']);
+  });
+
+  it('needs attention if an earlier wait that is still in use would take it', async () => {
+    await start(async (step) => {
+      for (;;) await Promise.race([(async () => await step.event('stop'))(), step.sleep('day', DAY)]);
+    });
+    expect((await after(DAY + HOUR)).problem).toContain('await the earlier promise');
+  });
+});
+
+describe('a step with a timeout', () => {
+  const pay =
+    (run: (context: StepContext) => unknown, undo: (result: unknown) => unknown): Run =>
+    async (step) => {
+      await step('first', run, { timeoutMs: 2 * HOUR, undo }).catch((error) =>
+        note(step, error instanceof TimeoutError),
+      );
+      await step.sleep('rest', 9 * DAY);
+    };
+
+  it('has its signal aborted, fails, and is undone once, before the saga waits', async () => {
+    const run = vi.fn((_: StepContext) => new Promise(() => {}));
+    await start(pay(run, scene.note('undo')));
+    await after(2 * HOUR);
+    expect([scene.log, run.mock.calls[0]![0].signal.aborted]).toEqual([['true', 'undo'], true]);
+    expect([(await after(10 * DAY)).state, scene.log]).toEqual(['committed', ['true', 'undo']]);
+  });
+
+  it('keeps its deadline through backoff and a restart', async () => {
+    const [run, options] = [pay(away, scene.note('undo')), { firstPauseMs: DAY }];
+    await (await start(run, options)).close();
+    await after(HOUR);
+    await (await start(run, options)).operator.retry('t');
+    await after(HOUR - 100);
+    expect(scene.log).toEqual([]);
+    await after(200);
+    expect(scene.log).toEqual(['true', 'undo']);
+  });
+
+  it('is undone again if it ignores its signal and succeeds later', async () => {
+    const undo = vi.fn();
+    await start(pay(() => takes(3 * HOUR)().then(() => 'charge'), undo));
+    await after(DAY);
+    expect(undo.mock.calls.map(([result]) => result as unknown)).toEqual([undefined, 'charge']);
+  });
+
+  it('gets its time again after a pivot, where it must succeed', async () => {
+    await start(async (step) => {
+      await step('pay', () => {}, { pivot: true });
+      await step('ship', () => (scene.clock.now() < 60_000 ? away() : null), {
+        timeoutMs: 5000,
+        undo: scene.note('undo'),
+      });
+    });
+    expect([(await after(HOUR)).state, scene.log]).toEqual(['committed', []]);
+  });
+});
+
+describe('continueAsNew', () => {
+  const thrice: Run = async (step, round) => {
+    await step('room', { run() {}, confirm: scene.note(`confirm ${round}`), cancel: scene.note(`cancel ${round}`) });
+    await step.sleep('rest', DAY);
+    return round < 2 ? step.continueAsNew(round + 1) : round;
+  };
+
+  it('commits each run, so that an abort undoes only the last', async () => {
+    const { operator } = await start(thrice);
+    await after(2.5 * DAY);
+    await operator.abort('t');
+    expect([(await after(DAY)).state, scene.log]).toEqual(['aborted', ['confirm 0', 'confirm 1', 'cancel 2']]);
+  });
+
+  it('gives callers the result of the last run', async () => {
+    const result = (await start(thrice)).result('t');
+    await after(4 * DAY);
+    expect(await result).toBe(2);
+  });
+
+  it('needs attention in a store without restart', async () => {
+    await start(thrice, { firstPauseMs: DAY }, dyingStore(scene.store, Infinity));
+    expect((await after(DAY + HOUR)).problem).toContain('the method restart');
+  });
+});
+
+it('a function may compute after a race whose loser is still open', async () => {
+  const coordinator = await start((step) => Promise.race([step.event('yes'), step.event('no')]).then(takes(2000)));
+  await coordinator.send('t', 'yes');
+  expect((await after(HOUR)).state).toBe('committed');
+});
+
+it('waits beside a failing step do not shorten its backoff', async () => {
+  const run = vi.fn(away);
+  await start(
+    async (step) => {
+      for (const work = step('work', run); ;) await Promise.race([work, step.sleep('tick', 5000)]);
+    },
+    { firstPauseMs: HOUR },
+  );
+  await after(60_000);
+  expect(run).toHaveBeenCalledOnce();
+});
+
+it('a step with an undo may be added before a wait that then times out', async () => {
+  const wait: Run = (step) => step.event('paid', { timeoutMs: DAY });
+  await (await start(wait)).close();
+  await start((step) => step('count', () => {}, { undo() {} }).then(() => wait(step, 0)));
+  expect((await after(2 * DAY)).state).toBe('aborted');
+});
+
+/**
+ * The model: each order is handled once and in order, and each round charges once. Only runs that began under version 2
+ * take a fee. This holds through races, redeliveries, crashes after any write, a deploy and its rollback.
+ */
+it.each(seedsFor(30, 1000))('a loop of races follows its model (seed %i)', async (seed) => {
+  const random = seededRandom(seed);
+  const upTo = (most: number) => Math.floor(random() * (most + 1));
+  const effects = new Map<string, string>();
+  const [perRun, keepsPromise] = [1 + upTo(4), random() < 0.3];
+  const versionOf = (version: number) =>
+    saga(
+      'test',
+      async (step, first: number): Promise<number> => {
+        const act = (name: string, what: unknown) =>
+          step(name, ({ key }) =>
+            takes(upTo(1) * 2 * HOUR)().then(() => void effects.set(key, `${name} ${String(what)}`)),
+          );
+        let order: Promise<number> | undefined;
+        for (let round = first; round < first + perRun; round++) {
+          if (!keepsPromise || !order) order = step.event<number>('order');
+          const won = await Promise.race([order, step.event('stop').then(() => 'stop'), step.sleep('tick', 9 * HOUR)]);
+          if (won === 'stop') return round;
+          if (won !== undefined) order = await act('handle', won);
+          await act('charge', `${round} v${step.version}`);
+          if (version > 1 && step.version > 1) await act('fee', `${round} v2`);
+        }
+        return step.continueAsNew(first + perRun);
+      },
+      { version, attentionAfter: 99 },
+    );
+  const web = scene.open([], SLOW);
+  const mortal = (writes: number) => ({
+    ...dyingStore(scene.store, writes),
+    restart: scene.store.restart!.bind(scene.store),
+  });
+  await web.start(versionOf(1), 't', 0);
+  let worker: Coordinator | undefined;
+  for (const [id, version] of [1, 1, 1, 2, 2, 2, 1, 2, 2, 2].entries()) {
+    void worker?.close();
+    worker = scene.open([versionOf(version)], {
+      ...SLOW,
+      random,
+      ...(id < 9 && upTo(1) && { store: mortal(upTo(9)) }),
+    });
+    for (const each of [id, upTo(id)]) expect(await web.send('t', 'order', each, { id: `${each}` })).toBe(true);
+    expect((await after(upTo(20) * HOUR)).steps.length).toBeLessThan(40 + 20 * perRun);
+  }
+  await after(4 * DAY);
+  await web.send('t', 'stop');
+  await after(DAY);
+  const done = (name: string) =>
+    [...effects.values()].filter((one) => one.startsWith(name)).map((one) => one.slice(name.length + 1));
+  expect(done('handle').join('')).toBe('0123456789');
+  expect(done('charge').map(parseFloat)).toEqual([...Array(await scene.settle(web.result('t'), 100)).keys()]);
+  expect(done('fee')).toEqual(done('charge').filter((one) => one.endsWith('v2')));
+  expect(done('charge').at(-1)).toContain('v2');
+});
