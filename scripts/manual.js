@@ -17,7 +17,7 @@ const SECTIONS = {
     'jobs schedules engines/jobs-embedded engines/jobs-sql engines/jobs-redis engines/jobs-operating engines/jobs-threads engines/jobs-migrating',
   'Stream events': `stream event-sourcing engines/stream-embedded engines/stream-sql engines/stream-redis
     engines/stream-nats engines/stream-kafka engines/stream-operating`,
-  Transactions: 'transactions databases orms outbox engines/rabbitmq commit',
+  Transactions: 'transactions saga-reference databases orms outbox engines/rabbitmq commit',
   'More protocols': 'membership registers zab primary-backup sessions',
   'Send and store bytes': 'transport-reference requests codec storage host',
   'Test your system': 'app-testing testing explorer linearizability conformance',

@@ -494,4 +494,9 @@ export const ACCEPTED: readonly Accepted[] = [
       ],
     },
   },
+  {
+    reason: 'accepts more',
+    change: 'An event name can be awaited repeatedly.',
+    tests: { 'services/transaction/coordinator/waits.test.ts': ['a sleep is refused: used once'] },
+  },
 ];
