@@ -79,7 +79,6 @@ export class Relay implements AsyncDisposable {
   readonly #work: RelayWork;
   readonly #clock: Clock;
   readonly #leases: RangeLeases;
-  readonly #timeoutMs: number;
   readonly #holdMs: number;
   readonly #ttlMs: number;
   readonly #pollMs: number;
@@ -108,7 +107,7 @@ export class Relay implements AsyncDisposable {
     this.#work = work;
     this.#clock = clock;
     this.#lanes = new Lanes(checkNumber('concurrency', concurrency, { min: 1, max: 1000 }));
-    this.#timeoutMs = checkNumber('timeoutMs', timeoutMs, { min: 1, integer: false });
+    checkNumber('timeoutMs', timeoutMs, { min: 1, integer: false });
     this.#receivers = new Receivers(concurrency, timeoutMs);
     this.#holdMs = work.keepsOrder === true ? checkMaxStuck(options.maxStuckMs, timeoutMs) : 0;
     this.#ttlMs = checkNumber('ttlMs', ttlMs, { min: 10, max: 1e9 });
