@@ -497,6 +497,6 @@ export const ACCEPTED: readonly Accepted[] = [
   {
     reason: 'accepts more',
     change: 'An event name can be awaited repeatedly.',
-    tests: { 'services/transaction/coordinator/waits.test.ts': ['a sleep is refused: used once'] },
+    tests: { 'services/transaction/coordinator/waits.test.ts': ['a wait is refused: used once'] },
   },
 ];

@@ -83,6 +83,8 @@ export class Execution {
   #resting: (() => void)[] = [];
   #order: number;
   #lastGiven: ExecutedStep | undefined;
+  /** Whether the function has called nothing since its last outcome. It may await a computation, such as a hash. */
+  #mayBeComputing = false;
   #cancelComputing: Cancel = ignore;
   /** Stores the failure that the function got last. That waits until it goes on: after a pivot, a step that makes it throw is tried again. */
   #storeFailure: () => void = ignore;
@@ -231,8 +233,7 @@ export class Execution {
     if (!this.#turns.isIdle || this.#interruption !== null) return;
     if (waits.mayHaveEnded) return void this.#work(() => waits.endFirst());
     if (!this.#isAtRest || waits.dueInMs <= HELD_PAUSE_MS || this.#pendingPause !== null) return;
-    // A function that has called nothing since its last outcome may await a computation, such as a hash.
-    if (waits.areAwaited && this.#lastGiven?.hasFollower !== false) this.#interruption = { type: 'wait' };
+    if (waits.areAwaited && !this.#mayBeComputing) this.#interruption = { type: 'wait' };
     else {
       const giveBack = (): void => void (this.#isAtRest && this.interrupt({ type: 'wait' }));
       this.#cancelComputing = onDeadline(this.#settings.clock, waits.areAwaited ? HELD_PAUSE_MS : REPLAY_MS, giveBack);
@@ -293,6 +294,7 @@ export class Execution {
   #call(step: ExecutedStep, call: Call, replaces?: string): void {
     this.#unseen.delete(step.label);
     this.#awaited.set(step, call);
+    this.#mayBeComputing = false;
     this.#isParallel ||= this.#awaited.size > 1;
     const problem = this.#changes.movedStep(step);
     if (problem !== undefined) this.#needsAttention(problem);
@@ -456,6 +458,7 @@ export class Execution {
     if (waiting === undefined) return; // a later wait has replaced it
     this.#awaited.delete(step);
     this.#lastGiven = step;
+    this.#mayBeComputing = waiting.promise.isUsed || this.#mayBeComputing;
     if ('value' in given) return waiting.resolve(given.value);
     noteStep(given.thrown, step.label);
     waiting.reject(given.thrown);
