@@ -132,11 +132,11 @@ export class SqlTable {
    *
    * @throws QuorateError with code `unknown-format`
    */
-  async checkFormat(): Promise<void> {
+  async checkFormat(through = this.database): Promise<void> {
     if (this.#isChecked) return;
     const now = this.database.clock.now();
     if (this.#check === null || now >= this.#check.sharedUntil) {
-      const done = checkFormat(this.database, this.schema).finally(() => (this.#check = null));
+      const done = checkFormat(through, this.schema).finally(() => (this.#check = null));
       this.#check = { done, sharedUntil: now + SHARED_CHECK_MS };
     }
     await this.#check.done;

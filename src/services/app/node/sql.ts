@@ -71,8 +71,9 @@ function openParts(pool: Connections, naming: Naming, options: AppOptions): Prom
     const { forUser = database } = pool;
     if (naming.schema !== undefined)
       namedSchemas.set(streams.engine, { database: forUser, qualifier: qualifierIn(database.dialect, naming.schema) });
-    const ofSagas = besideEngines(database, Math.max(1, size - shareOf(size)));
-    const transactions = new TransactionTable(ofSagas, { table: tableOf('transactions') });
+    const routes = { calls: besideEngines(database, Math.max(1, size - shareOf(size))), renewals: database };
+    // On `app.database`, so that an `inDatabase` step there commits together with its record.
+    const transactions = new TransactionTable(forUser, { table: tableOf('transactions') }, routes);
     const inTables = hasStoreSchema ? undefined : sqlStoreOn(poolFor('store'), { ...ofStore, prefix: tables.store });
     for (const part of [jobs, streams, transactions, inTables]) await part?.createTables();
     await createIfAllowed(database, limitTable(database, tableOf('limits')).schema);

@@ -30,6 +30,7 @@ import { encodeEvent, encodeResult } from './results.js';
 import { Run, type RunEnd } from './run.js';
 import { type AnySaga, type Saga, type SendEventOptions } from './saga.js';
 import { checkStepName } from './step.js';
+import { Upkeep } from './upkeep.js';
 import { Waiters } from './waiters.js';
 import { Registrations, type Registration, type SagaWorker } from './workers.js';
 
@@ -88,7 +89,6 @@ export class Coordinator implements AsyncDisposable {
   #nextLookAt = 0;
   /** The earliest time at which a transaction that was given back here is due. Later ones are found by polls. */
   #firstDueAt = Infinity;
-  #renewedAt = 0;
   /** Whether more transactions may be due than there was room for. */
   #hasMore = false;
   #storeProblem: string | null = null;
@@ -334,18 +334,17 @@ export class Coordinator implements AsyncDisposable {
   }
 
   async #lookForWork(): Promise<void> {
-    const { clock, random, pollMs, report } = this.#options;
+    const { clock, random, pollMs } = this.#options;
+    const upkeep = new Upkeep(this.#options, this.#owner, this.#runs);
     const releaseProcess = holdProcess(clock);
     while (!this.#isClosing || this.#runs.size > 0) {
       if (this.#firstDueAt <= clock.now()) this.#firstDueAt = Infinity;
       this.#nextLookAt = Math.min(clock.now() + pollMs, this.#firstDueAt);
       try {
-        await this.#look();
+        await upkeep.around(() => this.#look(), this.#storeFailed);
         this.#storeProblem = null;
       } catch (error) {
-        const message = `the store of transactions does not answer: ${reasonOf(error)}`;
-        if (this.#storeProblem !== message) report.store(null, message, error);
-        this.#storeProblem = message;
+        this.#storeFailed(error);
         const pauseMs = backOffMs({ backoffMs: pollMs, maxBackoffMs: pollMs }, 1, random);
         this.#nextLookAt = Math.min(this.#nextLookAt, clock.now() + pauseMs);
       }
@@ -356,23 +355,16 @@ export class Coordinator implements AsyncDisposable {
     releaseProcess();
   }
 
-  /** Keeps the claims of this coordinator, if it is time for that. */
-  async #renew(): Promise<void> {
-    const { store, clock, leaseMs } = this.#options;
-    const now = clock.now();
-    if (now - this.#renewedAt < leaseMs / 4) return;
-    for (const { run } of this.#runs.values()) run.show();
-    const ids = [...this.#runs.keys()];
-    for (let at = 0; at < ids.length; at += BATCH_SIZE)
-      await store.renew(this.#owner, ids.slice(at, at + BATCH_SIZE), leaseMs);
-    this.#renewedAt = now;
-  }
+  readonly #storeFailed = (error: unknown): void => {
+    const message = `the store of transactions does not answer: ${reasonOf(error)}`;
+    if (this.#storeProblem !== message) this.#options.report.store(null, message, error);
+    this.#storeProblem = message;
+  };
 
   /** Claims what is due, and looks for the ends that calls wait for. */
   async #look(): Promise<void> {
     const { store, clock, leaseMs } = this.#options;
     const now = clock.now();
-    await this.#renew();
     if (this.#isClosing || (this.#isDraining && this.#waiters.size === 0)) return;
     const limit = Math.min(this.#room, BATCH_SIZE);
     const { byName } = this.#sagas;
@@ -386,7 +378,6 @@ export class Coordinator implements AsyncDisposable {
       if (this.#runs.has(id)) continue;
       const found = await store.get(id);
       if (found !== null) this.#waiters.settle(found);
-      await this.#renew(); // a busy store may take longer for all of them than a claim holds
     }
     await this.#housekeeping.runIfDue(now);
   }

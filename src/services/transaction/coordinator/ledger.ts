@@ -3,7 +3,7 @@ import { fullReasonOf } from '../../../io/sql/errors.js';
 import type { Query } from '../../../io/sql/query.js';
 import { jointWorks, type JointWork } from '../branch.js';
 import { BEGIN, RETRY } from '../records.js';
-import { suspendByUpdates } from '../store/fallbacks.js';
+import { suspendByUpdates, wokenIn } from '../store/fallbacks.js';
 import {
   hasEnded,
   isLocal,
@@ -164,8 +164,7 @@ export class Ledger {
     }
     // Members of 0.2.0 cannot apply `suspend`, and a retry that a crash loses only comes later.
     await this.#enqueue({ ...change, dueInMs });
-    const found = await this.#ask(() => store.get(id));
-    if (found?.steps.some(({ name }) => wakeOn.includes(name)) !== true) return dueInMs;
+    if ((await this.#ask(() => wokenIn(store, [{ id, wakeOn }]))).length === 0) return dueInMs;
     await this.#ask(() => store.update(id, token, { dueInMs: 0 }));
     return 0;
   }

@@ -74,6 +74,11 @@ export class Run {
     void this.#beginning?.show();
   }
 
+  /** The names of the records that would end one of its waits. */
+  get wakeOn(): readonly string[] {
+    return this.#execution.waits.wakeOn;
+  }
+
   /** An event was stored for this transaction. */
   notify(): void {
     this.#execution.waits.notify();

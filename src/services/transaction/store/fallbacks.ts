@@ -1,7 +1,10 @@
-import type { TransactionChange, TransactionStore } from './store.js';
+import type { AwaitedRecords, TransactionChange, TransactionStore } from './store.js';
 
 /** How long an event can stay unseen after a crash in {@link suspendByUpdates}. */
 const RECHECK_MS = 3_600_000;
+
+/** Limits the reads of {@link wokenByReads} that a renewal may have to wait for. */
+const READS_AT_ONCE = 20;
 
 /** `suspend` for a store that lacks it. This is not atomic, so the wait is cut short. */
 export async function suspendByUpdates(
@@ -12,9 +15,24 @@ export async function suspendByUpdates(
   wakeOn: readonly string[],
 ): Promise<boolean> {
   if (!(await store.update(id, token, { ...change, dueInMs: Math.min(change.dueInMs ?? 0, RECHECK_MS) }))) return false;
-  const found = await store.get(id);
-  if (found?.steps.some(({ name }) => wakeOn.includes(name))) await store.update(id, token, { dueInMs: 0 });
+  if ((await wokenIn(store, [{ id, wakeOn }])).length > 0) await store.update(id, token, { dueInMs: 0 });
   return true;
+}
+
+/** Calls `woken`, or its fallback. */
+export function wokenIn(store: TransactionStore, waits: AwaitedRecords): Promise<readonly string[]> {
+  return store.woken?.(waits) ?? wokenByReads(store, waits);
+}
+
+/** `woken` for a store that lacks it. */
+export async function wokenByReads(store: TransactionStore, waits: AwaitedRecords): Promise<string[]> {
+  const woken: string[] = [];
+  const read = async ({ id, wakeOn }: AwaitedRecords[number]): Promise<void> => {
+    if ((await store.get(id))?.steps.some(({ name }) => wakeOn.includes(name))) woken.push(id);
+  };
+  for (let at = 0; at < waits.length; at += READS_AT_ONCE)
+    await Promise.all(waits.slice(at, at + READS_AT_ONCE).map(read));
+  return woken;
 }
 
 /** `overdueNames` for a store that lacks it. */

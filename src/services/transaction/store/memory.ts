@@ -12,6 +12,7 @@ import {
   LIST_OPTIONS,
   RESTARTED,
   statesBefore,
+  type AwaitedRecords,
   type ClaimOptions,
   type FreshHistory,
   type ListOptions,
@@ -135,6 +136,11 @@ export class MemoryTransactionStore implements TransactionStore {
     const released = dueInMs !== undefined && { owner: null, dueAt: this.#clock.now() + dueInMs };
     this.#keep({ ...entry, ...changes, ...released });
     return true;
+  }
+
+  /** Returns the ids of the transactions that have a step record with a name in their `wakeOn`. */
+  async woken(waits: AwaitedRecords): Promise<readonly string[]> {
+    return waits.filter(({ id, wakeOn }) => wakeOn.some((name) => this.#find(id)?.steps.has(name))).map(({ id }) => id);
   }
 
   /** Returns the names of the transactions that have been claimable for more than `overdueMs`. */

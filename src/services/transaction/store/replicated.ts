@@ -13,10 +13,10 @@ import {
   type TransactionRecord,
   type TransactionStore,
 } from './store.js';
-import { overdueNamesByCount, suspendByUpdates } from './fallbacks.js';
+import { overdueNamesByCount, suspendByUpdates, wokenByReads } from './fallbacks.js';
 
 type AllCalls = Calls<typeof transactionState>;
-type NewerCall = 'claimable' | 'cleanable' | 'listIds' | 'overdueNames' | 'page' | 'restart' | 'suspend';
+type NewerCall = 'claimable' | 'cleanable' | 'listIds' | 'overdueNames' | 'page' | 'restart' | 'suspend' | 'woken';
 
 /** A program that wraps the calls may have only those of release 0.2.0. */
 type StateCalls = Omit<AllCalls, NewerCall> & Partial<Pick<AllCalls, NewerCall>>;
@@ -65,6 +65,7 @@ export function replicatedTransactions(calls: StateCalls): TransactionStore {
         return calls.restart!(id, token, next);
       },
     }),
+    woken: (waits) => orOnOlderMembers(calls.woken?.(waits), () => wokenByReads(store, waits)),
     overdueNames: (overdueMs) =>
       orOnOlderMembers(calls.overdueNames?.(overdueMs), () => overdueNamesByCount(store, overdueMs)),
     count: () => calls.count(),
@@ -85,7 +86,7 @@ export function replicatedTransactions(calls: StateCalls): TransactionStore {
   return store;
 }
 
-/** Falls back if the members run release 0.2.0 or older, which lacks the function that was called. */
+/** Falls back if the members run an older release, which lacks the function that was called. */
 async function orOnOlderMembers<Result>(
   call: Promise<Result> | undefined,
   fallback: () => Result | Promise<Result>,

@@ -6,6 +6,7 @@ import {
   hasEnded,
   RESTARTED,
   statesBefore,
+  type AwaitedRecords,
   type FreshHistory,
   type NewTransaction,
   type StepRecord,
@@ -147,6 +148,9 @@ export const transactionState = /* @__PURE__ */ defineState(
       const [oldest] = state.ended.keys(upTo(state.context.time - olderThanMs));
       return oldest !== undefined;
     },
+    /** Returns the ids of the transactions that have a step record with a name in their `wakeOn`. */
+    woken: ({ steps }, waits: AwaitedRecords): string[] =>
+      waits.filter(({ id, wakeOn }) => wakeOn.some((name) => steps.has(`${id}\0${name}`))).map(({ id }) => id),
     /** Returns the names of the transactions that have been claimable for more than `overdueMs`. */
     overdueNames({ rows, due, context }, overdueMs: number): string[] {
       const ids = due.values({ to: placeOf(context.time - overdueMs, '') });

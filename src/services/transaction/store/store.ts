@@ -161,6 +161,11 @@ export interface TransactionStore {
    */
   suspend?(id: string, token: number, change: TransactionChange, wakeOn: readonly string[]): Promise<boolean>;
   /**
+   * Returns the ids of the transactions that have a step record with a name in their `wakeOn`. A coordinator calls it once
+   * per poll for its running sagas that wait for events. Without this method, it calls {@link get} for each of them.
+   */
+  woken?(waits: readonly { readonly id: string; readonly wakeOn: readonly string[] }[]): Promise<readonly string[]>;
+  /**
    * Gives a transaction a fresh history, in one atomic write. It becomes `open` and due, with the next token, no owner, no
    * failed attempts, no problem and no output. Its input and age stay. Resolves with `false`, and changes nothing, unless
    * the token is current, the state is `open` or `committing`, and the transaction has exactly `stepCount` step records.
@@ -201,6 +206,9 @@ export function hasEnded(state: TransactionState): boolean {
 
 /** The name and records with which {@link TransactionStore.restart} continues a transaction. */
 export type FreshHistory = Parameters<Required<TransactionStore>['restart']>[2];
+
+/** What {@link TransactionStore.woken} looks for. */
+export type AwaitedRecords = Parameters<Required<TransactionStore>['woken']>[0];
 
 /** The fields that {@link TransactionStore.restart} resets. */
 export const RESTARTED = { state: 'open', owner: null, output: null, attempts: 0, problem: null } as const;

@@ -2,6 +2,7 @@ import { checkNumber, checkOptionKeys } from '../../../base/core/options.js';
 import type { Database } from '../../../io/sql/database.js';
 import { faultOf } from '../../../io/sql/errors.js';
 import { changedRows, type Query, type Row } from '../../../io/sql/query.js';
+import { forCall } from '../../../io/sql/share.js';
 import { statement } from '../../../io/sql/statement.js';
 import { checkName, SqlTable, tableOf } from '../../../io/sql/table.js';
 import {
@@ -16,12 +17,14 @@ import {
   Parameters,
   type Update,
 } from './bulk-writes.js';
+import { renewLeases } from './renewal.js';
 import { SharedWrites, type WriteKind } from './shared-writes.js';
 import {
   checkFreshHistory,
   idToFind,
   LIST_OPTIONS,
   statesBefore,
+  type AwaitedRecords,
   type ClaimOptions,
   type FreshHistory,
   type ListOptions,
@@ -45,15 +48,26 @@ export interface TransactionTableOptions {
   readonly table?: string;
 }
 
+/** Where the table of an app gets its connections. */
+interface Routes {
+  readonly calls: Database;
+  readonly renewals: Database;
+}
+
 /** Makes PostgreSQL not wait for its disk, in the transaction of this statement alone. */
 const UNFORCED = "set_config('synchronous_commit', 'off', true)";
 
 /**
  * Keeps transactions in two tables of a database, which any number of processes share. Needs PostgreSQL, MariaDB 10.6, MySQL 8 or SQLite 3.35, or
  * a later version.
+ *
+ * Its calls keep to the share of the pool that jobs and streams use, and fail after 30 s without a connection or an answer.
+ * Lease renewals go first.
  */
 export class TransactionTable implements TransactionStore {
   readonly database: Database;
+  readonly #calls: Database;
+  readonly #renewals: Database;
   readonly #table: SqlTable;
   readonly #steps: SqlTable;
   readonly #columns: string;
@@ -63,13 +77,14 @@ export class TransactionTable implements TransactionStore {
   readonly #bulk: BulkWrites;
 
   /** @throws InvalidOptionError */
-  constructor(database: Database, options: TransactionTableOptions = {}) {
+  constructor(database: Database, options?: TransactionTableOptions);
+  /** @internal */
+  constructor(database: Database, options: TransactionTableOptions, routes: Routes);
+  constructor(database: Database, options: TransactionTableOptions = {}, routes?: Routes) {
     const table = tableOf('TransactionTable', options, 'quorate_transactions');
     this.database = database;
-    this.#writes = new SharedWrites(database);
-    this.#unforcedWrites = new SharedWrites(database);
     this.#table = new SqlTable(
-      database,
+      routes?.calls ?? database,
       table,
       ({ name, text }) => [
         `id ${name} NOT NULL PRIMARY KEY`,
@@ -88,7 +103,7 @@ export class TransactionTable implements TransactionStore {
       'due',
     );
     this.#steps = new SqlTable(
-      database,
+      routes?.calls ?? database,
       `${table}_steps`,
       ({ name, text }) => [
         `transaction_id ${name} NOT NULL`,
@@ -98,6 +113,10 @@ export class TransactionTable implements TransactionStore {
       ],
       null,
     );
+    this.#calls = routes?.calls ?? forCall(database);
+    this.#renewals = routes?.renewals ?? database;
+    this.#writes = new SharedWrites(this.#calls);
+    this.#unforcedWrites = new SharedWrites(this.#calls);
     this.#bulk = new BulkWrites(database.dialect, this.#table.name, this.#steps.name);
     this.#columns = `id, name, state, token, owner, input, output, attempts, problem, began, due, ${NOW[database.dialect]} AS now_ms`;
   }
@@ -117,7 +136,7 @@ export class TransactionTable implements TransactionStore {
     checkName('id', transaction.id);
     checkName('name', transaction.name);
     const kind = transaction.input.length <= MAX_BULK_LENGTH ? this.#creations : this.#creation;
-    await this.#table.checkFormat();
+    await this.#table.checkFormat(this.#calls);
     return this.#writes.add(kind, transaction);
   }
 
@@ -151,8 +170,8 @@ export class TransactionTable implements TransactionStore {
   async get(id: string): Promise<TransactionHistory | null> {
     const wanted = idToFind(id);
     if (wanted === null) return null;
-    await this.#table.checkFormat();
-    return this.database.connection(async (query) => {
+    await this.#table.checkFormat(this.#calls);
+    return this.#calls.connection(async (query) => {
       const select = `SELECT ${this.#columns} FROM ${this.#table.name} WHERE id = $1`;
       const [row] = await this.#run(query, select, [wanted]);
       if (row === undefined) return null;
@@ -179,11 +198,7 @@ export class TransactionTable implements TransactionStore {
   }
 
   async renew(owner: string, ids: readonly string[], leaseMs: number): Promise<void> {
-    if (ids.length === 0) return;
-    const due = `${NOW[this.database.dialect]} + $2`;
-    const update = `UPDATE ${this.#table.name} SET due = ${due} WHERE owner = $1 AND due > 0 AND id IN (${list(ids, 3)})`;
-    const renewal = { one: (query: Query, values: readonly unknown[]) => this.#run(query, update, values) };
-    await this.#writes.add(renewal, [owner, Math.ceil(leaseMs), ...ids]);
+    if (ids.length > 0) await renewLeases(this.#renewals, { table: this.#table.name, owner, ids, leaseMs });
   }
 
   update(id: string, token: number, change: TransactionChange): Promise<boolean> {
@@ -307,6 +322,20 @@ export class TransactionTable implements TransactionStore {
     return (await this.#run(query, select, [id, token])).length > 0;
   }
 
+  /** Returns the ids of the transactions that have a step record with a name in their `wakeOn`. */
+  async woken(waits: AwaitedRecords): Promise<readonly string[]> {
+    const ids = waits.map(({ id }) => id);
+    const names = [...new Set(waits.flatMap(({ wakeOn }) => wakeOn))];
+    if (names.length === 0) return [];
+    const which = `transaction_id IN (${list(ids, 1)}) AND step IN (${list(names, ids.length + 1)})`;
+    const rows = await this.#read(`SELECT transaction_id, step FROM ${this.#steps.name} WHERE ${which}`, [
+      ...ids,
+      ...names,
+    ]);
+    const found = new Set(rows.map((row) => [row['transaction_id'], row['step']].join('\0')));
+    return waits.filter(({ id, wakeOn }) => wakeOn.some((name) => found.has(`${id}\0${name}`))).map(({ id }) => id);
+  }
+
   /** Returns the names of the transactions that have been claimable for more than `overdueMs`. */
   async overdueNames(overdueMs: number): Promise<readonly string[]> {
     const select = `SELECT DISTINCT name FROM ${this.#table.name} WHERE due > 0 AND due < ${NOW[this.database.dialect]} - $1`;
@@ -343,7 +372,7 @@ export class TransactionTable implements TransactionStore {
     const old = `due < 0 AND due >= $1 - ${NOW[this.database.dialect]} ORDER BY due DESC`;
     const values = [Math.ceil(olderThanMs)];
     if (!(await this.#hasAny(old, values))) return 0;
-    return this.database.transaction(async (query) => {
+    return this.#calls.transaction(async (query) => {
       const ids = (await this.#run(query, this.#selectToLock('id', old, limit), values)).map((row) => row['id']);
       if (ids.length === 0) return 0;
       await this.#run(query, `DELETE FROM ${this.#steps.name} WHERE transaction_id IN (${list(ids, 1)})`, ids);
@@ -363,8 +392,8 @@ export class TransactionTable implements TransactionStore {
   }
 
   async #read(select: string, values: readonly unknown[] = []): Promise<readonly Row[]> {
-    await this.#table.checkFormat();
-    return this.database.connection((query) => this.#run(query, select, values));
+    await this.#table.checkFormat(this.#calls);
+    return this.#calls.connection((query) => this.#run(query, select, values));
   }
 
   async #withSteps(query: Query, records: readonly TransactionRecord[]): Promise<TransactionHistory[]> {

@@ -299,6 +299,23 @@ export function storeConformance(title: string, open: () => StoreScene | Promise
 
     const records = (...names: string[]) => names.map((one) => ({ name: one, value: '{}' }));
 
+    it('finds the transactions that have a record which they themselves wait for', async () => {
+      for (const end of 'abc') await create(id + end).then(() => store.update(id + end, 1, { steps: records(end) }));
+      const waits = Object.entries({ a: 'xa', b: 'ac', c: 'c', d: 'd' }).map(([end, names]) => ({
+        id: id + end,
+        wakeOn: [...names],
+      }));
+      expect(await store.woken!(waits)).toEqual([`${id}a`, `${id}c`]);
+    });
+
+    it('renews leases while their transactions are being written', async () => {
+      const ids = [...'abcdef'].map((end) => id + end);
+      for (const one of ids) await store.create({ id: one, name, input: '', owner: 'a', dueInMs: 0 });
+      const writes = ids.map((one) => store.update(one, 1, { attempts: 1 }));
+      await Promise.all([...writes, writes[0]!.then(() => store.renew('a', ids, 60_000))]);
+      expect(await claim('b')).toEqual([]);
+    });
+
     it('restarts a transaction with only the new records, and keeps its input and age', async () => {
       await store.create({ id, name: 'before', input: 'input', owner: 'a', dueInMs: 60_000 });
       await store.update(id, 1, {

@@ -10,6 +10,11 @@ const lacking = ['page', 'claimable', 'cleanable', 'listIds', 'overdueNames'].ma
 /** A store on members of release 0.2.0. */
 const over = (calls: object) => replicatedTransactions({ ...Object.fromEntries(lacking), get, ...calls } as never);
 
+it('finds events by reading histories on members that lack the query', async () => {
+  const store = over({ woken: refuse('unknown-function'), get: async ([name]: string[]) => [{ steps: [{ name }] }] });
+  expect(await store.woken!([...'abc'].map((id) => ({ id, wakeOn: ['a', 'c'] })))).toEqual(['a', 'c']);
+});
+
 it('a claim leaves out a transaction that another owner has taken since', async () => {
   const claim = vi.fn(async () => ['a', 'taken', 'c']);
   expect(await over({ claim }).claim({ owner: 'me', names: ['n'], leaseMs: 70, limit: 3 })).toEqual(
