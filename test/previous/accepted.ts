@@ -15,6 +15,35 @@ export interface Accepted {
 /** A failure that fits none of the reasons is a break: fix the source. */
 export const ACCEPTED: readonly Accepted[] = [
   {
+    reason: 'accepts more',
+    change: 'Sagas and fences store a bigint.',
+    tests: {
+      'services/transaction/coordinator/on-servers.system.test.ts': [
+        'sagas on postgres aborts when a step returns a BigInt, and finds no transaction by what is not an id',
+        'sagas on mariadb aborts when a step returns a BigInt, and finds no transaction by what is not an id',
+      ],
+      'services/transaction/coordinator/on-sqlite.test.ts': [
+        'sagas on sqlite aborts when a step returns a BigInt, and finds no transaction by what is not an id',
+      ],
+      'services/transaction/coordinator/saga.test.ts': [
+        'undoes a step whose result cannot be stored',
+        'aborts when a step or its function returns what JSON cannot hold',
+      ],
+      'services/transaction/sqlite.test.ts': [
+        'a fence refuses a result that JSON cannot hold by an error that is final',
+      ],
+    },
+  },
+  {
+    reason: 'corrected wrong result',
+    change: 'A slow claim held up renewals, so steps ran twice: see services/transaction/coordinator/upkeep.test.ts.',
+    tests: {
+      'services/transaction/coordinator/resuming.test.ts': [
+        'ends a transaction that it has claimed again after a stall, and reports the lost claim',
+      ],
+    },
+  },
+  {
     reason: 'corrected wrong result',
     change: 'A closing RabbitMQ consumer does not cancel its subscription, which let a standby overtake it.',
     tests: {

@@ -76,9 +76,10 @@ it('ends a transaction that it has claimed again after a stall, and reports the 
     stallMs = 0;
     return store.claim(options);
   };
+  const renew: typeof store.renew = async (...given) => (stallMs > 0 ? undefined : store.renew(...given));
   const render = vi.fn(() => pauseInBackground(scene.clock, 7000));
   const kind = saga('test', (step: Step) => step('render', render));
-  const call = scene.open([kind], { store: { ...store, claim }, leaseMs: 2000 }).run(kind, 't1');
+  const call = scene.open([kind], { store: { ...store, claim, renew }, leaseMs: 2000 }).run(kind, 't1');
   stallMs = 3500;
   await scene.settle(call, 60_000);
   expect([render.mock.calls.length, scene.problems]).toEqual([2, [expect.stringContaining('was not renewed')]]);
