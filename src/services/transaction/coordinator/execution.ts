@@ -83,6 +83,7 @@ export class Execution {
   #resting: (() => void)[] = [];
   #order: number;
   #lastGiven: ExecutedStep | undefined;
+  #lastCalled: ExecutedStep | undefined;
   /** Whether the function has called nothing since its last outcome. It may await a computation, such as a hash. */
   #mayBeComputing = false;
   #cancelComputing: Cancel = ignore;
@@ -247,7 +248,7 @@ export class Execution {
   }
 
   readonly #continueAsNew = (input: string): void => {
-    this.continuation ??= { input, taken: this.waits.taken((step) => !this.#awaited.has(step)) };
+    this.continuation ??= { input, taken: this.waits.taken() };
     for (const step of this.#waitSteps.keys()) this.#awaited.delete(step); // their events are for the next run
     this.#returned(undefined);
   };
@@ -294,6 +295,7 @@ export class Execution {
   #call(step: ExecutedStep, call: Call, replaces?: string): void {
     this.#unseen.delete(step.label);
     this.#awaited.set(step, call);
+    this.#lastCalled = step;
     this.#mayBeComputing = false;
     this.#isParallel ||= this.#awaited.size > 1;
     const problem = this.#changes.movedStep(step);
@@ -457,6 +459,8 @@ export class Execution {
     const waiting = this.#awaited.get(step);
     if (waiting === undefined) return; // a later wait has replaced it
     this.#awaited.delete(step);
+    const wait = this.#waitSteps.get(step);
+    if (wait) wait.given = { readers: wait.promise.readers, isOvertaken: this.#lastCalled?.cause !== step.cause };
     this.#lastGiven = step;
     this.#mayBeComputing = waiting.promise.isUsed || this.#mayBeComputing;
     if ('value' in given) return waiting.resolve(given.value);

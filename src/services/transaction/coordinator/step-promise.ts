@@ -41,6 +41,13 @@ export class StepPromise extends Promise<unknown> {
     return this.#awaits + this.#subscriptions.length > 0 && !this.hasLost;
   }
 
+  /** How often it, or a promise derived from it, was awaited or passed to a combinator. */
+  get readers(): number {
+    const count = (sum: number, { derived, callbacks }: Subscription): number =>
+      sum + Number(callbacks.length > 0) + derived.readers;
+    return this.#subscriptions.reduce(count, this.#awaits);
+  }
+
   /** The function may await it later. Until then, a rejection must not end the process. */
   markHandled(): void {
     void this.#derive(null, () => {});

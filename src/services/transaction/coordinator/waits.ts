@@ -1,6 +1,7 @@
 import type { Cancel } from '../../../base/core/clock.js';
 import { InvalidOptionError, TimeoutError } from '../../../base/core/errors.js';
 import { checkNumber } from '../../../base/core/options.js';
+import { warn } from '../../../base/core/report.js';
 import { onDeadline } from '../../../base/waiting/index.js';
 import { UNIX_TIME_MS } from '../../../base/waiting/verdict.js';
 import { BEGIN } from '../records.js';
@@ -41,6 +42,8 @@ interface WaitsHost {
 export interface WaitCall extends Wait {
   readonly step: ExecutedStep;
   readonly promise: StepPromise;
+  /** Set when the function gets the outcome. `isOvertaken`: it had moved on to further calls by then. */
+  given?: { readonly readers: number; readonly isOvertaken: boolean };
 }
 
 interface OpenWait extends WaitCall {
@@ -97,10 +100,11 @@ export class Waits {
   }
 
   /** The records of the events that the function has read. */
-  taken(isGiven: (step: ExecutedStep) => boolean): ReadonlySet<string> {
+  taken(): ReadonlySet<string> {
+    for (const calls of this.#calls.values()) this.#warnIfUnread(calls.at(-1)!);
     const read = [...this.#calls.values()]
       .flat()
-      .filter(({ step, promise }) => step.effect === 'done' && isGiven(step) && (promise.isUsed || step.hasFollower));
+      .filter(({ step, promise, given }) => step.effect === 'done' && given && (promise.isUsed || step.hasFollower));
     return new Set(read.map(({ name, step }) => slotName(name, step.slot ?? 1)));
   }
 
@@ -115,10 +119,20 @@ export class Waits {
     if (isReplaced) {
       calls.pop();
       this.#open = this.#open.filter(({ step }) => step !== previous.step);
-    }
+    } else if (previous && this.#ledger.history.begunOf(call.step.label) === undefined) this.#warnIfUnread(previous);
     calls.push(call);
     this.#calls.set(call.name, calls);
     return { previous: previous?.step, isReplaced };
+  }
+
+  /** A promise of the user's own hides who won a race. The event then counts as read, as it would for any promise. */
+  #warnIfUnread({ name, step, promise, given }: WaitCall): void {
+    if (given === undefined || step.effect !== 'done' || step.hasFollower || !promise.isUsed) return;
+    if (promise.readers > given.readers || (given.readers > 0 && !given.isOvertaken)) return;
+    const fact = `transaction ${this.#ledger.id} got an event ${name} during other work, and no step followed from it`;
+    const remedy =
+      'if that wait had lost a race, the event is gone: race only the promises of steps and waits themselves';
+    warn(this.#settings, 'unsafe-setting', `${fact}; ${remedy}`);
   }
 
   /** The first slot that is empty, has an event that no wait has taken, or has the timeout of this wait. */

@@ -94,6 +94,22 @@ describe('an event that is awaited repeatedly', () => {
     expect(scene.log).toEqual(['1']);
   });
 
+  it.each<[number, Run]>([
+    [1, (step) => Promise.race([step.event('paid'), Promise.all([note(step, 'work')])])],
+    [1, (step) => void step.event('paid').then(String)],
+    [0, (step) => Promise.all([step.event('paid'), step('work', takes(HOUR))])],
+  ])('gives %i warnings of an event that may have reached no code (%#)', async (count, round) => {
+    const warnings = catchWarnings();
+    const coordinator = await start(async (step) => {
+      await round(step, 0);
+      await step.sleep('rest', DAY);
+      return step.continueAsNew(0);
+    });
+    await coordinator.send('t', 'paid');
+    await after(3 * DAY);
+    expect(warnings).toHaveLength(count);
+  });
+
   it('needs attention if an earlier wait that is still in use would take it', async () => {
     await start(async (step) => {
       for (;;) await Promise.race([(async () => await step.event('stop'))(), step.sleep('day', DAY)]);
@@ -208,6 +224,7 @@ it('a step with an undo may be added before a wait that then times out', async (
 it.each(seedsFor(30, 1000))('a loop of races follows its model (seed %i)', async (seed) => {
   const random = seededRandom(seed);
   const upTo = (most: number) => Math.floor(random() * (most + 1));
+  const warnings = catchWarnings();
   const effects = new Map<string, string>();
   const [perRun, keepsPromise] = [1 + upTo(4), random() < 0.3];
   const versionOf = (version: number) =>
@@ -253,7 +270,7 @@ it.each(seedsFor(30, 1000))('a loop of races follows its model (seed %i)', async
   await after(DAY);
   const done = (name: string) =>
     [...effects.values()].filter((one) => one.startsWith(name)).map((one) => one.slice(name.length + 1));
-  expect(done('handle').join('')).toBe('0123456789');
+  expect([done('handle').join(''), warnings]).toEqual(['0123456789', []]);
   expect(done('charge').map(parseFloat)).toEqual([...Array(await scene.settle(web.result('t'), 100)).keys()]);
   expect(done('fee')).toEqual(done('charge').filter((one) => one.endsWith('v2')));
   expect(done('charge').at(-1)).toContain('v2');
