@@ -19,6 +19,7 @@ export type {
   EventOptions,
   FunctionStepOptions,
   Saga,
+  SagaErrorKeys,
   SagaErrorOptions,
   SagaOptions,
   SagaStep,

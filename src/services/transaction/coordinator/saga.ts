@@ -152,14 +152,18 @@ export interface SagaOptions {
   readonly attentionAfter?: number;
 }
 
-/** Options of {@link saga} for the errors of its steps. */
+/** The error classes of a saga as an array, which identifies them by name, or by position if they are minified. */
 export interface SagaErrorOptions {
+  /** Prefer the keys of {@link SagaErrorKeys.errors}. @defaultValue none */
+  readonly errors?: readonly (abstract new (...values: never[]) => Error)[];
+}
+
+/** Options of {@link saga} for the errors of its steps. */
+export interface SagaErrorKeys {
   /**
    * The error classes that your saga tests with `instanceof`, such as `{ SoldOut }`. A step's error is stored under its
    * key, so keep the key when you rename the class. Its fields of plain data, bigints and dates are stored whole, up to
    * 100,000 characters in all, so keep credentials out of them.
-   *
-   * An array identifies classes by name, or by position if they are minified. Prefer keys.
    *
    * @defaultValue none
    */
@@ -203,7 +207,7 @@ export type AnySaga = Saga<any, any>;
 export function saga<Input, Result>(
   name: string,
   run: (step: VersionedStep<Input>, input: Input) => Result | Promise<Result>,
-  options: SagaOptions & SagaErrorOptions & SagaVersionOptions = {},
+  options: SagaOptions & SagaErrorKeys & SagaVersionOptions = {},
 ): Saga<Input, Result> {
   const given = checkOptions('options', options);
   checkOptionKeys('saga', given, 'timeoutMs firstPauseMs maxPauseMs attentionAfter errors version');
@@ -226,10 +230,17 @@ export function saga<Input, Result>(
   });
 }
 
-function checkErrorClasses(errors: Required<SagaErrorOptions>['errors']): typeof errors {
-  const classes =
-    errors && isPlain(errors) ? { ...errors } : checkList('errors', errors as readonly never[], 'classes of errors');
-  if (Object.values(classes).every((one) => typeof one === 'function' && one.prototype instanceof Error))
-    return classes;
-  throw new InvalidOptionError('errors', errors, 'an object or a list of classes that extend Error');
+/** The keys of a saga's `options.errors`, if it was given as an object. */
+export const errorKeys = /* @__PURE__ */ new WeakMap<object, readonly string[]>();
+
+function checkErrorClasses(errors: Required<SagaErrorKeys>['errors']): Required<SagaErrorOptions>['errors'] {
+  const hasKeys = Boolean(errors) && isPlain(errors);
+  const classes = hasKeys
+    ? Object.values(errors)
+    : checkList('errors', errors as readonly never[], 'classes of errors');
+  if (!classes.every((one) => typeof one === 'function' && one.prototype instanceof Error))
+    throw new InvalidOptionError('errors', errors, 'an object or a list of classes that extend Error');
+  const keys = hasKeys ? Object.keys(errors) : errorKeys.get(errors);
+  if (keys !== undefined) errorKeys.set(classes, keys);
+  return classes;
 }

@@ -13,7 +13,7 @@ import { FinalError } from '../../../base/waiting/verdict.js';
 import { RequestError } from '../../../io/requests/request.js';
 import { storedValue, stringifyValue, valueOf, type StoredValue } from '../stored-value.js';
 import { TransactionAbortedError } from './errors.js';
-import type { AnySaga } from './saga.js';
+import { errorKeys, type AnySaga } from './saga.js';
 
 /** What a step threw, as it is stored. `bigints` and `dates` refer to `data`. */
 export interface Thrown extends Omit<StoredValue, 'value'> {
@@ -69,9 +69,10 @@ export class ErrorClasses {
     for (const { prototype } of [...platform, ...core, RequestError, FinalError, TransactionAbortedError])
       this.#learn(prototype);
     const { errors = [] } = options;
-    this.#listed = Object.entries(errors).map(([key, { name, prototype }], index) => ({
+    const keys = errorKeys.get(errors);
+    this.#listed = errors.map(({ name, prototype }, index) => ({
       prototype: prototype as object,
-      id: Array.isArray(errors) ? { index, name } : { key },
+      id: keys === undefined ? { index, name } : { key: keys[index]! },
     }));
     for (const { prototype } of this.#listed) this.#learn(prototype);
   }

@@ -16,10 +16,12 @@ import {
 import { overdueNamesByCount, suspendByUpdates, wokenByReads } from './fallbacks.js';
 
 type AllCalls = Calls<typeof transactionState>;
-type NewerCall = 'claimable' | 'cleanable' | 'listIds' | 'overdueNames' | 'page' | 'restart' | 'suspend' | 'woken';
+type NewerCall = 'claimable' | 'cleanable' | 'listIds' | 'overdueNames' | 'page' | 'suspend';
 
 /** A program that wraps the calls may have only those of release 0.2.0. */
-type StateCalls = Omit<AllCalls, NewerCall> & Partial<Pick<AllCalls, NewerCall>>;
+type StateCalls = Omit<AllCalls, NewerCall> &
+  Partial<Pick<AllCalls, NewerCall>> &
+  Pick<TransactionStore, 'restart' | 'woken'>;
 
 /**
  * Keeps transactions in a replicated state: they need no database, and go on while a majority of the members is up.

@@ -49,6 +49,24 @@ const OVERHEAD = 150;
 /** What a transaction takes in memory besides its texts, roughly. */
 const ROW_BYTES = 500;
 
+// These are left out of the state's public type, so that programs which implement all its calls still compile.
+const untypedCommands = {
+  /** Gives a transaction a fresh history. Returns `false` if it has changed since the caller read it. */
+  restart(state: Writable, id: string, token: number, { name, steps, stepCount }: FreshHistory): boolean {
+    const row = state.rows.get(id);
+    if (row?.token !== token || !statesBefore.committing.includes(row.state)) return false;
+    if ([...state.steps.keys(stepsOf(id))].length !== stepCount) return false;
+    removeSteps(state, id);
+    put(state, id, { ...row, ...RESTARTED, name, token: token + 1 });
+    return update(state, id, token + 1, { steps, dueInMs: 0 });
+  },
+};
+const untypedQueries = {
+  /** Returns the ids of the transactions that have a step record with a name in their `wakeOn`. */
+  woken: ({ steps }: Readable, waits: AwaitedRecords): string[] =>
+    waits.filter(({ id, wakeOn }) => wakeOn.some((name) => steps.has(`${id}\0${name}`))).map(({ id }) => id),
+};
+
 /**
  * Transactions as a replicated state: `openMember({ id, members, directory, state: transactionState })` opens a member, and
  * `replicatedTransactions(member.state)` is the store.
@@ -91,15 +109,7 @@ export const transactionState = /* @__PURE__ */ defineState(
       if (wakeOn.some((name) => state.steps.has(`${id}\0${name}`))) update(state, id, token, { dueInMs: 0 });
       return true;
     },
-    /** Gives a transaction a fresh history. Returns `false` if it has changed since the caller read it. */
-    restart(state, id: string, token: number, { name, steps, stepCount }: FreshHistory): boolean {
-      const row = state.rows.get(id);
-      if (row?.token !== token || !statesBefore.committing.includes(row.state)) return false;
-      if ([...state.steps.keys(stepsOf(id))].length !== stepCount) return false;
-      removeSteps(state, id);
-      put(state, id, { ...row, ...RESTARTED, name, token: token + 1 });
-      return update(state, id, token + 1, { steps, dueInMs: 0 });
-    },
+    ...(untypedCommands as object),
     /** Returns how many were deleted. */
     clean(state, olderThanMs: number, limit: number): number {
       let count = 0;
@@ -148,9 +158,7 @@ export const transactionState = /* @__PURE__ */ defineState(
       const [oldest] = state.ended.keys(upTo(state.context.time - olderThanMs));
       return oldest !== undefined;
     },
-    /** Returns the ids of the transactions that have a step record with a name in their `wakeOn`. */
-    woken: ({ steps }, waits: AwaitedRecords): string[] =>
-      waits.filter(({ id, wakeOn }) => wakeOn.some((name) => steps.has(`${id}\0${name}`))).map(({ id }) => id),
+    ...(untypedQueries as object),
     /** Returns the names of the transactions that have been claimable for more than `overdueMs`. */
     overdueNames({ rows, due, context }, overdueMs: number): string[] {
       const ids = due.values({ to: placeOf(context.time - overdueMs, '') });
