@@ -100,6 +100,8 @@ export class Database {
   readonly clock: Clock;
   /** Has the `log` of the app that opened this database, if any. @internal */
   ownerLogging: LogOptions = {};
+  /** For the pool of an app whose URL names a schema: what stands before our tables. A pooler may drop the search path. @internal */
+  qualifier = '';
   /** Set by `ofPool`. @internal */
   declare readonly poolOrigin?: { readonly pool: object; readonly database: Database };
   readonly #connect: DatabaseOptions['connect'];

@@ -87,6 +87,11 @@ const SHARED_CHECK_MS = 100;
 /** A schema as `qualifierIn` writes it. An app passes the one that it has found. */
 const QUALIFIER = /^(["`])[\p{L}\w-]+\1\.(?=\w+$)/u;
 
+/** The name of a table, with the schema that the URL of an app gives its pool. */
+export function inAppSchema(database: Database, name: string): string {
+  return checkDatabase(database).qualifier && !name.includes('.') ? database.qualifier + name : name;
+}
+
 /** A table of this package in a database of the user's. */
 export class SqlTable {
   readonly database: Database;

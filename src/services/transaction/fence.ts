@@ -5,7 +5,7 @@ import type { Database } from '../../io/sql/database.js';
 import { faultOf } from '../../io/sql/errors.js';
 import { changedRows, type DriverQuery, type Query } from '../../io/sql/query.js';
 import { statement, type Statement } from '../../io/sql/statement.js';
-import { checkName, SqlTable, tableOf } from '../../io/sql/table.js';
+import { checkName, inAppSchema, SqlTable, tableOf } from '../../io/sql/table.js';
 import { stringifyValue, valueOf, type StoredValue } from './stored-value.js';
 
 /**
@@ -66,7 +66,7 @@ export class BranchFence {
     const name = tableOf('BranchFence', options, 'quorate_fence');
     const { dialect } = database;
     this.database = database;
-    this.#table = new SqlTable(database, name, (types) => [
+    this.#table = new SqlTable(database, inAppSchema(database, name), (types) => [
       `transaction_id ${types.name} NOT NULL`,
       `branch ${types.name} NOT NULL`,
       `operation ${types.name} NOT NULL`,

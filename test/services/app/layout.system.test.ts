@@ -7,6 +7,7 @@ import { openApp } from '../../../src/entries/app.js';
 import { Mutex } from '../../../src/entries/coordination.js';
 import { connectPostgres } from '../../../src/entries/coordination/postgres.js';
 import { mysqlDatabase, postgresDatabase, type Database } from '../../../src/entries/sql.js';
+import { Outbox } from '../../../src/entries/transaction.js';
 import { isInstalled } from '../../engines/installed.js';
 import { startMariadb } from '../../engines/mariadb.js';
 import { administer, startPostgres, type PostgresServer } from '../../engines/postgres.js';
@@ -115,6 +116,18 @@ describe.runIf(isInstalled('postgres'))('an app on PostgreSQL', () => {
       await sales.group('revenue', { database }).untilCaughtUp();
     }
     expect(handle).toHaveBeenCalledTimes(3);
+  });
+
+  it("keeps an outbox in the URL's schema whatever the search path is", async () => {
+    await run(schema('My-Shop'));
+    await using app = await open(at('shop', 'schema=My-Shop'));
+    const [outbox, send] = [new Outbox(app.database!), vi.fn()];
+    await outbox.createTable();
+    await app.database!.transaction((query) =>
+      query('SET LOCAL search_path = public').then(() => outbox.add(query, { key: 'a', body: 1 })),
+    );
+    await using _ = outbox.relay(send);
+    await expect.poll(() => send).toHaveBeenCalledOnce();
   });
 
   it('names a missing schema', async () => {

@@ -36,7 +36,9 @@ export async function openSql(place: ServerPlace, options: AppOptions): Promise<
   try {
     const { database, forUser = database } = pool;
     database.ownerLogging = forUser.ownerLogging = { log: options.log };
-    const parts = await openParts(pool, namingOf(place), options);
+    const naming = namingOf(place);
+    forUser.qualifier = qualifierIn(database.dialect, naming.schema);
+    const parts = await openParts(pool, naming, options);
     return { ...parts, database: forUser, close: closerOf(parts, close) };
   } catch (error) {
     await close();

@@ -32,6 +32,8 @@ export interface AttemptsHost {
   mayAttempt(): boolean;
   /** Whether the function no longer runs, so that its steps may have been undone. */
   hasEnded(): boolean;
+  /** How long a backoff must stay in this process, if that is more than usual. */
+  stayMs(): number;
   /** Whether the function waits for one step only. */
   hasOneStep(): boolean;
   /** Gives the transaction back until its next attempt. */
@@ -102,7 +104,7 @@ export class Attempts {
         const pauseMs = Math.min(Math.max(this.#pauseMs(step.attempts), askedMs), this.#leftMs(step));
         step.retryAtAgeMs = ledger.ageMs + (pauseMs > HELD_PAUSE_MS ? pauseMs : askedMs);
         const isStuck = step.attempts >= this.#definition.options.attentionAfter;
-        if (isStuck || pauseMs > HELD_PAUSE_MS) return host.pause(step.attempts, step.problem);
+        if (isStuck || pauseMs > Math.max(HELD_PAUSE_MS, host.stayMs())) return host.pause(step.attempts, step.problem);
         await this.#backOff(pauseMs);
       }
     }

@@ -54,6 +54,9 @@ type Given = { readonly value: unknown } | { readonly thrown: unknown };
 /** How long a function may take to find again what it did. */
 const REPLAY_MS = 5000;
 
+/** The default of `maxHoldMs`. */
+const HELD_BRANCH_MS = 60_000;
+
 const ignore = (): void => {};
 
 /**
@@ -86,7 +89,7 @@ export class Execution {
   #lastCalled: ExecutedStep | undefined;
   /** Whether the function has called nothing since its last outcome. It may await a computation, such as a hash. */
   #mayBeComputing = false;
-  #cancelComputing: Cancel = ignore;
+  #cancelStay: Cancel = ignore;
   /** Stores the failure that the function got last. That waits until it goes on: after a pivot, a step that makes it throw is tried again. */
   #storeFailure: () => void = ignore;
   #cancelStoring: Cancel = ignore;
@@ -115,6 +118,7 @@ export class Execution {
       signal: this.#controller.signal,
       mayAttempt: () => this.#mayAttempt(),
       hasEnded: () => this.#hasEnded,
+      stayMs: () => this.#stayMs,
       hasOneStep: () => this.#awaited.size === 1,
       pause: (attempts, problem, isFinal = false) => this.#pauseStep({ type: 'pause', attempts, problem, isFinal }),
       ...outcomes,
@@ -210,7 +214,7 @@ export class Execution {
   /** Looks whether it has ended. */
   readonly #check = (): void => {
     if (this.#isAtRest) for (const resolve of this.#resting.splice(0)) resolve();
-    this.#cancelComputing();
+    this.#cancelStay();
     if (this.#hasEnded || this.#isRewinding) return;
     if (!this.waits.isEmpty && this.#output === null) this.#checkWaits();
     if (this.#isAtRest && this.#output !== null) this.#requireSameWay();
@@ -234,11 +238,16 @@ export class Execution {
     if (!this.#turns.isIdle || this.#interruption !== null) return;
     if (waits.mayHaveEnded) return void this.#work(() => waits.endFirst());
     if (!this.#isAtRest || waits.dueInMs <= HELD_PAUSE_MS || this.#pendingPause !== null) return;
-    if (waits.areAwaited && !this.#mayBeComputing) this.#interruption = { type: 'wait' };
-    else {
-      const giveBack = (): void => void (this.#isAtRest && this.interrupt({ type: 'wait' }));
-      this.#cancelComputing = onDeadline(this.#settings.clock, waits.areAwaited ? HELD_PAUSE_MS : REPLAY_MS, giveBack);
-    }
+    const computingMs = waits.areAwaited ? Number(this.#mayBeComputing) * HELD_PAUSE_MS : REPLAY_MS;
+    const stayMs = Math.max(computingMs, this.#stayMs);
+    const giveBack = (): void => void (this.#isAtRest && this.interrupt({ type: 'wait' }));
+    if (stayMs === 0) this.#interruption = { type: 'wait' };
+    else this.#cancelStay = onDeadline(this.#settings.clock, stayMs, giveBack);
+  }
+
+  /** How long it waits in memory for the sake of its held branches, which can vote only in this process. */
+  get #stayMs(): number {
+    return this.#ledger.state === 'open' && this.steps.some(isHeld) ? HELD_BRANCH_MS : 0;
   }
 
   #returned(value: unknown): void {
@@ -297,7 +306,7 @@ export class Execution {
     this.#awaited.set(step, call);
     this.#lastCalled = step;
     this.#mayBeComputing = false;
-    this.#isParallel ||= this.#awaited.size > 1;
+    this.#isParallel ||= this.#awaited.size > 1 || this.#waitSteps.has(step);
     const problem = this.#changes.movedStep(step);
     if (problem !== undefined) this.#needsAttention(problem);
     const outcome = this.#ledger.history.outcomeOf(step.label);

@@ -28,6 +28,8 @@ export interface Thrown extends Omit<StoredValue, 'value'> {
   readonly errors?: readonly Thrown[];
   /** Whether some fields were left out or cut. */
   readonly isPartial?: boolean;
+  /** Overrules `isPartial`, which is then set only for older releases: they read `bigints` and `dates` as strings. */
+  readonly isWhole?: boolean;
 }
 
 /** Identifies a class in the option `errors`: by its key, or by its position and name in an array. */
@@ -116,7 +118,8 @@ export class ErrorClasses {
     const thrown = this.#store(error, MAX_DEPTH);
     const text = JSON.stringify(thrown);
     const kept = text.length <= MAX_LENGTH ? (JSON.parse(text) as Thrown) : this.#store(error, 0, true);
-    return isWhole(this.restore(kept), error) ? kept : { ...kept, isPartial: true };
+    if (!isWhole(this.restore(kept), error)) return { ...kept, isPartial: true };
+    return hasNewTypes(kept) ? { ...kept, isPartial: true, isWhole: true } : kept;
   }
 
   #store(error: unknown, depth: number, isTooLarge = false): Thrown {
@@ -167,7 +170,7 @@ export class ErrorClasses {
     const differs = 'and the function now takes a different path';
     if (missing !== undefined)
       return `a step failed with a ${missing} in another process, ${differs}; add that class to the option errors of the saga`;
-    if (thrown.isPartial !== true) return undefined;
+    if (thrown.isPartial !== true || thrown.isWhole === true) return undefined;
     return `the error of a step was stored without some fields, ${differs}; let it decide by the class, message, code or details`;
   }
 
@@ -182,6 +185,10 @@ export class ErrorClasses {
 /** Compatibility: a class without a key has only its name, which the next build may give to another class. */
 function isMinified(name: string): boolean {
   return name.length <= 3;
+}
+
+function hasNewTypes({ bigints, dates, cause, errors = [] }: Thrown): boolean {
+  return (bigints ?? dates) !== undefined || errors.concat(cause ?? []).some(hasNewTypes);
 }
 
 function storedData(data: unknown, keepsDates: boolean): Thrown {

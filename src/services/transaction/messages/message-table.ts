@@ -9,7 +9,7 @@ import type { DriverQuery, Row } from '../../../io/sql/query.js';
 import { afterCommit } from '../../../io/sql/statements.js';
 import { forCall } from '../../../io/sql/share.js';
 import { statement } from '../../../io/sql/statement.js';
-import { checkName, limitOf, SqlTable, storableReason, type ColumnTypes } from '../../../io/sql/table.js';
+import { checkName, inAppSchema, limitOf, SqlTable, storableReason, type ColumnTypes } from '../../../io/sql/table.js';
 import { IN_XA } from '../xa/engine.js';
 import type { FailingMessage } from './message.js';
 import { leaseTable, rangeOf } from './range-leases.js';
@@ -118,7 +118,7 @@ export class MessageTable {
       ...(order === 'due' ? ['UNIQUE (message_id)'] : []),
       ...(dialect === 'mysql' ? indexes.map(([column]) => `INDEX ${index(column!)} (${column})`) : []),
     ];
-    this.#table = new SqlTable(database, name, columns, order === 'due' ? 'created' : null);
+    this.#table = new SqlTable(database, inAppSchema(database, name), columns, order === 'due' ? 'created' : null);
     this.name = this.#table.name;
     const leases = leaseTable(database, `${name}_owners`);
     this.leases = leases.name;

@@ -235,7 +235,8 @@ async function headersOf(
     'webhook-timestamp': String(seconds),
     'webhook-sequence': String(sequence),
   };
-  return sign === undefined
-    ? headers
-    : { ...headers, 'webhook-signature': await sign(`${id}.${seconds}.${text}`, notice) };
+  if (sign === undefined) return headers;
+  // Compatibility: a function such as `(content, secret = KEY) => …` keeps its default.
+  const given = sign.length === 1 ? undefined : notice;
+  return { ...headers, 'webhook-signature': await sign(`${id}.${seconds}.${text}`, given!) };
 }

@@ -5,7 +5,7 @@ import type { Database } from '../../../io/sql/database.js';
 import type { Query, Row } from '../../../io/sql/query.js';
 import { forCall } from '../../../io/sql/share.js';
 import { statement } from '../../../io/sql/statement.js';
-import { SqlTable, type ColumnTypes } from '../../../io/sql/table.js';
+import { inAppSchema, SqlTable, type ColumnTypes } from '../../../io/sql/table.js';
 
 /** A row: who has a range, or that a relay is there (`name` is `owner` then). Owners count `renewals` up while they live. */
 interface Lease {
@@ -193,7 +193,7 @@ export function leaseTable(database: Database, name: string): SqlTable {
     `owner ${type} NOT NULL`,
     'renewals bigint NOT NULL',
   ];
-  return new SqlTable(database, name, columns, null);
+  return new SqlTable(database, inAppSchema(database, name), columns, null);
 }
 
 /** The leases of the ranges, in their order. */

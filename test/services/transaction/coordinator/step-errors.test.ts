@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { FinalError, saga, type SagaErrorOptions, type Step } from '../../../../src/entries/transaction.js';
+import { FinalError, saga, type SagaErrorKeys, type Step } from '../../../../src/entries/transaction.js';
 import { RequestError } from '../../../../src/io/requests/request.js';
 import { isFinal, restoredError, storedError } from '../../../../src/services/transaction/coordinator/errors.js';
 import { ErrorClasses } from '../../../../src/services/transaction/coordinator/thrown.js';
@@ -129,7 +129,12 @@ it('callers get the details of an error, if JSON can hold them', () => {
 });
 
 const named = (name: string) => Object.defineProperty(class extends Error {}, 'name', { value: name });
-const listing = (errors: Required<SagaErrorOptions>['errors']) => ErrorClasses.of(saga('any', () => null, { errors }));
+it('marks an error with a date as partial for older releases, which read a string', () => {
+  const stored = listing({ FinalError }).store(Object.assign(new FinalError('no'), { at: new Date(0) }));
+  expect([stored.isPartial, listing({ FinalError }).doubtOf(stored)]).toEqual([true, undefined]);
+});
+
+const listing = (errors: Required<SagaErrorKeys>['errors']) => ErrorClasses.of(saga('any', () => null, { errors }));
 
 it.each([
   ['keys', 'First Second Third', 'Second First Other'],

@@ -44,6 +44,19 @@ it.each([false, true])('a saga aborts if a held branch has timed out (pivot: %s)
   expect([states, server.notes]).toEqual([['aborted'], []]);
 });
 
+it.each([true, false])(
+  'a saga with a held branch stays in its process (asleep, or else in backoff: %s)',
+  async (sleeps) => {
+    const states = await run(async (step) => {
+      await step('debit', book('debit'));
+      await (sleeps
+        ? step.sleep('delay', 5000)
+        : step('call', () => server.clock.now() < 5000 && Promise.reject(cut())));
+    });
+    expect([states, (await store.get('t0'))!.token]).toEqual([['committed'], 1]);
+  },
+);
+
 it('a saga aborts if the connection of a held branch has ended', async () => {
   server.before = (text) => {
     if (text.startsWith('SET CONSTRAINTS')) throw cut();
