@@ -275,3 +275,18 @@ it.each(seedsFor(30, 1000))('a loop of races follows its model (seed %i)', async
   expect(done('fee')).toEqual(done('charge').filter((one) => one.endsWith('v2')));
   expect(done('charge').at(-1)).toContain('v2');
 });
+
+it('long events of equal length are not taken as redeliveries', async () => {
+  const coordinator = await start((step) => Promise.all([step.event('mail'), step.event('mail')]));
+  for (const end of 'ab') await coordinator.send('t', 'mail', end.padStart(200));
+  expect((await after(HOUR)).state).toBe('committed');
+});
+
+it('a step keeps its deadline through a crash in its first attempt', async () => {
+  const store = dyingStore(scene.store, Infinity);
+  const run: Run = (step) => step('pay', takes(9 * DAY), { timeoutMs: DAY, undo() {} });
+  await start(run, {}, store);
+  Object.assign(store, dyingStore(scene.store, 0));
+  await start(run);
+  expect((await after(DAY + HOUR)).state).toBe('aborted');
+});

@@ -151,6 +151,12 @@ it.each([
   expect(restored.map((error) => after!.all.findIndex((Class) => error instanceof Class))).toEqual([0, 1, -1]);
 });
 
+it('a renamed error keeps its class when its base class is listed too', () => {
+  const [Before, After] = [class Before extends FinalError {}, class After extends FinalError {}];
+  const stored = listing({ FinalError, SoldOut: Before }).store(new Before('no'));
+  expect(listing({ FinalError, SoldOut: After }).restore(stored)).toBeInstanceOf(After);
+});
+
 it('an array of errors can be reordered', () => {
   const stored = listing([Rooted, Masked]).store(new Rooted('no'));
   expect(listing([Masked, Rooted]).restore(stored)).toBeInstanceOf(Rooted);
