@@ -79,13 +79,13 @@ export class BranchFence {
     const unlessThere = dialect === 'mysql' ? '' : ' ON CONFLICT DO NOTHING';
     const returning = dialect === 'mysql' ? '' : ' RETURNING 1 AS inserted';
     const columns = 'transaction_id, branch, operation, inserted_by, result';
-    const insert = `INSERT INTO ${name} (${columns}) VALUES ($1, $2, $3, $4, $5)${unlessThere}`;
+    const insert = `INSERT INTO ${this.#table.name} (${columns}) VALUES ($1, $2, $3, $4, $5)${unlessThere}`;
     this.#insert = statement(dialect, `${insert}${returning}`);
     this.#insertQuickly = dialect === 'sqlite' ? statement(dialect, insert) : this.#insert;
     // A plain SELECT of MySQL may not see what was committed since the transaction began.
     const lock = dialect === 'mysql' ? ' LOCK IN SHARE MODE' : '';
-    this.#select = statement(dialect, `SELECT inserted_by, result FROM ${name} WHERE ${isThisOne}${lock}`);
-    this.#store = statement(dialect, `UPDATE ${name} SET result = $4 WHERE ${isThisOne}`);
+    this.#select = statement(dialect, `SELECT inserted_by, result FROM ${this.#table.name} WHERE ${isThisOne}${lock}`);
+    this.#store = statement(dialect, `UPDATE ${this.#table.name} SET result = $4 WHERE ${isThisOne}`);
   }
 
   /** The statements that create the table, for your own migrations. */

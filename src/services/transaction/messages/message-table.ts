@@ -122,13 +122,15 @@ export class MessageTable {
     this.name = this.#table.name;
     const leases = leaseTable(database, `${name}_owners`);
     this.leases = leases.name;
-    const apart = indexes.map(([key, rows]) => `CREATE INDEX IF NOT EXISTS ${index(key!)} ON ${name} (${key})${rows}`);
+    const apart = indexes.map(
+      ([key, rows]) => `CREATE INDEX IF NOT EXISTS ${index(key!)} ON ${this.name} (${key})${rows}`,
+    );
     this.schema = [...this.#table.schema, ...(dialect === 'mysql' ? [] : apart), ...leases.schema];
     const unlessThere = order === 'due' && dialect !== 'mysql' ? ' ON CONFLICT DO NOTHING' : '';
     // PostgreSQL cannot prepare a transaction with NOTIFY.
     const notify = `, CASE WHEN current_setting('${IN_XA}', true) = 'on' THEN '' ELSE pg_notify('${channel}', '')::text END`;
     const returned = dialect === 'mysql' ? '' : ` RETURNING id${channel ? notify : ''}`;
-    this.#insert = `INSERT INTO ${name} (message_id, message_key, key_range, body, added, due${traces ? ', traceparent' : ''})
+    this.#insert = `INSERT INTO ${this.name} (message_id, message_key, key_range, body, added, due${traces ? ', traceparent' : ''})
       VALUES ($1, $2, $3, $4, $5, $6${traces ? ', $7' : ''})${unlessThere}${returned}`;
   }
 
