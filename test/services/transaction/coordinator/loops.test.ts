@@ -96,18 +96,19 @@ describe('an event that is awaited repeatedly', () => {
     expect(scene.log).toEqual(['1']);
   });
 
-  it.each<[number, Run]>([
-    [1, (step) => Promise.race([step.event('paid'), Promise.all([note(step, 'work')])])],
-    [1, (step) => void step.event('paid').then(String)],
-    [0, (step) => Promise.all([step.event('paid'), step('work', takes(HOUR))])],
-  ])('gives %i warnings of an event that may have reached no code (%#)', async (count, round) => {
+  // Each case has its own event name, because a process gives the same warning only once.
+  it.each<[number, string, Run]>([
+    [1, 'paid', (step) => Promise.race([step.event('paid'), Promise.all([note(step, 'work')])])],
+    [1, 'sent', (step) => void step.event('sent').then(String)],
+    [0, 'read', (step) => Promise.all([step.event('read'), step('work', takes(HOUR))])],
+  ])('gives %i warnings of an event that may have reached no code (%#)', async (count, name, round) => {
     const warnings = catchWarnings();
     const coordinator = await start(async (step) => {
       await round(step, 0);
       await step.sleep('rest', DAY);
       return step.continueAsNew(0);
     });
-    await coordinator.send('t', 'paid');
+    await coordinator.send('t', name);
     await after(3 * DAY);
     expect(warnings).toHaveLength(count);
   });
