@@ -528,4 +528,13 @@ export const ACCEPTED: readonly Accepted[] = [
     change: 'An event name can be awaited repeatedly.',
     tests: { 'services/transaction/coordinator/waits.test.ts': ['a wait is refused: used once'] },
   },
+  {
+    reason: 'corrected wrong result',
+    change: 'Readers of a projection leave a version that runs nowhere for one that runs.',
+    tests: {
+      'services/stream/events/projections.test.ts': [
+        'a durable projection is rebuilt beside the old version, and readers switch once',
+      ],
+    },
+  },
 ];

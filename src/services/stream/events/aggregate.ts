@@ -1,5 +1,6 @@
 import { withUnknownOutcome } from '../../../base/core/error-meaning.js';
 import { InvalidOptionError, isQuorateError, QuorateError } from '../../../base/core/errors.js';
+import { warnOfJsonChange } from '../../../base/core/json-loss.js';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import type { StandardSchema } from '../../../base/core/standard-schema.js';
 import { backOffMs, checkSignal, KeyTurns, pause, withLimit } from '../../../base/waiting/index.js';
@@ -270,6 +271,8 @@ export class Aggregate<State, Command, Written, Event = Written> {
       throw new InvalidOptionError('the result of decide', decided, 'an event or a list of events, or [] for none');
     const list = (Array.isArray(decided) ? decided : [decided]) as readonly unknown[];
     const records = list.map((data) => toNewRecord({ data }, () => link.newId()));
+    // A schema may turn the strings back into their types.
+    if (!this.#schema) warnOfJsonChange(`an event of the stream ${this.#log.name}`, list, link.reporting);
     if (records.length === 0) return resultOf(current, [], false);
     const asRead = async ({ data }: { readonly data: string }): Promise<Event> =>
       (this.#schema ? await parseData(this.#schema, JSON.parse(data), 'an event') : JSON.parse(data)) as Event;

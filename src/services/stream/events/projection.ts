@@ -11,14 +11,14 @@ import type { StreamInfo } from '../engine.js';
 import { Consumer } from '../groups/consumer.js';
 import { Group, untilFound, withinWait, type GroupStatus, type GroupWaitOptions } from '../groups/group.js';
 import type { PositionTable } from '../groups/position-table.js';
-import { hasGoneBack, isAt, isRunning, type Watched } from '../groups/progress.js';
+import { hasGoneBack, isAt, progressOf, type Watched } from '../groups/progress.js';
 import { tableOf, type ConsumeOptions, type Delivery, type DeliveryIn, type GroupOptions } from '../groups/rules.js';
 import type { Log } from '../log.js';
 import { checkPosition, type Position } from '../position.js';
 import type { StreamRecord } from '../record.js';
 import type { Stream } from '../stream.js';
 import { partsOf, warnIfTrimmed } from './checks.js';
-import { usableOf, Versions, type Mark, type Marks } from './versions.js';
+import { usableOf, Versions, type MarkRecord, type Marks } from './versions.js';
 
 /** How long `run` waits for the positions in the database, in milliseconds. */
 const CHECK_MS = 2000;
@@ -74,8 +74,6 @@ export class Projection<Written = unknown, Event = Written> {
   readonly #log: Log;
   readonly #versions: Versions;
   readonly #table: PositionTable | undefined;
-  /** The highest version that this object has run. */
-  #highestRun: number | undefined;
 
   /**
    * Creates the object without sending a request.
@@ -140,7 +138,7 @@ export class Projection<Written = unknown, Event = Written> {
     const { clock, random } = link;
     const reporting = link.reportingOf(options);
     const report = reporter(reporting, `the projection ${group} could not be marked as ready; retrying`);
-    const { ready, latest } = this.#requireUsable(await this.#marks(checkSignal(signal)), version);
+    const { ready, latest } = await this.#beforeStart(version, checkSignal(signal));
     const rules = { ...rest, from: 'start', whenTrimmed: 'stop' } as const;
     const claimed = new WakeablePause(clock);
     const onClaim = async (isBehind: boolean, signal: AbortSignal): Promise<void> => {
@@ -148,7 +146,6 @@ export class Projection<Written = unknown, Event = Written> {
       claimed.wake(); // an earlier owner may have withdrawn it
     };
     const consumer = new Consumer(this.#stream.parts, group, handler, rules, { mayGiveUp: false, onClaim });
-    this.#highestRun = Math.max(version, this.#highestRun ?? 0);
     const closing = new AbortController();
     const announce = async (): Promise<never> => {
       const { signal } = closing;
@@ -156,7 +153,7 @@ export class Projection<Written = unknown, Event = Written> {
         const start = await this.#log.call(signal, (info, signal) => this.#log.offsetsOf(info, 'start', signal));
         warnIfTrimmed(this.#log, start, options);
       }
-      if (ready.has(version) && latest !== version) await this.#mark('started', version, signal);
+      if (ready.has(version) && latest !== version) await this.#mark({ mark: 'started', version }, signal);
       for (;;) {
         await this.#announce(version, maxLagMs, signal);
         await claimed.wait(Infinity, signal);
@@ -183,9 +180,10 @@ export class Projection<Written = unknown, Event = Written> {
   }
 
   /**
-   * Returns the version to read: the highest that has caught up at least once, even if it lags now. `null` if no
-   * version has caught up. A version whose database was restored must catch up again. After a rollback to a lower
-   * version, higher ones that run nowhere are passed over. As a rule this costs one request.
+   * Returns the version to read: the highest that is running and has caught up, even if it lags now. If none is running,
+   * the one that got furthest. `null` if no version has caught up. A version must catch up again if its database was
+   * restored, or if another version passed it while it was stopped. This costs one request, and with several versions
+   * up to one more for each.
    */
   async current(options?: CallOptions): Promise<number | null> {
     const signal = signalOf('current', options, this.#log.link.reporting);
@@ -254,7 +252,7 @@ export class Projection<Written = unknown, Event = Written> {
     const signal = signalOf('drop', options, this.#log.link.reporting);
     const group = this.#stream.group(this.#groupOf(version));
     await group.requireUnused(signal);
-    await this.#mark('dropped', version, signal);
+    await this.#mark({ mark: 'dropped', version }, signal);
     await group.delete({ signal });
   }
 
@@ -266,28 +264,43 @@ export class Projection<Written = unknown, Event = Written> {
     while (!(await this.#versions.marksOf(info, signal)).ready.has(version)) {
       const since = clock.now();
       await group.untilCaughtUp({ signal });
-      if (clock.now() - since <= maxLagMs) return this.#versions.mark(info, 'ready', version, signal);
+      if (clock.now() - since <= maxLagMs) return this.#versions.mark(info, { mark: 'ready', version }, signal);
     }
   }
 
   async #withdraw(version: number, signal: AbortSignal): Promise<void> {
-    if ((await this.#marks(signal)).ready.has(version)) await this.#mark('behind', version, signal);
+    if ((await this.#marks(signal)).ready.has(version)) await this.#mark({ mark: 'behind', version }, signal);
   }
 
-  /** A process that only reads takes the latest start for the deployed release. */
+  /** A version that another has passed must catch up before readers get it, or their data would go back in time. */
+  async #beforeStart(version: number, signal = this.#log.link.closed): Promise<Marks> {
+    const marks = this.#requireUsable(await this.#marks(signal), version);
+    const others = usableOf(marks).filter((other) => other !== version && marks.ready.has(other));
+    if (!marks.ready.has(version) || others.length === 0) return marks;
+    const [own, ...rest] = await Promise.all(
+      [version, ...others].map((one) => progressOf(this.#log, this.#groupOf(one), signal)),
+    );
+    if (!own!.isRunning && rest.some(({ handled }) => handled > own!.handled))
+      await this.#mark({ mark: 'behind', version, wasStopped: true }, signal);
+    return marks;
+  }
+
   async #currentOf(marks: Marks, signal = this.#log.link.closed): Promise<number | null> {
     const usable = usableOf(marks);
-    const [highest] = usable;
-    if (highest === undefined) return null;
-    const isReady = marks.ready.has(highest);
-    if (isReady && (usable.length === 1 || (this.#highestRun ?? marks.latest!) >= highest)) return highest;
-    for (const version of usable)
-      if (marks.ready.has(version) && (await isRunning(this.#log, this.#groupOf(version), signal))) return version;
-    return isReady ? highest : null;
+    const ready = usable.filter((version) => marks.ready.has(version));
+    if (usable.length < 2) return ready[0] ?? null;
+    let furthest: { readonly version: number; readonly handled: number } | undefined;
+    for (const version of ready) {
+      const { isRunning, handled } = await progressOf(this.#log, this.#groupOf(version), signal);
+      if (isRunning) return version;
+      if (handled > (furthest?.handled ?? -1)) furthest = { version, handled };
+    }
+    const wasRestored = usable[0] !== ready[0] && !marks.wasStopped.has(usable[0]!);
+    return wasRestored ? null : (furthest?.version ?? null);
   }
 
-  async #mark(mark: Mark, version: number, signal: AbortSignal | undefined): Promise<void> {
-    await this.#versions.mark(await this.#info(signal), mark, version, signal);
+  async #mark(record: MarkRecord, signal: AbortSignal | undefined): Promise<void> {
+    await this.#versions.mark(await this.#info(signal), record, signal);
   }
 
   #info(signal: AbortSignal | undefined): Promise<StreamInfo> {

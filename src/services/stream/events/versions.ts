@@ -3,14 +3,23 @@ import type { StreamInfo } from '../engine.js';
 import { Log, type StreamLink } from '../log.js';
 import { toNewRecord } from '../record.js';
 
-/** `behind` takes `ready` back, since the database has lost records. `started` says that a ready version runs again. */
-export type Mark = 'ready' | 'behind' | 'started' | 'dropped';
+/** `behind` takes `ready` back. `started` tells readers of older releases that a ready version runs again. */
+type Mark = 'ready' | 'behind' | 'started' | 'dropped';
+
+/** A record in the stream of marks. */
+export interface MarkRecord {
+  readonly mark: Mark;
+  readonly version: number;
+  readonly wasStopped?: true;
+}
 
 /** What was said of the versions of a projection. */
 export interface Marks {
   readonly ready: ReadonlySet<number>;
   /** Also those that are behind. */
   readonly wasReady: ReadonlySet<number>;
+  /** Those that are behind only because they were stopped. The others have lost records in their database. */
+  readonly wasStopped: ReadonlySet<number>;
   readonly dropped: ReadonlySet<number>;
   /** The version that last became ready or was started. */
   readonly latest: number | undefined;
@@ -24,7 +33,7 @@ interface Read {
   readonly marks: Marks;
 }
 
-/** The stream in which all projections on an engine say which versions are ready. Its records are `{ mark, version }`. */
+/** The stream in which all projections on an engine say which versions are ready. */
 const STREAM = 'quorate.projections';
 
 /** The marks of one projection, which all processes see. */
@@ -48,6 +57,7 @@ export class Versions {
       const marks = {
         ready: new Set(known?.marks.ready),
         wasReady: new Set(known?.marks.wasReady),
+        wasStopped: new Set(known?.marks.wasStopped),
         dropped: new Set(known?.marks.dropped),
         latest: known?.marks.latest,
       };
@@ -55,10 +65,12 @@ export class Versions {
       for (let hasMore = true; hasMore;) {
         const page = await log.read(info, partition, next, signal);
         for (const { data } of page.records.filter((record) => record.key === key)) {
-          const { mark, version } = JSON.parse(data) as { readonly mark: string; readonly version: number };
+          const { mark, version, wasStopped } = JSON.parse(data) as MarkRecord;
           if (mark === 'ready' || mark === 'dropped') marks[mark].add(version);
           if (mark === 'ready') marks.wasReady.add(version);
           if (mark === 'behind') marks.ready.delete(version);
+          if (mark === 'behind') marks.wasStopped[wasStopped ? 'add' : 'delete'](version);
+          if (mark === 'ready') marks.wasStopped.delete(version);
           if (mark === 'ready' || mark === 'started') marks.latest = version;
         }
         hasMore = page.next > next && page.next < page.end;
@@ -70,9 +82,9 @@ export class Versions {
   }
 
   /** Adds a mark. Twice is harmless. */
-  async mark(stream: StreamInfo, mark: Mark, version: number, signal: AbortSignal | undefined): Promise<void> {
+  async mark(stream: StreamInfo, data: MarkRecord, signal: AbortSignal | undefined): Promise<void> {
     const key = this.#keyOf(stream);
-    const record = toNewRecord({ key, data: { mark, version } }, () => this.#appender.log.link.newId());
+    const record = toNewRecord({ key, data }, () => this.#appender.log.link.newId());
     await this.#appender.append({ records: [record], expected: null, signal });
   }
 

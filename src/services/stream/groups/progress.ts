@@ -34,9 +34,15 @@ function storedOf(log: Log, group: string, given: AbortSignal): Promise<StoredGr
   );
 }
 
-/** Whether a group has a consumer in any process. */
-export async function isRunning(log: Log, group: string, signal: AbortSignal): Promise<boolean> {
-  return localOf(log, group) !== undefined || (await storedOf(log, group, signal)).members.length > 0;
+/** Whether a group has a consumer in any process, and the sum of its offsets. */
+export async function progressOf(
+  log: Log,
+  group: string,
+  signal: AbortSignal,
+): Promise<{ readonly isRunning: boolean; readonly handled: number }> {
+  const { members, partitions } = await storedOf(log, group, signal);
+  const handled = partitions.reduce((sum, { offset }) => sum + (offset ?? 0), 0);
+  return { isRunning: localOf(log, group) !== undefined || members.length > 0, handled };
 }
 
 /** A group, with the table of its positions if the caller has named one. */

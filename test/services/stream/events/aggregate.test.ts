@@ -1,6 +1,7 @@
 import { describe, expect, expectTypeOf, it, vi } from 'vitest';
 import { deferred } from '../../../../src/base/waiting/index.js';
 import { Aggregate, type StreamEngine } from '../../../../src/entries/stream.js';
+import { catchWarnings } from '../../../warnings.js';
 import { away, never, range } from '../../jobs/world.js';
 import { collect, dataIn, World } from '../world.js';
 import { accountsIn, bankOf, type Account, type Moved } from './accounts.js';
@@ -357,4 +358,10 @@ describe('an erased key', () => {
     await expect(world.end(bank.load('a'))).rejects.toMatchObject({ code: 'erased' });
     expect(world.reports).toMatchObject([{ message: 'accounts/a' }]);
   });
+});
+
+it('warns of a Date in an event, which evolve gets as a string', async () => {
+  const [world, warnings] = [new World(), catchWarnings()];
+  await world.end(bankOf(world.open(), { decide: () => ({ by: 1, at: new Date(0) }) }).execute('a', []));
+  expect(warnings).toMatchObject([{ code: 'not-encodable' }]);
 });

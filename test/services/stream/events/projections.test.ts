@@ -117,10 +117,7 @@ describe('a durable projection', () => {
     await world.end(second.close());
     const { position } = await world.end(stream.append(ones(50)));
     await world.run(6000);
-    expect(await world.end(totalsIn(world).current())).toBe(2);
-    await expect(world.end(reader.waitFor(position, { timeoutMs: 3000 }), 1000)).rejects.toMatchObject({
-      code: 'timeout',
-    });
+    expect(await world.end(reader.waitFor(position))).toBe(1);
     await expect(world.end(reader.drop(1))).rejects.toMatchObject({ code: 'conflict' });
     await world.end(first.close());
     for (const _ of range(2)) await world.end(reader.drop(1));
@@ -131,19 +128,38 @@ describe('a durable projection', () => {
     expect(world.reports).toEqual([]);
   });
 
-  it('goes back from a version that it has run only by a drop, which also frees a reader that waits', async () => {
+  it.each([
+    ['a canary that is removed and comes back', '+1 +2 -2 +2'],
+    ['a rollback to a stopped version, and a second deploy', '+1 +2 -1 +1 -2 +2'],
+    ['the same without overlap', '+1 -1 +2 -2 +1 -1 +2'],
+    ['a restart of the old version after a canary', '+1 +2 -2 -1 +1'],
+  ])('never goes back in time through %s', async (_, changes) => {
     const world = new World();
-    const totals = totalsIn(world);
-    const second = await world.end(totals.run(2, () => {}));
-    await world.end(totals.untilReady(2));
-    await world.end(totals.run(1, () => {}));
-    await world.end(totals.untilReady(1));
-    expect(await world.end(totals.current())).toBe(2);
-    await world.end(second.close());
-    const waiting = totals.waitFor((await world.end(accountsIn(world.open()).append(ones(1)))).position);
-    await world.run(1000);
-    await world.end(totalsIn(world).drop(2));
-    expect(await world.end(waiting)).toBe(1);
+    const [stream, reader] = [accountsIn(world.open()), totalsIn(world)];
+    const [counts, running] = [[0, 0, 0], new Map<number, { close(): Promise<void> }>()];
+    const read = async () => counts[(await world.end(reader.current())) ?? 0];
+    let appended = 0;
+    for (const version of changes.split(' ').map(Number)) {
+      if (version < 0)
+        await world.end(
+          running
+            .get(-version)!
+            .close()
+            .then(() => running.delete(-version)),
+        );
+      else
+        running.set(
+          version,
+          await world.end(totalsIn(world).run(version, () => world.sleep(500).then(() => counts[version]!++))),
+        );
+      expect(await read()).toBe(appended);
+      if (running.size > 0) appended += (await world.end(stream.append(ones(20)))).added;
+      await world.run(60_000);
+      expect([await read(), await world.end(reader.current())]).toEqual([
+        appended,
+        running.size ? Math.max(...running.keys()) : -version,
+      ]);
+    }
   });
 
   it('follows a rollback and the next release, also in a process that only reads', async () => {
