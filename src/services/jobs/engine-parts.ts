@@ -1,5 +1,5 @@
 /** What the built-in engines share. */
-import type { CancelMode, JobEngine } from './engine.js';
+import type { CancelMode, JobEngine, UpsertedJob } from './engine.js';
 
 type Methods = Required<Omit<JobEngine, 'name' | 'caps'>>;
 
@@ -8,6 +8,11 @@ export type Answer<Name extends keyof Methods> = ReturnType<Methods[Name]>;
 
 /** The page that a listing method is asked for. */
 export type Page<Name extends 'list' | 'listKey' | 'listSchedules'> = Parameters<Methods[Name]>[1];
+
+/** When a new job is due, or the job from `addedAt` that it replaces. */
+export function dueAtOf(job: Omit<UpsertedJob, 'ifWaiting'>, now: number, addedAt = now): number {
+  return Math.min(Math.max(now + job.delayMs, job.runAt), addedAt + (job.maxDelayMs ?? Infinity));
+}
 
 /** The outcomes that mark a running job as cancelled. The rows of version 0.2 have no field for that. */
 export const MARKS = { dead: '{"cancelled":"dead"}', removed: '{"cancelled":"removed"}' } as const;

@@ -81,6 +81,8 @@ export interface NewJob extends JobFields {
 export interface UpsertedJob extends NewJob {
   /** What happens to the job that already waits for its first start. */
   readonly ifWaiting: 'replace' | 'keep';
+  /** With `replace` and the capability `maxDelay`: the stored job is due at most this long after its `addedAt`. */
+  readonly maxDelayMs?: number;
 }
 
 /** How a cancelled job ends: as a dead job that records the cancellation, or removed. */
@@ -236,6 +238,8 @@ export interface JobCapabilities {
   readonly exactMaxJobs: boolean;
   /** Whether tokens grow along a key, even after all earlier jobs of the key were removed. @defaultValue false */
   readonly keyTokens?: boolean;
+  /** Whether `upsert` applies `maxDelayMs`. @defaultValue false */
+  readonly maxDelay?: boolean;
   /** Whether `add` stores a job's `history`. Either all jobs of a call have one, or none. @internal */
   readonly takesHistory?: boolean;
 }

@@ -1,5 +1,6 @@
 import { InvalidOptionError, isQuorateError, QuorateError } from '../../base/core/errors.js';
 import { checkFunction, checkList, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
+import { warn } from '../../base/core/report.js';
 import { checkHandler } from '../../base/core/returned.js';
 import { checkSignal } from '../../base/waiting/index.js';
 import { checkCallOptions, type CallOptions } from '../../io/requests/call-options.js';
@@ -14,7 +15,7 @@ import { allIds, pageOf, pageOfKey } from './listing.js';
 import { OptionConflicts } from './option-conflicts.js';
 import { removeJobs } from './removal.js';
 import { resultsOf } from './results.js';
-import type { QueueRules } from './rules.js';
+import { duration, type QueueRules } from './rules.js';
 import type { Job } from './run.js';
 import type { ScheduleDefinition } from './schedules/definition.js';
 import { QueueSchedules, type Schedule } from './schedules/in-queue.js';
@@ -37,6 +38,13 @@ export interface SendOptions extends CallOptions {
    * @defaultValue none: every job is added
    */
   readonly ifWaiting?: 'replace' | 'keep' | undefined;
+  /**
+   * With `ifWaiting: 'replace'`: the job is due at most this many milliseconds after it was first added, however often
+   * it is replaced. Without it, a key that changes more often than `delayMs` never runs.
+   *
+   * @defaultValue no limit
+   */
+  readonly maxDelayMs?: number | undefined;
 }
 
 /** The result of `add` for one job. */
@@ -106,7 +114,7 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
     checkOptionKeys(
       'add',
       checkOptions('options', options),
-      `${JOB_KEYS} signal query ifWaiting`,
+      `${JOB_KEYS} signal query ifWaiting maxDelayMs`,
       this.#link.reporting,
     );
     const drafts = [draftOf(this.#link, this.#rules, input, options)];
@@ -126,7 +134,8 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
     jobs: Iterable<WithIsoTime<JobOptions> & { readonly input: Input }>,
     options: SendOptions = {},
   ): Promise<AddedJob[]> {
-    checkOptionKeys('addMany', checkOptions('options', options), 'signal query ifWaiting', this.#link.reporting);
+    const keys = 'signal query ifWaiting maxDelayMs';
+    checkOptionKeys('addMany', checkOptions('options', options), keys, this.#link.reporting);
     const drafts = checkList('jobs', jobs, 'objects with an input').map((job) => {
       checkOptionKeys(
         'addMany',
@@ -355,17 +364,20 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
     return new QueueSchedules(this.#link, this.#rules).list(options ?? {});
   }
 
-  #require(method: 'cancel' | 'runNow' | 'upsert'): void {
+  #require(member: 'cancel' | 'runNow' | 'upsert' | 'caps.maxDelay'): void {
     const { engine } = this.#link;
-    if (engine[method] !== undefined) return;
+    if (member === 'caps.maxDelay' ? engine.caps.maxDelay : engine[member]) return;
     const remedy = 'implement it, or use an engine of quorate';
     throw new QuorateError(
       'not-supported',
-      `this call needs JobEngine.${method}, which ${engine.name} lacks; ${remedy}`,
+      `this call needs JobEngine.${member}, which ${engine.name} lacks; ${remedy}`,
     );
   }
 
-  #checkIfWaiting(drafts: readonly JobDraft[], { ifWaiting, query }: SendOptions): void {
+  #checkIfWaiting(drafts: readonly JobDraft[], { ifWaiting, maxDelayMs, query }: SendOptions): void {
+    if (maxDelayMs !== undefined && ifWaiting !== 'replace')
+      warn(this.#link.reporting, 'invalid-option', "maxDelayMs is ignored without ifWaiting: 'replace'");
+    else if (maxDelayMs !== undefined) this.#require('caps.maxDelay');
     if (ifWaiting === undefined) return;
     if (!['replace', 'keep'].includes(ifWaiting))
       throw new InvalidOptionError('ifWaiting', ifWaiting, 'replace or keep');
@@ -388,7 +400,9 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
 
   #send(drafts: readonly JobDraft[], options: SendOptions): Promise<AddedJob[]> {
     if (options.query === undefined) this.#adder.checkRoom();
-    const jobs = drafts.map(({ job }) => job);
+    const isCapped = options.ifWaiting === 'replace' && options.maxDelayMs !== undefined;
+    const cap = isCapped && { maxDelayMs: duration('maxDelayMs', options.maxDelayMs, 0) };
+    const jobs = drafts.map(({ job }) => (cap ? { ...job, ...cap } : job));
     return traceAdd(this.name, jobs, (traced) => this.#store(drafts, traced, options));
   }
 

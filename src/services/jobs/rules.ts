@@ -111,7 +111,8 @@ function count(name: string, value: number, min: number): number {
   return value === Infinity ? MAX_COUNT : checkNumber(name, value, { min, max: MAX_COUNT });
 }
 
-function duration(name: string, value: number, min: number): number {
+/** Checks a duration, and rounds it to whole milliseconds that every engine can store. */
+export function duration(name: string, value: number, min: number): number {
   return Math.min(Math.ceil(checkNumber(name, value, { min, max: Infinity, integer: false })), MAX_MS);
 }
 

@@ -1,5 +1,5 @@
 import { RESTORED_FROM } from '../../../replication/log/restored-index.js';
-import { markIn, MARKS } from '../engine-parts.js';
+import { dueAtOf, markIn, MARKS } from '../engine-parts.js';
 import { CANCELLED_OUTCOME, MAX_BATCH, queueFull } from '../engine.js';
 import type { CancelMode, ChildOutcome, NewJob, Settlement } from '../engine.js';
 import {
@@ -97,7 +97,7 @@ export class Write {
       addedAt: now,
       state: 'waiting',
       order: children.length === 0 ? number : ++this.#sequence,
-      runAt: children.length === 0 ? Math.max(now + job.delayMs, job.runAt) : null,
+      runAt: children.length === 0 ? dueAtOf(job, now) : null,
       at: null,
       claim: null,
       attempts: 0,
@@ -110,12 +110,16 @@ export class Write {
   }
 
   /** Gives an unstarted job the contents and the due time of another. It keeps its id and its place in its key. */
-  replace(row: Row, { input, meta, priority, delayMs, runAt }: NewJob): void {
+  replace(row: Row, job: NewJob): void {
+    const { input, meta, priority } = job;
     this.#leaveIndex(row);
     this.#setText('input', row.number, input);
     this.#setText('meta', row.number, meta);
     this.#deleteText('checkpoint', row.number);
-    this.#enqueue({ ...row, priority, runAt: Math.max(this.now + delayMs, runAt), at: null });
+    const replaced = { ...row, priority, runAt: dueAtOf(job, this.now, row.addedAt), at: null };
+    // Past its maximum delay, a ready job keeps its turn. Otherwise a backlog would starve it.
+    if (row.at !== null && row.at <= this.now && replaced.runAt < this.now) this.move(replaced, 'waiting', row.at);
+    else this.#enqueue(replaced);
   }
 
   /** Makes a waiting job due now, if it is due later. */

@@ -46,7 +46,14 @@ const MAX_REMOVED = 256;
 /** Queues in Redis: see `layout.ts`. */
 export class RedisJobEngine implements Seam.JobEngine {
   readonly name = 'Redis';
-  readonly caps = { wakes: true, transactions: false, exactMaxJobs: true, keyTokens: true, takesHistory: true };
+  readonly caps = {
+    wakes: true,
+    transactions: false,
+    exactMaxJobs: true,
+    keyTokens: true,
+    maxDelay: true,
+    takesHistory: true,
+  };
   readonly #keys: readonly string[];
   readonly #client: ScriptClient;
 
@@ -80,7 +87,10 @@ export class RedisJobEngine implements Seam.JobEngine {
   }
 
   upsert(_queue: string, jobs: readonly Seam.UpsertedJob[], options?: CallOptions): Promise<readonly string[]> {
-    return this.#run(options, ['upsert', ...jobs.flatMap((job) => withJobs([job.ifWaiting], [job]))]);
+    const args = jobs.flatMap((job) =>
+      withJobs(job.ifWaiting === 'keep' ? ['keep'] : ['replace', job.maxDelayMs], [job]),
+    );
+    return this.#run(options, ['upsert', ...args]);
   }
 
   async claim(queue: string, claim: Seam.Claim, options?: CallOptions): Promise<Seam.Claimed> {

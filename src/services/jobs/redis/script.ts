@@ -116,8 +116,8 @@ local function replaceable_of(queue, key)
   return job and job.children == 0 and not job.parent_id and job.id
 end
 
-local function overwrite(job, new)
-  job.priority, job.run_at = new.priority, new.run_at
+local function overwrite(job, new, max_delay)
+  job.priority, job.run_at = new.priority, math.min(new.run_at, job.added_at + max_delay)
   set_text(job, 'input', new.input)
   set_text(job, 'meta', new.meta)
   clear_text(job, 'checkpoint')
@@ -128,7 +128,10 @@ end
 function operations.upsert()
   local steps, standing, seen, sizes = {}, {}, {}, {} -- nothing is written until all jobs are known to have room
   local ids = each(function()
-    local if_waiting, job = text(), take_job()
+    local if_waiting = text()
+    local max_delay = if_waiting == 'replace' and number() or math.huge
+    local job = take_job()
+    job.run_at = math.min(job.run_at, now + max_delay)
     if seen[job.id] or get(RECORDS, job.field) then return job.id end
     local id = standing[job.key] or replaceable_of(job.queue, job.key)
     if not id then
@@ -136,7 +139,7 @@ function operations.upsert()
       id, seen[job.id] = job.id, true
       table.insert(steps, function() insert(job) end)
     elseif if_waiting == 'replace' then
-      table.insert(steps, function() overwrite(load_job(job.queue, id), job) end)
+      table.insert(steps, function() overwrite(load_job(job.queue, id), job, max_delay) end)
     end
     standing[job.key] = id
     return id

@@ -1,4 +1,5 @@
 import { faultOf } from '../../../io/sql/errors.js';
+import { dueAtOf } from '../engine-parts.js';
 import { queueFull, type NewJob } from '../engine.js';
 import { insertInPostgres } from './postgres.js';
 import type { Parent } from './rows.js';
@@ -93,8 +94,6 @@ export function entering(
   const { stage, tier, moment } = job.key === null ? placeOf(job, now, now) : { stage: BEHIND, tier: 0, moment: now };
   return { stage, tier, moment, line: job.key === null ? null : within(queue, job.key), run_at: job.runAt };
 }
-
-export const dueAtOf = (job: NewJob, now: number): number => Math.max(now + job.delayMs, job.runAt);
 
 function rowOf({ job, path, parent }: Addition, now: number): Columns {
   const { queue, key, priority, input, meta, children } = job;

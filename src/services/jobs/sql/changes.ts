@@ -213,8 +213,14 @@ export async function reschedule(
   now: number,
 ): Promise<void> {
   const changes = jobs.map(({ entry, columns }) => {
-    const { seq, stage, priority, runAt } = entry;
-    return { ...columns, seq, priority, run_at: runAt, ...(stage > HELD && placeOf(entry, now, now)) };
+    const { seq, stage, moment, priority, runAt } = entry;
+    return {
+      ...columns,
+      seq,
+      priority,
+      run_at: runAt,
+      ...(stage > HELD && placeOf(entry, Math.min(moment, now), now)),
+    };
   });
   await session.update(changes);
   // A claim of one statement passes over a job that changes under it, and counts on a new note.

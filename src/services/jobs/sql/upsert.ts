@@ -1,11 +1,13 @@
 import { sql } from '../../../io/sql/template.js';
 import type { NewJob, UpsertedJob } from '../engine.js';
-import { dueAtOf } from './add.js';
+import { dueAtOf } from '../engine-parts.js';
 import { reschedule } from './changes.js';
 import { frontsOf, inLines } from './notes.js';
 import { ENTRY, entryOf, type Entry } from './rows.js';
 import type { Session } from './session.js';
 import { LATER, STARTED, within } from './tables.js';
+
+type Replaceable = Entry & { readonly addedAt: number };
 
 /** Changes the waiting jobs that stand for some of `jobs`. Gives the id that stands for each, and the jobs to add. */
 export async function upsert(
@@ -16,7 +18,7 @@ export async function upsert(
   await session.lockQueue(queue, 'wait');
   const known = new Set((await session.find(jobs.map(({ id }) => within(queue, id)))).keys());
   const waiting = await replaceableIn(session, [...new Set(jobs.map(({ key }) => within(queue, key!)))]);
-  const replacements = new Map<Entry, NewJob>();
+  const replacements = new Map<Replaceable, NewJob>();
   const additions = new Map<string, NewJob>();
   const ids = jobs.map((job) => {
     const line = within(queue, job.key!);
@@ -33,7 +35,7 @@ export async function upsert(
   });
   const now = await session.time();
   const changes = Array.from(replacements, ([entry, job]) => ({
-    entry: { ...entry, priority: job.priority, runAt: dueAtOf(job, now) },
+    entry: { ...entry, priority: job.priority, runAt: dueAtOf(job, now, entry.addedAt) },
     columns: { input: job.input, meta: job.meta, checkpoint: null },
   }));
   await reschedule(session, queue, changes, now);
@@ -41,7 +43,7 @@ export async function upsert(
 }
 
 /** Locks the last unstarted job of each key, and gives those that have neither a parent nor children. */
-async function replaceableIn(session: Session, lines: readonly string[]): Promise<Map<string, Entry>> {
+async function replaceableIn(session: Session, lines: readonly string[]): Promise<Map<string, Replaceable>> {
   const later = await inLines(session, lines, 1, (line) =>
     session.inLine(ENTRY, line, sql`standing <= ${LATER}`, 'DESC'),
   );
@@ -52,7 +54,8 @@ async function replaceableIn(session: Session, lines: readonly string[]): Promis
   );
   const last = [...later, ...[...fronts.values()].flatMap(({ next }) => next ?? [])];
   // A claim without limits needs no lock of the queue, so it may have started one since.
-  const locked = (await session.reread(last, ENTRY, 'wait')).map(entryOf);
+  const rows = await session.reread(last, sql`${ENTRY}, added_at`, 'wait');
+  const locked = rows.map((row) => ({ ...entryOf(row), addedAt: Number(row['added_at']) }));
   const free = locked.filter(({ standing, parent, family }) => standing !== STARTED && (parent ?? family) === null);
   return new Map(free.map((entry) => [entry.line!, entry]));
 }

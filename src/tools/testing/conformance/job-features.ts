@@ -1,7 +1,17 @@
 /** Cases for the optional methods of an engine. Those whose method it lacks are skipped. */
 import { CANCELLED_OUTCOME, type JobEngine, type UpsertedJob } from '../../../services/jobs/engine.js';
 import { holds, rejects, same, skipUnless, type ConformanceCase } from './case.js';
-import { fits, HOUR, idsOf, numbers, type Drafts, type Held, type JobBench, type JobTest } from './job-bench.js';
+import {
+  fits,
+  HOUR,
+  idsOf,
+  numbers,
+  SHORT_MS,
+  type Drafts,
+  type Held,
+  type JobBench,
+  type JobTest,
+} from './job-bench.js';
 
 type FeatureTest = (
   method: keyof JobEngine,
@@ -45,6 +55,20 @@ function upserting(test: FeatureTest): ConformanceCase[] {
       await engine.retry(b.queue, ['a']);
       await engine.upsert(b.queue, upserted(b, 'replace', 'b'));
       await b.has('a', { input: 'b', checkpoint: null });
+    }),
+    test('upsert', 'delays a replaced job by at most maxDelayMs, and then keeps its turn', async (b, engine) => {
+      skipUnless(engine.caps.maxDelay === true, 'maxDelay');
+      const replace = (id: string) =>
+        engine.upsert(b.queue, [{ ...upserted(b, 'replace', { id, delayMs: HOUR })[0]!, maxDelayMs: SHORT_MS }]);
+      for (const input of ['a', 'b', 'c']) {
+        await replace(input);
+        const { addedAt, runAt } = await b.has('a', { input });
+        same('the delay', runAt! - addedAt, SHORT_MS);
+        await b.pass(SHORT_MS);
+        await b.add(`after ${input}`);
+        await engine.counts(b.queue);
+      }
+      await b.next('a');
     }),
     test('upsert', 'adds one job for concurrent upserts', async (b, engine) => {
       const calls = numbers(6).map((id, at) => (at % 2 ? engine : b.other).upsert!(b.queue, upserted(b, 'keep', id)));
