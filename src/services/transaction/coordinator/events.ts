@@ -71,7 +71,7 @@ export async function sendEvent(
     const takesEvents = state === 'open' || state === 'committing';
     const isAwaited = history.waits.some((wait) => wait.type === 'event' && wait.name === name);
     const waking = takesEvents && isPaused(found) && isAwaited ? { dueInMs: 0 } : null;
-    const { queue, unread, wait } = standingOf(found, history, name);
+    const { queue, unread, wait, sequence } = standingOf(found, history, name);
     const key = keyOf(name, event);
     const isStored = history.run.received.includes(key) || queue.some((one) => keyOf(name, one) === key);
     const mayAdd = event.id !== undefined || queue.length === 0 || wait !== undefined;
@@ -85,7 +85,7 @@ export async function sendEvent(
     }
     if (unread >= MAX_UNREAD) throw new OverloadedError(`the unread events ${name} of transaction ${id}`, MAX_UNREAD);
     const [untilAgeMs, slot] = [wait?.untilAgeMs ?? Infinity, queue.length + 1];
-    const stored = found.ageMs < untilAgeMs ? { ageMs: found.ageMs, ...event } : { ageMs: untilAgeMs };
+    const stored = found.ageMs < untilAgeMs ? { ageMs: found.ageMs, sequence, ...event } : { ageMs: untilAgeMs };
     [answer, hasWritten] = [undefined, true];
     return { state, steps: [{ name: slotName(name, slot), value: JSON.stringify(inSlot(slot, stored)) }], ...waking };
   };
@@ -95,12 +95,14 @@ export async function sendEvent(
 
 /** The queue of a name, how many of its events no wait has taken, and the wait that the next event would end. */
 function standingOf({ steps }: TransactionHistory, history: History, name: string) {
-  const queue = queuesIn(steps).get(name) ?? [];
+  const queues = queuesIn(steps);
+  const queue = queues.get(name) ?? [];
+  const next = [...queues.values()].flat().reduce((most, { sequence = 0 }) => Math.max(most, sequence + 1), 0);
   const unread = queue.slice(history.lastSlotOf(name)).filter(({ result }) => result !== undefined).length;
   const waits = history.waits.filter(
     (wait) => wait.type === 'event' && wait.name === name && !queue.some((one) => timesOut(one, wait.untilAgeMs)),
   );
-  return { queue, unread, wait: waits[unread] };
+  return { queue, unread, wait: waits[unread], sequence: next || undefined };
 }
 
 /** Whether a record is the marker of a timeout that also ends a wait with this deadline. */

@@ -217,7 +217,7 @@ export class Execution {
     this.#cancelStay();
     if (this.#hasEnded || this.#isRewinding) return;
     if (!this.waits.isEmpty && this.#output === null) this.#checkWaits();
-    if (this.#isAtRest && this.#output !== null) this.#requireSameWay();
+    if (this.#isAtRest && (this.#output ?? this.waits.problem) !== undefined) this.#requireSameWay();
     if (this.#isAtRest) this.#interruption ??= this.#pendingPause;
     const end =
       this.#interruption ?? (this.#output === null ? null : ({ type: 'returned', output: this.#output } as const));
@@ -344,7 +344,7 @@ export class Execution {
     const isDeciding = next === undefined || isPivot(next);
     const isReversible = !isDeciding && next.branch.cancel !== undefined;
     const skipped = isReversible ? undefined : this.#changes.skippedWait(this.unseen, isDeciding);
-    const problem = this.#doubt !== undefined && this.#unseen.size > 0 ? this.#doubt : skipped;
+    const problem = this.#doubt !== undefined && this.#unseen.size > 0 ? this.#doubt : (skipped ?? this.waits.problem);
     if (problem !== undefined) this.#needsAttention(problem);
     return problem === undefined;
   }

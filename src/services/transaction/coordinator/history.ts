@@ -39,6 +39,8 @@ export interface StoredEvent {
   readonly result?: string;
   /** The option `id` of `send`. */
   readonly id?: string | undefined;
+  /** Orders the events of all names within one millisecond. Absent for the first. */
+  readonly sequence?: number | undefined;
   /** Its place in the queue of its name, unless that is the first. */
   readonly slot?: number | undefined;
 }

@@ -60,6 +60,8 @@ export class Waits {
   readonly #host: WaitsHost;
   /** The calls for each event name, without those that a later call has replaced. */
   readonly #calls = new Map<string, WaitCall[]>();
+  /** Those that were replaced before they had an outcome, with the readers that they had then. */
+  readonly #replaced = new Map<WaitCall, number>();
   #queues: ReadonlyMap<string, readonly StoredEvent[]>;
   #open: OpenWait[] = [];
   #hasNews = false;
@@ -99,6 +101,15 @@ export class Waits {
     return this.#open.some(({ promise }) => promise.isUsed);
   }
 
+  /** Set if the function awaits a promise again that will never settle. */
+  get problem(): string | undefined {
+    const [call] = [...this.#replaced].find(([{ promise }, readers]) => promise.readers > readers) ?? [];
+    return (
+      call &&
+      `it awaits a promise for ${call.name} that a later wait has replaced; keep one promise, or make a new one each time`
+    );
+  }
+
   /** The records of the events that the function has read. */
   taken(): ReadonlySet<string> {
     for (const calls of this.#calls.values()) this.#warnIfUnread(calls.at(-1)!);
@@ -118,6 +129,7 @@ export class Waits {
     const isReplaced = previous !== undefined && isAbandoned(previous);
     if (isReplaced) {
       calls.pop();
+      if (previous.given === undefined) this.#replaced.set(previous, previous.promise.readers);
       this.#open = this.#open.filter(({ step }) => step !== previous.step);
     } else if (previous && this.#ledger.history.begunOf(call.step.label) === undefined) this.#warnIfUnread(previous);
     calls.push(call);
@@ -184,9 +196,13 @@ export class Waits {
     if (this.#open.some(({ type }) => type === 'event')) this.#queues = queuesIn(await this.#ledger.read());
     if (this.#isClosed) return;
     const sentAt = (wait: OpenWait) => this.#eventFor(wait)?.ageMs;
+    const sequenceOf = (wait: OpenWait): number => this.#eventFor(wait)?.sequence ?? 0;
     const [first] = this.#open
       .filter((wait) => sentAt(wait) !== undefined || wait.untilAgeMs <= ageMs)
-      .sort((one, other) => (sentAt(one) ?? one.untilAgeMs) - (sentAt(other) ?? other.untilAgeMs));
+      .sort(
+        (one, other) =>
+          (sentAt(one) ?? one.untilAgeMs) - (sentAt(other) ?? other.untilAgeMs) || sequenceOf(one) - sequenceOf(other),
+      );
     this.#isLooking = false;
     if (first !== undefined) return this.#end(first);
     this.#cancelTimer = onDeadline(this.#settings.clock, this.dueInMs, this.notify);

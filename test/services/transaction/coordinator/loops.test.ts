@@ -113,6 +113,26 @@ describe('an event that is awaited repeatedly', () => {
     expect(warnings).toHaveLength(count);
   });
 
+  it('wins a race against another that was sent later in the same millisecond', async () => {
+    const coordinator = await start(async (step) => {
+      await step.sleep('rest', HOUR);
+      return note(step, await Promise.race([step.event('checkout'), step.event('add')]));
+    });
+    for (const name of ['add', 'checkout']) await coordinator.send('t', name, name);
+    await after(DAY);
+    expect(scene.log).toEqual(['add']);
+  });
+
+  it.each([true, false])('needs attention if a replaced wait is used again (in a race: %s)', async (races) => {
+    await start(async (step) => {
+      const stop = step.event('stop');
+      await Promise.race([stop, step.sleep('rest', 0)]);
+      await step.event('stop', { timeoutMs: 0 }).catch(() => {});
+      await (races ? Promise.race([stop, step.sleep('rest', DAY)]) : stop);
+    });
+    expect((await after(1000)).problem).toContain('has replaced');
+  });
+
   it('needs attention if an earlier wait that is still in use would take it', async () => {
     await start(async (step) => {
       for (;;) await Promise.race([(async () => await step.event('stop'))(), step.sleep('day', DAY)]);
