@@ -295,7 +295,10 @@ export class Run {
   async #finishEarly(): Promise<Finished> {
     const [ledger, { steps, isAtPivot }] = [this.#ledger, this.#execution];
     if (ledger.state === 'open' && !isAtPivot) withdrawVotes(ledger.id, steps);
-    const confirm = ledger.state === 'committing' ? steps.filter(isToConfirm) : [];
+    // A confirmation may use the result of a later step, so a retry or a restart alone does not bring it forward.
+    const isDue = (step: ExecutedStep): boolean =>
+      isToConfirm(step) && (isHeld(step) || !this.#execution.waits.isEmpty);
+    const confirm = ledger.state === 'committing' ? steps.filter(isDue) : [];
     const cancel = steps.filter((step) => hasTimeout(step) && step.hasOutcome && isToCancel(step, true));
     if (confirm.length + cancel.length > 0) await ledger.flush(); // their fate is stored first
     const settings = { ...this.#settings, options: this.#definition.options, signal: this.#stopped.signal };

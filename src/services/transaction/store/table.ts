@@ -4,7 +4,7 @@ import { faultOf } from '../../../io/sql/errors.js';
 import { changedRows, type Query, type Row } from '../../../io/sql/query.js';
 import { forCall } from '../../../io/sql/share.js';
 import { statement } from '../../../io/sql/statement.js';
-import { checkName, SqlTable, tableOf } from '../../../io/sql/table.js';
+import { checkName, inAppSchema, SqlTable, tableOf } from '../../../io/sql/table.js';
 import {
   assignments,
   BulkWrites,
@@ -81,7 +81,7 @@ export class TransactionTable implements TransactionStore {
   /** @internal */
   constructor(database: Database, options: TransactionTableOptions, routes: Routes);
   constructor(database: Database, options: TransactionTableOptions = {}, routes?: Routes) {
-    const table = tableOf('TransactionTable', options, 'quorate_transactions');
+    const table = inAppSchema(database, tableOf('TransactionTable', options, 'quorate_transactions'));
     this.database = database;
     this.#table = new SqlTable(
       routes?.calls ?? database,

@@ -113,3 +113,14 @@ it.each([0, 5])('after a pivot, a step is confirmed once while the saga waits (%
   });
   expect(calls).toBe(failures + 1);
 });
+
+it('a confirmation can use the result of a step that is retried after the pivot', async () => {
+  const confirm = vi.fn();
+  await run(async (step) => {
+    const order = { invoice: 0 };
+    await step('room', { run() {}, confirm: () => confirm(order.invoice) });
+    await step('pay', () => {}, { pivot: true });
+    order.invoice = await step('invoice', () => (server.clock.now() < 9000 ? Promise.reject(cut()) : 7));
+  });
+  expect(confirm.mock.calls).toEqual([[7]]);
+});
