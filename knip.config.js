@@ -27,7 +27,7 @@ export default {
       ],
       project: ['src/**/*.ts', 'test/**/*.ts', 'examples/**/*.ts', 'scripts/**/*.{ts,js,mjs,cjs}', '*.{ts,js}'],
       // Tests and scripts load or run them by name.
-      ignoreDependencies: ['yjs', '@automerge/automerge', 'postgres3', 'typescript-least', 'vitepress'],
+      ignoreDependencies: ['yjs', '@automerge/automerge', 'typescript-least', 'vitepress'],
     },
     bench: {
       entry: ['suites/*.ts', '{jobs,stream}/member.ts', 'proxy/{program.js,fetching.ts}'],

@@ -80,7 +80,7 @@ export function parseRetryAfter(text: string, clock: Clock): number | undefined 
 export const dateAfter = (ms: number): Date => new Date(Date.now() + Math.ceil(ms));
 
 /** The `Date` of a time, in milliseconds since the Unix epoch. It reads no clock. */
-export const dateAt = (ms: number): Date => new Date(ms);
+export const dateAt = (ms: number | string): Date => new Date(ms);
 
 /** What is used of `AsyncLocalStorage`. */
 interface AsyncStorage<Value> {

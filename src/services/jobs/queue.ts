@@ -366,7 +366,7 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
 
   #require(member: 'cancel' | 'runNow' | 'upsert' | 'caps.maxDelay'): void {
     const { engine } = this.#link;
-    if (member === 'caps.maxDelay' ? engine.caps.maxDelay : engine[member]) return;
+    if (member === 'caps.maxDelay' ? engine.caps.maxDelay : engine[member] !== undefined) return;
     const remedy = 'implement it, or use an engine of quorate';
     throw new QuorateError(
       'not-supported',

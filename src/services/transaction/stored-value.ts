@@ -1,3 +1,6 @@
+import { isDate } from '../../base/core/date.js';
+import { dateAt } from '../../base/core/system.js';
+
 /** The keys that lead from a value to one of its parts. */
 type Path = readonly string[];
 
@@ -27,7 +30,7 @@ export function storedValue(value: unknown, keepsDates = false): StoredValue {
   const text = JSON.stringify(value, function (this: Holder, key, part: unknown) {
     const path = paths.get(this)?.concat(key) ?? [];
     if (typeof part === 'object') paths.set(part, path);
-    if (keepsDates && this[key] instanceof Date) dates.push(path);
+    if (keepsDates && isDate(this[key])) dates.push(path);
     if (typeof part !== 'bigint') return part;
     bigints.push(path);
     return String(part);
@@ -41,7 +44,7 @@ export function valueOf({ value, bigints = [], dates = [] }: StoredValue): unkno
   if (bigints.length + dates.length === 0) return value;
   const copy = JSON.parse(JSON.stringify({ value })) as Holder;
   for (const path of bigints) revive(copy, ['value', ...path], BigInt);
-  for (const path of dates) revive(copy, ['value', ...path], (text) => new Date(text));
+  for (const path of dates) revive(copy, ['value', ...path], dateAt);
   return copy['value'];
 }
 

@@ -1,12 +1,11 @@
 import { existsSync, statSync } from 'node:fs';
 import nodeModule from 'node:module'; // many bundles declare `createRequire` in a banner
 import { dirname, sep } from 'node:path';
-import { setImmediate } from 'node:timers/promises';
 import { QuorateError } from '../../../base/core/errors.js';
 import { notLoaded } from '../../../base/core/optional-package.js';
 import { pickOptions } from '../../../base/core/options.js';
 import { reasonOf } from '../../../base/core/reason.js';
-import { pause } from '../../../base/waiting/index.js';
+import { pause, soon } from '../../../base/waiting/index.js';
 import { borrowed } from '../../../io/sql/access.js';
 import { type Database, type SqlConnection } from '../../../io/sql/database.js';
 import { sqliteDatabase, type SqliteHandle } from '../../../io/sql/drivers.js';
@@ -116,7 +115,7 @@ export function betweenUserStatements(database: Database): Database {
   return database.through(async () => {
     for (let waitedMs = 0; waitedMs < MAX_WAIT_MS; waitedMs += POLL_MS) {
       const connection = await database.reserve();
-      await setImmediate();
+      await new Promise<void>((resolve) => soon(database.clock, resolve));
       const handle = Object(connection.driver) as Readonly<Record<string, unknown>>;
       const isClosed = (handle['isOpen'] ?? handle['open']) === false;
       if (isClosed || (handle['inTransaction'] ?? handle['isTransaction']) !== true) return connection;

@@ -1,3 +1,4 @@
+import { isDate } from '../../../base/core/date.js';
 import {
   ClosedError,
   InvalidOptionError,
@@ -204,7 +205,7 @@ function wholeFieldsOf(error: Error): Record<string, unknown> {
 
 /** @param value - has passed {@link isJson}, so only a `toJSON` can hide a cycle */
 function isData(value: unknown): boolean {
-  if (typeof value !== 'object' || value === null || value instanceof Date) return typeof value !== 'function';
+  if (typeof value !== 'object' || value === null || isDate(value)) return typeof value !== 'function';
   return (Array.isArray(value) || isPlain(value)) && !('toJSON' in value) && Object.values(value).every(isData);
 }
 
@@ -225,7 +226,7 @@ function keysOf(error: Error): string[] {
 /** Whether a copy, which has no cycles, has all the data of the original. */
 function isWhole(copy: unknown, original: unknown): boolean {
   if (copy === original) return true;
-  if (copy instanceof Date) return original instanceof Date;
+  if (isDate(copy)) return isDate(original);
   if (typeof copy !== 'object' || copy === null || typeof original !== 'object' || original === null) return false;
   if (!isError(original) && !Array.isArray(original) && !isPlain(original)) return false;
   const keys = [...Object.getOwnPropertyNames(original), ...(isError(original) ? keysOf(original) : [])];

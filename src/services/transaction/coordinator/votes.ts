@@ -2,7 +2,7 @@ import { voters, type Voter } from '../branch.js';
 import type { ExecutedStep } from './step.js';
 
 function voterOf({ branch, effect }: ExecutedStep): Voter | undefined {
-  const { confirm }: { confirm?: object } = branch;
+  const { confirm } = branch as { readonly confirm?: object };
   return effect === 'done' ? confirm && voters.get(confirm) : undefined;
 }
 
