@@ -14,6 +14,17 @@ export function dueAtOf(job: Omit<UpsertedJob, 'ifWaiting'>, now: number, addedA
   return Math.min(Math.max(now + job.delayMs, job.runAt), addedAt + (job.maxDelayMs ?? Infinity));
 }
 
+/** How long a started job is postponed when a lowered `keyConcurrency` leaves it no slot, in milliseconds. */
+export const CROWDED_MS = 500;
+
+/** How `Meta.hasOwnId` appears in a job's `meta`. */
+export const OWN_ID = '"hasOwnId":true';
+
+/** Whether a job has ever run or has an id from the user, so that `upsert` must not take it for a duplicate. */
+export function isDistinct(token: number, meta = ''): boolean {
+  return token > 0 || meta.includes(OWN_ID);
+}
+
 /** The outcomes that mark a running job as cancelled. The rows of version 0.2 have no field for that. */
 export const MARKS = { dead: '{"cancelled":"dead"}', removed: '{"cancelled":"removed"}' } as const;
 

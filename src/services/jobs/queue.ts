@@ -35,6 +35,9 @@ export interface SendOptions extends CallOptions {
    * and time: with `delayMs`, this is a debounce. `keep` drops the new job. If all jobs of the key have started, the new
    * job is added behind them. It needs `key`, and cannot be combined with `id`, `children` or `query`.
    *
+   * The new job also goes behind a job that has its own `id`, has ever run, or is part of a tree. Any other job counts
+   * as the same work, so give different kinds of work different keys or their own ids.
+   *
    * @defaultValue none: every job is added
    */
   readonly ifWaiting?: 'replace' | 'keep' | undefined;
@@ -264,7 +267,11 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
   /**
    * Requeues dead jobs with their attempts reset, and returns how many were dead. Each job goes behind the other jobs
    * of its key, in the order of `ids`. {@link Queue.list} returns the newest jobs first, so reverse its ids to retry
-   * the oldest first.
+   * the oldest first. A job that was cancelled during its delay keeps its due time.
+   *
+   * A parent waits again for a retried child, unless it runs, is done, or holds a key between attempts. If they share
+   * a key, the parent moves behind the child. Retry a tree in one call, or children first: a parent whose children are
+   * all dead starts at once. If each of two parents blocks the key of the other's child, cancel and retry both.
    */
   async retry(ids: string | Iterable<string>, options?: CallOptions): Promise<number> {
     return countChanged(batchesOf(ids), (part) =>

@@ -48,6 +48,8 @@ export interface Outcome {
 export interface Meta {
   /** The slot of the schedule that added the job. */
   readonly slot?: number;
+  /** Set if the job has a key and an explicit id, which protects it from `ifWaiting`. */
+  readonly hasOwnId?: true;
   readonly traceparent?: string;
 }
 

@@ -45,12 +45,15 @@ export class ModelEngine implements Seam.JobEngine {
   readonly name = 'the model';
   readonly caps = { wakes: true, transactions: false, exactMaxJobs: true };
   readonly #clock: Clock;
+  readonly #reopensParents: boolean;
   readonly #queues = new Map<string, QueueData>();
   readonly #watchers = new Set<() => void>();
   #order = 0;
   #isClosed = false;
 
-  constructor(clock: Clock) {
+  /** By default it is a custom engine without any rule of `roundTrips`. */
+  constructor(clock: Clock, { reopensParents = false } = {}) {
+    this.#reopensParents = reopensParents;
     this.#clock = clock;
   }
 
@@ -257,11 +260,22 @@ export class ModelEngine implements Seam.JobEngine {
       const row = rows.get(id);
       if (row?.job.state !== 'dead') return false;
       Object.assign(row, { order: this.#order++, hasStarted: false, freeSince: null, claim: null });
-      Object.assign(row.job, { state: 'waiting', attempts: 0, runAt: this.#now, finishedAt: null });
+      Object.assign(row.job, { state: 'waiting', attempts: 0, runAt: row.job.runAt && this.#now, finishedAt: null });
+      if (this.#reopensParents) this.#reopenParent(row);
       return true;
     });
     this.#free(queue, 1);
     return this.#changed(answers);
+  }
+
+  #reopenParent({ job, parent }: Row): void {
+    if (parent === null) return;
+    const { row, index } = parent;
+    const mayWait = row.job.state === 'waiting' && (row.job.key === null || !row.hasStarted);
+    if (!mayWait && row.job.state !== 'dead') return;
+    row.outcomes[index] = undefined;
+    row.job.runAt = null;
+    if (mayWait && row.job.key === job.key) row.order = this.#order++;
   }
 
   async remove(queue: string, ids: readonly string[]) {

@@ -44,6 +44,22 @@ describe('ifWaiting', () => {
     expect(added).toEqual([true, false, false].map((isNew) => ({ id: jobs[0]!.id, isNew })));
   });
 
+  it('leaves a job with its own id alone', async () => {
+    const { queue, add, inputs } = open();
+    await add('a', 'k');
+    for (const input of 'bc') await queue.add(input, { key: 'k', ifWaiting: 'replace' });
+    expect(await inputs()).toEqual(['a', 'c']);
+  });
+
+  it('debounces for at most maxDelayMs', async () => {
+    const { queue, clock } = open();
+    for (const dueMs of [1000, 1400, 1500]) {
+      const { id } = await queue.add(dueMs, { key: 'k', delayMs: 1000, ifWaiting: 'replace', maxDelayMs: 1500 });
+      expect(await queue.get(id)).toMatchObject({ input: dueMs, runAt: NOW + dueMs });
+      await clock.run(400);
+    }
+  });
+
   it('keeps its order with plain adds of the same key', async () => {
     const { queue, inputs } = open();
     await Promise.all(range(6).map((n) => queue.add(n, { key: 'k', ifWaiting: n % 2 ? 'replace' : undefined })));
@@ -60,10 +76,10 @@ describe('ifWaiting', () => {
   });
 
   it('replaces in a full queue that refuses the add before it', async () => {
-    const { queue, add } = open({ maxJobs: 1 });
-    await add('a', 'k');
+    const { queue } = open({ maxJobs: 1 });
+    const { id } = await queue.add('a', { key: 'k' });
     const ends = await Promise.allSettled([queue.add(1), queue.add(2, { key: 'k', ifWaiting: 'replace' })]);
-    expect(ends).toMatchObject([{ reason: { code: 'queue-full' } }, { value: { id: 'a' } }]);
+    expect(ends).toMatchObject([{ reason: { code: 'queue-full' } }, { value: { id } }]);
   });
 
   it('is refused where it cannot hold', async () => {

@@ -24,6 +24,14 @@ const timeless = (jobs: readonly StoredJob[]) =>
     .map((job) => (job.key === null ? job : { ...job, token: Math.sign(job.token) }))
     .sort((a, b) => a.id.localeCompare(b.id));
 
+/** The most started jobs of any key. Under a lower limit, the clock decides which of them restarts. */
+async function mostStarted(engine: JobEngine, queue: string): Promise<number> {
+  const list = async (state: 'waiting' | 'running') =>
+    (await engine.list(queue, { state, after: null, limit: 1000 })).jobs;
+  const started = [...(await list('waiting')), ...(await list('running'))].filter((job) => job.key && job.attempts > 0);
+  return Math.max(0, ...started.map(({ key }) => started.filter((job) => job.key === key).length));
+}
+
 /** What an engine answers to the steps, and what it has in the end. */
 async function play(engine: JobEngine, queue: string, steps: readonly Step[], hasRate: boolean): Promise<unknown[]> {
   const [ids, held]: [string[], { id: string; claim: string }[]] = [['none'], [{ id: 'none', claim: '' }]];
@@ -47,7 +55,7 @@ async function play(engine: JobEngine, queue: string, steps: readonly Step[], ha
     }
     if (type === 'claim') {
       const rate: JobLimits = keyConcurrency > 1 ? { keyRate: { limit: 2, windowMs: HOUR } } : {};
-      const limits = hasRate ? rate : { keyConcurrency };
+      const limits = hasRate ? rate : { keyConcurrency: Math.max(keyConcurrency, await mostStarted(engine, queue)) };
       const jobs = timeless(
         (await engine.claim(queue, { id: name, isRepeat: false, maxJobs: 1000, ttlMs: HOUR, limits })).jobs,
       );
@@ -65,7 +73,8 @@ async function play(engine: JobEngine, queue: string, steps: readonly Step[], ha
   for (const state of ['waiting', 'running', 'done', 'dead'] as const) {
     const jobs = timeless((await engine.list(queue, { state, after: null, limit: 1000 })).jobs);
     answers.push(jobs);
-    for (const { id, token } of jobs) if (token > 0) answers.push(await engine.childOutcomes(queue, id, 0));
+    for (const { id, token, runAt } of jobs)
+      if (token > 0 && runAt !== null) answers.push(await engine.childOutcomes(queue, id, 0));
   }
   return answers;
 }
@@ -76,7 +85,7 @@ export async function compareWithModel(engine: JobEngine, numRuns: number): Prom
   const steps = fc.array(step, { maxLength: 100, size: 'max' });
   const property = fc.asyncProperty(steps, fc.boolean(), async (steps, hasRate) => {
     const queue = `q${queues++}`;
-    const model = new ModelEngine(new VirtualClock(0, 1.8e12));
+    const model = new ModelEngine(new VirtualClock(0, 1.8e12), { reopensParents: true });
     expect(await play(engine, queue, steps, hasRate)).toEqual(await play(model, queue, steps, hasRate));
   });
   await fc.assert(property, { numRuns, unbiased: true, endOnFailure: true });

@@ -1,3 +1,4 @@
+import { CROWDED_MS } from '../engine-parts.js';
 import { MAX_ANSWER_BYTES, MAX_BATCH, type Claim, type JobLimits, type JobRate, type JobStalls } from '../engine.js';
 import { bytesOf, heads, longestBlocked, sentJob, type SentJob } from './read.js';
 import { digits, firstRow, named, rowAt, tallyOf, TOP_PRIORITY, within, type Readable, type Row } from './rows.js';
@@ -44,12 +45,42 @@ export function claimJobs(write: Write, terms: Terms, claim: Claim): { jobs: Sen
   return taken;
 }
 
+/** Applies a lowered `keyConcurrency` to the jobs that started under a higher one. It lasts for one claim or query. */
+class KeySlots {
+  readonly #state: Readable;
+  readonly #terms: Terms;
+  /** The unexpired leases of each key. They are counted only once a key is over its limit. */
+  #leases: Map<string | null, number> | undefined;
+
+  constructor(state: Readable, terms: Terms) {
+    this.#state = state;
+    this.#terms = terms;
+  }
+
+  isFull({ queue, key }: Row): boolean {
+    const state = this.#state;
+    const { keyConcurrency = 1 } = this.#terms.limits;
+    if (key === null || (state.started.get(named(queue, key)) ?? 0) <= keyConcurrency) return false;
+    if (this.#leases === undefined) {
+      this.#leases = new Map();
+      for (const number of state.leases.values(within(queue, digits(state.context.time + 1))))
+        this.take(rowAt(state, number));
+    }
+    return (this.#leases.get(key) ?? 0) >= keyConcurrency;
+  }
+
+  take({ key }: Row): void {
+    this.#leases?.set(key, (this.#leases.get(key) ?? 0) + 1);
+  }
+}
+
 /** Picks jobs while there is room. @param start - returns a job that has become ready by it */
 function startJobs(write: Write, terms: Terms, hasRoom: () => boolean, start: (row: Row) => Row | undefined): void {
   const { state, now } = write;
   const { queue, limits } = terms;
   const { concurrency = Infinity, keyConcurrency = 1 } = limits;
   const tally = write.tally(queue);
+  const slots = new KeySlots(state, terms);
   tally.windowMs = limits.rate?.windowMs;
   if (tally.keyConcurrency !== keyConcurrency) {
     tally.keyConcurrency = keyConcurrency;
@@ -58,7 +89,9 @@ function startJobs(write: Write, terms: Terms, hasRoom: () => boolean, start: (r
   for (const number of state.leases.values(within(queue))) {
     const row = rowAt(state, number);
     if (row.at! > now || !hasRoom()) break;
-    if (lostInMs(state, terms, row) === 0) start(row);
+    if (lostInMs(state, terms, row, slots) > 0) continue;
+    slots.take(row);
+    start(row);
   }
   for (let left = MAX_BATCH, row; left > 0 && (row = firstOverThrottled(state, terms)); left--)
     write.move(row, 'waiting', now);
@@ -69,7 +102,11 @@ function startJobs(write: Write, terms: Terms, hasRoom: () => boolean, start: (r
     if (row === undefined) return;
     const delayMs = keyWaitMs(state, terms, row);
     priority = row.priority;
-    if (delayMs === 0) {
+    if (slots.isFull(row)) {
+      write.move(row, 'waiting', now + CROWDED_MS);
+      postponed++;
+    } else if (delayMs === 0) {
+      slots.take(row);
       priority = Math.max(priority, start(row)?.priority ?? priority);
     } else {
       write.throttle(row, now + delayMs);
@@ -96,10 +133,11 @@ export function nextInMs(state: Readable, terms: Terms): number | null {
   const { time } = state.context;
   const tally = tallyOf(state, queue);
   if (tally.isPaused) return null;
+  const slots = new KeySlots(state, terms);
   let soonest = Infinity;
   for (const number of state.leases.values(within(queue))) {
     const row = rowAt(state, number);
-    soonest = Math.min(soonest, row.at! > time ? row.at! - time : lostInMs(state, terms, row));
+    soonest = Math.min(soonest, row.at! > time ? row.at! - time : lostInMs(state, terms, row, slots));
     if (soonest === 0 || row.at! > time) break;
   }
   if (tally.waiting > 0 && tally.running < concurrency) {
@@ -120,9 +158,9 @@ export function stallsOf(state: Readable, queue: string): JobStalls {
 }
 
 /** When a job whose lease has ended can start again. */
-function lostInMs(state: Readable, terms: Terms, row: Row): number {
+function lostInMs(state: Readable, terms: Terms, row: Row, slots: KeySlots): number {
   const graceMs = row.at! <= terms.ledSince ? terms.ledSince + GRACE_MS - state.context.time : 0;
-  return Math.max(graceMs, keyWaitMs(state, terms, row));
+  return Math.max(graceMs, keyWaitMs(state, terms, row), slots.isFull(row) ? CROWDED_MS : 0);
 }
 
 function keyWaitMs(state: Readable, { queue, limits }: Terms, { key }: Row): number {

@@ -29,7 +29,14 @@ const OLD_LEADER_MS = 1000;
 /** The engine whose queues are a replicated state. */
 export class EmbeddedEngine implements Seam.JobEngine {
   readonly name = 'the embedded engine';
-  readonly caps = { wakes: true, transactions: false, exactMaxJobs: true, keyTokens: true, maxDelay: true };
+  readonly caps = {
+    wakes: true,
+    transactions: false,
+    exactMaxJobs: true,
+    keyTokens: true,
+    roundTrips: true,
+    maxDelay: true,
+  };
   readonly roomBytes: number | undefined;
   readonly #answerBytes: number | undefined;
   readonly #access: JobsAccess;

@@ -1,5 +1,6 @@
 import { checkNumber } from '../../../base/core/options.js';
 import { defineState } from '../../../replication/state/define.js';
+import { isDistinct } from '../engine-parts.js';
 import { MAX_BATCH } from '../engine.js';
 import type {
   CancelMode,
@@ -137,7 +138,7 @@ function upsertJob(write: Write, job: UpsertedJob): Row | null {
   const { state } = write;
   if (state.numbers.has(named(job.queue, job.id))) return null;
   const last = firstRow(state, state.lines, { ...within(named(job.queue, job.key!)), reverse: true });
-  if (last?.parent !== null || last.children > 0) {
+  if (last?.parent !== null || last.children > 0 || isDistinct(last.token, state.meta.get(last.number))) {
     write.add(job);
     return null;
   }

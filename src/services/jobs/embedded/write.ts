@@ -115,7 +115,6 @@ export class Write {
     this.#leaveIndex(row);
     this.#setText('input', row.number, input);
     this.#setText('meta', row.number, meta);
-    this.#deleteText('checkpoint', row.number);
     const replaced = { ...row, priority, runAt: dueAtOf(job, this.now, row.addedAt), at: null };
     // Past its maximum delay, a ready job keeps its turn. Otherwise a backlog would starve it.
     if (row.at !== null && row.at <= this.now && replaced.runAt < this.now) this.move(replaced, 'waiting', row.at);
@@ -282,14 +281,43 @@ export class Write {
   }
 
   #childEnded(parent: Row): void {
-    if (--parent.openChildren > 0 || !isOpen(parent)) return this.state.rows.set(parent.number, pack(parent));
-    parent.runAt = this.now;
-    this.#enqueue(parent);
+    if (--parent.openChildren === 0) parent.runAt = this.now;
+    if (parent.openChildren === 0 && isOpen(parent)) this.#enqueue(parent);
+    else this.state.rows.set(parent.number, pack(parent));
   }
 
   /** Makes a dead job wait again. */
   revive(row: Row): void {
-    Object.assign(row, { claim: null, attempts: 0, runAt: row.openChildren > 0 ? null : this.now });
+    const runAt = row.attempts === 0 ? Math.max(row.runAt ?? 0, this.now) : this.now;
+    Object.assign(row, { claim: null, attempts: 0, runAt: row.openChildren > 0 ? null : runAt });
+    this.#enqueueLast(row);
+    this.#reopenParent(row);
+    // An ancestor that stayed ahead in the same key would wait for this job forever.
+    for (let above = this.#parentOf(row); above !== undefined; above = this.#parentOf(above)) {
+      if (above.state !== 'waiting' || !isInLine(above) || above.queue !== row.queue || above.key !== row.key) continue;
+      this.state.lines.delete(placeInLine(above));
+      this.#enqueueLast(above);
+    }
+  }
+
+  #parentOf({ parent }: Row): Row | undefined {
+    return parent !== null && this.state.rows.has(parent[0]) ? rowAt(this.state, parent[0]) : undefined;
+  }
+
+  /** Makes a parent wait for a revived child. One that holds a key does not, since the child may need that key. */
+  #reopenParent(child: Row): void {
+    const parent = this.#parentOf(child);
+    if (parent === undefined || parent.state === 'running' || parent.state === 'done') return;
+    if (parent.state === 'waiting' && parent.key !== null && !isInLine(parent)) return;
+    this.growth -= bytesOfChild(this.state.children.get([...child.parent!])!);
+    this.state.children.delete([...child.parent!]);
+    parent.openChildren++;
+    parent.runAt = null;
+    if (parent.state === 'waiting') this.move(parent, 'waiting', null);
+    else this.state.rows.set(parent.number, pack(parent));
+  }
+
+  #enqueueLast(row: Row): void {
     this.move(row, 'waiting', null);
     row.order = ++this.#sequence;
     this.#enqueue(row);

@@ -51,6 +51,7 @@ export class RedisJobEngine implements Seam.JobEngine {
     transactions: false,
     exactMaxJobs: true,
     keyTokens: true,
+    roundTrips: true,
     maxDelay: true,
     takesHistory: true,
   };

@@ -1,3 +1,5 @@
+import { CROWDED_MS } from '../engine-parts.js';
+
 /** Lua, after `LAYOUT`: how jobs enter, move up in their keys, start and finish. */
 export const FLOW = String.raw`
 local function next_order()
@@ -63,9 +65,37 @@ local function enter(job)
   announce('ready', job.queue)
 end
 
+local function parent_of(job)
+  local parent = job.parent_id and load_job(job.parent_queue, job.parent_id)
+  return parent and parent.group == job.parent_group and parent
+end
+
+-- Makes a parent wait for a retried child. One that holds a key does not, since the child may need that key.
+local function reopen_parent(job)
+  local parent = parent_of(job)
+  if not parent or parent.state == 'running' or parent.state == 'done' then return end
+  if parent.state == 'waiting' and parent.key and parent.has_started then return end
+  set(TEXTS, text_field(parent, job.child_index), nil)
+  parent.open_children, parent.run_at = parent.open_children + 1, nil
+  save_job(parent)
+end
+
+-- An ancestor that stayed ahead in the same key would wait for the job forever.
+local function move_ancestors_behind(job)
+  local above = parent_of(job)
+  while above do
+    if above.state == 'waiting' and not above.has_started and above.queue == job.queue and above.key == job.key then
+      above.order, above.hold, above.hold_level, above.free_since = next_order(), nil, nil, nil
+      save_job(above)
+      move_up(job.queue, job.key, 1)
+    end
+    above = parent_of(above)
+  end
+end
+
 local function tell_parent(job, state)
-  local parent = load_job(job.parent_queue, job.parent_id)
-  if not parent or parent.group ~= job.parent_group then return end
+  local parent = parent_of(job)
+  if not parent then return end
   local outcome = state ~= 'removed' and text_of(job, 'outcome')
   local field = text_field(parent, job.child_index)
   local is_first_end = not get(TEXTS, field)
@@ -92,7 +122,7 @@ local function finish(job, state)
     if job.has_started then add_started(job, -1) end
     move_up(job.queue, job.key, 1)
   end
-  if job.parent_id then tell_parent(job, state) end
+  tell_parent(job, state)
   announce('ready', job.queue)
   announce('finished', job.queue)
 end
@@ -194,10 +224,31 @@ local function lease(job, ttl)
   job.lease_until, job.hold, job.hold_level = now + ttl, nil, nil
 end
 
+local function count_lease(claim, key)
+  if key and claim.leases then claim.leases[key] = (claim.leases[key] or 0) + 1 end
+end
+
+-- Whether a lowered keyConcurrency leaves no slot for a started job. Leases are counted only once a key is over its limit.
+local function is_key_full(claim, key)
+  if started_of(claim.queue, key) <= claim.key_concurrency then return false end
+  if not claim.leases then
+    claim.leases = {}
+    for _, turn in ipairs(range(TURNS, within(claim.queue, 'lease'), -1, digits(now + 1))) do
+      count_lease(claim, read_job(claim.queue, id_of_turn(turn)).key)
+    end
+  end
+  return (claim.leases[key] or 0) >= claim.key_concurrency
+end
+
 -- Starts a job, or holds it if its key has no room. Returns the job that has moved up behind it.
 local function offer(claim, id)
   local job = load_job(claim.queue, id)
   local was_lost, leaves_line = job.state == 'running', job.key and not job.has_started
+  if job.key and job.has_started and is_key_full(claim, job.key) then
+    local later = now + ${CROWDED_MS}
+    if was_lost then claim.lost_again_at = later else job.free_since = later end
+    return save_job(job)
+  end
   if leaves_line then admit(job, claim.key_concurrency) end
   if job.key and not job.hold then
     local bucket = load_bucket(job.queue, '+' .. job.key, claim.key_rate)
@@ -207,6 +258,7 @@ local function offer(claim, id)
   if job.hold then return save_job(job) end
 
   take_from(claim.bucket)
+  count_lease(claim, job.key)
   job.state, job.claim, job.has_started = 'running', claim.id, true
   job.attempts, job.token = job.attempts + 1, next_token(job)
   lease(job, claim.ttl)
@@ -252,7 +304,7 @@ end
 
 local function next_in(claim)
   local queue = claim.queue
-  local at = math.min(first_turn(queue, 'lease'), first_turn(queue, 'throttled') - claim.key_rate.slack)
+  local at = math.min(claim.lost_again_at or first_turn(queue, 'lease'), first_turn(queue, 'throttled') - claim.key_rate.slack)
   if first_turn(queue, 'crowded') < claim.key_concurrency or over_throttled(claim, 1)[1] then at = now end
   if claim.room > 0 then
     for _, since in ranks(queue) do

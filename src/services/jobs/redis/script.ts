@@ -1,3 +1,4 @@
+import { OWN_ID } from '../engine-parts.js';
 import { BUFFER } from './buffer.js';
 import { FLOW } from './flow.js';
 import { LAYOUT } from './layout.js';
@@ -109,18 +110,18 @@ function operations.add_moved()
   end)
 end
 
--- The id of the last unstarted job of a key, unless that job belongs to a tree.
+-- The id of the last unstarted job of a key, unless that job belongs to a tree, has ever run or has its own id.
 local function replaceable_of(queue, key)
   local last = range_before(STATES, line_prefix(queue, key), 1)[1]
   local job = last and read_job(queue, id_after_group(last))
-  return job and job.children == 0 and not job.parent_id and job.id
+  if not job or job.children > 0 or job.parent_id or job.token > 0 then return nil end
+  return not string.find(text_of(job, 'meta'), '${OWN_ID}', 1, true) and job.id
 end
 
 local function overwrite(job, new, max_delay)
   job.priority, job.run_at = new.priority, math.min(new.run_at, job.added_at + max_delay)
   set_text(job, 'input', new.input)
   set_text(job, 'meta', new.meta)
-  clear_text(job, 'checkpoint')
   save_job(job)
   announce('ready', job.queue)
 end
@@ -222,8 +223,11 @@ function operations.retry()
   return each_job(text(), function(job)
     if job.state ~= 'dead' then return false end
     job.finished_at, job.has_started, job.free_since, job.claim = nil, nil, nil, nil
-    job.run_at = job.run_at and now -- a cancelled parent may still wait for children
+    -- A parent that still waits for children has no time.
+    job.run_at = job.run_at and (job.attempts == 0 and math.max(job.run_at, now) or now)
     enter(job)
+    reopen_parent(job)
+    if job.key then move_ancestors_behind(job) end
     return true
   end)
 end

@@ -1,12 +1,12 @@
 /** Changes of existing jobs. Each function runs in a transaction, except `renew`. */
 import type { Columns } from '../../../io/sql/session.js';
-import { joined, raw, sql, textOrNull } from '../../../io/sql/template.js';
+import { joined, numberOrNull, raw, sql, textOrNull } from '../../../io/sql/template.js';
 import { MARKS } from '../engine-parts.js';
 import { CANCELLED_OUTCOME, type CancelMode, type ChildOutcome, type Settlement } from '../engine.js';
 import { entering, resize } from './add.js';
 import { IS_MARKED, type Entry } from './rows.js';
 import type { JobChange, Session } from './session.js';
-import { DEAD, DONE, HELD, LATER, movementOf, placeOf, READY, RUNNING, STAGES, within } from './tables.js';
+import { DEAD, DONE, HELD, LATER, movementOf, placeOf, READY, RUNNING, STAGES, STARTED, within } from './tables.js';
 
 /** The answer for each job, and the queues whose parents may be due now. */
 export interface Changed<Answer = boolean> {
@@ -125,20 +125,79 @@ const KEPT =
   raw(`queue, job_key, line, stage, tier, moment, run_at, priority, added_at, token, children, family, parent,
   input, meta, progress, checkpoint, outcome`);
 
-/** Only an inserted row gets a new `seq`, which puts it last in its key. So each job is copied, and the old row makes way for its path. */
 export async function retry(session: Session, queue: string, ids: readonly string[]): Promise<Changed> {
   await session.lockQueue(queue, 'wait');
   const entries = await lockJobs(session, queue, ids);
   const isDead = (entry: Entry | undefined): entry is Entry => entry?.stage === DEAD;
   const dead = entries.filter(isDead);
   const now = await session.time();
+  const ancestors = await lockAncestors(session, dead);
+  const parentOf = ({ parent }: Entry) => (parent === null ? undefined : ancestors.get(parent[2]));
+  for (const parent of ancestors.values())
+    await reopen(
+      session,
+      parent,
+      dead.filter((child) => parentOf(child) === parent),
+      now,
+    );
   const keys = await session.reread(dead, raw('seq, job_key'));
-  const changes = dead.map(({ seq, path, priority, runAt }, at) => {
-    // A cancelled parent may still have unfinished children.
-    const job = { key: textOrNull(keys[at]!['job_key']), priority, runAt: runAt === null ? null : now };
+  const requeued = new Map<number, Entry>();
+  for (const [at, entry] of dead.entries()) {
+    const key = textOrNull(keys[at]!['job_key']);
+    const line = key === null ? null : within(queue, key);
+    requeued.set(entry.seq, { ...entry, line, standing: LATER });
+    // An ancestor that stayed ahead in the same key would wait for this job forever.
+    for (let above = parentOf(entry); above !== undefined && line !== null; above = parentOf(above)) {
+      const current = requeued.get(above.seq) ?? above;
+      if (current.line !== line || current.standing === STARTED) continue;
+      requeued.delete(above.seq);
+      requeued.set(above.seq, current);
+    }
+  }
+  await requeue(session, queue, [...requeued.values()], now);
+  await resize(
+    session,
+    dead.map(() => queue),
+    1,
+  );
+  return { answers: entries.map(isDead), parentQueues: new Set() };
+}
+
+/** Locks the ancestors of jobs, and their queues, whose notes could free them. Returns them by `family`. */
+async function lockAncestors(session: Session, jobs: readonly Entry[]): Promise<Map<string | null, Entry>> {
+  const parents = jobs.flatMap(({ parent }) => (parent === null ? [] : [parent]));
+  if (parents.length === 0) return new Map();
+  for (const queue of new Set(parents.map(([queue]) => queue))) await session.lockQueue(queue, 'wait');
+  const found = await session.find([...new Set(parents.map(([queue, id]) => within(queue, id)))], 'wait');
+  const ancestors = await lockAncestors(session, [...found.values()]);
+  for (const entry of found.values()) ancestors.set(entry.family, entry);
+  return ancestors;
+}
+
+/** Makes a parent wait for retried children. One that holds a key does not, since they may need that key. */
+async function reopen(session: Session, parent: Entry, children: readonly Entry[], now: number): Promise<void> {
+  const { seq, stage, line, standing, family } = parent;
+  if (children.length === 0 || stage === RUNNING || stage === DONE || (line !== null && standing === STARTED)) return;
+  await session.each(
+    children.map((child) => child.parent![3]),
+    (places) => sql`UPDATE ${session.table('children', 'PRIMARY')} SET state = NULL, outcome = NULL
+      WHERE family = ${family} AND place IN (${places})`,
+  );
+  if (stage === DEAD) await session.update([{ seq, run_at: null }]);
+  else await reschedule(session, children[0]!.parent![0], [{ entry: { ...parent, runAt: null } }], now);
+}
+
+/** Only an inserted row gets a new `seq`, which puts it last in its key. So each job is copied, and the old row makes way for its path. */
+async function requeue(session: Session, queue: string, jobs: readonly Entry[], now: number): Promise<void> {
+  const rows = await session.reread(jobs, raw('seq, job_key, attempts, run_at'));
+  const changes = jobs.map(({ seq, path, priority }, at) => {
+    const { job_key: key, attempts, run_at: stored } = rows[at]!;
+    const dueAt = Number(attempts) === 0 ? Math.max(Number(stored), now) : now;
+    // A parent that still waits for children has no time.
+    const job = { key: textOrNull(key), priority, runAt: numberOrNull(stored) === null ? null : dueAt };
     return { seq, path: `/${path}`, standing: LATER, ...entering(queue, job, now) };
   });
-  const seqs = dead.map(({ seq }) => seq);
+  const seqs = jobs.map(({ seq }) => seq);
   await session.update(changes);
   await session.each(seqs, (part) => {
     const order = joined(
@@ -153,12 +212,6 @@ export async function retry(session: Session, queue: string, ids: readonly strin
     'notes',
     changes.flatMap(({ line }) => (line === null ? [] : { queue, line, moment: 0 })),
   );
-  await resize(
-    session,
-    seqs.map(() => queue),
-    1,
-  );
-  return { answers: entries.map(isDead), parentQueues: new Set() };
 }
 
 export async function remove(session: Session, queue: string, ids: readonly string[]): Promise<Changed> {

@@ -1,6 +1,7 @@
+import { CROWDED_MS } from '../engine-parts.js';
 import { MAX_ANSWER_BYTES, MAX_BATCH, type Claim, type JobLimits } from '../engine.js';
 import { Buckets } from './buckets.js';
-import { firstHeld, firstNotes, frontsOf, laterOf, readNotes } from './notes.js';
+import { firstHeld, firstNotes, frontsOf, laterOf, readNotes, type Front } from './notes.js';
 import { ENTRY, type Entry } from './rows.js';
 import type { JobChange, Session } from './session.js';
 import { numberOrNull, raw, sql, type Sql } from '../../../io/sql/template.js';
@@ -168,10 +169,12 @@ class Turn {
   readonly #drawn = new Map<number, number>();
   /** The keys whose next job was held. */
   readonly #noted = new Set<string>();
+  /** The free slots of keys that have more started jobs than a lowered `keyConcurrency` allows. */
+  readonly #keySlots = new Map<string | null, number>();
   /** How many more may run. */
   #places: number;
   #bytes = 0;
-  /** How long the first lost job must wait for the rate of its key. */
+  /** How long the first lost job must wait for the limits of its key. */
   #lostWaitMs = Infinity;
 
   constructor(session: Session, queue: string, claim: Claim, { now, running }: Outlook) {
@@ -188,11 +191,28 @@ class Turn {
     return this.#bytes > MAX_ANSWER_BYTES || this.#buckets.waitMs > 0 ? 0 : this.#claim.maxJobs - this.#taken.length;
   }
 
+  /** Reads the fronts of the keys of some jobs, and counts the free slots of the keys that are over their limit. */
+  async #readFronts(entries: readonly Entry[]): Promise<Map<string, Front>> {
+    const [session, { keyConcurrency = 1 }] = [this.#session, this.#claim.limits];
+    const fronts = await frontsOf(session, linesOf(entries));
+    const crowded = [...fronts.keys()].filter((line) => fronts.get(line)!.started > keyConcurrency);
+    // Claims must take turns to count. This one has locked jobs, so waiting for the queue could deadlock.
+    const isLocked = crowded.length > 0 && (await session.lockQueue(this.#queue, 'skip'));
+    for (const [line, { leases }] of await frontsOf(session, crowded))
+      this.#keySlots.set(line, isLocked ? keyConcurrency - leases.filter((end) => end > this.#now).length : 0);
+    return fronts;
+  }
+
+  #isKeyFull({ line, standing }: Entry): boolean {
+    return standing === STARTED && (this.#keySlots.get(line) ?? 1) <= 0;
+  }
+
   /** Takes jobs whose lease has run out. They have their place already. */
   async takeLost(lost: readonly Entry[]): Promise<void> {
     await this.#buckets.read(linesOf(lost));
+    await this.#readFronts(lost);
     for (const entry of lost) {
-      const waitMs = this.#buckets.waitMsOf(entry.line);
+      const waitMs = this.#isKeyFull(entry) ? CROWDED_MS : this.#buckets.waitMsOf(entry.line);
       if (waitMs === 0 && this.#room > 0) this.#take(entry);
       else this.#lostWaitMs = Math.min(this.#lostWaitMs, waitMs);
     }
@@ -208,7 +228,7 @@ class Turn {
       session.first(limit, session.inStage(session.sized, this.#queue, READY), 'skip'),
     );
     const fresh = linesOf(ready.filter(({ standing }) => standing !== STARTED));
-    const fronts = await frontsOf(session, fresh);
+    const fronts = await this.#readFronts(ready);
     const depth = Math.min(keyConcurrency, limit) - 1;
     const later = await laterOf(session, depth > 0 ? fresh : [], depth, session.sized);
     await this.#buckets.read(linesOf(ready));
@@ -216,6 +236,11 @@ class Turn {
     while (ready.length > 0 && Math.min(this.#room, this.#places) > 0) {
       const entry = ready.shift()!;
       const { seq, line } = entry;
+      if (this.#isKeyFull(entry)) {
+        this.#changes.push({ seq, stage: DELAYED, tier: 0, moment: this.#now + CROWDED_MS });
+        isAnyPutOff = true;
+        continue;
+      }
       const front = line === null || entry.standing === STARTED ? undefined : fronts.get(line)!;
       const waitMs = this.#buckets.waitMsOf(line);
       const isHeld = front !== undefined && front.started >= keyConcurrency;
@@ -254,6 +279,8 @@ class Turn {
   }
 
   #take(entry: Entry): void {
+    const slots = this.#keySlots.get(entry.line);
+    if (slots !== undefined) this.#keySlots.set(entry.line, slots - 1);
     this.#starts.push(entry);
     this.#buckets.charge(entry.line);
     this.#taken.push(entry);

@@ -7,7 +7,7 @@ import { MAX_BATCH } from '../engine.js';
 import { ENTRY, entryOf, type Entry } from './rows.js';
 import type { Session } from './session.js';
 import { joined, raw, sql, textOf, textOrNull, type Sql } from '../../../io/sql/template.js';
-import { DELAYED, HELD, LATER, NEXT, PARENT, placeOf, READY, STARTED } from './tables.js';
+import { DELAYED, HELD, LATER, NEXT, PARENT, placeOf, READY, RUNNING, STARTED } from './tables.js';
 
 /**
  * A query for the first notes of a queue. The `moment` of a note is when a job left its key. For a job that joins it is
@@ -92,17 +92,24 @@ async function freeLines(session: Session, lines: ReadonlyMap<string, number>, k
   return changes;
 }
 
-/** How many jobs of each key have started and not finished, and its next one if that was chosen. */
-export async function frontsOf(
-  session: Session,
-  lines: readonly string[],
-): Promise<Map<string, { started: number; next?: Entry }>> {
+/** The front of a key. */
+export interface Front {
+  /** How many jobs have started and not finished. */
+  started: number;
+  /** When the lease of each running job ends. */
+  readonly leases: number[];
+  /** The next job, if it was chosen. */
+  next?: Entry;
+}
+
+export async function frontsOf(session: Session, lines: readonly string[]): Promise<Map<string, Front>> {
   const found = await inLines(session, lines, 2 ** 31 - 1, (line) =>
     session.inLine(ENTRY, line, sql`standing > ${LATER}`),
   );
-  const fronts = new Map<string, { started: number; next?: Entry }>(lines.map((line) => [line, { started: 0 }]));
+  const fronts = new Map<string, Front>(lines.map((line) => [line, { started: 0, leases: [] }]));
   for (const entry of found) {
     const front = fronts.get(entry.line!)!;
+    if (entry.stage === RUNNING) front.leases.push(entry.moment);
     if (entry.standing === STARTED) front.started++;
     else front.next = entry;
   }

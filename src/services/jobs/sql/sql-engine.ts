@@ -57,6 +57,7 @@ export class SqlEngine implements Seam.JobEngine {
       transactions: true,
       exactMaxJobs: dialect === 'sqlite',
       keyTokens: true,
+      roundTrips: true,
       maxDelay: true,
       takesHistory: true,
     };

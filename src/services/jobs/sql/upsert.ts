@@ -1,6 +1,6 @@
-import { sql } from '../../../io/sql/template.js';
+import { sql, textOf } from '../../../io/sql/template.js';
 import type { NewJob, UpsertedJob } from '../engine.js';
-import { dueAtOf } from '../engine-parts.js';
+import { dueAtOf, isDistinct } from '../engine-parts.js';
 import { reschedule } from './changes.js';
 import { frontsOf, inLines } from './notes.js';
 import { ENTRY, entryOf, type Entry } from './rows.js';
@@ -36,13 +36,13 @@ export async function upsert(
   const now = await session.time();
   const changes = Array.from(replacements, ([entry, job]) => ({
     entry: { ...entry, priority: job.priority, runAt: dueAtOf(job, now, entry.addedAt) },
-    columns: { input: job.input, meta: job.meta, checkpoint: null },
+    columns: { input: job.input, meta: job.meta },
   }));
   await reschedule(session, queue, changes, now);
   return { ids, additions: [...additions.values()] };
 }
 
-/** Locks the last unstarted job of each key, and gives those that have neither a parent nor children. */
+/** Locks the last unstarted job of each key, and gives those that may stand for another job. */
 async function replaceableIn(session: Session, lines: readonly string[]): Promise<Map<string, Replaceable>> {
   const later = await inLines(session, lines, 1, (line) =>
     session.inLine(ENTRY, line, sql`standing <= ${LATER}`, 'DESC'),
@@ -54,8 +54,10 @@ async function replaceableIn(session: Session, lines: readonly string[]): Promis
   );
   const last = [...later, ...[...fronts.values()].flatMap(({ next }) => next ?? [])];
   // A claim without limits needs no lock of the queue, so it may have started one since.
-  const rows = await session.reread(last, sql`${ENTRY}, added_at`, 'wait');
-  const locked = rows.map((row) => ({ ...entryOf(row), addedAt: Number(row['added_at']) }));
+  const rows = await session.reread(last, sql`${ENTRY}, added_at, token, meta`, 'wait');
+  const locked = rows
+    .filter((row) => !isDistinct(Number(row['token']), textOf(row['meta'])))
+    .map((row) => ({ ...entryOf(row), addedAt: Number(row['added_at']) }));
   const free = locked.filter(({ standing, parent, family }) => standing !== STARTED && (parent ?? family) === null);
   return new Map(free.map((entry) => [entry.line!, entry]));
 }

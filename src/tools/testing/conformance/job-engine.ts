@@ -12,6 +12,7 @@ import { modelCases } from './job-model.js';
 import { operatingCases } from './job-operating.js';
 import { raceCases } from './job-races.js';
 import { repeatCases } from './job-repeats.js';
+import { roundTripCases } from './job-round-trips.js';
 
 /** How {@link jobEngineCases} makes engines. */
 export interface JobEngineSetup {
@@ -28,7 +29,7 @@ export interface JobEngineSetup {
 
 /**
  * Returns the conformance cases that every `JobEngine` must pass, for any test runner. They need a healthy server, and
- * do not delete their queues. The cases of an optional method are skipped if the engine lacks that method.
+ * do not delete their queues. The cases of an optional method or capability are skipped if the engine lacks it.
  *
  * @throws InvalidOptionError
  */
@@ -55,6 +56,7 @@ export function jobEngineCases(setup: JobEngineSetup): readonly ConformanceCase[
     raceCases,
     repeatCases,
     featureCases,
+    roundTripCases,
     modelCases,
     handlerCases,
   ].flatMap((cases) => cases(test, waiting.clock));

@@ -53,8 +53,8 @@ function upserting(test: FeatureTest): ConformanceCase[] {
       await b.add(...ofKey('a'));
       await b.settle(await b.next('a'), { type: 'dead', checkpoint: 'half' });
       await engine.retry(b.queue, ['a']);
-      await engine.upsert(b.queue, upserted(b, 'replace', 'b'));
-      await b.has('a', { input: 'b', checkpoint: null });
+      const [id] = await engine.upsert(b.queue, upserted(b, 'replace', 'b'));
+      await b.has(id!, { input: 'b', checkpoint: null });
     }),
     test('upsert', 'delays a replaced job by at most maxDelayMs, and then keeps its turn', async (b, engine) => {
       skipUnless(engine.caps.maxDelay === true, 'maxDelay');

@@ -26,7 +26,7 @@ interface Expected {
   held?: Held | undefined;
   isLost?: boolean;
   mark?: CancelMode | undefined;
-  endedAs?: ChildOutcome['state'];
+  endedAs?: ChildOutcome['state'] | undefined;
 }
 
 const isOpen = ({ state }: Expected): boolean => state === 'waiting' || state === 'running';
@@ -115,7 +115,8 @@ class Model {
     const last = this.#in('waiting')
       .filter(({ key, held }) => key === job.key && held === undefined)
       .at(-1);
-    const target = last?.isChild === false && last.children.length === 0 ? last : job;
+    const isDistinct = engine.caps.roundTrips === true && this.#starts.some(({ id }) => id === last?.id);
+    const target = last?.isChild === false && last.children.length === 0 && !isDistinct ? last : job;
     same(`upserting ${job.id}`, await engine.upsert(queue, [{ ...this.#newJob(job), ifWaiting: 'replace' }]), [
       target.id,
     ]);
@@ -208,7 +209,23 @@ class Model {
     const job = this.#pick(this.#in('dead'));
     if (job === undefined) return;
     same(`retrying ${job.id}`, await this.#b.engine.retry(this.#b.queue, [job.id]), [true]);
-    Object.assign(job, { state: 'waiting', attempts: 0, held: undefined, isDelayed: false });
+    const { roundTrips = false } = this.#b.engine.caps;
+    job.isDelayed &&= roundTrips && job.attempts === 0;
+    Object.assign(job, { state: 'waiting', attempts: 0, held: undefined });
+    this.#moveLast(job);
+    if (!roundTrips) return;
+    const parentOf = (child: Expected) => this.#jobs.find(({ children }) => children.includes(child));
+    const mayWait = ({ state, key, held }: Expected) => state === 'waiting' && (key === null || held === undefined);
+    const parent = parentOf(job);
+    if (parent !== undefined && (parent.state === 'dead' || mayWait(parent))) {
+      job.endedAs = undefined;
+      parent.isDelayed = false;
+    }
+    for (let above = parent; above !== undefined; above = parentOf(above))
+      if (mayWait(above) && above.key === job.key) this.#moveLast(above);
+  }
+
+  #moveLast(job: Expected): void {
     this.#jobs = [...this.#jobs.filter((other) => other !== job), job];
   }
 
