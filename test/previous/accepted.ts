@@ -15,6 +15,22 @@ export interface Accepted {
 /** A failure that fits none of the reasons is a break: fix the source. */
 export const ACCEPTED: readonly Accepted[] = [
   {
+    reason: 'corrected wrong result',
+    change:
+      'A parent waits for a retried child, and a lowered keyConcurrency holds: see job-round-trips.ts of the kit.',
+    tests: {
+      'services/jobs/redis/twin.system.test.ts': ['Redis answers random calls as the model does'],
+      'services/jobs/embedded/conformance.test.ts': [
+        'memoryJobs answers random calls with changing limits as the model does',
+      ],
+    },
+  },
+  {
+    reason: 'corrected wrong result',
+    change: 'ifWaiting does not overwrite a job that has its own id: see services/jobs/steering.test.ts.',
+    tests: { 'services/jobs/steering.test.ts': ['ifWaiting replaces in a full queue that refuses the add before it'] },
+  },
+  {
     reason: 'accepts more',
     change: 'Sagas and fences store a bigint.',
     tests: {
