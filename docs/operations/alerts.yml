@@ -168,6 +168,15 @@ groups:
           summary: A job in the queue {{ $labels.queue }} of {{ $labels.job }} has waited {{ $value | humanizeDuration }} for its key.
           description: quorate jobs check names the key, and quorate jobs list QUEUE --key KEY shows the job that holds it.
 
+      - alert: QuorateJobsStarved
+        expr: max by (job, queue) (max_over_time(quorate_jobs_starved_seconds[2m]) unless quorate_jobs_paused == 1) > 1800
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: A job in the queue {{ $labels.queue }} of {{ $labels.job }} has been postponed for {{ $value | humanizeDuration }}.
+          description: quorate jobs check names the job and the cause.
+
       - alert: QuorateJobsScheduleOverdue
         expr: max by (job, queue) (quorate_jobs_schedule_overdue_seconds) > 0
         for: 5m

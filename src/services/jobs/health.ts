@@ -1,9 +1,9 @@
 import { isQuorateError } from '../../base/core/errors.js';
 import { inRounds } from '../engine-client/operate.js';
-import type { JobCounts, JobEngine } from './engine.js';
+import { MAX_BATCH, type JobCounts, type JobEngine, type NewJob } from './engine.js';
 import type { Link } from './link.js';
 import type { QueueRules } from './rules.js';
-import type { JobInfo } from './values.js';
+import { decode, outcomeOf, type JobInfo, type Meta } from './values.js';
 
 /** Whether the work of a queue advances. Times are in milliseconds, by the clock of the engine. */
 export interface QueueHealth {
@@ -16,6 +16,16 @@ export interface QueueHealth {
   readonly unattendedMs: number;
   /** The key whose next job has waited longest behind a job that runs or waits for a retry; `null` if none waits. */
   readonly blockedKey: { readonly key: string; readonly waitMs: number } | null;
+  /**
+   * The job that has been postponed longest beyond its first delay, if there is one: by a `debounce` without
+   * `maxDelayMs`, by repeated `RetryLaterError`s, or by a delayed job ahead of it in its `key`. Short times are normal.
+   * Only the first 10,000 waiting jobs are examined, or fewer if they are large.
+   */
+  readonly starved?: {
+    readonly id: string;
+    readonly reason: 'debounce' | 'retry-later' | 'key';
+    readonly waitMs: number;
+  };
 }
 
 /**
@@ -38,8 +48,9 @@ export async function ifSupported<Answer>(answer: Promise<Answer> | undefined): 
 export async function healthOf(
   engine: JobEngine,
   queue: string,
-  { waiting, running, oldestMs, isPaused }: JobCounts,
+  { waiting, running, delayed, oldestMs, isPaused }: JobCounts,
   signal: AbortSignal,
+  maxPages = 10,
 ): Promise<QueueHealth> {
   const stalls = waiting + running === 0 ? undefined : await ifSupported(engine.stalls?.(queue, { signal }));
   const idleMs = running === 0 ? oldestMs : 0;
@@ -53,7 +64,44 @@ export async function healthOf(
     const [newest] = (await engine.list(queue, { state, after: null, limit: 1 }, { signal })).jobs;
     if (newest && newest.attempts > 0) unattendedMs = Math.min(unattendedMs, Math.max(0, now - newest.finishedAt!));
   }
-  return { oldestDueMs: Math.max(oldestMs, expiredMs, blockedKey?.waitMs ?? 0), unattendedMs, blockedKey };
+  const oldestDueMs = Math.max(oldestMs, expiredMs, blockedKey?.waitMs ?? 0);
+  const starved = delayed > 0 && (await mostStarved(engine, queue, { now, maxPages, signal }));
+  return { oldestDueMs, unattendedMs, blockedKey, ...(starved && { starved }) };
+}
+
+/** Stores the delay of a debounce. Without it, a job that is replaced for an hour looks like one delayed by an hour. */
+export function asDebounce(job: NewJob): NewJob {
+  if (job.delayMs === 0) return job;
+  return { ...job, meta: JSON.stringify({ ...(decode(job.meta) as Meta | undefined), debounceMs: job.delayMs }) };
+}
+
+async function mostStarved(
+  engine: JobEngine,
+  queue: string,
+  { now, maxPages, signal }: { readonly now: number; readonly maxPages: number; readonly signal: AbortSignal },
+): Promise<QueueHealth['starved']> {
+  let worst: QueueHealth['starved'];
+  const note = (id: string, reason: NonNullable<typeof worst>['reason'], since = now): void => {
+    if (now - since > (worst?.waitMs ?? 0)) worst = { id, reason, waitMs: now - since };
+  };
+  const delayedKeys = new Set<string | null>();
+  const page = { state: 'waiting' as const, after: null as string | null, limit: MAX_BATCH };
+  for (let count = 0; count < maxPages; count++) {
+    const { jobs, next } = await engine.list(queue, page, { signal });
+    for (const { id, key, runAt, addedAt, attempts, meta, outcome } of jobs) {
+      if (runAt === null) continue;
+      const { putOffUntil } = outcomeOf({ outcome });
+      if (putOffUntil !== undefined) note(id, 'retry-later', putOffUntil);
+      else if (key === null || attempts > 0) continue;
+      else if (runAt > now) {
+        delayedKeys.add(key);
+        note(id, 'debounce', addedAt + ((decode(meta) as Meta | undefined)?.debounceMs ?? Infinity));
+      } else if (delayedKeys.has(key)) note(id, 'key', runAt);
+    }
+    if (next === null) break;
+    page.after = next;
+  }
+  return worst;
 }
 
 /** See `Queue.whyWaiting`. It does not try again. */
@@ -68,12 +116,18 @@ export async function reasonsOf(
   const { isPaused } = await engine.counts(name, { signal });
   const { now = clock.wall(), isRateLimited } = (await ifSupported(engine.stalls?.(name, { signal }))) ?? {};
   const keys = [...new Set(waiting.flatMap(({ key }) => key ?? []))];
-  const fronts = await inRounds(keys, signal, (key) =>
-    ifSupported(engine.listKey?.(name, { key, after: null, limit: 1 }, { signal })),
-  );
-  const isBehind = ({ id, key, attempts }: JobInfo): boolean => {
+  const fronts = await inRounds(keys, signal, async (key) => {
+    const front = await ifSupported(engine.listKey?.(name, { key, after: null, limit: 1 }, { signal }));
+    if (front === undefined || front.started === 0 || front.next === null) return front;
+    return engine.listKey!(name, { key, after: null, limit: MAX_BATCH }, { signal });
+  });
+  const isBehind = ({ id, key, attempts, addedAt }: JobInfo): boolean => {
     const front = key === null || attempts > 0 ? undefined : fronts[keys.indexOf(key)];
-    return front?.jobs.some((next) => next.id !== id || front.started >= keyConcurrency) === true;
+    if (front === undefined) return false;
+    const place = front.jobs.findIndex((unstarted) => unstarted.id === id);
+    if (place >= 0) return place > 0 || front.started >= keyConcurrency;
+    // It is either beyond this page, or has started without using an attempt.
+    return front.next !== null && (front.started === 0 || front.jobs.every((other) => other.addedAt <= addedAt));
   };
   return jobs.map((job) => {
     if (job.state !== 'waiting') return null;

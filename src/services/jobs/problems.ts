@@ -8,6 +8,13 @@ import { readPage } from './schedules/stored.js';
 const MAX_UNATTENDED_MS = 30_000;
 const MAX_BLOCKED_MS = 60_000;
 const MAX_DUE_MS = 600_000;
+const MAX_STARVED_MS = 1_800_000;
+
+const STARVED_BY = {
+  debounce: 'a debounce; set maxDelayMs',
+  'retry-later': 'RetryLaterError; check what its handler waits for',
+  key: 'a delayed job of its key; give delayed jobs a key of their own',
+};
 
 /** How many schedules of a queue one look reads. Beyond them, only the index of due times is asked. */
 const MAX_SCANNED = 1000;
@@ -20,11 +27,11 @@ export interface QueueCounts extends JobCounts, Partial<QueueHealth> {
 }
 
 /** {@link QueueCounts} with all its fields. */
-export type QueueReport = Required<QueueCounts>;
+export type QueueReport = Required<Omit<QueueCounts, 'starved'>> & QueueHealth;
 
 /** A reason why the work of a queue does not advance. */
 export interface QueueProblem {
-  readonly reason: 'no-worker' | 'blocked-key' | 'overdue-schedule' | 'backlog';
+  readonly reason: 'no-worker' | 'blocked-key' | 'starved' | 'overdue-schedule' | 'backlog';
   /** What was found, and the remedy. */
   readonly message: string;
 }
@@ -33,7 +40,7 @@ export interface QueueProblem {
 export async function examineQueues(engine: JobEngine, signal: AbortSignal): Promise<QueueReport[]> {
   return inRounds(await engine.queues({ signal }), signal, async (name) => {
     const counts = await engine.counts(name, { signal });
-    const health = await healthOf(engine, name, counts, signal);
+    const health = await healthOf(engine, name, counts, signal, 1); // one page, since this is polled
     return { name, ...counts, ...health, overdueSchedule: mostOverdue(await scanSchedules(engine, name, signal)) };
   });
 }
@@ -62,7 +69,7 @@ export function problemsOf(report: QueueReport): QueueProblem[] {
   return [...problems, { reason: 'overdue-schedule', message: `${found}; ${remedy}` }];
 }
 
-function problemsOfJobs({ name, unattendedMs, blockedKey, oldestDueMs }: QueueReport): QueueProblem[] {
+function problemsOfJobs({ name, unattendedMs, blockedKey, starved, oldestDueMs }: QueueReport): QueueProblem[] {
   const problems: QueueProblem[] = [];
   if (unattendedMs > MAX_UNATTENDED_MS) {
     const found = `no worker has taken the due jobs of ${name} for ${durationText(unattendedMs)}`;
@@ -76,6 +83,10 @@ function problemsOfJobs({ name, unattendedMs, blockedKey, oldestDueMs }: QueueRe
   if (problems.length === 0 && oldestDueMs > MAX_DUE_MS) {
     const found = `a job of ${name} has been due for ${durationText(oldestDueMs)}`;
     problems.push({ reason: 'backlog', message: `${found}; add workers, or raise their concurrency or the limits` });
+  }
+  if (starved !== undefined && starved.waitMs > MAX_STARVED_MS) {
+    const found = `the job ${starved.id} of ${name} has been postponed for ${durationText(starved.waitMs)}`;
+    problems.push({ reason: 'starved', message: `${found} by ${STARVED_BY[starved.reason]}` });
   }
   return problems;
 }

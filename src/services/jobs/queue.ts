@@ -9,7 +9,7 @@ import { weightOfJob, type Adder } from './adder.js';
 import type { Answers } from './delivery.js';
 import { checkAll, draftOf, JOB_KEYS, type JobDraft, type JobOptions, type WithIsoTime } from './draft.js';
 import { MAX_BATCH, type JobCounts, type JobEngine, type JobPage, type JobState, type NewJob } from './engine.js';
-import { healthOf, reasonsOf, type QueueHealth, type WaitReason } from './health.js';
+import { asDebounce, healthOf, reasonsOf, type QueueHealth, type WaitReason } from './health.js';
 import type { Link } from './link.js';
 import { allIds, pageOf, pageOfKey } from './listing.js';
 import { OptionConflicts } from './option-conflicts.js';
@@ -184,7 +184,10 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
    *
    * @throws InvalidOptionError, ClosedError
    */
-  work(handler: (job: Job<Parsed>) => Result | PromiseLike<Result>, options: WorkerOptions = {}): Worker {
+  work(
+    handler: (job: Job<Parsed> & { readonly addedAt: number }) => Result | PromiseLike<Result>,
+    options: WorkerOptions = {},
+  ): Worker {
     this.#conflicts.noteWorker(this.#rules);
     return new Worker(this.#link, this.#rules, checkHandler('handler', handler) as (job: Job) => unknown, options);
   }
@@ -244,7 +247,7 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
 
   /**
    * Says what each of some jobs from `get` or `list` waits for; `null` for a job that is not waiting. It costs two
-   * requests, and one more for each key.
+   * requests, and one or two more for each key.
    */
   async whyWaiting(jobs: Iterable<JobInfo>, options?: CallOptions): Promise<(WaitReason | null)[]> {
     const list = checkList('jobs', jobs, 'jobs from get or list');
@@ -339,14 +342,16 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
 
   /**
    * Stores a schedule that adds one job for each slot (each time it is due), with the id `name@<ISO time>`. Call it in
-   * every replica at every start: an identical definition changes nothing, and an outdated one is ignored with a
-   * warning. This process takes part in running the schedule, and stays alive, until you close the returned `Schedule`
+   * every replica at every start: an identical definition changes nothing, and an outdated one waits, with a
+   * warning, until no running process has the stored one.
+   *
+   * This process takes part in running the schedule, and stays alive, until you close the returned `Schedule`
    * or `Jobs`.
    *
    * With `runBy: 'workers'`, call it once: the queue's workers run the schedule until {@link Queue.unschedule}. The last
    * call then holds, unless its `version` is lower than the stored one: such a call rejects with `conflict`.
    *
-   * @param name - up to 64 letters, digits and `_.-`
+   * @param name - up to 64 letters, digits and `_.:-`
    * @throws InvalidOptionError; QuorateError with code `invalid-input`, `not-encodable` or `too-large`
    */
   schedule(name: string, definition: ScheduleDefinition<Input> & CallOptions): Promise<Schedule> {
@@ -409,7 +414,8 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
     if (options.query === undefined) this.#adder.checkRoom();
     const isCapped = options.ifWaiting === 'replace' && options.maxDelayMs !== undefined;
     const cap = isCapped && { maxDelayMs: duration('maxDelayMs', options.maxDelayMs, 0) };
-    const jobs = drafts.map(({ job }) => (cap ? { ...job, ...cap } : job));
+    const isUncapped = options.ifWaiting === 'replace' && !isCapped;
+    const jobs = drafts.map(({ job }) => (cap ? { ...job, ...cap } : isUncapped ? asDebounce(job) : job));
     return traceAdd(this.name, jobs, (traced) => this.#store(drafts, traced, options));
   }
 

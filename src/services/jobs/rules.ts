@@ -22,7 +22,12 @@ export interface QueueOptions<Schema extends StandardSchema = StandardSchema> {
    * @defaultValue none
    */
   readonly input?: Schema;
-  /** How many attempts a job gets before it is dead. An attempt whose worker crashed counts too. @defaultValue 5, or 25 with `openApp` */
+  /**
+   * How many attempts a job gets before it is dead. An attempt whose worker crashed counts too. Without this option, a
+   * job is also dead after five crashes in a row.
+   *
+   * @defaultValue 5, or 25 with `openApp`
+   */
   readonly maxAttempts?: number;
   /**
    * The pause before the second attempt, in milliseconds, before jitter. It doubles for each further attempt. The
@@ -66,7 +71,11 @@ export interface QueueRules extends Required<Omit<QueueOptions, 'input' | 'keep'
   readonly keep: Readonly<Record<'done' | 'dead', Required<Retention>>>;
   /** Whether the user has set `keep.done`. */
   readonly keepsDone: boolean;
+  /** How many crashes in a row make a job dead. `Infinity` if `maxAttempts` alone decides. */
+  readonly maxCrashes: number;
 }
+
+const MAX_CRASHES = 5;
 
 const DAY_MS = 86_400_000;
 
@@ -93,6 +102,7 @@ export function rulesOf(name: string, options: QueueOptions, defaultAttempts = 5
     name: checkName('the name of the queue', name),
     input: input === undefined ? undefined : checkSchema('input', input),
     maxAttempts: count('maxAttempts', maxAttempts, 1),
+    maxCrashes: options.maxAttempts === undefined && maxAttempts > MAX_CRASHES ? MAX_CRASHES : Infinity,
     backoffMs: duration('backoffMs', backoffMs, 0),
     maxBackoffMs: duration('maxBackoffMs', options.maxBackoffMs ?? Math.max(600_000, backoffMs), 0),
     timeoutMs: duration('timeoutMs', timeoutMs, 1),

@@ -13,6 +13,11 @@ export interface Job<Input = unknown> {
   /** The job's input, as parsed by the queue's schema. */
   readonly input: Input;
   readonly key: string | null;
+  /**
+   * When the job was first added, in milliseconds since the Unix epoch, by the engine's clock. Workers always set it;
+   * it is optional so that tests can build a `Job` without it.
+   */
+  readonly addedAt?: number;
   /** The number of this attempt, from 1. */
   readonly attempt: number;
   /**
@@ -80,7 +85,7 @@ export class Run extends Attempt {
   /** Whether a claim was answered in the same request as its last write. */
   wasExchanged = false;
   readonly #claim: string;
-  #unsent: { progress?: string; checkpoint?: string } = {};
+  #unsent: { progress?: string; checkpoint?: string; outcome?: string } = {};
 
   constructor(stored: StoredJob, claim: string, validUntil: number) {
     super();
@@ -96,7 +101,7 @@ export class Run extends Attempt {
 
   /** The share of a batch that its next settlement takes. */
   get weight(): number {
-    return weightOf(this.#unsent.checkpoint, this.#unsent.progress, this.ending?.outcome);
+    return weightOf(this.#unsent.checkpoint, this.#unsent.progress, this.ending?.outcome ?? this.#unsent.outcome);
   }
 
   /** Tells the handler of a cancelled job to stop. The run keeps its lease and its key until then. */
@@ -110,6 +115,11 @@ export class Run extends Attempt {
     );
   }
 
+  /** Sends an outcome with the next write, though the run continues. */
+  note(outcome: Outcome): void {
+    this.#unsent.outcome = JSON.stringify(outcome);
+  }
+
   /** All that the engine does not know yet. */
   takeSettlement(ttlMs: number): Settlement {
     const unsent = this.#unsent;
@@ -119,12 +129,13 @@ export class Run extends Attempt {
 
   /** What the handler gets. */
   jobWith(input: unknown, link: Link, write: Write): Job {
-    const { queue, id, key, attempts, token, meta, checkpoint } = this.stored;
+    const { queue, id, key, addedAt, attempts, token, meta, checkpoint } = this.stored;
     const job = {
       queue,
       id,
       input,
       key,
+      addedAt,
       attempt: attempts,
       token,
       slot: (decode(meta) as Meta | undefined)?.slot,

@@ -41,7 +41,11 @@ export interface JobInfo<Input = unknown, Result = unknown> {
 /** What `outcome` of a stored job holds, as JSON. */
 export interface Outcome {
   readonly result?: unknown;
-  readonly error?: JobError;
+  readonly error?: JobError | undefined;
+  /** How many attempts in a row have lost their lease. Stored only under `QueueRules.maxCrashes`. */
+  readonly crashes?: number | undefined;
+  /** When the job was due again after the first `RetryLaterError` in a row. */
+  readonly putOffUntil?: number;
 }
 
 /** What `meta` of a stored job holds, as JSON; it is empty for none of these. */
@@ -51,6 +55,8 @@ export interface Meta {
   /** Set if the job has a key and an explicit id, which protects it from `ifWaiting`. */
   readonly hasOwnId?: true;
   readonly traceparent?: string;
+  /** The `delayMs` of a debounce that has no `maxDelayMs`. */
+  readonly debounceMs?: number;
 }
 
 const MAX_ERROR_LENGTH = 8192;
@@ -58,6 +64,10 @@ const MAX_ERROR_LENGTH = 8192;
 /** `undefined` for a text that was never set. */
 export function decode(text: string | null): unknown {
   return text === null || text === '' ? undefined : JSON.parse(text);
+}
+
+export function outcomeOf({ outcome }: Pick<StoredJob, 'outcome'>): Outcome {
+  return decode(outcome) ?? {};
 }
 
 /** What a schema makes of a stored input. @throws QuorateError with code `invalid-input` */
@@ -107,11 +117,12 @@ export function failedError(id: string, error: JobError | undefined): QuorateErr
 
 export function infoOf<Input, Result>(job: StoredJob): JobInfo<Input, Result> {
   const { queue, id, state, key, priority, attempts, addedAt, runAt, finishedAt } = job;
+  const { result, error } = job.cancelled === undefined ? outcomeOf(job) : {};
   return {
     ...{ queue, id, state, input: decode(job.input) as Input, key, priority, attempts, addedAt, runAt, finishedAt },
     ...(job.progress !== null && { progress: decode(job.progress) }),
-    ...(job.cancelled === undefined
-      ? (decode(job.outcome) as Pick<JobInfo<Input, Result>, 'result' | 'error'> | undefined)
-      : { isCancelled: true }),
+    ...(result !== undefined && { result: result as Result }),
+    ...(error !== undefined && { error }),
+    ...(job.cancelled !== undefined && { isCancelled: true }),
   };
 }

@@ -24,7 +24,7 @@ import { ScheduleDispatcher } from './schedules/dispatcher.js';
 import { Sweeper } from './sweeper.js';
 import { traceAttempt } from './traced.js';
 import { encode } from '../engine-client/texts.js';
-import { decode, failureOf, parseInput, type Outcome } from './values.js';
+import { decode, failureOf, outcomeOf, parseInput } from './values.js';
 
 /** The job that a failure belongs to. */
 export interface FailedJob {
@@ -345,30 +345,39 @@ export class Worker implements AsyncDisposable {
   #attempt(run: Run, wasLost: boolean): Attempted | Promise<Attempted> {
     const { queue, id, attempts, cancelled } = run.stored;
     if (cancelled !== undefined) return { ending: { ...CANCELLED.ending, isUncounted: true } };
+    const { maxAttempts, maxCrashes } = this.#rules;
+    const former = outcomeOf(run.stored);
+    const crashes = (former.crashes ?? 0) + Number(wasLost);
     if (wasLost) {
       const thrown = leaseLost(id, 'its worker died, froze or could not reach the engine');
-      if (attempts > this.#rules.maxAttempts)
+      if (attempts > maxAttempts || crashes >= maxCrashes)
         return { ending: { type: 'dead', outcome: failureOf(thrown), isUncounted: true }, error: { thrown } };
       this.#reportJob(thrown, { queue, id, attempt: attempts - 1, isDead: false });
     }
-    return this.#isSuspect(run, wasLost) ? this.#tryApart(run) : this.#runner.inTurn(() => this.#try(run));
+    const countsCrash = wasLost && maxCrashes < Infinity;
+    if (countsCrash) run.note({ ...former, crashes });
+    if (crashes + 1 >= maxCrashes) return this.#tryApart(run, crashes);
+    if (this.#isSuspect(run, wasLost)) return this.#tryApart(run);
+    const start = (): Attempted | Promise<Attempted> => this.#runner.inTurn(() => this.#try(run));
+    return countsCrash ? this.#leases.write(run).then(start) : start(); // stores the count before the next crash
   }
 
   /** Whether it is the last attempt of a job that may have crashed its process. One crash alone says too little. */
   #isSuspect({ stored: { attempts, outcome } }: Run, wasLost: boolean): boolean {
     if (attempts < Math.max(3, this.#rules.maxAttempts)) return false;
-    return wasLost || (decode(outcome) as Outcome | undefined)?.error?.code === 'lease-lost';
+    return wasLost || outcomeOf({ outcome }).error?.code === 'lease-lost';
   }
 
   /** Jobs that crashed together start again together. So suspects take turns, or one would use up the attempts of all. */
-  async #tryApart(run: Run): Promise<Attempted> {
+  async #tryApart(run: Run, crashes?: number): Promise<Attempted> {
     const link = this.#link;
     if (link.runsSuspect) {
       const outcome = failureOf(
         leaseLost(run.stored.id, 'its last attempt is postponed, so that a crash of another job cannot end it'),
       );
+      run.note({ ...outcomeOf({ outcome }), crashes });
       const delayMs = Math.ceil(link.random() * this.#ttlMs);
-      return { ending: { type: 'retry', delayMs, outcome, isUncounted: true } };
+      return { ending: { type: 'retry', delayMs, isUncounted: true } };
     }
     link.runsSuspect = true;
     await this.#leases.write(run); // with it, the others of its claim are handed back before it can crash
@@ -376,7 +385,7 @@ export class Worker implements AsyncDisposable {
   }
 
   async #try(run: Run): Promise<Attempted> {
-    const { id, attempts } = run.stored;
+    const { id } = run.stored;
     if (this.#draining.signal.aborted) return HANDED_BACK;
     const { clock } = this.#link;
     const began = clock.now();
@@ -387,7 +396,7 @@ export class Worker implements AsyncDisposable {
       return succeeded(await traceAttempt(run, () => this.#handle(run)));
     } catch (thrown) {
       if (run.cancelled === 'dead') return CANCELLED;
-      return isQuorateError(run.reason, 'closed') ? HANDED_BACK : this.#failed(attempts, thrown);
+      return isQuorateError(run.reason, 'closed') ? HANDED_BACK : this.#failed(run, thrown);
     } finally {
       this.#runSeconds.add((clock.now() - began) / 1000);
     }
@@ -411,9 +420,13 @@ export class Worker implements AsyncDisposable {
     return this.#runner.run({ what: `the job ${id}`, holdMs, onStuck }, start, run);
   }
 
-  #failed(attempts: number, thrown: unknown): Attempted {
-    const { isDead, pauseMs, putOffMs } = verdictOf(thrown, attempts, this.#rules, this.#link.random);
-    if (putOffMs !== undefined) return { ending: { type: 'retry', delayMs: putOffMs, isUncounted: true } };
+  #failed({ stored }: Run, thrown: unknown): Attempted {
+    const { isDead, pauseMs, putOffMs } = verdictOf(thrown, stored.attempts, this.#rules, this.#link.random);
+    if (putOffMs !== undefined) {
+      const { error, putOffUntil = stored.runAt! + putOffMs } = outcomeOf(stored);
+      const outcome = JSON.stringify({ error, putOffUntil });
+      return { ending: { type: 'retry', delayMs: putOffMs, outcome, isUncounted: true } };
+    }
     const outcome = failureOf(thrown);
     return {
       ending: isDead ? { type: 'dead', outcome } : { type: 'retry', outcome, delayMs: pauseMs },

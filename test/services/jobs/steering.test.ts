@@ -1,7 +1,14 @@
 import { describe, expect, expectTypeOf, it, onTestFinished, vi } from 'vitest';
 import { pauseInBackground } from '../../../src/base/waiting/index.js';
 import { QuorateError } from '../../../src/entries/core.js';
-import { Jobs, type JobEngine, type JobOptions, type JobState, type QueueOptions } from '../../../src/entries/jobs.js';
+import {
+  Jobs,
+  RetryLaterError,
+  type JobEngine,
+  type JobOptions,
+  type JobState,
+  type QueueOptions,
+} from '../../../src/entries/jobs.js';
 import { memoryJobs } from '../../../src/entries/jobs/embedded.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
 import { drive } from './drive.js';
@@ -275,6 +282,28 @@ describe('waits', () => {
     expect(await after(5)).toMatchObject({ unattendedMs: 0 });
   });
 
+  it('are not blamed on their key if they were put off and are first', async () => {
+    const { queue, clock, add } = open();
+    await add('abc', 'k');
+    queue.work(() => queue.pause().then(() => Promise.reject(new RetryLaterError({ delayMs: 10 }))));
+    await clock.run(100);
+    expect(await queue.whyWaiting((await queue.list('waiting')).jobs)).toEqual(['paused', 'key', 'key']);
+  });
+
+  it.each([
+    ['debounce', { key: 'k', delayMs: 5000, ifWaiting: 'replace' }, 15_000],
+    ['retry-later', { id: 'a', delayMs: 8000 }, 7000],
+    ['key', { key: 'reminded' }, 20_000],
+    [undefined, { key: 'reminded', delayMs: 30_000 }, 0],
+    [undefined, { key: 'k', delayMs: 5000, ifWaiting: 'replace', maxDelayMs: 60_000 }, 0],
+  ] as const)('are starved by %s with %j', async (reason, options, waitMs) => {
+    const { queue, clock } = open();
+    await queue.add(0, { key: 'reminded', delayMs: 1e9 });
+    queue.work(() => Promise.reject(new RetryLaterError({ delayMs: 5000 })));
+    for (let round = 0; round < 5; round++) await queue.add(0, options).then(() => clock.run(4000));
+    expect((await queue.health()).starved).toEqual(reason && { id: expect.any(String), reason, waitMs });
+  });
+
   it('for the rate are not blamed on workers', async () => {
     const { queue, clock, add, start, end } = open({ limits: { rate: { limit: 1, windowMs: 9000 } } });
     await add('ab');
@@ -287,6 +316,13 @@ describe('waits', () => {
 });
 
 describe('times', () => {
+  it('a handler sees when its job was added', async () => {
+    const { queue, clock } = open();
+    queue.work((job) => job.addedAt);
+    const { id } = await queue.add(0, { delayMs: 500 });
+    expect(await drive(clock, queue.result(id), 100)).toBe(NOW);
+  });
+
   it.each([
     [NOW, 1],
     [365 * 86_400_000, 0],

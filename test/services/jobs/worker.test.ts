@@ -503,17 +503,19 @@ describe('close', () => {
 
 describe('a job that crashes its process', () => {
   /** Starts one process after another on a queue with that job and two others. */
-  async function crashing(maxAttempts: number, ids: readonly string[]) {
+  async function crashing(maxAttempts: number | undefined, ids: readonly string[]) {
     const world = new World();
     const queue = world.open().queue('q');
     await queue.addMany(ids.map((id) => ({ id, input: 1 })));
-    for (let life = 0; life < 6; life++) {
+    for (let life = 0; life < 8; life++) {
       const changes: Partial<JobEngine> = {};
       const handler = ({ id, signal }: Job) => {
         if (id === 'poison') Object.assign(changes, { claim: never, settle: never });
         return world.sleep(2000, signal);
       };
-      const worker = world.open(changes).queue('q', { maxAttempts }).work(handler, { concurrency: 3, ttlMs: 1000 });
+      const jobs = world.open(changes);
+      jobs.setDefaultAttempts(25); // as an app does
+      const worker = jobs.queue('q', maxAttempts ? { maxAttempts } : {}).work(handler, { concurrency: 3, ttlMs: 1000 });
       await world.run(8000, 500);
       await world.end(worker.close(), 5000);
     }
@@ -522,6 +524,13 @@ describe('a job that crashes its process', () => {
 
   it.each(['poison a b', 'a poison b', 'a b poison'])('takes no other with it: %s', async (ids) => {
     expect(await crashing(3, ids.split(' '))).toEqual(['poison 3']);
+  });
+
+  it.each([
+    [undefined, 5],
+    [7, 7],
+  ])('with maxAttempts %s is dead after %i crashes', async (maxAttempts, crashes) => {
+    expect(await crashing(maxAttempts, ['a', 'poison', 'b'])).toEqual([`poison ${crashes}`]);
   });
 
   it('is not looked for after a single crash, which would make all jobs of the process take turns', async () => {

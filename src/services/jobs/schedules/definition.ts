@@ -15,7 +15,7 @@ export interface ScheduleRules<Input = unknown> {
   /**
    * What to do with missed slots: those that passed while no replica ran, or that are more than 30 seconds late. `skip`
    * runs none, `latest` runs the last one, and `all` runs the last `maxBacklog`. Slots that do not run are counted and
-   * reported.
+   * reported. With `skip`, slots are also missed while the queue is paused.
    *
    * @defaultValue `'latest'`
    */
@@ -35,7 +35,7 @@ export interface ScheduleRules<Input = unknown> {
   readonly maxBacklog?: number;
   /**
    * The version number of this definition. A definition always replaces a stored one whose version is lower, and never
-   * one whose version is higher.
+   * one whose version is higher. Leave it out if a rollback of your code should roll the schedule back too.
    *
    * @defaultValue 0
    */

@@ -93,9 +93,10 @@ export class ScheduleDispatcher {
     // Version 0.2.0 changes a schedule without its entry in the index. Storing it again corrects the entry.
     if (record.definition.runBy !== 'workers' || (record.next ?? Infinity) > now) return reading.replace(record, []);
     const open = await reading.stillOpen(record);
+    const startedAt = (await reading.missesSlots?.(record)) ? Infinity : 0;
     let step: Step;
     try {
-      step = advance({ ...record, open }, timingOf(record.definition), { now, startedAt: 0, maxRuns });
+      step = advance({ ...record, open }, timingOf(record.definition), { now, startedAt, maxRuns });
     } catch (cause) {
       const message = `this worker cannot compute the times of the schedule ${stored.name}: ${reasonOf(cause)}`;
       return this.#postpone(stored, now, new QuorateError('not-supported', message, { cause }));

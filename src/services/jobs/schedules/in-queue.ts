@@ -1,10 +1,9 @@
 import { evictOldest } from '../../../base/collections/evict.js';
-import { QuorateError } from '../../../base/core/errors.js';
+import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { reporter, warn } from '../../../base/core/report.js';
 import { checkSignal } from '../../../base/waiting/index.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
-import { checkName } from '../../engine-client/texts.js';
 import { draftOf } from '../draft.js';
 import { MAX_BATCH, type ScheduleChange } from '../engine.js';
 import type { Link } from '../link.js';
@@ -43,6 +42,11 @@ interface Shared {
 
 const sharedByLink = /* @__PURE__ */ new WeakMap<Link, Map<string, Shared>>();
 
+function checkName(option: string, name: unknown): void {
+  if (typeof name === 'string' && /^[\w.:-]{1,64}$/.test(name)) return;
+  throw new InvalidOptionError(option, name, '1 to 64 letters, digits, underscores, dots, colons or hyphens');
+}
+
 /** The schedules of a queue. */
 export class QueueSchedules {
   readonly #link: Link;
@@ -77,7 +81,7 @@ export class QueueSchedules {
     await draftOf(this.#link, this.#rules, definition.input, {}).check();
     const now = await this.#store(name, definition, signal);
     evictOldest(this.#shared.defined.set(name, checksumOf(definition)), MAX_POLLED);
-    const close = definition.runBy === 'workers' ? () => Promise.resolve() : this.#follow(name, now);
+    const close = definition.runBy === 'workers' ? () => Promise.resolve() : this.#follow(name, definition, now);
     return { name, close, [Symbol.asyncDispose]: close };
   }
 
@@ -162,21 +166,21 @@ export class QueueSchedules {
   }
 
   /** A name has one loop in a process, however often it is defined. Returns the `close` of a handle. */
-  #follow(name: string, now: number): () => Promise<void> {
-    const followed = this.#shared.loops.get(name) ?? this.#start(name, now);
-    if (followed.handles++ > 0) followed.loop.wake();
+  #follow(name: string, definition: Definition, now: number): () => Promise<void> {
+    const followed = this.#shared.loops.get(name) ?? this.#start(name, definition, now);
+    if (followed.handles++ > 0) followed.loop.wake(definition);
     let closing: Promise<void> | undefined;
     return () => (closing ??= --followed.handles === 0 ? followed.loop.close() : Promise.resolve());
   }
 
-  #start(name: string, startedAt: number): { readonly loop: ScheduleLoop; handles: number } {
+  #start(name: string, definition: Definition, startedAt: number): { readonly loop: ScheduleLoop; handles: number } {
     const { clock, random, reporting } = this.#link;
     const { loops } = this.#shared;
     const report = reporter({ clock, ...reporting }, `the schedule ${name} of ${this.#rules.name} needs attention`);
     const disown = this.#link.own({ close: () => loop.close() });
     const onEnd = (): void => void (loops.delete(name), disown());
     const read = (signal: AbortSignal): Promise<Reading> => this.#read(name, signal);
-    const loop = new ScheduleLoop({ name, startedAt, clock, random, report, onEnd, read });
+    const loop = new ScheduleLoop({ name, definition, startedAt, clock, random, report, onEnd, read });
     return loops.set(name, { loop, handles: 0 }).get(name)!;
   }
 

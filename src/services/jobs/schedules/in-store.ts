@@ -82,6 +82,7 @@ export async function openSchedule<Input = undefined>(
   await withLimit(limit, (signal) => retryCall(store, signal, () => define(signal)));
   const loop = new ScheduleLoop({
     name,
+    definition: checked,
     startedAt,
     clock,
     random: randomOf(store) ?? systemRandom,

@@ -3,6 +3,8 @@ import { ClosedError, isQuorateError, QuorateError } from '../../../base/core/er
 import type { Report } from '../../../base/core/report.js';
 import { backOffMs, expectWork, holdProcess, WakeablePause } from '../../../base/waiting/index.js';
 import { BACK_OFF } from '../../engine-client/link.js';
+import { Contest } from './contest.js';
+import type { Definition } from './definition.js';
 import { advance, lossesOf, type Step } from './plan.js';
 import { GRACE_MS, readRecord, type Open, type ScheduleRecord } from './record.js';
 import { StillClockGuard } from './still-clock.js';
@@ -15,6 +17,8 @@ export interface Reading {
   readonly text: string | null;
   /** Those of the runs of a record that have not finished. */
   stillOpen(record: ScheduleRecord): Promise<readonly Open[]>;
+  /** Whether the due slots are missed because their queue is paused. */
+  missesSlots?(record: ScheduleRecord): Promise<boolean>;
   /** Stores a record and a run for each slot in one step, unless the schedule has changed. Says whether it did. */
   replace(record: ScheduleRecord, slots: readonly number[]): Promise<boolean>;
 }
@@ -22,6 +26,8 @@ export interface Reading {
 /** What a loop needs. */
 export interface LoopOptions {
   readonly name: string;
+  /** What this process has defined. The stored definition may differ. */
+  readonly definition: Definition;
   /** The time that was read when this process defined the schedule. */
   readonly startedAt: number;
   readonly clock: Clock;
@@ -47,6 +53,7 @@ export class ScheduleLoop {
   readonly #options: LoopOptions;
   readonly #pause: WakeablePause;
   readonly #closed = new AbortController();
+  #contest: Contest;
   #startedAt: number;
   #hasLooked = false;
   /** The slot that it last waited for. */
@@ -62,12 +69,14 @@ export class ScheduleLoop {
   constructor(options: LoopOptions) {
     this.#options = options;
     this.#startedAt = options.startedAt;
+    this.#contest = new Contest(options.name, options.definition, options.clock);
     this.#pause = new WakeablePause(options.clock);
     this.#running = this.#run().finally(holdProcess(options.clock));
   }
 
-  /** Reads the schedule now. */
-  wake(): void {
+  /** Notes that this process has defined the schedule again, and reads it now. */
+  wake(definition: Definition): void {
+    this.#contest = new Contest(this.#options.name, definition, this.#options.clock);
     this.#stillClock.reset();
     this.#pause.wake();
   }
@@ -86,11 +95,13 @@ export class ScheduleLoop {
     for (let failures = 0; !signal.aborted;) {
       let waitMs: number;
       try {
-        waitMs = expectWork(clock, await this.#look(signal), LOOK_MS * (1 - random() / 4));
+        const dueInMs = Math.min(await this.#look(signal), this.#contest.isOpen ? LOOK_MS : Infinity);
+        waitMs = expectWork(clock, dueInMs, LOOK_MS * (1 - random() / 4));
         failures = 0;
       } catch (error) {
         if (signal.aborted || isQuorateError(error, 'closed')) return void this.close();
         report(error);
+        this.#contest.reset();
         waitMs = backOffMs(BACK_OFF, ++failures, random);
       }
       await this.#pause.wait(waitMs, signal);
@@ -108,6 +119,8 @@ export class ScheduleLoop {
     this.#startedAt = Math.min(this.#startedAt, now);
     const minWaitMs = this.#stillClock.minWaitMs(now);
     const record = this.#recordOf(reading);
+    if (record === null) this.#contest.reset();
+    else if (!isFirst && (await this.#contend(reading, record))) return 0;
     if (record === null || record.next === null) return Infinity;
     const standByMs = backOffMs(STAND_BY, 1, random);
     if (record.next > now) {
@@ -121,6 +134,14 @@ export class ScheduleLoop {
     this.#standsBy = step === null;
     this.#awaited = step?.record.next ?? null;
     return step === null ? standByMs : Math.max(0, (step.record.next ?? Infinity) - now - (clock.now() - readAt));
+  }
+
+  /** Says whether the record must be read again. */
+  async #contend(reading: Reading, stored: ScheduleRecord): Promise<boolean> {
+    const { record, warning } = this.#contest.step(stored, reading.now);
+    if (record === undefined) return false;
+    if ((await reading.replace(record, [])) && warning !== undefined) this.#options.report(warning);
+    return true;
   }
 
   /** `null` if there is nothing that this process can follow. */
@@ -148,7 +169,8 @@ export class ScheduleLoop {
 
   /** `null` if another replica was first. */
   async #take(reading: Reading, record: ScheduleRecord): Promise<Step | null> {
-    const moment = { now: reading.now, startedAt: this.#startedAt, maxRuns: this.#isFull ? 1 : Infinity };
+    const startedAt = (await reading.missesSlots?.(record)) ? Infinity : this.#startedAt;
+    const moment = { now: reading.now, startedAt, maxRuns: this.#isFull ? 1 : Infinity };
     const step = advance({ ...record, open: await reading.stillOpen(record) }, timingOf(record.definition), moment);
     this.#unsure = step;
     const isStored = await reading.replace(step.record, step.slots).catch((cause: unknown) => {

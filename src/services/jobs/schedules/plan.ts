@@ -8,8 +8,8 @@ import { FORMAT, GRACE_MS, readRecord, type ScheduleRecord } from './record.js';
 import { misreadingOf } from './spelling.js';
 import { timingOf, type Timing } from './timing.js';
 
-/** For how long a replaced definition cannot come back, and how many are remembered. */
-const REMEMBER_MS = 86_400_000;
+/** For how long a replaced definition cannot come back at once, and how many are remembered. */
+export const REMEMBER_MS = 86_400_000;
 export const MAX_REPLACED = 8;
 
 /** What a call that defines a schedule does. */
@@ -54,13 +54,13 @@ export function redefine(
     const why =
       definition.version < version
         ? `the stored one has the higher version ${version}`
-        : 'the given one was replaced within a day';
+        : 'the given one was replaced within a day (it returns once no running process has the stored one)';
     const remedy = `to use the given definition anyway, set version: ${version + 1}`;
     const message = `the schedule ${name} keeps its stored definition, since ${why}; ${remedy}`;
     return { warning: new QuorateError('conflict', message) };
   }
   const replaced = [...recent, [checksumOf(old.definition), now] as const].slice(-MAX_REPLACED);
-  const record = { ...old, definition, replaced };
+  const record = { ...old, definition, replaced, defended: checksumOf(definition), contestedAt: undefined };
   if (JSON.stringify(whenOf(definition)) === JSON.stringify(whenOf(old.definition))) return { record, warning };
   if (warning !== undefined) throw warning;
   const since = Math.max(now, old.last ?? 0); // the clock may have gone back
@@ -137,7 +137,8 @@ export function lossesOf(name: string, { missed, skipped }: Step): QuorateError[
   const slots = (count: number): string => `${count} ${count === 1 ? 'slot' : 'slots'}`;
   const losses: QuorateError[] = [];
   if (missed > 0) {
-    const why = "no replica could start them in time; set missed: 'all' to run up to maxBacklog of them";
+    const why =
+      "no replica could start them in time, or the queue was paused; set missed: 'all' to run up to maxBacklog of them";
     losses.push(new QuorateError('slot-missed', `the schedule ${name} missed ${slots(missed)}: ${why}`));
   }
   if (skipped > 0) {

@@ -23,6 +23,10 @@ export interface ScheduleRecord {
   readonly open: readonly Open[];
   /** Checksums of former definitions, and when each was replaced. */
   readonly replaced: readonly (readonly [checksum: number, at: number])[];
+  /** The checksum of the last replacement whose definer answers a `Contest`. */
+  readonly defended?: number;
+  /** When a definer with another definition asked whether any process still has this one. */
+  readonly contestedAt?: number | undefined;
 }
 
 /** The status of a schedule. Times are milliseconds since the Unix epoch. */

@@ -21,6 +21,9 @@ const MAX_GROUPS = 8;
 /** What a record may come to besides its definition: names and numbers, and pairs of numbers. */
 const RESERVED_BYTES = 180 + 30 * MAX_REPLACED + 24 * MAX_GROUPS;
 
+const UNPAUSED_MS = 10_000;
+const unpausedUntil = /* @__PURE__ */ new WeakMap<QueueRules, number>();
+
 /** Reads a page of schedules by name, also from an engine or a server that has no pages. An empty page is the end. */
 export async function readPage<Input>(
   engine: JobEngine,
@@ -61,6 +64,7 @@ export function readingOf(
       const states = await link.attempt(closed, (signal) => engine.states(rules.name, ids, { signal }));
       return open.filter((_, at) => states[at] === 'waiting' || states[at] === 'running');
     },
+    missesSlots: async ({ definition }) => definition.missed === 'skip' && isPaused(link, rules, closed),
     async replace(record, slots) {
       const jobs = slots.map((slot) => jobOf(record.definition, slot));
       const change = { ...changeOf(name, text, { ...record, open: grouped(record, slots) }), jobs };
@@ -73,6 +77,14 @@ export function readingOf(
       }
     },
   };
+}
+
+/** Only `counts` tells, and it may scan the queue. So the answer "no" is reused for a while. */
+async function isPaused(link: Link, rules: QueueRules, closed: AbortSignal): Promise<boolean> {
+  if (link.clock.now() < (unpausedUntil.get(rules) ?? -Infinity)) return false;
+  const counts = await link.attempt(closed, (signal) => link.engine.counts(rules.name, { signal }));
+  if (!counts.isPaused) unpausedUntil.set(rules, link.clock.now() + UNPAUSED_MS);
+  return counts.isPaused;
 }
 
 function idOf(name: string, slot: number): string {

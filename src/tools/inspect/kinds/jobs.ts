@@ -45,7 +45,7 @@ export interface JobsView extends EngineView {
 
 /** A queue, with its problems, some jobs of each state, and its first schedules. */
 export interface QueueView extends QueueCounts {
-  /** Why its work does not advance. The reasons are `no-worker`, `blocked-key`, `overdue-schedule` and `backlog`. */
+  /** Why its work does not advance. The reasons are `no-worker`, `blocked-key`, `starved`, `overdue-schedule` and `backlog`. */
   readonly problems?: readonly { readonly reason: string; readonly message: string }[];
   /** Running, waiting and done jobs. Long strings are truncated. */
   readonly jobs?: readonly (Pick<JobInfo, 'id' | 'state' | 'key' | 'attempts' | 'runAt' | 'finishedAt'> & {
@@ -164,6 +164,7 @@ function warnings({ queues }: Found): string[] {
   return [
     ...sentence('queue', having('no-worker'), 'has no worker', 'have no worker'),
     ...sentence('queue', having('blocked-key'), 'has a blocked key', 'have blocked keys'),
+    ...sentence('queue', having('starved'), 'has a starved job', 'have starved jobs'),
     ...sentence('queue', having('overdue-schedule'), 'has an overdue schedule', 'have overdue schedules'),
     ...sentence('queue', having('backlog'), 'is behind', 'are behind'),
     ...sentence('queue', failing, 'has dead jobs', 'have dead jobs'),

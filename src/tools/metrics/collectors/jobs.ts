@@ -68,6 +68,14 @@ function queueMetrics(): Metric<JobsReading>[] {
       each(({ blockedKey }) => (blockedKey?.waitMs ?? 0) / 1000),
     ),
     gauge(
+      'quorate_jobs_starved_seconds',
+      'The longest wait of a job that keeps being postponed.',
+      ['queue'],
+      (reading) =>
+        reading?.queues.flatMap(({ name, starved }): MetricRow[] => (starved ? [[name, starved.waitMs / 1000]] : [])) ??
+        [],
+    ),
+    gauge(
       'quorate_jobs_schedule_overdue_seconds',
       'How late the most overdue schedule is.',
       ['queue'],

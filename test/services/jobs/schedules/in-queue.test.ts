@@ -1,4 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
+import { memoryJobs } from '../../../../src/entries/jobs/embedded.js';
 import { z } from 'zod';
 import { QuorateError, seededRandom, type Clock } from '../../../../src/entries/core.js';
 import type { ScheduleDefinition } from '../../../../src/entries/jobs.js';
@@ -302,6 +303,27 @@ describe('definitions', () => {
     jump(9 * DAY);
     expect(await define('d')).toBe('c');
     expect(warnings.at(-1)).toContain('has the higher version 1');
+  });
+
+  it('leaves a definition of 0.3.0, whose definers cannot defend it, for a day', async () => {
+    const { replica, info, jump, clock, engine, text } = world();
+    await replica().schedule('s', { cron: '@yearly', input: 'a' });
+    const expected = await text();
+    await engine.changeSchedule('q', { name: 's', expected, text: expected.replace('"a"', '"b"'), jobs: [] });
+    for (const input of 'ba') {
+      await clock.run(200_000);
+      expect((await info()).definition!.input).toBe(input);
+      jump(DAY);
+    }
+  });
+
+  it.each(['definers', 'workers'] as const)("with missed: 'skip' adds no jobs to a paused queue: %s", async (runBy) => {
+    const { replica, clock, slots } = world((clock) => memoryJobs({ clock }).engine);
+    const queue = replica();
+    queue.work(() => {});
+    await queue.schedule('user:42', { everyMs: 20_000, missed: 'skip', runBy });
+    for (const change of ['resume', 'pause', 'resume'] as const) await queue[change]().then(() => clock.run(41_000));
+    expect(slots).toEqual([20_000, 40_000, 100_000, 120_000]);
   });
 
   it('lets only a process that has defined the stored one go back', async () => {
