@@ -14,7 +14,7 @@ const SECTIONS = {
   'Coordinate processes': `coordination locks registry tasks kubernetes etcd-api
     engines/etcd engines/sql engines/redis engines/consul engines/zookeeper engines/nats`,
   'Run jobs':
-    'jobs schedules engines/jobs-embedded engines/jobs-sql engines/jobs-redis engines/jobs-operating engines/jobs-threads engines/jobs-migrating',
+    'jobs job-reference schedules schedule-reference engines/jobs-embedded engines/jobs-sql engines/jobs-redis engines/jobs-operating engines/jobs-threads engines/jobs-migrating',
   'Stream events': `stream event-sourcing event-sourcing-reference engines/stream-embedded engines/stream-sql engines/stream-redis
     engines/stream-nats engines/stream-kafka engines/stream-operating`,
   Transactions: 'transactions saga-reference databases orms outbox engines/rabbitmq commit',
