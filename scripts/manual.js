@@ -15,7 +15,7 @@ const SECTIONS = {
     engines/etcd engines/sql engines/redis engines/consul engines/zookeeper engines/nats`,
   'Run jobs':
     'jobs job-reference schedules schedule-reference engines/jobs-embedded engines/jobs-sql engines/jobs-redis engines/jobs-operating engines/jobs-threads engines/jobs-migrating',
-  'Stream events': `stream event-sourcing event-sourcing-reference engines/stream-embedded engines/stream-sql engines/stream-redis
+  'Stream events': `stream stream-reference event-sourcing event-sourcing-reference engines/stream-embedded engines/stream-sql engines/stream-redis
     engines/stream-nats engines/stream-kafka engines/stream-operating`,
   Transactions: 'transactions saga-reference databases orms outbox engines/rabbitmq commit',
   'More protocols': 'membership registers zab primary-backup sessions',

@@ -17,6 +17,7 @@ import {
 } from './engine.js';
 import { notVersioned, requireVersioned, type Log, type Opened, type StreamLink } from './log.js';
 import { toPosition, type Position } from './position.js';
+import { SharedIds } from './shared-ids.js';
 
 /** What `append` resolves with. */
 export interface AppendResult<Known = Position> {
@@ -135,7 +136,8 @@ export class Appender {
     return log.useIn(query, async (info) => {
       const appends = this.#divide(info, request);
       if (info.versioned && !request.records.every(({ id }) => log.link.hasMade(id))) mayReuseIds.add(log.link);
-      return { ...resultOf(info, appends, await engine.append(info, appends, { query })), position: null };
+      const answers = await new SharedIds(engine, info, { query }).append(appends);
+      return { ...resultOf(info, appends, answers), position: null };
     });
   }
 
@@ -200,7 +202,7 @@ export class Appender {
     const write = async (some: readonly Divided[]): Promise<void> => {
       const all: Append[] = [];
       for (const { appends } of some) all.push(...appends);
-      const answers = await this.log.link.engine.append(info, all, { signal });
+      const answers = await new SharedIds(this.log.link.engine, info, { signal }).append(all);
       let at = 0;
       let bytes = 0;
       for (const one of some) {

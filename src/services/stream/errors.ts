@@ -37,7 +37,14 @@ export function trimmed({ name }: StreamInfo, partition: number, from: number, s
  */
 export function versionConflict({ name }: StreamInfo, key: string, expected: number, version: number): QuorateError {
   const what = `the key ${JSON.stringify(key)} of the stream ${name} has version ${version}`;
-  return new QuorateError('conflict', `${what}, and ${expected} was expected; read it again before you append`);
+  const message = `${what}, and ${expected} was expected; read it again before you append`;
+  return Object.assign(new QuorateError('conflict', message), { actualVersion: version });
+}
+
+/** Rebuilds a refusal of the embedded engine. Its replicated result has only these two fields, in every release. */
+export function refusalOf({ code, message }: Pick<QuorateError, 'code' | 'message'>): QuorateError {
+  const version = /has version (\d+), and \d+ was expected;[^"]*$/.exec(message)?.[1];
+  return Object.assign(new QuorateError(code, message), version && { actualVersion: Number(version) });
 }
 
 /**

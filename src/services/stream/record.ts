@@ -22,7 +22,7 @@ export interface RecordDraft<Data = unknown> {
   readonly key?: string | null | undefined;
   /**
    * The record's id, up to 255 bytes. Give one if your program may append the record again: a record with a known id is
-   * dropped.
+   * dropped. Without `expected`, that holds even if its key or data differ, so give each record its own id.
    *
    * @defaultValue a new id
    */

@@ -18,13 +18,17 @@ import { checkFrom, notVersioned, requireVersioned, type From, type Log } from '
 import { toPosition, type Position } from './position.js';
 import { checkReadOptions, queryOf, readBatches, readKey, type ReadOptions } from './read.js';
 import { parseData, toNewRecord, type Format, type RecordDraft, type StreamRecord } from './record.js';
+import { GIVEN_ID } from './shared-ids.js';
 import { traceAppend } from './traced.js';
 
 /** Options of {@link Stream.append}. */
 export interface AppendOptions extends CallOptions {
   /**
    * Appends only if the key has this version, which is 0 for a new key. All records must have that key, and they are
-   * written atomically.
+   * written atomically. Another version fails with `conflict`, and the error has the `actualVersion`.
+   *
+   * An id that another key has used is not a duplicate here: the record is stored with a hash of its key added to the
+   * id. With your own ids, this check costs extra requests for a batch, a duplicate or a conflict.
    *
    * @defaultValue any version
    */
@@ -128,6 +132,9 @@ export class Stream<Input = unknown, Data = Input> {
     const other = expected === null ? undefined : records.find(({ key }) => key !== records[0]!.key);
     if (other !== undefined)
       throw new InvalidOptionError('key', other.key, 'the same in all records when expected is given');
+    if (expected !== null)
+      for (const [at, { id }] of drafts.entries())
+        if (id !== undefined) Object.assign(records[at]!, { [GIVEN_ID]: true });
     const query = options !== undefined && 'query' in options ? checkFunction('query', options.query) : undefined;
     const checked = schema && Promise.all(records.map((one) => parseData(schema, format.decode(one).data, 'a record')));
     checked?.catch(() => null); // the append rejects with it, unless it fails earlier

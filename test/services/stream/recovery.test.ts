@@ -1,5 +1,6 @@
 import Sqlite from 'libsql';
 import { describe, expect, it, vi } from 'vitest';
+import { RetryLaterError } from '../../../src/entries/jobs.js';
 import { sqliteDatabase } from '../../../src/entries/sql.js';
 import { Projection, type DeliveryIn, type GroupEngine } from '../../../src/entries/stream.js';
 import { Crashes } from '../../../src/services/stream/groups/crashes.js';
@@ -236,13 +237,35 @@ describe('a database that goes back', () => {
   });
 });
 
+it('stores which records have passed a failing one while it runs', async () => {
+  const { world, stream, consume } = await filled(9, 9, 1);
+  consume((n) => (n === 0 ? Promise.reject(new Error('down')) : Promise.resolve()));
+  await world.run(5000);
+  const { id } = await world.end(stream.status());
+  const stored = await world.end(world.store.get(`stream/${id}/positions/g/0`));
+  expect(JSON.parse(stored!.text)).toMatchObject({ offset: 0, passed: { offset: 8, open: [0] } });
+});
+
+it.each([false, true])('counts no attempt for a RetryLaterError, with database %s', async (hasDatabase) => {
+  const { stream, options, caughtUp } = await ledger();
+  const attempts: number[] = [];
+  const handle = (_: unknown, { attempt }: { attempt: number }) => {
+    if (attempts.push(attempt) <= 12) throw new RetryLaterError({ delayMs: 10 });
+  };
+  stream.consume('g', handle, hasDatabase ? options : {});
+  await caughtUp();
+  expect(attempts).toEqual(Array(15).fill(1));
+});
+
 describe('a record that crashes its process', () => {
   it.each([
     [false, 1, 4],
     [false, 6, 6],
     [true, 5, 5],
+    [false, undefined, 5],
+    [true, undefined, 5],
   ])(
-    'with database %s and maxAttempts %i is the only dead letter, after %i crashes',
+    'with database %s and maxAttempts %s is the only dead letter, after %i crashes',
     async (hasDatabase, maxAttempts, expected) => {
       const { world, group, seen, consume } = await filled(9, 9, 2);
       const database = sqliteDatabase(new Sqlite(':memory:'), { clock: world.clock });
@@ -261,7 +284,12 @@ describe('a record that crashes its process', () => {
         if (isDown) await world.sleep(Infinity, signal);
         signal.throwIfAborted();
       };
-      const options = { maxAttempts, backoffMs: 1, drainMs: 0, ...(hasDatabase && { database }) };
+      const options = {
+        ...(maxAttempts && { maxAttempts }),
+        backoffMs: 1,
+        drainMs: 0,
+        ...(hasDatabase && { database }),
+      };
       for (const _ of range(expected + 1)) {
         await world.end(world.sleep(1));
         isDown = false;
@@ -297,6 +325,16 @@ describe('a record that crashes its process', () => {
     clock.advance(ms);
     crashes.advance(offset);
     expect(note).toEqual({ crashes: after, strikes: { 9: 1 } });
+  });
+
+  it('is not cleared by other keys that finish before the crash', async () => {
+    const note = {};
+    const { clock, crashes, begin } = open(note);
+    crashes.advance(0);
+    await begin(1);
+    clock.advance(5000);
+    crashes.advance(0);
+    expect(note).toEqual({ crashes: 1 });
   });
 
   it('costs no write without a backlog', async () => {

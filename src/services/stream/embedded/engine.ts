@@ -11,6 +11,7 @@ import type { ClientSettings, WithRoom } from '../../../replication/state/client
 import type { CoordinationStore } from '../../coordination/store.js';
 import { ATTEMPT_MS } from '../../engine-client/link.js';
 import type * as Seam from '../engine.js';
+import { refusalOf } from '../errors.js';
 import { storeGroups } from '../groups/store-groups.js';
 import { decodeFrames, encodeRecords } from './frames.js';
 import { WATCH_MS, type KeyPage, type News, type OfStream, type Outcome, type Page, type Request } from './protocol.js';
@@ -88,7 +89,7 @@ export class EmbeddedEngine implements Seam.StreamEngine {
     }
     const request = { $stream: 'append', name, id, appends, records: encodeRecords(records) } as const;
     return (await this.#ask<Outcome[]>(request, options)).map((outcome) => {
-      if ('code' in outcome) return { refused: new QuorateError(outcome.code, outcome.message) };
+      if ('code' in outcome) return { refused: refusalOf(outcome) };
       return { added: outcome[0], next: outcome[1], version: versioned ? outcome[2] : null };
     });
   }

@@ -62,7 +62,8 @@ export interface ExecuteOptions extends CallOptions {
    */
   readonly id?: string | undefined;
   /**
-   * Runs the command only if the key has this version, which is 0 for a new key. Otherwise the call throws `conflict`.
+   * Runs the command only if the key has this version, which is 0 for a new key. Otherwise the call throws `conflict`,
+   * with the `actualVersion`.
    * The repeat of a known `id` succeeds at any version.
    *
    * @defaultValue any version
@@ -245,11 +246,10 @@ export class Aggregate<State, Command, Written, Event = Written> {
         throw conflict('after your transaction began; roll it back, and begin again');
       const known = current.commands.find(([other]) => other === id);
       if (known !== undefined) return resultOf(current, await this.#histories.eventsOf(key, known, call), true);
-      if (expected !== undefined && expected !== current.version)
-        throw new QuorateError(
-          'conflict',
-          `${named()} has version ${current.version}, and ${expected} was expected; load it again`,
-        );
+      if (expected !== undefined && expected !== current.version) {
+        const message = `${named()} has version ${current.version}, and ${expected} was expected; load it again`;
+        throw Object.assign(new QuorateError('conflict', message), { actualVersion: current.version });
+      }
       const result = await this.#attempt(call, current);
       if (result !== undefined) return result;
       if (attempt === this.#maxAttempts)

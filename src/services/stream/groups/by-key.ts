@@ -8,6 +8,9 @@ import type { PartitionRun } from './partition-run.js';
 
 const RETRIES_IN_ORDER = 3;
 
+/** How often the records that have passed an unfinished one are stored, in milliseconds. A crash repeats the rest. */
+const CHECKPOINT_MS = 1000;
+
 /** A partition reads on while no more than this is unfinished. So other keys pass one that fails, by this much. */
 const [WINDOW_RECORDS, WINDOW_LENGTH] = [10 * MAX_RECORDS, 2 * MAX_PAGE_BYTES];
 
@@ -49,11 +52,14 @@ class Lanes {
   #highestBegun = -1;
   /** How many calls of `#offer` have not ended. */
   #offers = 0;
+  #isCheckpointDue = false;
+  readonly #ended = new AbortController();
 
   constructor(run: PartitionRun, from: number) {
     this.#run = run;
     this.#room = new WakeablePause(run.source.log.link.clock);
     this.#unread = run.assignment.passed;
+    run.passed = this.#unread;
     this.#readUntil = from;
     run.begin(from, run.handover.last);
   }
@@ -78,8 +84,16 @@ class Lanes {
       }
     } finally {
       while (this.#offers > 0) await this.#room.wait(Infinity);
+      this.#ended.abort();
       run.passed = this.#passed();
     }
+  }
+
+  async #checkpointSoon(): Promise<void> {
+    this.#isCheckpointDue = true;
+    await pauseInBackground(this.#run.source.log.link.clock, CHECKPOINT_MS, this.#ended.signal);
+    this.#isCheckpointDue = false;
+    if (!this.#ended.signal.aborted) this.#run.checkpoint(this.#passed());
   }
 
   #add(record: StoredRecord, isDone: boolean): void {
@@ -130,17 +144,20 @@ class Lanes {
     const result =
       crash === undefined
         ? await run.watch(record, () => this.#attempt(record, open.attempts, leave))
-        : run.handling.judge(run.originalOf(record), open.attempts, crash.error);
+        : run.handling.judge(run.originalOf(record), open.attempts, crash.error, true);
     if (result === false) return;
     if (result === true) return this.#finish(open);
     if (!this.#keepsPlace(open)) leave();
     if ('death' in result) return run.bury(record, result.death).then(() => this.#finish(open));
+    if (result.isUncounted) open.attempts--;
     await pauseInBackground(run.source.log.link.clock, result.pauseMs, run.releasing);
     if (!run.releasing.aborted) void this.#offer(open);
   }
 
   #finish(open: Open): void {
     open.isDone = true;
+    if (!this.#isCheckpointDue && (open !== this.#oldest || this.#run.passed !== undefined))
+      void this.#checkpointSoon();
     this.#advance();
     if (open.nextOfKey === undefined) this.#lastOfKey.delete(open.record.key);
     else void this.#offer(open.nextOfKey);

@@ -27,6 +27,7 @@ export class Crashes {
   readonly #startedAt: number;
   /** The suspects whose crashes this run has reported. */
   readonly #blamed = new Set<number>();
+  #offset: number | undefined;
   #backlog: { readonly end: number; readonly survivedAt: number } | undefined;
 
   /** @param save - stores the note */
@@ -50,7 +51,10 @@ export class Crashes {
   /** All before this offset is done. */
   advance(offset: number): void {
     const backlog = this.#backlog;
-    if (backlog !== undefined && (offset >= backlog.end || this.#link.clock.now() >= backlog.survivedAt))
+    // Other keys may finish while the oldest record is about to crash the process. A search ends on time regardless.
+    const counts = offset !== this.#offset || this.#isSearching;
+    this.#offset = offset;
+    if (backlog !== undefined && (offset >= backlog.end || (counts && this.#link.clock.now() >= backlog.survivedAt)))
       this.survive();
     if (this.#note.strikes !== undefined) this.#keepStrikes((at) => at >= offset);
   }

@@ -37,7 +37,7 @@ interface HandlingParts extends Decoding {
 }
 
 /** What to do after a failed attempt. */
-export type Verdict = { readonly death: Death } | { readonly pauseMs: number };
+export type Verdict = { readonly death: Death } | { readonly pauseMs: number; readonly isUncounted?: true };
 
 /** How a partition waits for a handler that ignores its signal. */
 interface Hold {
@@ -101,11 +101,14 @@ export class Handling {
   }
 
   /** Reports a failed attempt, and decides what comes next. */
-  judge({ record, partition }: Original, attempt: number, error: unknown): Verdict {
+  judge({ record, partition }: Original, attempt: number, error: unknown, isCrash = false): Verdict {
     const { link, stream, group, rules, report } = this.parts;
     // A record that a newer program wrote waits for such a program.
     const isNewer = causesOf(error).some((cause) => isQuorateError(cause, 'unknown-format'));
-    const verdict = verdictOf(error, attempt, isNewer ? { ...rules, maxAttempts: Infinity } : rules, link.random);
+    const limit = isCrash ? rules.maxCrashes : rules.maxAttempts;
+    const verdict = verdictOf(error, attempt, { ...rules, maxAttempts: isNewer ? Infinity : limit }, link.random);
+    // A projection has no limit, and counts attempts only to let other keys pass.
+    if (rules.mayGiveUp && verdict.putOffMs !== undefined) return { pauseMs: verdict.putOffMs, isUncounted: true };
     const isDead = rules.mayGiveUp && verdict.isDead;
     report(error, { stream, group, id: record.id, partition, offset: record.offset, attempt, isDead });
     if (isDead) return { death: deathOf(attempt, error) };

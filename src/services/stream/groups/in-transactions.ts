@@ -135,9 +135,10 @@ class Transactions {
     return this.failure?.offset === offset ? this.failure.attempts : 0;
   }
 
-  #fail(record: StoredRecord, error: unknown, attempts = this.#attemptsOf(record) + 1): void {
-    const verdict = this.#run.handling.judge(this.#run.originalOf(record), attempts, error);
-    this.failure = { offset: record.offset, attempts, verdict };
+  #fail(record: StoredRecord, error: unknown, crashes?: number): void {
+    const attempt = crashes ?? this.#attemptsOf(record) + 1;
+    const verdict = this.#run.handling.judge(this.#run.originalOf(record), attempt, error, crashes !== undefined);
+    this.failure = { offset: record.offset, attempts: 'isUncounted' in verdict ? attempt - 1 : attempt, verdict };
   }
 
   #move(query: Query, offset: number, death: string | null): Promise<void> {

@@ -43,7 +43,7 @@ export class PartitionRun {
   readonly crashes: Crashes;
   /** All before it is done; `null` until that is known. */
   offset: number | null = null;
-  /** What is done beyond `offset`. The work sets it when it ends. */
+  /** What is done beyond `offset`. It is stored with each commit. */
   passed: Assignment['passed'];
   /** Of the partition, when it was read last. */
   end = 0;
@@ -167,6 +167,12 @@ export class PartitionRun {
     this.#release(offset);
   }
 
+  /** Commits what is done beyond the position, even if that has not moved. */
+  checkpoint(passed: Assignment['passed']): void {
+    this.passed = passed;
+    this.#moved.wake();
+  }
+
   /** Waits for the next page. @throws the reason of `releasing`; what the engine throws */
   async read(from: number): Promise<RecordPage> {
     const { log, opened, until, skipsTrimmed } = this.source;
@@ -238,7 +244,10 @@ export class PartitionRun {
   /** Makes a record a dead letter. Another owner that gives it up too makes the same letter, which is dropped. */
   bury(record: StoredRecord, death: Death): Promise<void> {
     const { partition, seek } = this.assignment;
-    const letterId = `${this.source.opened.info.id}:${partition}.${record.offset}:${seek?.id ?? ''}`;
+    const { reusesOffsets, transactions } = this.source.log.link.engine.caps;
+    // A letter can outlive a lost record whose offset goes to another one. An SQL database loses both together.
+    const print = reusesOffsets === true && !transactions ? `:${fingerprintOf(record).print}` : '';
+    const letterId = `${this.source.opened.info.id}:${partition}.${record.offset}:${seek?.id ?? ''}${print}`;
     return this.handling.bury(letterId, this.originalOf(record), death, this.signal);
   }
 

@@ -52,15 +52,16 @@ export interface ConsumeOptions extends LogOptions {
   /** Where a new group starts. A group that has a position continues from there, and `'end'` skips nothing in a partition that was added later. @defaultValue `'start'` */
   readonly from?: From;
   /**
-   * How many keys this process handles at once. Keys take turns; with 1, records run in the order of their offsets.
-   * Records without a key count as one key in each partition.
+   * How many keys this process handles at once. Keys take turns; with 1, records run in the order of their offsets,
+   * except that other keys pass a record that has failed. Records without a key count as one key in each partition.
    *
    * @defaultValue 16
    */
   readonly concurrency?: number;
   /**
    * How many times a record may fail before it becomes a dead letter and the next record of its key proceeds. With
-   * `Infinity`, no record is skipped. Repeated crashes of the process during a record count as failures.
+   * `Infinity`, no record is skipped. Repeated crashes of the process during a record count as failures; without this
+   * option, five crashes make a dead letter. A `RetryLaterError` does not count.
    *
    * @defaultValue 10, or 150 with `openApp`
    */
@@ -146,8 +147,13 @@ export function tableOf(options: GroupOptions & LogOptions, engine?: object): Po
   return hasDatabase ? new PositionTable(options.database!, table, options, qualifier) : undefined;
 }
 
+/** The default attempts are meant to outlast an outage, but each crash takes the whole process down. */
+const MAX_CRASHES = 5;
+
 /** The options of a consumer, checked. */
 export interface ConsumerRules extends BackOff, Required<Omit<ConsumeOptions, 'onError' | 'log'>> {
+  /** Takes the place of `maxAttempts` for a record that crashes its process. */
+  readonly maxCrashes: number;
   /** `undefined` without `database`. */
   readonly table: PositionTable | undefined;
 }
@@ -179,6 +185,7 @@ export function rulesOf(
     from: checkFrom('from', from),
     concurrency: checkNumber('concurrency', concurrency, { min: 1, max: 10_000 }),
     maxAttempts: maxAttempts === Infinity ? Infinity : checkNumber('maxAttempts', maxAttempts, { min: 1 }),
+    maxCrashes: options.maxAttempts ?? MAX_CRASHES,
     backoffMs: checkNumber('backoffMs', backoffMs, { min: 1, integer: false }),
     maxBackoffMs: checkNumber('maxBackoffMs', maxBackoffMs, { min: 1, integer: false }),
     timeoutMs: checkNumber('timeoutMs', timeoutMs, { min: 1, max: Infinity, integer: false }),

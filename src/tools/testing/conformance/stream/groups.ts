@@ -117,6 +117,22 @@ export function groupCases(given: StreamTest): ConformanceCase[] {
       await members.until('one');
       same('offset and seek', [held.get(0)!.offset, held.get(0)!.seek?.offset], [offsets[1], offsets[1]]);
     }),
+    test('a pause and a canary that are undone leave the position as it was', async (members, offsets) => {
+      const { bench, stream, held } = members;
+      await members.join('one', bench.engine);
+      await members.until('one');
+      await held.get(0)!.commit(offsets[1]!);
+      await bench.engine.groups.setPaused(stream, 'g', true);
+      await bench.until('all partitions to be released', () => held.size === 0);
+      await bench.engine.groups.setPaused(stream, 'g', false);
+      await members.until('one');
+      same('the offset after the pause', held.get(0)!.offset, offsets[1]);
+      await members.join('two', bench.other);
+      await members.until('one', 'two');
+      await members.leave('two');
+      await members.until('one');
+      same('the offset after the canary', held.get(0)!.offset, offsets[1]);
+    }),
     test('a seek begins a running partition again, and a late commit does not undo it', async (members, offsets) => {
       const { bench, stream, held } = members;
       await members.join('one', bench.engine);

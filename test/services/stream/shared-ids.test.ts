@@ -1,0 +1,43 @@
+import { expect, it } from 'vitest';
+import { Aggregate, memoryStreams } from '../../../src/entries/stream.js';
+import { VirtualClock } from '../../../src/entries/testing.js';
+import { refusalOf, versionConflict } from '../../../src/services/stream/errors.js';
+
+function open() {
+  const clock = new VirtualClock();
+  const stream = memoryStreams({ clock }).stream<string>('accounts', { versioned: true });
+  const append = (key: string, ids: string, expected = 0) =>
+    stream.append(
+      Array.from(ids, (id) => ({ id, key, data: id })),
+      { expected },
+    );
+  return { clock, stream, append };
+}
+
+it.each(['t', 'tu', 'tx', 'xty'])(
+  'stores the ids %s once and in order, though another key has t and u',
+  async (ids) => {
+    const { stream, append } = open();
+    await Promise.all([append('ann', 'tu'), append('bob', ids), append('bob', 'z', ids.length)]);
+    expect(await append('bob', ids)).toMatchObject({ added: 0, version: ids.length });
+    let stored = '';
+    for await (const { data } of stream.readKey('bob')) stored += data;
+    expect(stored).toBe(`${ids}z`);
+  },
+);
+
+it('recognizes a repeat after the id of the other key has expired', async () => {
+  const { clock, append } = open();
+  for (const key of ['ann', 'bob']) await append(key, 't').then(() => clock.run(100_000));
+  expect(await append('bob', 't')).toMatchObject({ added: 0, version: 1 });
+});
+
+it('gives a conflict the actual version', async () => {
+  const { stream, append } = open();
+  await append('ann', 'tu');
+  await expect(append('bob', 't', 3)).rejects.toMatchObject({ code: 'conflict', actualVersion: 0 });
+  const aggregate = new Aggregate(stream, { initial: () => 0, evolve: (n) => n + 1, decide: (event: string) => event });
+  await expect(aggregate.execute('ann', 'v', { expected: 1 })).rejects.toMatchObject({ actualVersion: 2 });
+  const replicated = versionConflict(await stream.status(), 'has version 7, and 8 was expected;', 1, 0);
+  expect(refusalOf(replicated).actualVersion).toBe(0);
+});
