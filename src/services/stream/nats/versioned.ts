@@ -22,6 +22,8 @@ interface Run {
   readonly append: Progress;
   readonly key: string;
   readonly records: NewRecord[];
+  /** Whether JetStream knows its first id from another key. Then the message id names the slot, as with replicas. */
+  sharesId?: boolean;
 }
 
 interface Attempt {
@@ -36,7 +38,7 @@ export class VersionedAppends {
   readonly #states: KeyStates;
   readonly #signal: Signal;
   readonly #keys = new Map<string, KeyState | null>();
-  /** The ids that this call has written or met. */
+  /** The ids that this call has written or met, each alone and after its key and a NUL. */
   readonly #known = new Map<string, Omit<Known, 'time'>>();
   #addedBytes = 0;
 
@@ -80,7 +82,7 @@ export class VersionedAppends {
       }
       keys.add(key);
       for (const { id } of fresh) ids.add(id);
-      attempts.push({ run, fresh, draft: this.#draftOf(key, fresh) });
+      attempts.push({ run, fresh, draft: this.#draftOf(run, fresh) });
     }
     return attempts;
   }
@@ -97,7 +99,7 @@ export class VersionedAppends {
     let bytes = 0;
     for (const run of runs) {
       const records = this.#freshOf(run);
-      const error = records.length > 0 ? this.#partition.oversize(this.#draftOf(run.key, records)) : undefined;
+      const error = records.length > 0 ? this.#partition.oversize(this.#draftOf(run, records)) : undefined;
       if (error !== undefined) return error;
       for (const record of records) bytes += recordBytes(record);
     }
@@ -119,34 +121,43 @@ export class VersionedAppends {
     const { sequence, isNew } = ack;
     const offset = sequence * VERSIONED_STRIDE - 1;
     if (isNew) {
-      for (const [at, { id }] of fresh.entries()) this.#known.set(id, { offset, version: head.version + at + 1 });
+      for (const [at, { id }] of fresh.entries()) this.#remember(key, id, { offset, version: head.version + at + 1 });
       this.#keys.set(key, { ...head, sequence, version: head.version + fresh.length });
       append.added += fresh.length;
       return;
     }
     // Its first id came with another key, or with an attempt that was late.
     const message = await this.#partition.get(this.#signal, { seq: sequence });
+    if (append.expected !== null && message?.subject !== draft.subject) return void (run.sharesId = true);
     this.#known.set(fresh[0]!.id, { offset, version: head.version });
-    for (const record of message === null ? [] : versionedRecords(message)) this.#known.set(record.id, record);
+    for (const record of message === null ? [] : versionedRecords(message))
+      this.#remember(record.key!, record.id, record);
   }
 
-  #finish({ append, key, records }: Run): void {
-    for (const { id } of records) append.next = Math.max(append.next, this.#find(key, id)!.offset + 1);
-    if (records.at(-1) === append.records.at(-1)) append.version = this.#find(key, records.at(-1)!.id)!.version;
+  #remember(key: string, id: string, known: Omit<Known, 'time'>): void {
+    this.#known.set(id, known).set(`${key}\0${id}`, known);
   }
 
-  #freshOf({ key, records }: Run): NewRecord[] {
+  #finish(run: Run): void {
+    const { append, records } = run;
+    for (const { id } of records) append.next = Math.max(append.next, this.#find(run, id)!.offset + 1);
+    if (records.at(-1) === append.records.at(-1)) append.version = this.#find(run, records.at(-1)!.id)!.version;
+  }
+
+  #freshOf(run: Run): NewRecord[] {
     const ids = new Set<string>();
-    return records.filter(({ id }) => this.#find(key, id) === undefined && !ids.has(id) && ids.add(id));
+    return run.records.filter(({ id }) => this.#find(run, id) === undefined && !ids.has(id) && ids.add(id));
   }
 
-  #find(key: string, id: string): Omit<Known, 'time'> | undefined {
-    return this.#known.get(id) ?? this.#keys.get(key)?.ids.get(id);
+  /** With `expected`, only an id of the same key is a duplicate. */
+  #find({ key, append }: Run, id: string): Omit<Known, 'time'> | undefined {
+    return this.#known.get(append.expected === null ? id : `${key}\0${id}`) ?? this.#keys.get(key)?.ids.get(id);
   }
 
-  #draftOf(key: string, records: readonly NewRecord[]): Draft {
+  #draftOf({ key, sharesId = false }: Run, records: readonly NewRecord[]): Draft {
     const { sequence, version } = this.#keys.get(key)!;
-    return versionedDraft(this.#partition.slotOf(key, sequence), records, version);
+    const slot = this.#partition.slotOf(key, sequence);
+    return versionedDraft({ ...slot, isReplicated: slot.isReplicated || sharesId }, records, version);
   }
 
   async #load(key: string): Promise<void> {

@@ -30,6 +30,13 @@ describe('a versioned append', () => {
     await bench.has(stream, [...'abc']);
   });
 
+  it('stores the ids that came with another key if it expects a version', async () => {
+    const { bench, stream } = await withKey('');
+    await bench.append(stream, [{ id: 'a', key: 'other' }]);
+    const records = [...'ab'].map((id) => ({ id, key: 'k', data: '0', headers: {} }));
+    expect(await bench.engine.append(stream, [{ partition: 0, records, expected: 0 }])).toMatchObject([{ added: 2 }]);
+  });
+
   it('ends after its newest record, also if a repeated one comes last', async () => {
     const { bench, stream } = await withKey();
     expect(await bench.append(stream, [...'da'])).toMatchObject({ added: 1, next: 4000 });
