@@ -34,7 +34,7 @@ const LATER = /* @__PURE__ */ Symbol.for('quorate.retry-later');
 /**
  * Throw this from the handler of a job to run the job again after `delayMs` milliseconds, for example after a status
  * 429. The attempt is not counted and not reported, and the job keeps its place in its key. A stream's consumer does the same
- * with a record. For other handlers it is an ordinary failure with `retryAfterMs`. Code `rate-limited`.
+ * with a record, unless you set its `maxAttempts`. For other handlers it is an ordinary failure with `retryAfterMs`. Code `rate-limited`.
  */
 export class RetryLaterError extends QuorateError {
   static override get name(): string {

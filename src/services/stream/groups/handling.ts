@@ -108,7 +108,8 @@ export class Handling {
     const limit = isCrash ? rules.maxCrashes : rules.maxAttempts;
     const verdict = verdictOf(error, attempt, { ...rules, maxAttempts: isNewer ? Infinity : limit }, link.random);
     // A projection has no limit, and counts attempts only to let other keys pass.
-    if (rules.mayGiveUp && verdict.putOffMs !== undefined) return { pauseMs: verdict.putOffMs, isUncounted: true };
+    if (rules.mayGiveUp && !rules.countsDelays && verdict.putOffMs !== undefined)
+      return { pauseMs: verdict.putOffMs, isUncounted: true };
     const isDead = rules.mayGiveUp && verdict.isDead;
     report(error, { stream, group, id: record.id, partition, offset: record.offset, attempt, isDead });
     if (isDead) return { death: deathOf(attempt, error) };

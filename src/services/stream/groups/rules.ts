@@ -61,7 +61,7 @@ export interface ConsumeOptions extends LogOptions {
   /**
    * How many times a record may fail before it becomes a dead letter and the next record of its key proceeds. With
    * `Infinity`, no record is skipped. Repeated crashes of the process during a record count as failures; without this
-   * option, five crashes make a dead letter. A `RetryLaterError` does not count.
+   * option, five crashes make a dead letter, and a `RetryLaterError` does not count.
    *
    * @defaultValue 10, or 150 with `openApp`
    */
@@ -154,6 +154,8 @@ const MAX_CRASHES = 5;
 export interface ConsumerRules extends BackOff, Required<Omit<ConsumeOptions, 'onError' | 'log'>> {
   /** Takes the place of `maxAttempts` for a record that crashes its process. */
   readonly maxCrashes: number;
+  /** Compatibility: a `RetryLaterError` counts against an explicit `maxAttempts`. */
+  readonly countsDelays: boolean;
   /** `undefined` without `database`. */
   readonly table: PositionTable | undefined;
 }
@@ -186,6 +188,7 @@ export function rulesOf(
     concurrency: checkNumber('concurrency', concurrency, { min: 1, max: 10_000 }),
     maxAttempts: maxAttempts === Infinity ? Infinity : checkNumber('maxAttempts', maxAttempts, { min: 1 }),
     maxCrashes: options.maxAttempts ?? MAX_CRASHES,
+    countsDelays: options.maxAttempts !== undefined && maxAttempts < Infinity,
     backoffMs: checkNumber('backoffMs', backoffMs, { min: 1, integer: false }),
     maxBackoffMs: checkNumber('maxBackoffMs', maxBackoffMs, { min: 1, integer: false }),
     timeoutMs: checkNumber('timeoutMs', timeoutMs, { min: 1, max: Infinity, integer: false }),
