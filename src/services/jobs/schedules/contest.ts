@@ -9,13 +9,17 @@ const ANSWER_MS = 120_000;
 /**
  * Brings a schedule back to the definition of the running code, after a rollback or the end of a canary. A definer
  * with another definition marks the record as contested, and a definer of the stored one removes the mark. If the mark
- * stays, the first one stores its own. Definers that agree write nothing.
+ * stays, the first one stores its own. Definers that agree write nothing. A change whose definer never answered,
+ * such as that of a script, is followed by the definers that were running then.
  */
 export class Contest {
   readonly #name: string;
   readonly #own: Definition;
   readonly #checksum: number;
   readonly #clock: Clock;
+  /** The definition that may be replaced: the one stored when this definer began, or one whose definers have answered. */
+  #rival: number | undefined;
+  #asked: { readonly stored: number; readonly mark: number } | undefined;
   #seen: { readonly mark: number; readonly at: number } | undefined;
 
   constructor(name: string, own: Definition, clock: Clock) {
@@ -23,6 +27,11 @@ export class Contest {
     this.#own = own;
     this.#checksum = checksumOf(own);
     this.#clock = clock;
+  }
+
+  /** Notes the first record that this definer reads. */
+  begin({ definition }: ScheduleRecord): void {
+    this.#rival ??= checksumOf(definition);
   }
 
   /** Whether this definer waits for an answer. */
@@ -46,7 +55,10 @@ export class Contest {
     if (definition.runBy === 'workers' || definition.version > this.#own.version) return {};
     // Compatibility: definers of 0.3.0 do not answer, so what they have stored stays for a day.
     if (defended !== stored && now - (replaced.at(-1)?.[1] ?? record.since) < REMEMBER_MS) return {};
+    if (this.#asked?.stored === stored && this.#asked.mark !== mark) this.#rival = stored;
+    this.#asked = mark === undefined ? undefined : { stored, mark };
     if (mark === undefined) return { record: { ...record, contestedAt: now } };
+    if (this.#rival !== stored) return {};
     this.#seen = seen?.mark === mark ? seen : { mark, at: this.#clock.now() };
     if (this.#clock.now() - this.#seen.at < ANSWER_MS) return {};
     return redefine(this.#name, JSON.stringify(record), this.#own, now, stored);

@@ -120,7 +120,8 @@ export class ScheduleLoop {
     const minWaitMs = this.#stillClock.minWaitMs(now);
     const record = this.#recordOf(reading);
     if (record === null) this.#contest.reset();
-    else if (!isFirst && (await this.#contend(reading, record))) return 0;
+    else this.#contest.begin(record);
+    if (record !== null && !isFirst && (await this.#contend(reading, record))) return 0;
     if (record === null || record.next === null) return Infinity;
     const standByMs = backOffMs(STAND_BY, 1, random);
     if (record.next > now) {

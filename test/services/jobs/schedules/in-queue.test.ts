@@ -305,11 +305,22 @@ describe('definitions', () => {
     expect(warnings.at(-1)).toContain('has the higher version 1');
   });
 
+  it('keeps following the change of a script that has exited', async () => {
+    const { replica, info, clock } = world();
+    for (const _ of 'ab') await replica().schedule('s', { cron: '@yearly', input: 'code' });
+    await clock.run(1000);
+    await (await replica().schedule('s', { cron: '@yearly', input: 'script' })).close();
+    await clock.run(600_000);
+    expect((await info()).definition!.input).toBe('script');
+  });
+
   it('leaves a definition of 0.3.0, whose definers cannot defend it, for a day', async () => {
     const { replica, info, jump, clock, engine, text } = world();
     await replica().schedule('s', { cron: '@yearly', input: 'a' });
+    await (await replica().schedule('s', { cron: '@yearly', input: 'b' })).close();
     const expected = await text();
-    await engine.changeSchedule('q', { name: 's', expected, text: expected.replace('"a"', '"b"'), jobs: [] });
+    await engine.changeSchedule('q', { name: 's', expected, text: expected.replace(/,"defended":\d+/, ''), jobs: [] });
+    await replica().schedule('s', { cron: '@yearly', input: 'a' });
     for (const input of 'ba') {
       await clock.run(200_000);
       expect((await info()).definition!.input).toBe(input);
