@@ -6,9 +6,10 @@ import { firstCalls, type JointWork } from '../branch.js';
 import { BEGIN } from '../records.js';
 import { isUninitialized } from './compat.js';
 import { checkResponse, effectOfError, isFinal, needsAttention } from './errors.js';
-import { finishSteps } from './finish.js';
+import { finishSteps, type Finished } from './finish.js';
 import type { Begun } from './history.js';
 import { ClaimLost, NotCommitted, type Ledger } from './ledger.js';
+import { isToCancelEarly } from './loose-ends.js';
 import type { CoordinatorSettings } from './options.js';
 import { encodeResult } from './results.js';
 import type { AnySaga, StepContext } from './saga.js';
@@ -28,6 +29,7 @@ import {
 export interface AttemptsHost {
   /** Tells steps to give up. */
   readonly signal: AbortSignal;
+  readonly steps: readonly ExecutedStep[];
   /** Whether another attempt may begin. */
   mayAttempt(): boolean;
   /** Whether the function no longer runs, so that its steps may have been undone. */
@@ -72,9 +74,11 @@ export class Attempts {
       return host.failed(step, new QuorateError('failed', message, { outcome: 'unknown' }));
     }
     if (!host.mayAttempt()) return;
+    const earlier = hasTimeout(step) ? host.steps.filter((one) => one.name === step.name && isToCancelEarly(one)) : [];
+    if (earlier.length > 0 && !(await this.#undoFirst(earlier))) return;
     if (hasTimeout(step)) this.#setDeadline(step);
     const restMs = Math.min((step.retryAtAgeMs ?? 0) - ledger.ageMs, this.#leftMs(step));
-    if (restMs > HELD_PAUSE_MS) return host.pause(step.attempts, step.problem!);
+    if (restMs > HELD_PAUSE_MS && !this.#mustStay(step)) return host.pause(step.attempts, step.problem!);
     if (restMs > 0) await this.#backOff(restMs);
     const work = isPivot(step) || hasTimeout(step) ? null : ledger.jointWorkOf(step.branch);
     if (work === null || ledger.isResumed) this.#begin(step, { ...begun, untilAgeMs: step.untilAgeMs ?? undefined });
@@ -104,10 +108,32 @@ export class Attempts {
         const pauseMs = Math.min(Math.max(this.#pauseMs(step.attempts), askedMs), this.#leftMs(step));
         step.retryAtAgeMs = ledger.ageMs + (pauseMs > HELD_PAUSE_MS ? pauseMs : askedMs);
         const isStuck = step.attempts >= this.#definition.options.attentionAfter;
-        if (isStuck || pauseMs > Math.max(HELD_PAUSE_MS, host.stayMs())) return host.pause(step.attempts, step.problem);
+        const isLong = pauseMs > Math.max(HELD_PAUSE_MS, host.stayMs());
+        if ((isStuck || isLong) && !this.#mustStay(step)) return host.pause(step.attempts, step.problem);
         await this.#backOff(pauseMs);
       }
     }
+  }
+
+  /** A pause in the store would begin only after the parallel steps, and they could use up this step's time. */
+  #mustStay(step: ExecutedStep): boolean {
+    return hasTimeout(step) && !this.#host.hasOneStep();
+  }
+
+  /** Undoes the steps that a loop repeats after their timeout. Later, that could undo the repeat. @returns whether it did */
+  async #undoFirst(cancel: readonly ExecutedStep[]): Promise<boolean> {
+    const ledger = this.#ledger;
+    await ledger.flush();
+    const { done, problems, isFinal } = await this.#undo(cancel, this.#host.signal);
+    ledger.history.addMarks(done);
+    if (done.length > 0) await ledger.write({ steps: done });
+    if (problems.length > 0) this.#host.pause(ledger.attempts + 1, problems.join('. '), isFinal);
+    return problems.length === 0 && this.#host.mayAttempt();
+  }
+
+  #undo(cancel: readonly ExecutedStep[], signal: AbortSignal): Promise<Finished> {
+    const settings = { ...this.#settings, options: this.#definition.options, signal };
+    return finishSteps({ cancel, confirm: [], stranded: [] }, this.#ledger, settings);
   }
 
   #setDeadline(step: ExecutedStep): void {
@@ -146,13 +172,14 @@ export class Attempts {
   /** A step has ignored its signal. If its undo may have run already, that found nothing to undo. */
   async #succeededLate(step: ExecutedStep, result: unknown): Promise<void> {
     step.result = result;
-    if (!step.hasOutcome || !this.#host.hasEnded() || step.branch.cancel === undefined) return;
-    const settings = { ...this.#settings, options: this.#definition.options, signal: new AbortController().signal };
-    const [problem] = (await finishSteps({ cancel: [step], confirm: [], stranded: [] }, this.#ledger, settings))
-      .problems;
+    const isRepeated = this.#ledger.history.isFinished('cancel', step.label);
+    if (!step.hasOutcome || !(isRepeated || this.#host.hasEnded()) || step.branch.cancel === undefined) return;
+    const [problem] = isRepeated
+      ? ['it has been repeated since']
+      : (await this.#undo([step], new AbortController().signal)).problems;
     if (problem === undefined) return;
     const message = `a step of transaction ${this.#ledger.id} succeeded after its timeout, and ${problem}; undo it by hand`;
-    settings.report.attention(this.#ledger.id, message, needsAttention(message));
+    this.#settings.report.attention(this.#ledger.id, message, needsAttention(message));
   }
 
   /** Compatibility: retries the transaction later, without using up an attempt of a step. See `compat.ts`. */

@@ -119,6 +119,7 @@ export class Execution {
       mayAttempt: () => this.#mayAttempt(),
       hasEnded: () => this.#hasEnded,
       stayMs: () => this.#stayMs,
+      steps: this.steps,
       hasOneStep: () => this.#awaited.size === 1,
       pause: (attempts, problem, isFinal = false) => this.#pauseStep({ type: 'pause', attempts, problem, isFinal }),
       ...outcomes,

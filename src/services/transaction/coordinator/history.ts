@@ -140,6 +140,11 @@ export class History {
     return this.#begun.get(label);
   }
 
+  /** Notes the marks of steps that this claim has finished. */
+  addMarks(marks: readonly StepRecord[]): void {
+    for (const { name, value } of marks) this.#marks.set(name, value);
+  }
+
   isFinished(operation: 'confirm' | 'cancel', label: string): boolean {
     return this.#marks.has(finishedMark(operation, label));
   }

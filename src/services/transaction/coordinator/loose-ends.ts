@@ -1,6 +1,6 @@
 import type { StoredError } from './errors.js';
 import type { History } from './history.js';
-import { isPivot, mayHaveHappened, type ExecutedStep } from './step.js';
+import { hasTimeout, isPivot, mayHaveHappened, type ExecutedStep } from './step.js';
 
 /** The steps of a transaction that is about to commit or abort. */
 export interface Ending {
@@ -13,6 +13,11 @@ export interface Ending {
 /** Whether a step is cancelled: all that may have an effect if the transaction aborts, and else those that failed. */
 export function isToCancel({ effect, branch }: ExecutedStep, isCommit: boolean): boolean {
   return branch.cancel !== undefined && effect !== 'none' && !(isCommit && effect === 'done');
+}
+
+/** Whether a step with a timeout has failed, and is undone before the transaction ends. */
+export function isToCancelEarly(step: ExecutedStep): boolean {
+  return hasTimeout(step) && step.hasOutcome && isToCancel(step, true);
 }
 
 /**

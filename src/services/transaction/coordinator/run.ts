@@ -12,7 +12,15 @@ import { Execution, type ExecutionEnd } from './execution.js';
 import { finishSteps, type Finished } from './finish.js';
 import type { Pause } from './history.js';
 import { ClaimLost, Ledger, NotCommitted, type Release } from './ledger.js';
-import { isToCancel, keptSteps, lostDuties, lostDuty, strandedSteps, type Ending } from './loose-ends.js';
+import {
+  isToCancel,
+  isToCancelEarly,
+  keptSteps,
+  lostDuties,
+  lostDuty,
+  strandedSteps,
+  type Ending,
+} from './loose-ends.js';
 import type { CoordinatorSettings } from './options.js';
 import { valueOf, type StoredResult } from './results.js';
 import type { AnySaga } from './saga.js';
@@ -297,9 +305,9 @@ export class Run {
     if (ledger.state === 'open' && !isAtPivot) withdrawVotes(ledger.id, steps);
     // A confirmation may use the result of a later step, so a retry or a restart alone does not bring it forward.
     const isDue = (step: ExecutedStep): boolean =>
-      isToConfirm(step) && (isHeld(step) || !this.#execution.waits.isEmpty);
+      isToConfirm(step) && (isHeld(step) || this.#execution.waits.areAwaited);
     const confirm = ledger.state === 'committing' ? steps.filter(isDue) : [];
-    const cancel = steps.filter((step) => hasTimeout(step) && step.hasOutcome && isToCancel(step, true));
+    const cancel = steps.filter(isToCancelEarly);
     if (confirm.length + cancel.length > 0) await ledger.flush(); // their fate is stored first
     const settings = { ...this.#settings, options: this.#definition.options, signal: this.#stopped.signal };
     return finishSteps({ cancel, confirm, stranded: [] }, ledger, settings);

@@ -38,8 +38,9 @@ export interface StepOptions {
   readonly maxAttempts?: number;
   /**
    * How long the step may take with all its attempts, in milliseconds, including restarts. Then its signal aborts, and it
-   * rejects with a `TimeoutError`. If it may have had an effect, it is undone before the saga next waits or ends. If it
-   * ignores the signal and succeeds after that, its undo is called again.
+   * rejects with a `TimeoutError`. If it may have had an effect, it is undone before the saga next waits, ends or
+   * repeats a step of this name; other steps may run first. If it ignores the signal and succeeds later, the process
+   * that timed it out calls its undo again, or reports it if the step has been repeated.
    *
    * @defaultValue no limit
    */

@@ -177,6 +177,21 @@ describe('a step with a timeout', () => {
     expect(undo.mock.calls.map(([result]) => result as unknown)).toEqual([undefined, 'charge']);
   });
 
+  it('is retried while a slow parallel step runs', async () => {
+    const call = () => (scene.clock.now() < 12_000 ? away() : null);
+    await start((step) => Promise.all([step('call', call, { timeoutMs: 120_000 }), step('slow', takes(HOUR))]));
+    expect((await after(2 * HOUR)).state).toBe('committed');
+  });
+
+  it('is undone before a loop repeats it, and not afterwards', async () => {
+    await start(async (step) => {
+      for (const run of [away, scene.note('reserve')])
+        await step<unknown>('reserve', run, { timeoutMs: 500, undo: scene.note('release') }).catch(() => {});
+      await step.sleep('rest', HOUR);
+    });
+    expect([(await after(DAY)).state, scene.log]).toEqual(['committed', ['release', 'reserve']]);
+  });
+
   it('gets its time again after a pivot, where it must succeed', async () => {
     await start(async (step) => {
       await step('pay', () => {}, { pivot: true });

@@ -118,6 +118,7 @@ it('a confirmation can use the result of a step that is retried after the pivot'
   const confirm = vi.fn();
   await run(async (step) => {
     const order = { invoice: 0 };
+    await Promise.race([step.event('never'), step.sleep('patience', 0)]);
     await step('room', { run() {}, confirm: () => confirm(order.invoice) });
     await step('pay', () => {}, { pivot: true });
     order.invoice = await step('invoice', () => (server.clock.now() < 9000 ? Promise.reject(cut()) : 7));
