@@ -181,7 +181,8 @@ export class Projection<Written = unknown, Event = Written> {
 
   /**
    * Returns the version to read: the highest that is running and has caught up, even if it lags now. If none is running,
-   * the one that got furthest. `null` if no version has caught up. A version must catch up again if its database was
+   * or a higher one stopped further ahead, the one that got furthest.
+   * `null` if no version has caught up. A version must catch up again if its database was
    * restored, or if another version passed it while it was stopped. This costs one request, and with several versions
    * up to one more for each.
    */
@@ -292,7 +293,7 @@ export class Projection<Written = unknown, Event = Written> {
     let furthest: { readonly version: number; readonly handled: number } | undefined;
     for (const version of ready) {
       const { isRunning, handled } = await progressOf(this.#log, this.#groupOf(version), signal);
-      if (isRunning) return version;
+      if (isRunning && handled >= (furthest?.handled ?? 0)) return version;
       if (handled > (furthest?.handled ?? -1)) furthest = { version, handled };
     }
     const wasRestored = usable[0] !== ready[0] && !marks.wasStopped.has(usable[0]!);

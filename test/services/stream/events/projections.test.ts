@@ -162,6 +162,16 @@ describe('a durable projection', () => {
     }
   });
 
+  it('does not return to a version that is stuck while the newer one restarts', async () => {
+    const world = new World();
+    const totals = totalsIn(world);
+    await world.end(totals.run(1, () => Promise.reject(away())).then(() => totals.untilReady(1)));
+    const second = await world.end(totals.run(2, () => {}));
+    await world.end(totals.waitFor((await world.end(accountsIn(world.open()).append(ones(5)))).position));
+    await world.end(second.close());
+    expect(await world.end(totals.current())).toBe(2);
+  });
+
   it('follows a rollback and the next release, also in a process that only reads', async () => {
     const world = new World();
     const reader = totalsIn(world);
