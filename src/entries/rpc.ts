@@ -22,6 +22,7 @@ export type {
   Methods,
   OutputOf,
   ServiceDefinition,
+  ServiceOptions,
   StreamKind,
 } from '../traffic/rpc/contract.js';
 export { implement } from '../traffic/rpc/routes.js';

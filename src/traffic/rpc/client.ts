@@ -101,7 +101,7 @@ export class RpcClient implements AsyncDisposable {
         own === undefined ? common : new TransportSender(this.#endpoint, preferredCodecs(own, codecs), rules);
       const shared = { ...rules, sender, onNoServer: this.#servers.takeAll };
       const send: ClientSettings['send'] = (input, call) => new Attempts(shared, input, call).send();
-      return { middleware, timeoutMs, warnOnce: rules.warnOnce, send: this.#servers.explaining(send) };
+      return { middleware, timeoutMs, codecs, warnOnce: rules.warnOnce, send: this.#servers.explaining(send) };
     };
   }
 

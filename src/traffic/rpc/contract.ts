@@ -24,7 +24,11 @@ export type StreamKind = 'none' | 'client' | 'server' | 'both';
 export interface MethodOptions<Input extends AnySchema, Output extends AnySchema, Stream extends StreamKind> {
   /** The schema of the input, which the server validates. @defaultValue none: the method takes no input */
   readonly input?: Input;
-  /** The schema of the output, which the client validates. @defaultValue none: the method returns nothing */
+  /**
+   * The schema of the output, which the client validates. The server of an `exact` service does too.
+   *
+   * @defaultValue none: the method returns nothing
+   */
   readonly output?: Output;
   /**
    * Whether the method is safe to call twice. If so, clients also retry calls that may have had an effect.
@@ -58,8 +62,22 @@ export interface Method<
 /** The methods of a service, by name. */
 export type Methods = Readonly<Record<string, Method>>;
 
+/** Options of {@link defineService}. */
+export interface ServiceOptions {
+  /**
+   * Makes the server validate each output and stream item, and send only the fields of its schema. An invalid output
+   * fails the call with `internal`. An input or output that is `undefined` arrives as `undefined`.
+   *
+   * The output schema may run several times for one value, so it must have no side effects. `type<T>()` removes no fields.
+   *
+   * @defaultValue false: the server sends all that a handler returns, and `undefined` arrives as `null` if the schema
+   * accepts that
+   */
+  readonly exact?: boolean;
+}
+
 /** What servers implement and clients call. Made by {@link defineService}. */
-export interface ServiceDefinition<M extends Methods = Methods> {
+export interface ServiceDefinition<M extends Methods = Methods> extends ServiceOptions {
   readonly name: string;
   readonly methods: M;
   /**
@@ -148,7 +166,13 @@ const METHOD_NAME = /^[a-zA-Z][a-zA-Z0-9_]{0,63}$/;
  * @param name - 1 to 64 letters, digits, dots, dashes and underscores
  * @throws InvalidOptionError
  */
-export function defineService<M extends Methods>(name: string, methods: M): ServiceDefinition<M> {
+export function defineService<M extends Methods>(
+  name: string,
+  methods: M,
+  options: ServiceOptions = {},
+): ServiceDefinition<M> {
+  checkOptionKeys('defineService', options, 'exact');
+  const exact = checkBoolean('exact', options.exact ?? false);
   if (typeof name !== 'string' || !SERVICE_NAME.test(name)) {
     const allowed = '1 to 64 letters, digits, dots, dashes and underscores, and begin with a letter';
     throw new InvalidOptionError('name', name, allowed);
@@ -161,7 +185,7 @@ export function defineService<M extends Methods>(name: string, methods: M): Serv
     }
     checkSchema(`methods.${key}.input`, (Object(given) as Method).input);
   }
-  return Object.freeze({ name, methods });
+  return Object.freeze({ name, methods, ...(exact && { exact }) });
 }
 
 /** Whether a method cannot have this name. A promise has `then`, and what is awaited must not look like one. */
@@ -183,9 +207,23 @@ export function checkValue(
   side: Side,
   outcome: Outcome = side === 'input' ? 'failed' : 'unknown',
 ): unknown {
-  const result: unknown = schema['~standard'].validate(value);
-  if (isPromise(result)) return result.then((later) => valueOf(later as SchemaResult<unknown>, side, outcome));
-  return valueOf(result as SchemaResult<unknown>, side, outcome);
+  return andThen(validate(schema, value), (result) => valueOf(result, side, outcome));
+}
+
+/** Runs a schema. Codecs write `undefined` as `null`, so a schema that rejects one of them is tried with the other. */
+export function validate(schema: AnySchema, value: unknown): SchemaResult<unknown> | Promise<SchemaResult<unknown>> {
+  const standard: StandardSchema['~standard'] = schema['~standard'];
+  if (value !== null && value !== undefined) return standard.validate(value);
+  return andThen(standard.validate(value), (first) => {
+    if (first.issues === undefined) return first;
+    const other = standard.validate(value === null ? undefined : null);
+    return andThen(other, (second): SchemaResult<unknown> => (second.issues === undefined ? second : first));
+  });
+}
+
+/** Like `then`, but synchronous if the value is not a promise. */
+export function andThen<T, R>(value: T | Promise<T>, next: (value: T) => R | Promise<R>): R | Promise<R> {
+  return isPromise(value) ? Promise.resolve(value as Promise<T>).then(next) : next(value as T);
 }
 
 /** The items of a stream, each as its schema gives it. When one is refused, the handler has begun with those before. */

@@ -6,10 +6,12 @@ import { RequestError } from '../../io/requests/request.js';
 import { ServedCall, type CallContext } from './call-context.js';
 import { COMMON_CODECS, JSON_TYPE, PROTOBUF_TYPE, type CallCodec, type MethodCodecs } from './codecs.js';
 import {
+  andThen,
   checkedItems,
   checkValue,
   isUnchecked,
   NO_INPUT,
+  streamsOutput,
   type CheckedInputOf,
   type Method,
   type Methods,
@@ -17,9 +19,11 @@ import {
   type ServiceDefinition,
   type StreamKind,
 } from './contract.js';
+import { exactOutput } from './exact-output.js';
+import { box, hasNoInput } from './exact-wire.js';
 import { exactJson, json } from './json.js';
 import { compose, type Handler, type Middleware } from './middleware.js';
-import { isSource } from './streams/send-each.js';
+import { isSource, mapItems } from './streams/send-each.js';
 
 /**
  * The handler of a method. To return your own error code, throw a `RequestError`. Its default outcome, `failed`, tells
@@ -67,6 +71,8 @@ export interface Route {
   readonly method: string;
   readonly stream: StreamKind;
   readonly takesInput: boolean;
+  /** The input of a request without a body: `undefined` if the service is exact. */
+  readonly noInput: null | undefined;
   /** With all middleware around it. */
   readonly handler: Handler<CallContext>;
   /** What can write its values, by content type. */
@@ -84,10 +90,12 @@ export function routesOf(
     for (const [name, method] of Object.entries(service.methods)) {
       const path = `${service.name}/${name}`;
       if (routes.has(path)) throw new InvalidOptionError('services', path, 'listed only once');
-      const handler = compose(middleware, checked(method, handlers[name]!.bind(handlers) as Handler<CallContext>));
+      const bound = handlers[name]!.bind(handlers) as Handler<CallContext>;
+      const handler = service.exact ? exact(method, bound, middleware) : compose(middleware, checked(method, bound));
+      const noInput = service.exact ? undefined : null;
       const own = codecsOf([...ownCodecsOf(service), ...codecs], service.name, name);
       const [stream, takesInput] = [method.stream, method.input !== NO_INPUT];
-      routes.set(path, { service: service.name, method: name, stream, takesInput, handler, codecs: own });
+      routes.set(path, { service: service.name, method: name, stream, takesInput, noInput, handler, codecs: own });
     }
   }
   for (const route of [...routes.values()]) {
@@ -118,6 +126,26 @@ function codecsOf(codecs: readonly CallCodec[], service: string, method: string)
   }
   for (const [type, codec] of COMMON_CODECS) if (!found.has(type)) found.set(type, { input: codec, output: codec });
   return found;
+}
+
+/** The handler of an exact service, with its middleware. Middleware sees outputs stripped, and not yet boxed. */
+function exact(
+  method: Method,
+  handler: Handler<CallContext>,
+  middleware: readonly Middleware<CallContext>[],
+): Handler<CallContext> {
+  const strip = (output: unknown, context: CallContext): unknown => {
+    if (!streamsOutput(method.stream)) return exactOutput(method.output, output);
+    if (!isSource(output)) return output; // which `streaming` rejects
+    return mapItems(output, (item) => andThen(exactOutput(method.output, item), (sent) => box(sent, context)));
+  };
+  const stripping: Handler<CallContext> = (input, context) =>
+    andThen(handler(input, context), (output) => strip(output, context));
+  const whole = compose(middleware, checked(method, stripping));
+  return (input, context) => {
+    const isUndefined = input === null && (method.input === NO_INPUT || hasNoInput(context));
+    return andThen(whole(isUndefined ? undefined : input, context), (output) => box(output, context));
+  };
 }
 
 /** A handler that gets only input which the schema has passed. */

@@ -3,10 +3,12 @@ import { checkOptionKeys, checkOptions } from '../../base/core/options.js';
 import { warner, warningTo, type WarnOnce } from '../../base/core/report.js';
 import { isPromise } from '../../base/core/returned.js';
 import { checkSignal, deferred, withAnySignal } from '../../base/waiting/index.js';
+import { JSON_TYPE, preferredCodecs, type CallCodec } from './codecs.js';
 import {
   checkedItems,
   checkValue,
   isUnchecked,
+  NO_OUTPUT,
   streamsInput,
   streamsOutput,
   type AnySchema,
@@ -17,9 +19,10 @@ import {
   type ServiceDefinition,
 } from './contract.js';
 import { noteCallError } from './errors.js';
+import { announce, unbox } from './exact-wire.js';
 import { compose, type Handler, type Middleware } from './middleware.js';
 import { OutgoingCall, type CallOptions, type ItemReader } from './outgoing-call.js';
-import { isSource } from './streams/send-each.js';
+import { isSource, mapItems } from './streams/send-each.js';
 import { Head } from './wire.js';
 
 /** A function for each method of a service: `await stock.reserve({ item: 'a' }, { timeoutMs: 100 })`. */
@@ -44,6 +47,8 @@ export interface ClientSettings {
   readonly send: (input: unknown, call: OutgoingCall) => Promise<unknown>;
   /** @internal */
   readonly warnOnce?: WarnOnce;
+  /** The client's option `codecs`. */
+  readonly codecs?: readonly CallCodec[];
 }
 
 /** The functions by which a service is called. */
@@ -52,8 +57,31 @@ export function serviceClient<M extends Methods>(
   settings: ClientSettings,
 ): ServiceClient<M> {
   const { methods } = checkOptions('service', service, 'a result of defineService()');
-  const calls = Object.entries(methods).map(([name, method]) => [name, callOf(service.name, name, method, settings)]);
+  const calls = Object.entries(methods).map(([name, method]) => {
+    const send = service.exact ? exactSend(service, name, settings) : settings.send;
+    return [name, callOf(service.name, name, method, { ...settings, send })];
+  });
   return Object.freeze(Object.fromEntries(calls)) as ServiceClient<M>;
+}
+
+/** Sends the calls of a method so that `undefined` and `null` stay distinct. */
+function exactSend(
+  service: ServiceDefinition,
+  name: string,
+  { send, codecs = [] }: ClientSettings,
+): ClientSettings['send'] {
+  // A codec with a schema of its own, such as Protobuf, cannot encode a box.
+  const readsBoxes = preferredCodecs(service.codec, codecs).every(
+    (codec) => codec.type === JSON_TYPE || codec.of(service.name, name) === undefined,
+  );
+  const read = service.methods[name]!.output === NO_OUTPUT ? (): void => {} : unbox;
+  return (input, call) => {
+    if (readsBoxes) announce(call, input);
+    const { reader } = call;
+    if (reader === undefined) return send(input, call).then(read);
+    call.reader = { ...reader, onItems: (items) => reader.onItems(mapItems(items, read)) };
+    return send(input, call).finally(() => (call.reader = reader)); // middleware may send the call again
+  };
 }
 
 const CALL_KEYS = 'signal timeoutMs metadata within key onMetadata';

@@ -40,8 +40,9 @@ const { root } = protobuf.parse('service S {}');
 
 export default {
   'quorate/rpc': {
-    plain: `answerMetadata authentication defineService implement jsonCodec sendHeaders type`,
+    plain: `answerMetadata authentication implement jsonCodec sendHeaders type`,
     rows: {
+      defineService: { make: (more) => rpc.defineService('service', {}, more) },
       callMetrics: { make: (more) => rpc.callMetrics(more) },
       idempotencyKeys: { make: (more) => rpc.idempotencyKeys(more) },
       limited: { make: (more) => rpc.limited({ run: mistake }, more) },

@@ -75,7 +75,7 @@ export class GrpcClient implements AsyncDisposable {
       onNoServer: () => this.#checkOpen(), // which ends a call that waits for a server
     };
     const send = this.#servers.explaining((input, call) => this.#send(options, targets.get(call.method)!, input, call));
-    return serviceClient(definition, { middleware, timeoutMs, send, warnOnce: rules.warnOnce });
+    return serviceClient(definition, { middleware, timeoutMs, codecs, send, warnOnce: rules.warnOnce });
   }
 
   /** Returns the current state and counts. */

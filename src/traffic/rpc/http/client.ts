@@ -105,7 +105,7 @@ export function httpClient(options: HttpClientOptions): HttpClient {
         codec === undefined
           ? sender
           : { ...sender, codec, negotiation: new Negotiation(preferredCodecs(codec, codecs), clock) };
-      return serviceClient(definition, { ...settings, send: (input, call) => send(input, call, own) });
+      return serviceClient(definition, { ...settings, codecs, send: (input, call) => send(input, call, own) });
     },
   };
 }

@@ -32,3 +32,20 @@ export async function sendEach(
     throw error;
   }
 }
+
+/** Maps the items of a source. Unlike a generator, it passes `return` on at once, even while it waits for an item. */
+export function mapItems(
+  items: AsyncIterable<unknown> | Iterable<unknown>,
+  map: (item: unknown) => unknown,
+): AsyncIterableIterator<unknown> {
+  const iterator = Symbol.asyncIterator in items ? items[Symbol.asyncIterator]() : items[Symbol.iterator]();
+  const mapped: AsyncIterableIterator<unknown> = {
+    [Symbol.asyncIterator]: () => mapped,
+    async next() {
+      const next = await iterator.next();
+      return next.done === true ? next : { value: await map(next.value) };
+    },
+    return: async () => (await iterator.return?.()) ?? { done: true, value: undefined },
+  };
+  return mapped;
+}

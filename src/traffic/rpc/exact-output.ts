@@ -1,0 +1,123 @@
+import { isBytes } from '../../base/core/bytes.js';
+import { describeIssues, type SchemaResult } from '../../base/core/standard-schema.js';
+import { andThen, isUnchecked, NO_OUTPUT, validate, type AnySchema } from './contract.js';
+import { typeOf } from './json.js';
+
+type Fields = Record<string, unknown>;
+
+/**
+ * Validates a handler's output, and returns it without the fields that are outside the schema. May return a promise.
+ *
+ * @throws TypeError, which callers see as `internal`: the issues may quote private data
+ */
+export function exactOutput(schema: AnySchema, output: unknown): unknown {
+  if (isUnchecked(schema)) return schema === NO_OUTPUT ? undefined : output;
+  return andThen(validate(schema, output), (result) => {
+    const parsed = valueOf(result);
+    return isEqual(parsed, output) ? parsed : strip(schema, output, parsed);
+  });
+}
+
+function valueOf(result: SchemaResult<unknown>): unknown {
+  if (result.issues === undefined) return result.value;
+  throw new TypeError(`the handler's output does not match its schema: ${describeIssues(result.issues)}`);
+}
+
+/**
+ * The client parses what it receives, so `parsed` can be sent only if parsing it again changes nothing. Otherwise the
+ * schema transforms, and the client needs the original fields. A Standard Schema does not list its fields, so we record
+ * which ones it reads.
+ */
+async function strip(schema: AnySchema, output: unknown, parsed: unknown): Promise<unknown> {
+  if (isPlain(parsed) && (await parsesTo(schema, parsed, parsed))) return parsed;
+  const { proxy, read } = recordReads(output);
+  readAll(valueOf(await validate(schema, proxy))); // what the schema passes on unread, as `z.unknown()` does
+  const fewer = withKeysOf(parsed, read); // some libraries copy all fields, and then delete the unknown ones
+  return (await parsesTo(schema, fewer, parsed)) ? fewer : read;
+}
+
+async function parsesTo(schema: AnySchema, value: unknown, expected: unknown): Promise<boolean> {
+  try {
+    const result = await validate(schema, value);
+    return result.issues === undefined && isEqual(result.value, expected);
+  } catch {
+    return false; // a transform need not accept its own result
+  }
+}
+
+/** Returns a proxy for a value, and a copy that gains each field when it is read through the proxy. */
+function recordReads(value: unknown): { readonly proxy: unknown; readonly read: unknown } {
+  if (Array.isArray(value)) {
+    const items = value.map(recordReads);
+    return { proxy: items.map(({ proxy }) => proxy), read: items.map(({ read }) => read) };
+  }
+  if (!hasFields(value)) return { proxy: value, read: value };
+  const read: Fields = {};
+  const proxies = new Map<string, unknown>();
+  const get = (_: object, key: string | symbol): unknown => {
+    const field: unknown = Reflect.get(value, key);
+    if (typeof key === 'symbol' || key === '__proto__' || typeof field === 'function' || !(key in value)) return field;
+    if (!proxies.has(key)) {
+      const inner = recordReads(field);
+      proxies.set(key, inner.proxy);
+      read[key] = inner.read;
+    }
+    return proxies.get(key);
+  };
+  // The target is a copy, because a proxy cannot replace the fields of a frozen object.
+  return {
+    proxy: new Proxy(
+      { ...value },
+      { get, has: (_, key) => key in value, getPrototypeOf: () => Reflect.getPrototypeOf(value) },
+    ),
+    read,
+  };
+}
+
+function readAll(value: unknown): void {
+  const found = new Set([value]);
+  for (const one of found) if (isContainer(one)) for (const inner of Object.values(contentsOf(one))) found.add(inner);
+}
+
+function withKeysOf(model: unknown, value: unknown): unknown {
+  if (Array.isArray(model) && Array.isArray(value)) return value.map((item, i) => withKeysOf(model[i], item));
+  if (!hasFields(model) || !hasFields(value)) return value;
+  const keys = Object.keys(value).filter((key) => key in model);
+  return Object.fromEntries(keys.map((key) => [key, withKeysOf(model[key], value[key])]));
+}
+
+/** Instances of classes are equal only if they are identical, since they may have private state. */
+function isEqual(a: unknown, b: unknown): boolean {
+  if (Object.is(a, b)) return true;
+  if (a instanceof Date && b instanceof Date) return a.getTime() === b.getTime();
+  if (!isLiteral(a) || !isLiteral(b) || Array.isArray(a) !== Array.isArray(b)) return false;
+  const keys = Object.keys(a);
+  return keys.length === Object.keys(b).length && keys.every((key) => key in b && isEqual(a[key], b[key]));
+}
+
+function isPlain(value: unknown): boolean {
+  if (isLiteral(value)) return Object.values(value).every(isPlain);
+  return !isContainer(value) && typeof value !== 'bigint' && typeof value !== 'function';
+}
+
+/** Whether a value is an array or a plain object. */
+function isLiteral(value: unknown): value is Fields {
+  if (!isContainer(value)) return false;
+  const prototype = Reflect.getPrototypeOf(value);
+  return Array.isArray(value) || prototype === null || Reflect.getPrototypeOf(prototype) === null;
+}
+
+/** True for the entity of an ORM too, but not for an object that is sent as a string, such as a decimal. */
+function hasFields(value: unknown): value is Fields {
+  if (typeOf(value) !== 'Object') return false;
+  const { toJSON } = value as Fields;
+  return typeof toJSON !== 'function' || typeof toJSON.call(value) === 'object';
+}
+
+function isContainer(value: unknown): value is object {
+  return typeof value === 'object' && value !== null && !isBytes(value);
+}
+
+function contentsOf(value: object): object {
+  return value instanceof Map || value instanceof Set ? [...value] : value;
+}

@@ -1,0 +1,38 @@
+// Codecs write `undefined` as `null`. An exact service tells them apart above the codec, so that it works the same on
+// every transport. The client announces itself in the metadata, and only then does the server box an output. Peers that
+// know nothing of this see `null`.
+import type { Call } from './middleware.js';
+
+/** The name of the metadata, and the only key of a box. */
+const EXACT = 'quorate-exact';
+
+/** It names the method, because a handler may pass all its metadata on to other calls. */
+function announcement({ service, method }: Call, hasInput: boolean): string {
+  return `${service}/${method}${hasInput ? '' : ';no-input'}`;
+}
+
+/** Tells the server that this client reads boxes, and whether the input is `undefined`. */
+export function announce(call: Call, input: unknown): void {
+  call.metadata[EXACT] = announcement(call, input !== undefined);
+}
+
+/** Whether the client has announced that its input is `undefined`. */
+export function hasNoInput(call: Call): boolean {
+  return call.metadata[EXACT] === announcement(call, false);
+}
+
+/** Turns `undefined` into an empty box, if the client reads boxes. An output that looks like a box is put into one. */
+export function box(output: unknown, call: Call): unknown {
+  if (output !== undefined && !isBox(output)) return output;
+  if (call.metadata[EXACT] !== announcement(call, true) && !hasNoInput(call)) return output;
+  return { [EXACT]: output === undefined ? [] : [output] };
+}
+
+/** The reverse of {@link box}. */
+export function unbox(output: unknown): unknown {
+  return isBox(output) ? output[EXACT][0] : output;
+}
+
+function isBox(value: unknown): value is { readonly [EXACT]: readonly unknown[] } {
+  return typeof value === 'object' && value !== null && EXACT in value && Array.isArray(value[EXACT]);
+}

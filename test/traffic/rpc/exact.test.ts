@@ -1,0 +1,116 @@
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { z } from 'zod';
+import {
+  defineService,
+  implement,
+  method,
+  rpcServer,
+  type,
+  type AnySchema,
+  type RpcServer,
+} from '../../../src/entries/rpc.js';
+import { grpcClient, openGrpcServer } from '../../../src/entries/rpc/grpc.js';
+import { httpHandler } from '../../../src/entries/rpc/http.js';
+import { WAYS, type Connected } from './promises/ways.js';
+
+async function connect(way: string, server: RpcServer): Promise<Connected['client']> {
+  if (way !== 'gRPC') return (await WAYS[way]!.connect([server], {})).client;
+  const grpc = await openGrpcServer(server, { listen: { host: '127.0.0.1', port: 0 } });
+  const client = grpcClient({ servers: [grpc.address] });
+  onTestFinished(async () => void (await client.close().then(() => grpc.close())));
+  return client;
+}
+
+async function all(items: AsyncIterable<unknown>): Promise<unknown[]> {
+  const list = [];
+  for await (const item of items) list.push(item);
+  return list;
+}
+
+describe.each(['TCP', 'fetch', 'gRPC'])('over %s', (way) => {
+  const values = [undefined, null, 0, { 'quorate-exact': [] }];
+  const optional = z.number().optional();
+  const methods = {
+    echo: method({ input: type<unknown>(), output: type<unknown>() }),
+    optional: method({ input: optional, output: optional }),
+    items: method({ output: type<unknown>(), stream: 'server' }),
+    upload: method({ input: optional, output: type<unknown>(), stream: 'client' }),
+    rows: method({ output: z.object({ id: z.number() }), stream: 'server' }),
+  };
+  async function open(server: boolean, client: boolean) {
+    const served = implement(defineService('s', methods, { exact: server }), {
+      echo: (input) => input,
+      optional: (input) => input,
+      items: () => values,
+      upload: async (items) => (await all(items)).map(String),
+      rows: () => [{ id: 1, secret: 'x' }],
+    });
+    const unchecked = defineService('s', { ...methods, rows: methods.items }, { exact: client });
+    return (await connect(way, rpcServer({ services: [served] }))).service(unchecked);
+  }
+
+  it('an exact service keeps undefined and null distinct', async () => {
+    const client = await open(true, true);
+    expect(await Promise.all(values.map((value) => client.echo(value)))).toStrictEqual(values);
+    expect(await all(client.items())).toStrictEqual(values);
+  });
+
+  it('an exact service strips stream items', async () => {
+    expect(await all((await open(true, false)).rows())).toEqual([{ id: 1 }]);
+  });
+
+  it.each([true, false])('undefined arrives as null if only one side is exact (server: %s)', async (server) => {
+    const client = await open(server, !server);
+    expect([await client.echo(undefined), (await all(client.items()))[0]]).toEqual([null, null]);
+  });
+
+  it.each([true, false])('optional schemas accept a missing value (exact: %s)', async (exact) => {
+    const client = await open(exact, exact);
+    expect(await client.optional(undefined)).toBeUndefined();
+    expect(await client.upload([1, undefined])).toEqual(['1', 'undefined']);
+  });
+});
+
+describe('the response of an exact service', () => {
+  async function sent(output: AnySchema | undefined, get: (input: unknown) => unknown, errors: unknown[] = []) {
+    const service = defineService(
+      's',
+      { get: method<AnySchema, AnySchema>({ input: type(), ...(output && { output }) }) },
+      { exact: true },
+    );
+    const server = rpcServer({ services: [implement(service, { get })], onError: (error) => errors.push(error) });
+    return (
+      await httpHandler(server)(new Request('http://localhost/s/get', { method: 'POST' }))
+    ).json() as Promise<unknown>;
+  }
+  const [id, at, tags] = [1, '2020-01-01', { a: [{ b: 1 }] }];
+  const row = Object.freeze({ id, at, tags, secret: 'x' });
+  const user = z.object({ id: z.number() });
+
+  it.each<[string, AnySchema, unknown]>([
+    ['only validates', user, { id }],
+    ['has a default', user.extend({ role: z.string().default('guest') }), { id, role: 'guest' }],
+    ['changes a number', z.object({ id: z.number().transform((n) => n * 100) }), { id }],
+    ['makes a Date', z.object({ at: z.coerce.date(), tags: z.unknown() }), { at, tags }],
+    ['renames an optional field', user.partial().transform((one) => ({ key: one.id })), { id }],
+    ['makes a string, asynchronously', user.transform(async (one) => `#${one.id}`), { id }],
+    ['adds a field with a private name', user.transform((one) => ({ secret: one.id })), { id }],
+    ['is a union', z.union([z.object({ secret: z.number() }), z.object({ at: z.coerce.date() })]), { at }],
+  ])('has only the fields of a schema that %s', async (_, schema, expected) => {
+    expect(await sent(z.array(schema), () => [row, row])).toEqual([expected, expected]);
+  });
+
+  it('is empty for a method without an output', async () => {
+    expect(await sent(undefined, () => row)).toBeNull();
+  });
+
+  it('uses a default parameter for a request without a body', async () => {
+    expect(await sent(type(), (limit = 10) => limit)).toBe(10);
+  });
+
+  it('is an internal error for an invalid output, whose issues go to onError', async () => {
+    const errors: unknown[] = [];
+    expect(await sent(user, () => ({}), errors)).toMatchObject({ code: 'internal', outcome: 'unknown' });
+    expect(String(errors)).toContain('does not match its schema: id');
+  });
+});
