@@ -32,6 +32,7 @@ export type { AnswerMetadata, Metadata } from '../traffic/rpc/metadata.js';
 export type { Call, CommonMiddleware, Handler, Middleware } from '../traffic/rpc/middleware.js';
 export { authentication, type Authentication } from '../traffic/rpc/middleware/authentication.js';
 export { idempotencyKeys, type IdempotencyKeysOptions } from '../traffic/rpc/middleware/idempotency.js';
+export type { IdempotencyStore } from '../traffic/rpc/middleware/stored-keys.js';
 export { limited, type LimitedOptions } from '../traffic/rpc/middleware/limited.js';
 export { logging, type CallRecord, type LoggingOptions } from '../traffic/rpc/middleware/logging.js';
 export { callMetrics, type CallMetrics, type MethodMetrics } from '../traffic/rpc/middleware/metrics.js';

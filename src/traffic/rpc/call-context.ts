@@ -1,8 +1,9 @@
 import { tell } from '../../base/core/call-listener.js';
+import type { Cancel } from '../../base/core/clock.js';
 import { isQuorateError, TimeoutError, type QuorateError } from '../../base/core/errors.js';
 import { warnOnce, type Report, type WarnOnce } from '../../base/core/report.js';
 import { isPromise } from '../../base/core/returned.js';
-import { onAbort } from '../../base/waiting/index.js';
+import { after, onAbort } from '../../base/waiting/index.js';
 import type { StreamKind } from './contract.js';
 import { cancelled, isCallError } from './errors.js';
 import { parseMetadata, type AnswerMetadata, type Metadata } from './metadata.js';
@@ -107,6 +108,8 @@ export class ServedCall implements CallContext, Observable {
   #unwatch: (() => void) | null = null;
   #observers: Ended[] | null = null;
   #isOver = false;
+  #graceMs = 0;
+  #cancelGrace: Cancel | null = null;
 
   constructor(
     { service, method, stream }: Called,
@@ -161,21 +164,34 @@ export class ServedCall implements CallContext, Observable {
   }
 
   get timeLeftMs(): number {
-    return Math.max(0, this.deadline - this.#signals.clock.now());
+    return Math.max(0, this.#callerLeftMs + this.#graceMs);
+  }
+
+  get #callerLeftMs(): number {
+    return this.deadline - this.#signals.clock.now();
+  }
+
+  /** Lets the handler continue for this long after its caller has left or timed out. */
+  outlastCaller(graceMs: number): void {
+    this.#graceMs = graceMs;
+  }
+
+  #callerLeft(reason: unknown): void {
+    if (this.#graceMs === 0) this.abort(reason);
+    else this.#cancelGrace ??= after(this.#signals.clock, this.#graceMs, () => this.abort(reason));
   }
 
   /** Made when it is first asked for: most handlers never do, and a signal with a deadline costs more than the rest of a call. */
   get signal(): AbortSignal {
-    this.#controller ??= this.#makeController();
-    return this.#controller.signal;
+    return (this.#controller ?? this.#makeController()).signal;
   }
 
   #makeController(): AbortController {
-    const controller = new AbortController();
+    const controller = (this.#controller = new AbortController());
     const { signal } = this.#call.caller;
-    if (signal.aborted) controller.abort(signal.reason);
-    if (signal.aborted || this.#isOver) return controller;
-    this.#unwatch = onAbort(signal, () => controller.abort(signal.reason));
+    if (signal.aborted) this.#callerLeft(signal.reason);
+    if (controller.signal.aborted || this.#isOver) return controller;
+    this.#unwatch = onAbort(signal, () => this.#callerLeft(signal.reason));
     this.#signals.add(this);
     return controller;
   }
@@ -183,7 +199,7 @@ export class ServedCall implements CallContext, Observable {
   /** The deadline has passed. The server ends the call by itself, since the message by which the caller cancels can be lost. */
   expire(): void {
     this.hasExpired = true;
-    this.abort(this.#timeout());
+    this.#callerLeft(this.#timeout());
   }
 
   #timeout(cause?: unknown): TimeoutError {
@@ -211,12 +227,12 @@ export class ServedCall implements CallContext, Observable {
 
   /** Whether the caller no longer waits. Not for calls that go well: it makes a signal. */
   get isGivenUp(): boolean {
-    return this.#call.caller.signal.aborted || this.hasExpired || this.timeLeftMs === 0;
+    return this.#call.caller.signal.aborted || this.hasExpired || this.#callerLeftMs <= 0;
   }
 
   /** What a caller that no longer waits has got. */
   givenUp(): QuorateError {
-    if (this.timeLeftMs < EARLY_MS) return this.#timeout();
+    if (this.#callerLeftMs < EARLY_MS) return this.#timeout();
     return this.#call.endedWith ?? cancelled();
   }
 
@@ -233,6 +249,7 @@ export class ServedCall implements CallContext, Observable {
     if (this.#observers !== null) for (const ended of this.#observers.reverse()) tell(() => ended(code, error));
     if (this.#controller === null) return;
     this.#unwatch?.();
+    this.#cancelGrace?.();
     this.#signals.delete(this);
   }
 }

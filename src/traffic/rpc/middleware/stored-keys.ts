@@ -1,0 +1,255 @@
+/*
+ * Idempotency keys in a coordination store. A call claims its key with a conditional write before its handler runs, and
+ * adds the response afterwards. No server ever takes over a claim, so clocks decide only how long a retry waits, and when
+ * a key expires.
+ */
+import { messagePackCodec } from '../../../base/codec/messagepack.js';
+import type { Clock } from '../../../base/core/clock.js';
+import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
+import { systemLabel } from '../../../base/core/system.js';
+import { hashKey128 } from '../../../base/hashing/key.js';
+import { backOffMs, pause, pauseInBackground, waitAtMost } from '../../../base/waiting/index.js';
+import { RequestError } from '../../../io/requests/request.js';
+import type { ServedCall } from '../call-context.js';
+import { streamsOutput } from '../contract.js';
+import { errorForCaller } from '../errors.js';
+import { replay, storedError, storedOutput, type StoredResponse } from './stored-response.js';
+
+/** What `idempotencyKeys` uses of a `CoordinationStore`, such as `app.store`. */
+export interface IdempotencyStore {
+  readonly clock: Clock;
+  /** The limits of its engine. */
+  readonly caps: { readonly maxValueBytes: number };
+  /** Reads a key. */
+  get(key: string): Promise<{ readonly revision: bigint; readonly bytes: Uint8Array } | null>;
+  /** Writes a key. Rejects with the code `conflict` unless it has `ifRevision`, which is `0n` for a new key. */
+  put(key: string, value: string | Uint8Array, options?: { readonly ifRevision?: bigint }): Promise<bigint>;
+  /** Deletes a key, on the same condition. */
+  delete(key: string, options?: { readonly ifRevision?: bigint }): Promise<boolean>;
+  /** Lists the first keys under a prefix, in their order. */
+  list(
+    prefix: string,
+    options: { readonly limit: number },
+  ): Promise<{ readonly entries: readonly { readonly key: string }[] }>;
+}
+
+/** A call with an idempotency key. */
+export interface KeyedCall {
+  /** Its service, method, owner and key. */
+  readonly name: string;
+  readonly inputSum: number;
+  readonly context: ServedCall;
+  /** Calls the handler. */
+  readonly run: () => unknown;
+}
+
+/** Times are milliseconds since the Unix epoch. */
+interface KeyRecord extends Pick<KeyedCall, 'name' | 'inputSum'> {
+  readonly format: 1;
+  /** Tells a server its own claim after a write whose answer was lost. */
+  readonly claim: string;
+  readonly expiresAt: number;
+  /** Its server moves this forward while the handler runs. */
+  readonly aliveUntil: number;
+  readonly response?: StoredResponse;
+}
+
+const KEYS = 'idempotency/keys/';
+/** An index of the keys by the time at which they expire. */
+const EXPIRY = 'idempotency/expiry/';
+
+const ALIVE_MS = 15_000;
+const BACK_OFF = { backoffMs: 20, maxBackoffMs: 1000 };
+
+/** How long a caller waits for its response to be stored, and how long its server keeps trying. */
+const SAVE_MS = 5000;
+const MAX_SAVE_MS = 600_000;
+
+const SWEPT_AT_ONCE = 100;
+const SWEEP_MS = 10_000;
+
+export const keyReused = (): RequestError =>
+  new RequestError('key-reused', 'this idempotency key was already used with another input; use a new key');
+
+export const notKept = (why: string): RequestError =>
+  new RequestError('result-not-kept', `this idempotency key was already used ${why}`, { outcome: 'unknown' });
+
+export const FOR_STREAM = 'for a stream, which cannot be replayed; use a new key';
+const CHECK_EFFECT = 'check its effect before you use a new key';
+
+const unlessConflict = (error: unknown): null => {
+  if (isQuorateError(error, 'conflict')) return null;
+  throw error;
+};
+
+export class StoredKeys {
+  readonly #store: IdempotencyStore;
+  readonly #clock: Clock;
+  readonly #ttlMs: number;
+  readonly #codec = messagePackCodec({ maxDepth: 256 });
+  #isSweeping = false;
+
+  constructor(store: IdempotencyStore, clock: Clock, ttlMs: number) {
+    this.#store = store;
+    this.#clock = clock;
+    this.#ttlMs = ttlMs;
+  }
+
+  /** Runs a call if it is the first with its key. Otherwise it waits for the response of the first. */
+  async once(call: KeyedCall): Promise<unknown> {
+    const { name, inputSum, context } = call;
+    const [hash, claim] = [hashKey128(name), systemLabel()];
+    for (let polls = 1; ; polls++) {
+      const record = await this.#claim(hash, claim, call).catch((cause: unknown) => {
+        context.report(cause);
+        throw new RequestError('unavailable', 'the store of idempotency keys has failed; retry with the same key', {
+          cause,
+        });
+      });
+      if (!this.#isSweeping) void this.#sweep(context);
+      if (record.claim === claim) return this.#run(hash, record, call);
+      if (record.name !== name || record.inputSum !== inputSum) throw keyReused();
+      if (record.response !== undefined) {
+        context.hasBegun = true;
+        return replay(record.response);
+      }
+      if (!this.#isRunning(record)) throw notKept(`by a call whose server stopped before it ended; ${CHECK_EFFECT}`);
+      await pause(this.#clock, backOffMs(BACK_OFF, polls), context.signal).catch(() => {
+        throw isQuorateError(context.signal.reason) ? context.signal.reason : context.givenUp();
+      });
+    }
+  }
+
+  /** Returns the record of a key, after it has written one if there was none. */
+  async #claim(hash: string, claim: string, { name, inputSum, context }: KeyedCall): Promise<KeyRecord> {
+    for (;;) {
+      const found = await this.#read(hash);
+      if (found !== null && !this.#hasExpired(found.record)) return found.record;
+      const now = this.#clock.wall();
+      const times = { expiresAt: Math.ceil(now + this.#ttlMs), aliveUntil: now + ALIVE_MS };
+      const record: KeyRecord = { format: 1, name, inputSum, claim, ...times };
+      await this.#store.put(`${EXPIRY}${String(record.expiresAt).padStart(16, '0')}-${hash}`, '');
+      try {
+        await this.#store.put(KEYS + hash, this.#codec.encode(record), { ifRevision: found?.revision ?? 0n });
+        return record;
+      } catch (error) {
+        if (isQuorateError(error, 'conflict')) continue;
+        void this.#finish(hash, claim, null, context); // it may have been written
+        throw error;
+      }
+    }
+  }
+
+  async #run(hash: string, record: KeyRecord, { context, run }: KeyedCall): Promise<unknown> {
+    const ended = new AbortController();
+    void this.#keepAlive(hash, record, ended.signal);
+    let bytes: Uint8Array | null = null;
+    try {
+      const output = await run();
+      bytes = this.#encode(record, () =>
+        streamsOutput(context.stream) ? storedError(notKept(FOR_STREAM)) : storedOutput(output),
+      );
+      return output;
+    } catch (error) {
+      const told = errorForCaller(context.causeOf(error), context.hasBegun);
+      if (context.hasBegun && told.outcome !== 'failed') bytes = this.#encode(record, () => storedError(told));
+      throw error;
+    } finally {
+      ended.abort();
+      await waitAtMost({ clock: this.#clock, timeoutMs: SAVE_MS }, this.#finish(hash, record.claim, bytes, context));
+    }
+  }
+
+  #encode(record: KeyRecord, responseOf: () => StoredResponse): Uint8Array {
+    try {
+      const bytes = this.#codec.encode({ ...record, response: responseOf() });
+      if (bytes.length <= this.#store.caps.maxValueBytes) return bytes;
+    } catch {
+      // A retry is told.
+    }
+    const response = storedError(notKept(`by a call whose response does not fit into the store; ${CHECK_EFFECT}`));
+    return this.#codec.encode({ ...record, response });
+  }
+
+  async #keepAlive(hash: string, record: KeyRecord, ended: AbortSignal): Promise<void> {
+    for (;;) {
+      await pauseInBackground(this.#clock, ALIVE_MS / 3, ended);
+      if (ended.aborted) return;
+      const bytes = this.#codec.encode({ ...record, aliveUntil: this.#clock.wall() + ALIVE_MS });
+      await this.#replace(hash, record.claim, bytes).catch(() => {}); // then retries stop waiting sooner
+    }
+  }
+
+  /** Stores the response, or with `null` frees the key. It outlasts an outage of the store, and never rejects. */
+  async #finish(hash: string, claim: string, bytes: Uint8Array | null, context: ServedCall): Promise<void> {
+    const deadline = this.#clock.now() + MAX_SAVE_MS;
+    for (let failures = 1; ; failures++) {
+      try {
+        return await this.#replace(hash, claim, bytes);
+      } catch (error) {
+        if (isQuorateError(error, 'closed') || this.#clock.now() > deadline) return context.report(error);
+        await pauseInBackground(this.#clock, backOffMs(BACK_OFF, failures));
+      }
+    }
+  }
+
+  /** Changes a record only while it is this claim's, and has no response. */
+  async #replace(hash: string, claim: string, bytes: Uint8Array | null): Promise<void> {
+    const found = await this.#read(hash);
+    if (found?.record.claim !== claim || found.record.response !== undefined) return;
+    const condition = { ifRevision: found.revision };
+    await (bytes === null
+      ? this.#store.delete(KEYS + hash, condition)
+      : this.#store.put(KEYS + hash, bytes, condition));
+  }
+
+  /** Deletes expired keys until none is left. After a failure, the next call starts it again. */
+  async #sweep(context: ServedCall): Promise<void> {
+    this.#isSweeping = true;
+    try {
+      for (;;) {
+        const { entries } = await this.#store.list(EXPIRY, { limit: SWEPT_AT_ONCE });
+        if (entries.length === 0) return;
+        const deleted = await Promise.all(entries.map(({ key }) => this.#deleteIfExpired(key)));
+        const next = entries[deleted.lastIndexOf(true) + 1];
+        if (next === undefined) continue;
+        const dueInMs = parseInt(next.key.slice(EXPIRY.length)) - this.#clock.wall();
+        await pauseInBackground(this.#clock, Math.min(Math.max(dueInMs, SWEEP_MS), this.#ttlMs));
+      }
+    } catch (error) {
+      if (!isQuorateError(error, 'closed')) context.report(error);
+    } finally {
+      this.#isSweeping = false;
+    }
+  }
+
+  async #deleteIfExpired(index: string): Promise<boolean> {
+    const [time, hash = ''] = index.slice(EXPIRY.length).split('-');
+    if (Number(time) > this.#clock.wall()) return false;
+    const found = await this.#read(hash);
+    // A later claim of the same key has its own entry in the index.
+    if (found?.record.expiresAt === Number(time)) {
+      if (this.#isRunning(found.record)) return false;
+      if ((await this.#store.delete(KEYS + hash, { ifRevision: found.revision }).catch(unlessConflict)) === null)
+        return false;
+    }
+    await this.#store.delete(index);
+    return true;
+  }
+
+  async #read(hash: string): Promise<{ readonly record: KeyRecord; readonly revision: bigint } | null> {
+    const entry = await this.#store.get(KEYS + hash);
+    if (entry === null) return null;
+    const record = Object(this.#codec.decode(entry.bytes)) as Partial<KeyRecord>;
+    if (record.format === 1) return { record: record as KeyRecord, revision: entry.revision };
+    throw new QuorateError('unknown-format', `${KEYS}${hash} has an unknown format; upgrade this server`);
+  }
+
+  #isRunning({ response, aliveUntil }: KeyRecord): boolean {
+    return response === undefined && this.#clock.wall() < aliveUntil;
+  }
+
+  #hasExpired(record: KeyRecord): boolean {
+    return record.expiresAt <= this.#clock.wall() && !this.#isRunning(record);
+  }
+}

@@ -1,0 +1,58 @@
+import { NotEncodableError } from '../../../base/codec/encode-error.js';
+import { isBytes } from '../../../base/core/bytes.js';
+import { isDate } from '../../../base/core/date.js';
+import type { Outcome, QuorateError } from '../../../base/core/errors.js';
+import { dateAt } from '../../../base/core/system.js';
+import { RequestError } from '../../../io/requests/request.js';
+import { typeOf } from '../json.js';
+
+/** A response in a form that MessagePack can hold, whatever codec the call or its retry uses. */
+export type StoredResponse =
+  | { readonly output: unknown }
+  | { readonly code: string; readonly message: string; readonly outcome: Outcome; readonly details: unknown };
+
+/** @throws NotEncodableError */
+export const storedOutput = (output: unknown): StoredResponse => ({ output: pack(output) });
+
+/** @throws NotEncodableError */
+export function storedError({
+  code,
+  message,
+  outcome,
+  details,
+}: QuorateError & { readonly details?: unknown }): StoredResponse {
+  return { code, message, outcome, details: pack(details) };
+}
+
+/** Returns the output, or throws the error. */
+export function replay(response: StoredResponse): unknown {
+  if ('output' in response) return unpack(response.output);
+  const { code, message, outcome, details } = response;
+  throw new RequestError(code, message, { outcome, details: unpack(details) });
+}
+
+/** Whatever MessagePack has no type for becomes an array of its kind and its parts. */
+function pack(value: unknown): unknown {
+  if (value === undefined || typeof value === 'function') return ['undefined'];
+  if (typeof value === 'number' && !Number.isFinite(value)) return ['number', String(value)];
+  if (typeof value === 'bigint' || '__isLong__' in Object(value)) return ['bigint', (value as bigint).toString()];
+  if (typeof value !== 'object' || value === null || isBytes(value)) return value;
+  if (isDate(value)) return ['date', pack(Number(value))];
+  if (Array.isArray(value)) return ['array', ...value.map(pack)];
+  // A message of protobufjs, which has `$type`, is sent by its fields.
+  const { toJSON, $type } = value as { readonly toJSON?: unknown; readonly $type?: unknown };
+  if (typeof toJSON === 'function' && $type === undefined) return pack(toJSON.call(value));
+  if (typeOf(value) !== 'Object') throw new NotEncodableError('', `is of type ${typeOf(value)}`);
+  return ['object', ...Object.entries(value).map(([key, field]) => [key, pack(field)])];
+}
+
+function unpack(packed: unknown): unknown {
+  if (!Array.isArray(packed)) return packed;
+  const [kind, ...parts] = packed as unknown[];
+  if (kind === 'number') return Number(parts[0]);
+  if (kind === 'bigint') return BigInt(parts[0] as string);
+  if (kind === 'date') return dateAt(unpack(parts[0]) as number);
+  if (kind === 'array') return parts.map(unpack);
+  if (kind !== 'object') return undefined;
+  return Object.fromEntries((parts as [string, unknown][]).map(([key, field]) => [key, unpack(field)]));
+}

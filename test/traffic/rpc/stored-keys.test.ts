@@ -1,0 +1,148 @@
+import { describe, expect, it, vi } from 'vitest';
+import { pause } from '../../../src/base/waiting/index.js';
+import { memoryStore } from '../../../src/entries/coordination.js';
+import { seededRandom } from '../../../src/entries/core.js';
+import { RequestError } from '../../../src/entries/host.js';
+import {
+  authentication,
+  defineService,
+  idempotencyKeys,
+  implement,
+  method,
+  type,
+  type CallContext,
+  type RpcServer,
+} from '../../../src/entries/rpc.js';
+import { replay, storedOutput } from '../../../src/traffic/rpc/middleware/stored-response.js';
+import { budget } from '../../budget.js';
+import { Scene } from './scene.js';
+
+const bank = defineService('bank', { pay: method({ input: type<number>(), output: type<unknown>() }) });
+const users = authentication(({ metadata }) => JSON.parse(metadata['authorization']!) as object);
+
+/** The input of `pay` is how long it takes. With a store, each call goes to the next of two servers. */
+async function scene(hasStore = true) {
+  const time = new Scene();
+  const store = memoryStore({ clock: time.clock });
+  const charge = vi.fn((_key?: string): unknown => charge.mock.calls.length);
+  const handler = (ms: number, { signal, metadata }: CallContext) =>
+    pause(time.clock, ms, signal).then(() => charge(metadata['idempotency-key']));
+  const serve = (id: string) => {
+    const keys = idempotencyKeys({ clock: time.clock, ttlMs: 600_000, ...(hasStore && { store }) });
+    return time.server(id, implement(bank, { pay: handler }), { middleware: [users, keys], onError() {} });
+  };
+  const ids = hasStore ? ['a', 'b'] : ['a'];
+  const servers: RpcServer[] = [];
+  for (const id of ids) servers.push(await serve(id));
+  const clients = await Promise.all(
+    [...'abcd'].map((id) => time.client([id], { transport: time.transport(`to-${id}`), onError() {} })),
+  );
+  let calls = 0;
+  const pay = (ms: number, { key = 'k', timeoutMs = 200_000, tenant = 1 } = {}) => {
+    const metadata = { 'idempotency-key': key, authorization: JSON.stringify({ sub: 'ann', tenant, exp: ++calls }) };
+    return clients[calls % servers.length]!.service(bank)
+      .pay(ms, { timeoutMs, metadata })
+      .catch(({ code }: RequestError) => code);
+  };
+  const inTurn = async (...all: Parameters<typeof pay>[]) => {
+    const results: unknown[] = [];
+    const ended = all.reduce(
+      (last, one) => last.then(async () => void results.push(await pay(...one))),
+      Promise.resolve(),
+    );
+    while (results.length < all.length) await time.clock.run(500);
+    return ended.then(() => results);
+  };
+  return { time, store, charge, pay, inTurn, serve, servers };
+}
+
+describe.each([true, false])('a retry with a renewed token (with a store: %s)', (hasStore) => {
+  it('gets the response of a call that outlasted its timeout', async () => {
+    const { inTurn } = await scene(hasStore);
+    expect(await inTurn([40_000, { timeoutMs: 100 }], [40_000], [40_000], [1])).toEqual([
+      'timeout',
+      1,
+      1,
+      'key-reused',
+    ]);
+  });
+
+  it('gets an error if the call takes a minute longer', async () => {
+    const { inTurn, charge } = await scene(hasStore);
+    const [, code] = await inTurn([70_000, { timeoutMs: 100 }], [70_000]);
+    expect([code, charge.mock.calls]).toEqual([expect.stringMatching(/timeout|cancelled/), []]);
+  });
+
+  it.each([
+    [new RequestError('declined', 'no'), ['declined', 2]],
+    [new Error('secret'), ['internal', 'internal']],
+  ])('runs again only after a refusal (%s)', async (error, results) => {
+    const { inTurn, charge } = await scene(hasStore);
+    charge.mockRejectedValueOnce(error);
+    expect(await inTurn([1], [1])).toEqual(results);
+  });
+});
+
+it('keys in memory are separate for equal ids of two tenants', async () => {
+  expect(await (await scene(false)).inTurn([1], [1, { tenant: 2 }])).toEqual([1, 2]);
+});
+
+describe('a stored key', () => {
+  it('does not run again after its server has lost the store, and gets its response when that is back', async () => {
+    const { inTurn, store, charge } = await scene();
+    const put = vi.spyOn(store, 'put');
+    charge.mockImplementationOnce(() => put.mockRejectedValue(new Error('cut off')) && 'paid');
+    expect(await inTurn([1], [1])).toEqual(['paid', 'result-not-kept']);
+    put.mockRestore();
+    expect(await inTurn([2000, { key: 'other' }], [1])).toEqual([2, 'paid']);
+  });
+
+  it('is free again if the answer to its claim was lost', async () => {
+    const { inTurn, store } = await scene();
+    const put = store.put.bind(store);
+    vi.spyOn(store, 'put')
+      .mockImplementationOnce(put)
+      .mockImplementationOnce((...given) => put(...given).then(() => Promise.reject(new Error('lost'))));
+    expect((await inTurn([1], [1]))[1]).toBe(1);
+  });
+
+  it('does not run again if its response is too large', async () => {
+    const { inTurn, charge } = await scene();
+    charge.mockReturnValueOnce('x'.repeat(2 ** 20));
+    expect((await inTurn([1], [1]))[1]).toBe('result-not-kept');
+  });
+
+  it('is deleted after its time, and not before', async () => {
+    const { inTurn, store, time } = await scene();
+    await inTurn([1]);
+    await time.clock.run(590_000);
+    expect(await inTurn([1])).toEqual([1]);
+    await time.clock.run(30_000);
+    expect([(await store.list('')).entries, await inTurn([1])]).toEqual([[], [2]]);
+  });
+
+  it('keeps the values of every codec', () => {
+    const output = { list: [1n, NaN, undefined, ['array']], at: new Date(5), bytes: Uint8Array.of(1) };
+    expect(replay(storedOutput({ ...output, url: new URL('a:b') }))).toStrictEqual({ ...output, url: 'a:b' });
+  });
+
+  it('charges no payment twice through timeouts, scaling and rolling deploys', async () => {
+    const { time, pay, charge, serve, servers } = await scene();
+    const [random, count] = [seededRandom(1), budget(1000, 10_000)];
+    let done = 0;
+    const payOnce = async (key: string, ms: number) => {
+      let receipt: unknown;
+      while (typeof receipt !== 'number') receipt = await pay(ms, { key, timeoutMs: 100 + 900 * random() });
+      done += Number(charge.mock.calls[receipt - 1]![0] === key);
+    };
+    for (let round = 0; round < count / 100; round++) {
+      for (let at = 0; at < 100; at++) void payOnce(`${round}-${at}`, 1000 * random());
+      await time.clock.run(300);
+      const at = round % 4;
+      await time.settled(Promise.resolve(servers[at]?.close()));
+      servers[at] = await serve('abcd'[at]!);
+    }
+    await time.clock.run(30_000);
+    expect([done, charge.mock.calls.length]).toEqual([count, count]);
+  });
+});
