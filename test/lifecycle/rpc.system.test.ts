@@ -76,7 +76,7 @@ const TRANSPORTS: Record<string, Transport> = {
 async function deploy({ serve, connect }: Transport, world: World): Promise<Deployment> {
   const [spare, ports] = [await freePorts(12), new Map<string, number>()];
   const portOf = ({ address }: Instance) => ports.get(address) ?? ports.set(address, spare.pop()!).get(address)!;
-  const store = memoryStore({ clock: world.clock });
+  const store = memoryStore();
   const lists = new TransformStream();
   const discovery = lists.writable.getWriter();
   const [client, close] = await connect(lists.readable as unknown as Servers);
@@ -93,7 +93,7 @@ async function deploy({ serve, connect }: Transport, world: World): Promise<Depl
   }
   return {
     async start(instance) {
-      const middleware = [idempotencyKeys({ store, owner: () => 'ann' })];
+      const middleware = [idempotencyKeys({ store, clock: world.clock, owner: () => 'ann' })];
       const services = [implement(shop, { pay: () => ({ charge: ++charges, version: instance.version }) })];
       running.set(instance.id, await serve(rpcServer({ services, middleware }), portOf(instance)));
     },
@@ -108,7 +108,7 @@ async function deploy({ serve, connect }: Transport, world: World): Promise<Depl
     verify: async () => expect(charges).toBe(sent),
     verifyBounds: () => expect(keys).toBeLessThan((2 * 86_400) / world.scale + 10),
     async [Symbol.asyncDispose]() {
-      await close();
+      await Promise.all([discovery.close(), close()]);
       await Promise.all([...running.keys()].map(stop));
       await store.close();
     },

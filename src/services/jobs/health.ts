@@ -91,7 +91,7 @@ async function mostStarved(
     for (const { id, key, runAt, addedAt, attempts, meta, outcome } of jobs) {
       if (runAt === null) continue;
       const { putOffUntil } = outcomeOf({ outcome });
-      if (putOffUntil !== undefined) note(id, 'retry-later', putOffUntil);
+      if (putOffUntil !== undefined) note(id, 'retry-later', putOffUntil ?? now);
       else if (key === null || attempts > 0) continue;
       else if (runAt > now) {
         delayedKeys.add(key);

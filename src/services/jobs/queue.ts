@@ -13,7 +13,7 @@ import { asDebounce, healthOf, reasonsOf, type QueueHealth, type WaitReason } fr
 import type { Link } from './link.js';
 import { allIds, pageOf, pageOfKey } from './listing.js';
 import { OptionConflicts } from './option-conflicts.js';
-import { removeJobs } from './removal.js';
+import { removeJobs, retryJobs } from './removal.js';
 import { resultsOf } from './results.js';
 import { duration, type QueueRules } from './rules.js';
 import type { Job } from './run.js';
@@ -270,16 +270,16 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
   /**
    * Requeues dead jobs with their attempts reset, and returns how many were dead. Each job goes behind the other jobs
    * of its key, in the order of `ids`. {@link Queue.list} returns the newest jobs first, so reverse its ids to retry
-   * the oldest first. A job that was cancelled during its delay keeps its due time.
+   * the oldest first. A job that was cancelled during its delay keeps its due time. If one is still stopping, this
+   * call waits up to 15 s for it.
    *
    * A parent waits again for a retried child, unless it runs, is done, or holds a key between attempts. If they share
    * a key, the parent moves behind the child. Retry a tree in one call, or children first: a parent whose children are
    * all dead starts at once. If each of two parents blocks the key of the other's child, cancel and retry both.
    */
   async retry(ids: string | Iterable<string>, options?: CallOptions): Promise<number> {
-    return countChanged(batchesOf(ids), (part) =>
-      this.#call('retry', options, (engine, signal) => engine.retry(this.name, part, { signal })),
-    );
+    checkCallOptions('retry', options, 'signal', this.#link.reporting);
+    return countChanged(batchesOf(ids), (part) => retryJobs(this.#link, this.name, part, options?.signal));
   }
 
   /**

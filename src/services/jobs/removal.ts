@@ -7,7 +7,7 @@ import { ifSupported } from './health.js';
 import type { Link } from './link.js';
 import { resultsOf } from './results.js';
 
-/** How long `remove` waits for a handler to stop: as long as the default lease. */
+/** How long `remove` or `retry` waits for a handler to stop: as long as the default lease. */
 const STOP_MS = 15_000;
 
 /** The job whose handler is making the current call. `undefined` on a platform without async context. */
@@ -40,6 +40,29 @@ export async function removeJobs(
   );
   await Promise.all(ids.filter((_, at) => answers[at] === 'marked').map((id) => awaitRemoval(link, queue, id, given)));
   return answers.map(Boolean);
+}
+
+/** Retries up to 1,000 dead jobs. Those that were cancelled while they ran are dead only once their handlers have stopped. */
+export async function retryJobs(
+  link: Link,
+  queue: string,
+  ids: readonly string[],
+  given: AbortSignal | undefined,
+): Promise<readonly boolean[]> {
+  const { engine } = link;
+  const untilDead = async (id: string): Promise<void> => {
+    if ((await link.call(given, (signal) => engine.get(queue, id, { signal })))?.cancelled !== 'dead') return;
+    await resultsOf(link, queue)
+      .ended(id, STOP_MS, given)
+      .catch((error: unknown) => {
+        if (!isQuorateError(error, 'timeout')) throw error;
+        const found = `the cancelled job ${id} of the queue ${queue} was not retried, since its handler is still running`;
+        warn(link.reporting, 'timeout', `${found}; retry it when it has stopped`);
+      });
+  };
+  const states = await link.call(given, (signal) => engine.states(queue, ids, { signal }));
+  await Promise.all(ids.filter((_, at) => states[at] === 'running').map(untilDead));
+  return link.call(given, (signal) => engine.retry(queue, ids, { signal }));
 }
 
 /** Removes a marked job that its worker does not end. The worker may be stuck, dead, or too old to know marks. */

@@ -44,8 +44,8 @@ export interface Outcome {
   readonly error?: JobError | undefined;
   /** How many attempts in a row have lost their lease. Stored only under `QueueRules.maxCrashes`. */
   readonly crashes?: number | undefined;
-  /** When the job was due again after the first `RetryLaterError` in a row. */
-  readonly putOffUntil?: number;
+  /** When the job was due again after the first `RetryLaterError` in a row; `null` until the second. */
+  readonly putOffUntil?: number | null;
 }
 
 /** What `meta` of a stored job holds, as JSON; it is empty for none of these. */

@@ -423,7 +423,9 @@ export class Worker implements AsyncDisposable {
   #failed({ stored }: Run, thrown: unknown): Attempted {
     const { isDead, pauseMs, putOffMs } = verdictOf(thrown, stored.attempts, this.#rules, this.#link.random);
     if (putOffMs !== undefined) {
-      const { error, putOffUntil = stored.runAt! + putOffMs } = outcomeOf(stored);
+      // A job's time in a backlog before its first delay does not count, and only the engine knows when that delay ends.
+      const { error, putOffUntil: before } = outcomeOf(stored);
+      const putOffUntil = before === undefined ? null : (before ?? stored.runAt);
       const outcome = JSON.stringify({ error, putOffUntil });
       return { ending: { type: 'retry', delayMs: putOffMs, outcome, isUncounted: true } };
     }

@@ -115,6 +115,15 @@ it('refuses the calls whose method an engine lacks', async () => {
     await expect(call()).rejects.toMatchObject({ code: 'not-supported' });
 });
 
+it('retry waits for a cancelled handler to stop, and then undoes the cancel', async () => {
+  const { queue, clock, add } = open();
+  await add('a', 'k');
+  queue.work(({ signal }) => pauseInBackground(clock, 3000).then(() => signal.throwIfAborted()));
+  await clock.run(100);
+  await queue.cancel('a');
+  expect(await drive(clock, queue.retry('a'))).toBe(1);
+});
+
 describe('cancel and remove', () => {
   it.each(['cancel', 'remove'] as const)(
     '%s aborts a handler at once, and its key waits for its cleanup',
