@@ -29,7 +29,7 @@ const shop = defineService(
 );
 const [host, log] = ['127.0.0.1', () => {}];
 type Close = () => unknown;
-type Servers = AsyncIterable<{ id: string; address: string }[]>;
+type Servers = AsyncIterable<{ name: string; address: string }[]>;
 
 interface Transport {
   serve(server: RpcServer, port: number): Promise<Close>;
@@ -99,7 +99,8 @@ async function deploy({ serve, connect }: Transport, world: World): Promise<Depl
     },
     stop,
     crash: stop,
-    discover: (all) => discovery.write(all.map(portOf).map((port) => ({ id: `s${port}`, address: `${host}:${port}` }))),
+    discover: (all) =>
+      discovery.write(all.map(portOf).map((port) => ({ name: `s${port}`, address: `${host}:${port}` }))),
     async work() {
       for (const id of world.isolated) await stop(id); // a partition shows as refused connections
       for (const order of [++sent, Math.max(sent - 5, 1)]) await pay(order);
