@@ -31,6 +31,15 @@ export const ACCEPTED: readonly Accepted[] = [
     tests: { 'services/jobs/steering.test.ts': ['ifWaiting replaces in a full queue that refuses the add before it'] },
   },
   {
+    reason: 'warns less',
+    change: 'A call with an idempotency key may go to any server, since servers can share a store.',
+    tests: {
+      'traffic/rpc/usual-mistakes.test.ts': [
+        'an idempotency key for the servers abc with the key undefined gives 1 warnings',
+      ],
+    },
+  },
+  {
     reason: 'accepts more',
     change: 'Sagas and fences store a bigint.',
     tests: {

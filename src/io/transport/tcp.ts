@@ -1,6 +1,7 @@
 import { TcpEdge } from './tcp/edge.js';
 import { checkTcpOptions, type TcpTransportOptions } from './tcp/options.js';
 import { SecureNode, type SecureTransport } from './tcp/secure-node.js';
+import { withClientId } from './tcp/tls-options.js';
 
 /** A transport over TCP, made by `openTcpTransport`. */
 export interface TcpTransport extends SecureTransport {
@@ -16,12 +17,16 @@ export interface TcpTransport extends SecureTransport {
  * dropped message certainly had no effect. `send` throws if the codec cannot encode a message, because that is a bug in
  * the program.
  *
+ * With `listen: null`, `id` is optional and defaults to a random one. No two running processes may share an id.
+ *
  * @throws InvalidOptionError
  * @throws QuorateError with code `address-in-use` when another program listens on the address, `address-unavailable`
  * when this machine cannot listen there
  */
-export function openTcpTransport(options: TcpTransportOptions): Promise<TcpTransport> {
-  return openTcpTransportIn(undefined, options);
+export async function openTcpTransport(
+  options: TcpTransportOptions | (Omit<TcpTransportOptions, 'id'> & { readonly listen: null }),
+): Promise<TcpTransport> {
+  return openTcpTransportIn(undefined, withClientId(options));
 }
 
 /** As {@link openTcpTransport}. With a domain, it refuses peers that have another one. */

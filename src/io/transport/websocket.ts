@@ -20,11 +20,17 @@ export interface WebSocketTransportOptions extends StreamTransportOptions {
  * URL `ws://host:port/path` or `wss://...`. If a peer does not answer, `close` may finish before its WebSocket has
  * closed, because the platform cannot force that.
  *
+ * `id` defaults to a random one.
+ *
  * @throws InvalidOptionError
  */
-export async function openWebSocketTransport(options: WebSocketTransportOptions): Promise<StreamTransport> {
+export async function openWebSocketTransport(
+  options: Omit<WebSocketTransportOptions, 'id'> & Partial<Pick<WebSocketTransportOptions, 'id'>>,
+): Promise<StreamTransport> {
   checkOptionKeys('openWebSocketTransport', options, `${STREAM_KEYS} WebSocket`);
-  const checked = checkStreamOptions(options, checkUrl, PING_INTERVAL_MS);
+  // Pages without HTTPS have no `randomUUID`.
+  const { id = `client-${crypto.getRandomValues(new Uint32Array(4)).join('-')}` } = Object(options) as typeof options;
+  const checked = checkStreamOptions({ ...options, id }, checkUrl, PING_INTERVAL_MS);
   const WebSocket = options.WebSocket ?? (globalThis as Pick<WebSocketTransportOptions, 'WebSocket'>).WebSocket;
   if (typeof WebSocket !== 'function') {
     const remedy =

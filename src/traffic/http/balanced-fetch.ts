@@ -10,7 +10,7 @@ import { ABORTED, FAILED, resultOf } from '../balancer/layers/attempts.js';
 import type { HealthCheck } from '../health/health-checks.js';
 import { AnswerWatch, discard, FetchAttempt } from './answered.js';
 import { Attempts, isRepeatable } from './attempts.js';
-import { ERROR_FIELD, isFailure } from './failed-calls.js';
+import { callTimeouts, ERROR_FIELD, isFailure } from './failed-calls.js';
 import {
   fetchNotingRedirect,
   followsRedirects,
@@ -67,6 +67,7 @@ export class BalancedFetch implements AsyncDisposable {
   readonly #fetch: Fetch;
   readonly #origin: string | undefined;
   readonly #needsHeaders: boolean;
+  readonly #hasDefaultTimeout: boolean;
   readonly #answers: AnswerWatch;
   /** Attempts that wait for an answer, each with its timeout in milliseconds. */
   readonly #open = new Map<FetchAttempt, number>();
@@ -83,6 +84,7 @@ export class BalancedFetch implements AsyncDisposable {
     this.#warnTo = { log: options.log };
     this.#origin = origin === undefined ? undefined : parseOrigin('origin', origin);
     this.#needsHeaders = sticky !== undefined || options.balancer !== undefined;
+    this.#hasDefaultTimeout = options.timeoutMs === undefined;
     this.#pool = new ServerPool(options, {
       name: 'this balancedFetch',
       checks: pathChecks(options.checks, (path) => checkBy(fetch, path)),
@@ -111,15 +113,17 @@ export class BalancedFetch implements AsyncDisposable {
     const { signal } = request;
     const pool = this.#pool;
     if (pool.firstList !== undefined) await unlessAborted(pool.firstList, signal);
-    const until = pool.clock.now() + pool.timeoutMs;
+    const callMs = this.#hasDefaultTimeout && signal ? callTimeouts.get(signal) : undefined;
+    const timeoutMs = Math.max(pool.timeoutMs, callMs ?? 0);
+    const until = pool.clock.now() + timeoutMs;
     pool.budget.deposit();
     let attempts: Attempts | undefined;
     let turn: Turn | undefined =
-      pool.queue === undefined ? pool.pick(request) : await pool.acquire(request, pool.timeoutMs, signal);
+      pool.queue === undefined ? pool.pick(request) : await pool.acquire(request, timeoutMs, signal);
     while (turn !== undefined) {
       const attempt: FetchAttempt = new FetchAttempt(turn, signal);
       try {
-        const leftMs = attempts?.leftMs ?? pool.leftAtFirst(until);
+        const leftMs = attempts?.leftMs ?? pool.leftAtFirst(until, timeoutMs);
         const response = await this.#send(attempt, request, leftMs);
         if (response.redirected && !attempt.isRedirected) this.#warnOfRedirect(request);
         if (response.status < 400) return this.#answers.watch(response, attempt);

@@ -7,6 +7,12 @@ import { isQuorateError, QuorateError } from '../../base/core/errors.js';
  */
 export const ERROR_FIELD = 'quorate-error';
 
+/**
+ * The timeouts of RPC calls in milliseconds, which extend the default of `balancedFetch`. The key is the request's signal,
+ * because that survives a wrapper around `fetch`.
+ */
+export const callTimeouts = /* @__PURE__ */ new WeakMap<AbortSignal, number>();
+
 /** The value of {@link ERROR_FIELD}. Handlers can choose any text as a code. */
 export function formatErrorField({ code, outcome }: Pick<QuorateError, 'code' | 'outcome'>): string {
   return `${/^[\w.-]{1,64}$/.test(code) ? code : 'other'}; ${outcome}`;

@@ -135,7 +135,7 @@ export interface ServersOptions extends LogOptions {
   /**
    * How long a request waits for the response to start, in milliseconds, across all attempts.
    *
-   * @defaultValue 30000, or the timeout of an attempt, a connection or the queue if that is more
+   * @defaultValue 30000, or the timeout of an attempt, a connection, the queue or an `httpClient` call if that is more
    */
   readonly timeoutMs?: number;
   /**

@@ -123,7 +123,9 @@ export class ServerPool<Context = HttpRequest> {
     const clock = (this.clock = checkClock(options.clock));
     this.maxAttempts = checkNumber('maxAttempts', options.maxAttempts ?? 3, { min: 1 });
     this.timeoutMs = checkNumber('timeoutMs', options.timeoutMs ?? defaultTimeoutMs(options), { min: 1 });
-    this.#attemptTimeoutMs = checkNumber('attemptTimeoutMs', options.attemptTimeoutMs ?? this.timeoutMs, { min: 1 });
+    this.#attemptTimeoutMs = checkNumber('attemptTimeoutMs', options.attemptTimeoutMs ?? Number.MAX_SAFE_INTEGER, {
+      min: 1,
+    });
     const now = (): number => clock.now();
     const autoDrainMs = checkNumber('autoDrainMs', options.autoDrainMs ?? Infinity, ANY_TIME);
     const budget = options.budget ?? options.retryBudget;
@@ -211,8 +213,8 @@ export class ServerPool<Context = HttpRequest> {
   }
 
   /** The time that is left at the first attempt. Only a queue can have used some. */
-  leftAtFirst(deadline: number): number {
-    return this.queue === undefined ? this.timeoutMs : Math.max(0, deadline - this.clock.now());
+  leftAtFirst(deadline: number, timeoutMs = this.timeoutMs): number {
+    return this.queue === undefined ? timeoutMs : Math.max(0, deadline - this.clock.now());
   }
 
   /** How long the next attempt of a request may take, of the time that is left for all. */

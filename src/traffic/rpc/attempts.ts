@@ -6,7 +6,7 @@ import { retryAfterOf } from '../../base/core/reason.js';
 import type { WarnOnce } from '../../base/core/report.js';
 import type { Waiter } from '../../io/requests/request.js';
 import { NoNodeError, type Balancer, type Lease } from '../balancer/balancer.js';
-import { AttemptNodes, type Send } from '../balancer/layers/attempts.js';
+import { AttemptNodes, type Repeating, type Send } from '../balancer/layers/attempts.js';
 import { Hedge } from '../balancer/layers/hedge.js';
 import { isAnswer, mayRepeatCall } from '../http/failed-calls.js';
 import type { RetryBudget } from '../resilience/retry-budget.js';
@@ -52,6 +52,8 @@ export interface AttemptsOptions {
   readonly hedgeMs: number | undefined;
   /** No server could be picked. */
   readonly onNoServer: () => void;
+  /** Hears how the attempts on each server end. */
+  readonly health?: { succeeded(server: NodeId): void; failed(server: NodeId): void } | undefined;
   readonly warnOnce: WarnOnce;
 }
 
@@ -63,9 +65,6 @@ const FOR_EVER_MS = Number.MAX_SAFE_INTEGER;
 
 /** What an attempt gets that begins in the last moment: time passes between two looks at the clock. */
 export const LEAST_MS = 1;
-
-const SCATTERED =
-  'a call with an idempotency-key may go to any server, but idempotencyKeys() knows only its own; use a hashing balancer, and pass the key as the option key too';
 
 /** Between two rounds of all servers. */
 const PAUSES = { backoffMs: 10, maxBackoffMs: 500 };
@@ -99,9 +98,8 @@ export class Attempts implements Waiter {
     const { budget, hedgeMs, balancer } = this.#options;
     const call = this.#call;
     budget.deposit();
-    if (call.metadata['idempotency-key'] && call.key === undefined && balancer.nodes.length > 1)
-      this.#options.warnOnce(SCATTERED, 'invalid-option', () => SCATTERED);
-    if (hedgeMs !== undefined && call.idempotent && call.stream === 'none') return this.#hedge(hedgeMs);
+    if (hedgeMs !== undefined && call.idempotent && call.stream === 'none')
+      return this.#explained(this.#hedge(hedgeMs));
     const output = new Promise((resolve) => (this.#settle = resolve));
     try {
       if (balancer.acquire === undefined) this.#first(balancer.pick(call.key), call.timeoutMs);
@@ -130,6 +128,7 @@ export class Attempts implements Waiter {
   resolve(output: unknown): void {
     try {
       this.#lease!.done();
+      this.#options.health?.succeeded(this.#lease!.node);
       this.#settle(output);
     } catch (error) {
       this.#settle(Promise.reject(error)); // of a balancer, which the transport must not get
@@ -144,32 +143,44 @@ export class Attempts implements Waiter {
         nodes.note(this.#lease.node);
         nodes.failed(this.#lease, error);
         this.#doubtful++;
-        this.#failed(error);
+        this.#failed(this.#lease.node, error);
       }
-      return this.#repeat(nodes, error);
+      return this.#explained(nodes.run(this.#repeating(), { error }));
     };
     this.#settle(Promise.resolve().then(repeat));
   }
 
-  #hedge(delayMs: number): Promise<unknown> {
+  async #hedge(delayMs: number): Promise<unknown> {
     const nodes = this.#nodes(Math.max(2, this.#options.maxAttempts));
     const send: Send<unknown> = (node, { signal }) => this.#attempt(node, signal);
-    const mayRepeat = (last: unknown): boolean => !isCallersMistake(last) && !isQuorateError(last, 'closed');
+    const mayRepeat = (last: unknown): boolean =>
+      !wasNotTaken(last) && !isCallersMistake(last) && !isQuorateError(last, 'closed');
     const mayRepeatThere = (last: unknown): boolean => retryAfterOf(last) === undefined;
-    const hedge = new Hedge(nodes, { send, delayMs, maxAttempts: 2, mayRepeat, mayRepeatThere });
-    return hedge.run().catch((error: unknown) => this.#repeat(nodes, error));
+    for (let lease: Lease | undefined; ;) {
+      try {
+        return await new Hedge(nodes, { send, delayMs, maxAttempts: 2, mayRepeat, mayRepeatThere }).run(lease);
+      } catch (error) {
+        if (!wasNotTaken(error)) return nodes.run(this.#repeating(), { error });
+        lease = await nodes.after(error, this.#repeating()); // an attempt that reached no server does not use up the hedge
+      }
+    }
   }
 
-  /** Goes on after an error, where that is safe. */
-  async #repeat(nodes: AttemptNodes<unknown>, error: unknown): Promise<unknown> {
+  /** How the call is retried after an error, where that is safe. */
+  #repeating(): Repeating<unknown> {
     const { clock, random, onNoServer: onNoneLeft } = this.#options;
     const call = this.#call;
     const send = ({ node }: Lease): Promise<unknown> => this.#attempt(node, call.signal);
     const mayRepeat = (last: unknown): boolean => this.#mayRepeat(last);
     const leastPauseMs = (): number => Math.max(0, this.#notBefore - clock.now());
-    const repeating = { ...PAUSES, send, mayRepeat, random, onNoneLeft, leastPauseMs };
+    return { ...PAUSES, send, mayRepeat, random, onNoneLeft, leastPauseMs };
+  }
+
+  /** Gives the last error the outcome of all attempts. */
+  async #explained(output: Promise<unknown>): Promise<unknown> {
+    const call = this.#call;
     try {
-      return await nodes.run(repeating, { error });
+      return await output;
     } catch (last) {
       const told = last instanceof NoNodeError && last.nodes === 0 ? noServers(call) : last;
       noteCallError(told);
@@ -180,14 +191,17 @@ export class Attempts implements Waiter {
   async #attempt(to: NodeId, signal: AbortSignal | undefined): Promise<unknown> {
     this.#doubtful++;
     try {
-      return await this.#options.sender.request(this.#attemptOn(to, signal, this.#leftMs));
+      const output = await this.#options.sender.request(this.#attemptOn(to, signal, this.#leftMs));
+      this.#options.health?.succeeded(to);
+      return output;
     } catch (error) {
-      this.#failed(error);
+      this.#failed(to, error);
       throw error;
     }
   }
 
-  #failed(error: unknown): void {
+  #failed(server: NodeId, error: unknown): void {
+    if (isBroken(error)) this.#options.health?.failed(server);
     if (isQuorateError(error) && error.outcome === 'failed') this.#doubtful--;
     this.#notBefore = Math.max(this.#notBefore, this.#options.clock.now() + (retryAfterOf(error) ?? 0));
   }
@@ -222,6 +236,12 @@ function noServers({ service }: OutgoingCall): NoNodeError {
   const remedy =
     'check the option servers: the name in registry.endpoints(name) must be one that a server has registered';
   return new NoNodeError(0, `the service ${service} has no servers; ${remedy}`);
+}
+
+/** Whether a server took a call and failed it. A slow or full server is left to the balancer: ejecting it overloads the rest. */
+function isBroken(error: unknown): boolean {
+  if (isQuorateError(error, 'timeout') || isQuorateError(error, 'overloaded')) return false;
+  return !isAnswer(error) && !wasNotTaken(error) && !isQuorateError(error, 'connection-lost');
 }
 
 /** The call never reached a handler, so that it can go anywhere else. */

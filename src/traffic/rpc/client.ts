@@ -47,7 +47,8 @@ export interface RpcClientOptions extends LogOptions {
   /**
    * Picks the server for each call. Pass a balancer that has no servers yet. It may be wrapped in layers.
    *
-   * @defaultValue `PowerOfTwoChoices`, with `drawByWeight` while the weights of the servers differ
+   * @defaultValue `PowerOfTwoChoices`, with `drawByWeight` while the weights of the servers differ. A server that
+   * fails five calls in a row is avoided for 15 s
    */
   readonly balancer?: AnyBalancer;
   /**
@@ -99,7 +100,7 @@ export class RpcClient implements AsyncDisposable {
     this.#settingsWith = (own) => {
       const sender =
         own === undefined ? common : new TransportSender(this.#endpoint, preferredCodecs(own, codecs), rules);
-      const shared = { ...rules, sender, onNoServer: this.#servers.takeAll };
+      const shared = { ...rules, sender, health: this.#servers, onNoServer: this.#servers.takeAll };
       const send: ClientSettings['send'] = (input, call) => new Attempts(shared, input, call).send();
       return { middleware, timeoutMs, codecs, warnOnce: rules.warnOnce, send: this.#servers.explaining(send) };
     };

@@ -110,7 +110,10 @@ export abstract class IncomingCall implements ArrivedCall, ServedStreams {
       if (expectedBytes !== undefined) await this.#serving.memory.sending.reserve(this, expectedBytes);
       this.room.release();
       if (this.isOver) return;
-      const input = this.#logged(() => decodeValue(this.codecs.input, this.#message));
+      const input =
+        this.#message === null
+          ? server.routes.get(this.path)?.noInput
+          : this.#logged(() => decodeValue(this.codecs.input, this.#message));
       this.#message = null;
       this.timeoutMs = this.deadline - server.clock.now();
       if (this.isTooLate()) return this.expire();

@@ -46,7 +46,7 @@ export interface RpcServerOptions extends LogOptions {
   /** Codecs to support besides JSON and MessagePack, such as `protobufCodec(root)`. @defaultValue none */
   readonly codecs?: Iterable<CallCodec>;
   /**
-   * Called with each error that is hidden from callers behind the code `internal`.
+   * Called with each error that is hidden from callers behind the code `internal` or `unauthenticated`.
    *
    * @defaultValue none: the errors go to `log`. If neither `log` nor the `logging` middleware is used, they are emitted
    * as process warnings
@@ -119,6 +119,7 @@ export class RpcServer implements AsyncDisposable {
   readonly #callers = new Map<Endpoint, Set<NodeId>>();
   /** Who was told that the server stops, and has not called since. Empty while it is open. */
   readonly #told = new Map<Endpoint, Set<NodeId>>();
+  readonly #stopping = new AbortController();
   #idle: Deferred | null = null;
   #manyCallers = MANY_CALLERS;
   #running = 0;
@@ -138,6 +139,14 @@ export class RpcServer implements AsyncDisposable {
     this.middleware = checkList('middleware', options.middleware ?? [], 'functions');
     this.routes = warningTo(this.warnOnce, () => routesOf(services, this.middleware, checkCodecs(options.codecs)));
     this.#signals = new OpenCalls(this.clock);
+  }
+
+  /**
+   * A signal that aborts during `close`, once the server accepts no more calls. End long streams then, or `close` waits
+   * for them until its timeout.
+   */
+  get signal(): AbortSignal {
+    return this.#stopping.signal;
   }
 
   /** Returns the current state and the number of running calls. */
@@ -328,6 +337,7 @@ export class RpcServer implements AsyncDisposable {
     const first = await Promise.all(this.#tellOthers()); // until then they are served
     this.#state = 'closed';
     this.#idle = deferred();
+    this.#stopping.abort(new ClosedError('the RPC server', { outcome: 'unknown' }));
     if (this.#running > 0) await waitAtMost({ clock: this.clock, timeoutMs }, this.#idle.promise);
     this.#signals.close((call) => call.abort(new ClosedError('the RPC server', { outcome: 'unknown' })));
     for (const { endpoint, id, hasAnswered } of first) {

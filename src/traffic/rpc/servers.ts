@@ -38,6 +38,9 @@ export interface Addresses {
 /** How long a server that said that it stops gets no calls, if there are others: longer than the rest of its life. */
 const LEAVING_MS = 15_000;
 
+/** How many failures in a row eject a server, as in Envoy. */
+const MAX_FAILURES = 5;
+
 /** Keeps the servers of a balancer, and tells its {@link Addresses} of them. */
 export class Servers {
   readonly #balancer: AnyBalancer;
@@ -45,6 +48,8 @@ export class Servers {
   readonly #clock: Clock;
   readonly #stop = new AbortController();
   readonly #leaving = new Map<NodeId, Cancel>();
+  /** Failures since each server's last success; `undefined` with a user's balancer, which is left alone. */
+  readonly #failures: Map<NodeId, number> | undefined;
   /** Whether there is a source, and its last list may have left no server with a weight. */
   #mayHaveNone = false;
   /** Whether all servers of the last list have weight 0, as those of a registry that drain. */
@@ -54,7 +59,7 @@ export class Servers {
 
   /** @throws InvalidOptionError */
   constructor(
-    options: ReportOptions & { readonly servers: RpcServers },
+    options: ReportOptions & { readonly servers: RpcServers; readonly balancer?: AnyBalancer },
     addresses: Addresses,
     balancer: AnyBalancer,
     clock: Clock,
@@ -63,6 +68,7 @@ export class Servers {
     this.#balancer = balancer;
     this.#addresses = addresses;
     this.#clock = clock;
+    this.#failures = options.balancer === undefined ? new Map() : undefined;
     if (typeof servers !== 'object' || (servers as object | null) === null) {
       throw new InvalidOptionError('servers', servers, "a list of node ids, such as ['a'], or a source of servers");
     }
@@ -80,7 +86,9 @@ export class Servers {
   /** The last good list stays when the source fails. */
   #follow(source: AsyncIterable<readonly Endpoint[] | readonly string[]>, report: Report): void {
     const onEndpoints = (endpoints: readonly Endpoint[]): void => {
-      this.#addresses.replace(endpoints.map(({ node }) => node));
+      const ids = endpoints.map(({ node }) => node);
+      this.#addresses.replace(ids);
+      for (const id of this.#failures?.keys() ?? []) if (!ids.includes(id)) this.#failures!.delete(id);
       this.#mayHaveNone = this.#areDraining = endpoints.every(({ weight }) => weight === 0);
     };
     const onError = (error: unknown): void => {
@@ -114,6 +122,24 @@ export class Servers {
     const explained = Object.assign(new NoNodeError(0, message), { nodes });
     noteCallError(explained);
     return explained;
+  }
+
+  succeeded(id: NodeId): void {
+    this.#failures?.delete(id);
+  }
+
+  /**
+   * A server that fails fast looks idle, and would get most calls. So it is avoided like one that leaves, unless half of
+   * the servers already are. After it returns, one more failure is enough.
+   */
+  failed(id: NodeId): void {
+    if (this.#failures === undefined || this.#stop.signal.aborted || this.#leaving.has(id)) return;
+    const failures = (this.#failures.get(id) ?? 0) + 1;
+    this.#failures.set(id, failures);
+    if (failures < MAX_FAILURES) return;
+    const { nodes } = this.#balancer;
+    const used = nodes.filter((node) => !this.#leaving.has(node)).length;
+    if (used > Math.max(1, nodes.length / 2)) this.leaves(id);
   }
 
   /** A server stops soon: others get the calls. */

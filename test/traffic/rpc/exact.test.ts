@@ -87,7 +87,7 @@ describe('the response of an exact service', () => {
   const row = Object.freeze({ id, at, tags, secret: 'x' });
   const user = z.object({ id: z.number() });
 
-  it.each<[string, AnySchema, unknown]>([
+  it.each<[string, z.ZodType, unknown]>([
     ['only validates', user, { id }],
     ['has a default', user.extend({ role: z.string().default('guest') }), { id, role: 'guest' }],
     ['changes a number', z.object({ id: z.number().transform((n) => n * 100) }), { id }],

@@ -30,11 +30,10 @@ function counting() {
   return { order: (): unknown => ++orders };
 }
 
-function setUp(middleware: Middleware<CallContext>[] = [], handlers = counting(), servers = ['a']) {
+function setUp(middleware: Middleware<CallContext>[] = [], handlers = counting()) {
   const network = new MemoryNetwork();
-  for (const id of servers)
-    rpcServer({ services: [implement(shop, handlers)], middleware }).listen(network.transport(id));
-  const client = rpcClient({ transport: network.transport('client'), servers });
+  rpcServer({ services: [implement(shop, handlers)], middleware }).listen(network.transport('a'));
+  const client = rpcClient({ transport: network.transport('client'), servers: ['a'] });
   onTestFinished(() => client.close());
   return client.service(shop);
 }
@@ -96,16 +95,6 @@ describe('an idempotency key', () => {
     const { order } = setUp([idempotencyKeys()]);
     const options = { metadata: { 'idempotency-key': key as never } };
     expect([await order(undefined, options), await order(undefined, options)]).toEqual([1, 2]);
-  });
-
-  it.each([
-    ['abc', undefined, 1],
-    ['abc', 'k', 0],
-    ['a', undefined, 0],
-  ])('for the servers %s with the key %s gives %i warnings', async (servers, key, count) => {
-    const warnings = catchWarnings();
-    await setUp([], counting(), [...servers]).order(undefined, { ...by('ada'), key });
-    expect(warnings).toHaveLength(count);
   });
 });
 

@@ -14,7 +14,7 @@ import { findStranger, type Verdict } from './handshake.js';
 import type { Hello } from './hello.js';
 import type { CheckedStreamOptions } from './options.js';
 import { keepsPresent, Peer, whileDialing } from './peer.js';
-import { needsRepair, problemOfDial, problemOfRefusal } from './problem.js';
+import { needsRepair, problemOfDial, problemOfRefusal, SAME_ID } from './problem.js';
 import { Pulse } from './pulse.js';
 import { ConnectionRefusedError } from './refusal.js';
 import { Told } from './told.js';
@@ -314,7 +314,7 @@ export class Links implements ConnectionOwner {
     this.#strangers.delete(connection);
     peer.connection = connection;
     peer.features = hello.features;
-    peer.connectedAs(hello.incarnation, performance.now());
+    const isNewClash = peer.connectedAs(hello.incarnation, performance.now());
     peer.hasMoved = false;
     connection.open(hello, performance.now());
     if (connection.dialed === null) connection.sendControl(connection.handshake.acceptance());
@@ -322,6 +322,12 @@ export class Links implements ConnectionOwner {
     this.#told.connected(connection.host);
     this.#user.notify(peer.id, true);
     this.#networkIsBack(peer);
+    // For a peer with an address, `ready()` names the clash. Nothing waits for a client.
+    if (isNewClash && peer.address === null)
+      this.#options.reportProblem(
+        new QuorateError('same-id', `${peer.id}: ${SAME_ID.message}; ${SAME_ID.remedy}`),
+        false,
+      );
   }
 
   /** Once for each outage, so that no peer is dialed more often because others come and go. */

@@ -49,13 +49,18 @@ export class Peer {
     return this.connection !== null && !this.connection.isSilent;
   }
 
-  /** A run of the peer connected. One that was replaced by another, and is back, still runs beside it. */
-  connectedAs(run: string, now: number): void {
+  /**
+   * A run of the peer connected. One that was replaced by another, and is back, still runs beside it. Returns whether such
+   * a clash has just begun.
+   */
+  connectedAs(run: string, now: number): boolean {
     this.problem = null;
-    if (run === this.#run) return;
+    if (run === this.#run) return false;
+    const isNewClash = run === this.#formerRun && now - this.#rivalryAt >= RIVALRY_MS;
     if (run === this.#formerRun) this.#rivalryAt = now;
     this.#formerRun = this.#run;
     this.#run = run;
+    return isNewClash;
   }
 
   /** @param now - monotonic milliseconds */

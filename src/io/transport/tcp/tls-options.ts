@@ -82,6 +82,15 @@ export function clientId(uuid: string, tls: TlsOptions | undefined): NodeId {
   throw new InvalidOptionError('tls.cert', `for ${names.join(', ') || 'nobody'}`, allowed);
 }
 
+/** Gives a random id to a transport that does not listen and has none. @throws InvalidOptionError */
+export function withClientId<
+  Options extends { readonly id?: NodeId | undefined; readonly listen: unknown; readonly tls?: TlsOptions },
+>(options: Options): Options & { readonly id: NodeId } {
+  const { id, listen, tls } = Object(options) as Options;
+  if (id === undefined && listen === null) return { ...options, id: clientId(crypto.randomUUID(), tls) };
+  return options as Options & { readonly id: NodeId };
+}
+
 /** The option `tls.ca` as texts. @throws InvalidOptionError */
 export function checkAuthorities(given: Pem | readonly Pem[]): string[] {
   const ca = [given].flat().map((pem) => certificates('tls.ca', pem).text);

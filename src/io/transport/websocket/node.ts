@@ -1,3 +1,4 @@
+import { withClientId } from '../tcp/tls-options.js';
 import { Acceptor } from './node/acceptor.js';
 import { WebSocketEdge } from './node/edge.js';
 import { loadWs } from './node/load-ws.js';
@@ -9,12 +10,16 @@ import { WebSocketNode, type WebSocketTransport } from './node/transport.js';
  * address: a URL `ws://host:port/path` or `wss://...`. Resolves as soon as it listens; see `connected` to wait for a
  * peer.
  *
+ * With `listen: null`, `id` is optional and defaults to a random one. No two running processes may share an id.
+ *
  * @throws InvalidOptionError
  * @throws QuorateError with code `missing-package` when `ws` is not installed, `address-in-use` when another program
  * listens on the address, `address-unavailable` when this machine cannot listen there
  */
-export async function openWebSocketTransport(options: WebSocketNodeTransportOptions): Promise<WebSocketTransport> {
-  const checked = checkWebSocketOptions(options);
+export async function openWebSocketTransport(
+  options: WebSocketNodeTransportOptions | (Omit<WebSocketNodeTransportOptions, 'id'> & { readonly listen: null }),
+): Promise<WebSocketTransport> {
+  const checked = checkWebSocketOptions(withClientId(options));
   const ws = await loadWs();
   return new WebSocketNode(checked, new WebSocketEdge(checked, ws, await Acceptor.open(checked, ws)));
 }

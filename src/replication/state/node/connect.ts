@@ -2,7 +2,6 @@ import type { NodeId } from '../../../base/core/node-id.js';
 import { checkOptions, checkProtectedKeys, checkRecord, pickOptions } from '../../../base/core/options.js';
 import { openTcpTransport, type TcpTransport } from '../../../io/transport/tcp.js';
 import type { TcpTransportOptions } from '../../../io/transport/tcp/options.js';
-import { clientId } from '../../../io/transport/tcp/tls-options.js';
 import { CLIENT_KEYS, openClientWith, type ClientSettings, type StateClient } from '../client.js';
 import type { AnyState } from '../define.js';
 import { fetchBackup, type BackupCall } from './backup.js';
@@ -67,6 +66,5 @@ export async function connect<State extends AnyState>(options: ConnectOptions<St
 /** Opens a transport that connects to the members and does not listen. */
 export function openClientTransport(options: Omit<ConnectOptions, 'state'>): Promise<TcpTransport> {
   const { members, cluster = CLUSTER } = options;
-  const id = clientId(crypto.randomUUID(), options.tls);
-  return openTcpTransport({ ...pickOptions(options, TRANSPORT_KEYS), id, cluster, listen: null, addresses: members });
+  return openTcpTransport({ ...pickOptions(options, TRANSPORT_KEYS), cluster, listen: null, addresses: members });
 }

@@ -190,7 +190,7 @@ export class AttemptNodes<Context> {
   async run<T>(repeating: Repeating<T>, failure?: { readonly error: unknown }): Promise<T> {
     const { signal } = this.rules;
     for (;;) {
-      const lease = await (failure === undefined ? this.acquireNext() : this.#after(failure.error, repeating));
+      const lease = await (failure === undefined ? this.acquireNext() : this.after(failure.error, repeating));
       this.dropIfAborted(lease);
       let value: T;
       try {
@@ -207,7 +207,7 @@ export class AttemptNodes<Context> {
   }
 
   /** The server for the attempt after an error. @throws that error when there is to be none */
-  async #after(error: unknown, repeating: Repeating<unknown>): Promise<Lease> {
+  async after(error: unknown, repeating: Repeating<unknown>): Promise<Lease> {
     const { signal, budget, wasNotTaken } = this.rules;
     const { mayRepeat, onRetry, onNoneLeft } = repeating;
     signal?.throwIfAborted();

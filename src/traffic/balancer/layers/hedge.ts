@@ -110,9 +110,10 @@ export class Hedge<Context, T> {
     this.#hedging = hedging;
   }
 
-  async run(): Promise<T> {
+  /** @param picked - the server of the first attempt, if the caller has picked it */
+  async run(picked?: Lease): Promise<T> {
     const { clock, signal } = this.#nodes.rules;
-    const first = await this.#nodes.acquireNext();
+    const first = picked ?? (await this.#nodes.acquireNext());
     this.#nodes.dropIfAborted(first);
     const unwatch = watchLimit(
       { clock, signal },

@@ -72,7 +72,11 @@ export class GrpcClient implements AsyncDisposable {
     const options: AttemptsOptions = {
       ...rules,
       sender: { request: (attempt) => this.#request(attempt, targets.get(attempt.call.method)!) },
-      onNoServer: () => this.#checkOpen(), // which ends a call that waits for a server
+      health: this.#servers,
+      onNoServer: () => {
+        this.#checkOpen(); // which ends a call that waits for a server
+        this.#servers.takeAll();
+      },
     };
     const send = this.#servers.explaining((input, call) => this.#send(options, targets.get(call.method)!, input, call));
     return serviceClient(definition, { middleware, timeoutMs, codecs, send, warnOnce: rules.warnOnce });

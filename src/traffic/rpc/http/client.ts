@@ -11,6 +11,7 @@ import {
   type Deferred,
 } from '../../../base/waiting/index.js';
 import type { Fetch } from '../../http/balanced-fetch.js';
+import { callTimeouts } from '../../http/failed-calls.js';
 import {
   checkCodecs,
   COMMON_CODECS,
@@ -134,6 +135,7 @@ async function send(input: unknown, call: OutgoingCall, sender: Sender): Promise
   const { service, method, metadata, timeoutMs, signal } = call;
   formatMetadata(metadata); // which checks it
   const over = new AbortController();
+  callTimeouts.set(over.signal, Math.min(timeoutMs, MAX_TIMEOUT));
   const unwatch = watchLimit(
     { clock: sender.clock, timeoutMs, signal },
     () => over.abort(new TimeoutError(`${service}/${method}`, timeoutMs)),

@@ -3,7 +3,7 @@ import { isError } from '../../../base/core/reason.js';
 import type { WarnOnce } from '../../../base/core/report.js';
 import { isGenerator, isPromise } from '../../../base/core/returned.js';
 import { RequestError } from '../../../io/requests/request.js';
-import { warnerOf, type CallContext } from '../call-context.js';
+import { ServedCall, warnerOf, type CallContext } from '../call-context.js';
 import type { Handler } from '../middleware.js';
 
 /** Middleware that identifies the caller. Made by {@link authentication}. */
@@ -21,8 +21,9 @@ export const callers = /* @__PURE__ */ new WeakMap<CallContext, unknown>();
  * runs.
  *
  * @param identify - returns the caller's identity, for example from `metadata.authorization`, or `null` or `undefined`
- * for an unknown caller. If it throws a `QuorateError`, the caller gets that error; any other error counts as an
- * unknown caller. So do the results `false`, `''`, `NaN` and an `Error`. 0 and an empty array are identities.
+ * for an unknown caller. If it throws a `QuorateError`, the caller gets that error; any other error goes to the
+ * server's `onError`, and counts as an unknown caller. The results `false`, `''`, `NaN` and an `Error` also count as
+ * unknown. 0 and an empty array are identities.
  */
 export function authentication<Identity extends NonNullable<unknown>>(
   identify: (context: CallContext) => Identity | null | undefined | Promise<Identity | null | undefined>,
@@ -40,12 +41,12 @@ export function authentication<Identity extends NonNullable<unknown>>(
       try {
         identity = identify(context);
       } catch (error) {
-        throw refusal(error);
+        throw refusal(error, context);
       }
       if (!isPromise(identity)) return begin(identity, input, context);
       return identity.then(
         (later) => begin(later, input, context),
-        (error: unknown) => Promise.reject(refusal(error)),
+        (error: unknown) => Promise.reject(refusal(error, context)),
       );
     };
   };
@@ -71,8 +72,11 @@ function isKnown(identity: unknown, warnOnce: WarnOnce): boolean {
   return isUnclear || (Boolean(identity) && !isError(identity) && !isGenerator(identity));
 }
 
-function refusal(error: unknown): unknown {
-  return isQuorateError(error) ? error : unauthenticated(error);
+/** JWT libraries throw for a bad token, and so does a database that is down. Only the operator can tell which it was. */
+function refusal(error: unknown, context: CallContext): unknown {
+  if (isQuorateError(error)) return error;
+  if (context instanceof ServedCall) context.report(error);
+  return unauthenticated(error);
 }
 
 function unauthenticated(cause?: unknown): RequestError {

@@ -1,0 +1,126 @@
+import { expect, it } from 'vitest';
+import { pause } from '../../../src/base/waiting/index.js';
+import { RoundRobin } from '../../../src/entries/balancer.js';
+import { balancedFetch } from '../../../src/entries/http.js';
+import {
+  authentication,
+  defineService,
+  implement,
+  method,
+  rpcServer,
+  type,
+  type RpcClientOptions,
+} from '../../../src/entries/rpc.js';
+import { httpClient, httpHandler } from '../../../src/entries/rpc/http.js';
+import { openTcpTransport } from '../../../src/entries/transport/tcp.js';
+import { Scene } from './scene.js';
+
+const shop = defineService('shop', { get: method({ output: type<string>(), idempotent: true }) });
+const serving = (get: () => string | Promise<string>) => implement(shop, { get });
+const down = new Error('the database is down');
+
+async function withBrokenServer(options: Partial<RpcClientOptions>) {
+  const scene = new Scene();
+  const broken = new Set(['a']);
+  for (const id of 'abc')
+    await scene.server(
+      id,
+      serving(() => (broken.has(id) ? Promise.reject(down) : id)),
+      { onError() {} },
+    );
+  let draws = 0;
+  const { get } = (await scene.client(['a', 'b', 'c'], { random: () => (draws++ * 0.618) % 1, ...options })).service(
+    shop,
+  );
+  async function count(result: string): Promise<number> {
+    let found = 0;
+    for (let i = 0; i < 60; i++) found += Number((await scene.settled(get().catch(() => 'error'))) === result);
+    return found;
+  }
+  return { scene, broken, count };
+}
+
+it('avoids a server that keeps failing, until it has recovered', async () => {
+  const { scene, broken, count } = await withBrokenServer({});
+  expect(await count('error')).toBe(5);
+  await scene.clock.run(15_000);
+  expect(await count('error')).toBe(1);
+  broken.clear();
+  await scene.clock.run(15_000);
+  expect(await count('a')).toBeGreaterThan(10);
+});
+
+it("ejects no server from a user's balancer", async () => {
+  expect(await (await withBrokenServer({ balancer: new RoundRobin([]) })).count('error')).toBe(20);
+});
+
+it('reports an error of identify', async () => {
+  const [scene, errors] = [new Scene(), [] as unknown[]];
+  const middleware = [authentication(() => Promise.reject(down))];
+  await scene.server(
+    'a',
+    serving(() => ''),
+    { middleware, onError: (error) => errors.push(error) },
+  );
+  await scene.rejection((await scene.client(['a'])).service(shop).get());
+  expect(errors).toEqual([down]);
+});
+
+it('hedges a call that began before any server was reachable', async () => {
+  const scene = new Scene();
+  const output = (await scene.client(['a', 'b'], { hedgeMs: 50 })).service(shop).get();
+  await scene.clock.run(100);
+  let calls = 0;
+  const service = serving(() => (calls++ === 0 ? new Promise(() => {}) : 'hedge'));
+  await Promise.all([scene.server('a', service), scene.server('b', service)]);
+  expect(await scene.settled(output)).toBe('hedge');
+});
+
+it('closes without waiting for a handler that watches server.signal', async () => {
+  const scene = new Scene();
+  const server = await scene.server(
+    'a',
+    serving((): Promise<string> => pause(scene.clock, 60_000, server.signal).then(String, () => 'stopped')),
+  );
+  const output = (await scene.client(['a'])).service(shop).get();
+  await scene.clock.run(10);
+  expect((await scene.settled(Promise.all([output, server.close()])))[0]).toBe('stopped');
+});
+
+it.each([
+  [{}, 'done'],
+  [{ timeoutMs: 30_000 }, 'error'],
+])('a long call through balancedFetch(%o) ends with %s', async (options, expected) => {
+  const scene = new Scene();
+  const { clock } = scene;
+  const handler = httpHandler(rpcServer({ clock, services: [serving(() => pause(clock, 32_000).then(() => 'done'))] }));
+  const { fetch } = balancedFetch({
+    servers: ['http://a'],
+    clock,
+    fetch: (url, init) => handler(new Request(url, init)),
+    ...options,
+  });
+  const output = httpClient({ fetch, clock }).service(shop).get(undefined, { timeoutMs: 120_000 });
+  expect(await scene.settled(output.catch(() => 'error'))).toBe(expected);
+});
+
+it('gives each client transport its own id', async () => {
+  await using a = await openTcpTransport({ cluster: 'shop', listen: null });
+  await using b = await openTcpTransport({ cluster: 'shop', listen: null });
+  expect(a.id).not.toBe(b.id);
+});
+
+it('reports two clients with the same id', async () => {
+  const errors: unknown[] = [];
+  const listen = { host: '127.0.0.1', port: 0 };
+  await using server = await openTcpTransport({
+    id: 's',
+    cluster: 'shop',
+    listen,
+    onError: (error) => errors.push(error),
+  });
+  const options = { id: 'web', cluster: 'shop', listen: null, addresses: { s: server.address! } };
+  await using _a = await openTcpTransport(options);
+  await using _b = await openTcpTransport(options);
+  await expect.poll(() => errors).toMatchObject([{ code: 'same-id' }]);
+});
