@@ -3,23 +3,35 @@ import { defineService, method } from 'quorate/rpc';
 import { z } from 'zod';
 
 /** Prices, and what is left of each item. */
-export const stock = defineService('stock', {
-  price: method({ input: z.string(), output: z.number(), idempotent: true }),
-  reserve: method({ input: z.object({ order: z.string(), item: z.string() }), output: z.number(), idempotent: true }),
-});
+export const stock = defineService(
+  'stock',
+  {
+    price: method({ input: z.string(), output: z.number(), idempotent: true }),
+    reserve: method({ input: z.object({ order: z.string(), item: z.string() }), output: z.number(), idempotent: true }),
+  },
+  { exact: true },
+);
 
 /** Takes money. The number of the order makes it harmless to ask twice. */
-export const payment = defineService('payment', {
-  pay: method({ input: z.object({ order: z.string(), cents: z.number() }), output: z.string(), idempotent: true }),
-});
+export const payment = defineService(
+  'payment',
+  {
+    pay: method({ input: z.object({ order: z.string(), cents: z.number() }), output: z.string(), idempotent: true }),
+  },
+  { exact: true },
+);
 
 /** What customers call, also by `curl`. */
-export const front = defineService('front', {
-  order: method({
-    input: z.object({ customer: z.string(), item: z.string() }),
-    output: z.object({ order: z.string(), cents: z.number(), paid: z.boolean() }),
-  }),
-});
+export const front = defineService(
+  'front',
+  {
+    order: method({
+      input: z.object({ customer: z.string(), item: z.string() }),
+      output: z.object({ order: z.string(), cents: z.number(), paid: z.boolean() }),
+    }),
+  },
+  { exact: true },
+);
 
 /** Settings that all processes follow while they run. */
 export const settings = z.object({

@@ -29,11 +29,15 @@ export const shopState = defineState(
   },
 );
 
-export const api = defineService('shop', {
-  restock: method({ input: type<number>(), output: type<number>() }),
-  order: method({ input: type<{ user: string }>(), output: type<string>(), timeoutMs: 30_000 }),
-  summary: method({ output: type<{ stock: number; sold: number }>(), idempotent: true }),
-});
+export const api = defineService(
+  'shop',
+  {
+    restock: method({ input: type<number>(), output: type<number>() }),
+    order: method({ input: type<{ user: string }>(), output: type<string>(), timeoutMs: 30_000 }),
+    summary: method({ output: type<{ stock: number; sold: number }>(), idempotent: true }),
+  },
+  { exact: true },
+);
 
 /** The bank and the mail server. After a crash, a call may come again with the same key or order. */
 export interface Outside {

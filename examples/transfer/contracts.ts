@@ -18,12 +18,16 @@ export interface Manners {
 }
 
 /** What banks do for the teller. */
-export const bank = defineService('bank', {
-  change: method({ input: type<Change>(), idempotent: true, timeoutMs: 1000 }),
-  undo: method({ input: type<Change>(), idempotent: true, timeoutMs: 1000 }),
-  balances: method({ output: type<Readonly<Record<string, number>>>(), idempotent: true }),
-  behave: method({ input: type<Manners>(), idempotent: true }),
-});
+export const bank = defineService(
+  'bank',
+  {
+    change: method({ input: type<Change>(), idempotent: true, timeoutMs: 1000 }),
+    undo: method({ input: type<Change>(), idempotent: true, timeoutMs: 1000 }),
+    balances: method({ output: type<Readonly<Record<string, number>>>(), idempotent: true }),
+    behave: method({ input: type<Manners>(), idempotent: true }),
+  },
+  { exact: true },
+);
 
 /** The functions of a bank, for its clients. */
 export type BankClient = ServiceClient<typeof bank.methods>;
@@ -50,9 +54,13 @@ export interface Receipt {
 }
 
 /** What the teller does for customers. */
-export const teller = defineService('teller', {
-  transfer: method({ input: type<Transfer>(), output: type<Receipt>(), idempotent: true, timeoutMs: 2000 }),
-});
+export const teller = defineService(
+  'teller',
+  {
+    transfer: method({ input: type<Transfer>(), output: type<Receipt>(), idempotent: true, timeoutMs: 2000 }),
+  },
+  { exact: true },
+);
 
 /** The banks of this example. */
 export const BANKS = ['north', 'south'] as const;

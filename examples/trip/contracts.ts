@@ -22,14 +22,18 @@ export interface Places {
 }
 
 /** What sellers do for the agency. */
-export const seller = defineService('seller', {
-  reserve: method({ input: type<Part>(), idempotent: true, timeoutMs: 1000 }),
-  confirm: method({ input: type<Part>(), idempotent: true, timeoutMs: 1000 }),
-  cancel: method({ input: type<Part>(), idempotent: true, timeoutMs: 1000 }),
-  places: method({ output: type<Readonly<Record<string, Places>>>(), idempotent: true }),
-  /** Does its work from now on, and then answers only one call in three. */
-  loseAnswers: method({ input: type<boolean>(), idempotent: true }),
-});
+export const seller = defineService(
+  'seller',
+  {
+    reserve: method({ input: type<Part>(), idempotent: true, timeoutMs: 1000 }),
+    confirm: method({ input: type<Part>(), idempotent: true, timeoutMs: 1000 }),
+    cancel: method({ input: type<Part>(), idempotent: true, timeoutMs: 1000 }),
+    places: method({ output: type<Readonly<Record<string, Places>>>(), idempotent: true }),
+    /** Does its work from now on, and then answers only one call in three. */
+    loseAnswers: method({ input: type<boolean>(), idempotent: true }),
+  },
+  { exact: true },
+);
 
 /** The functions of a seller, for its clients. */
 export type SellerClient = ServiceClient<typeof seller.methods>;
@@ -46,6 +50,10 @@ export interface Booking {
 }
 
 /** What the agency does for travellers. */
-export const agency = defineService('agency', {
-  book: method({ input: type<Trip>(), output: type<Booking>(), idempotent: true, timeoutMs: 2000 }),
-});
+export const agency = defineService(
+  'agency',
+  {
+    book: method({ input: type<Trip>(), output: type<Booking>(), idempotent: true, timeoutMs: 2000 }),
+  },
+  { exact: true },
+);
