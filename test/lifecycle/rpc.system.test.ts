@@ -29,7 +29,7 @@ const shop = defineService(
 );
 const [host, log] = ['127.0.0.1', () => {}];
 type Close = () => unknown;
-type Servers = AsyncIterable<{ name: string; address: string }[]>;
+type Servers = AsyncIterable<string[]>;
 
 interface Transport {
   serve(server: RpcServer, port: number): Promise<Close>;
@@ -39,12 +39,12 @@ interface Transport {
 const TRANSPORTS: Record<string, Transport> = {
   TCP: {
     async serve(server, port) {
-      const transport = await openTcpTransport({ id: `s${port}`, cluster: 'shop', listen: { host, port } });
+      const transport = await openTcpTransport({ id: `${host}:${port}`, cluster: 'shop', listen: { host, port } });
       server.listen(transport);
       return () => server.close().then(() => transport.close());
     },
     async connect(servers) {
-      const transport = await openTcpTransport({ id: 'web', cluster: 'shop', listen: null });
+      const transport = await openTcpTransport({ cluster: 'shop', listen: null });
       const client = rpcClient({ transport, servers, log });
       return [client, async () => (await client.close(), transport.close())];
     },
@@ -99,8 +99,7 @@ async function deploy({ serve, connect }: Transport, world: World): Promise<Depl
     },
     stop,
     crash: stop,
-    discover: (all) =>
-      discovery.write(all.map(portOf).map((port) => ({ name: `s${port}`, address: `${host}:${port}` }))),
+    discover: (all) => discovery.write(all.map(portOf).map((port) => `${host}:${port}`)),
     async work() {
       for (const id of world.isolated) await stop(id); // a partition shows as refused connections
       for (const order of [++sent, Math.max(sent - 5, 1)]) await pay(order);
