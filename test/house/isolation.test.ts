@@ -87,7 +87,7 @@ const troubles: Record<string, Trouble> = {
   },
   'gRPC: answers that are not read': grpcCalls((calls) => calls.open('get', 'bad').sendAll(LARGE)),
   'gRPC: streams that are not read': grpcCalls((calls) => calls.open('watch', 'bad').sendAll(LARGE)),
-  'gRPC: uploads that stop': grpcCalls((calls) => calls.open('get', 'bad').sendPart(10)),
+  'gRPC: uploads that stop': grpcCalls((calls) => calls.open('get', 'bad').sendPart(LARGE)),
   'jobs: a key whose handler fails'(world, done) {
     const jobs = memoryJobs({ clock: world.clock, onError: () => {} });
     onTestFinished(() => world.end(jobs.close(), 5000));

@@ -1,93 +1,88 @@
 import type { Cancel, Clock } from '../../base/core/clock.js';
 import { onDeadline } from '../../base/waiting/index.js';
 
-/** Messages up to this size need no room in a budget: the limit on open calls bounds their memory. */
+/** The size of a server's budget for each direction. */
+export const BUDGET_BYTES = 256 << 20;
+
+/** Messages up to this size are not counted: the limit on open calls bounds their memory. */
 export const SMALL_BYTES = 64 << 10;
 
-/** A message has stalled if less than `PROGRESS_BYTES` of it moved in `STALL_CHECKS` checks in a row. */
-const PROGRESS_BYTES = 16 << 10;
-const STALL_CHECKS = 5;
-const CHECK_MS = 1000;
+/** The part of the space left by other connections that one connection may fill. */
+const SHARE = 3 / 4;
 
-/** A connection that holds `HEAVY_SHARE` of the budget gets only `HEAVY_LIMIT` of each limit. The rest is for others. */
-const HEAVY_SHARE = 1 / 16;
-const HEAVY_LIMIT = 3 / 4;
-
-/** Messages that cannot wait may fill this many budgets. */
+/** Responses that are already encoded may fill this many budgets, since waiting would free nothing. */
 const OVERDRAFT = 4;
 
-/** The length of a long queue. */
-const MANY_WAITING = 2048;
+/** A message has stalled if less than `PROGRESS_BYTES` of it moved in this time. Readers may pause between items. */
+const STALL_SECONDS = { receiving: 5, sending: 60, overdrawn: 5 };
+const PROGRESS_BYTES = 16 << 10;
 
-/** A call, which holds room for one message at a time. */
+/** A connection that was behind starts one handler for each call that ends, and this many a second for long polls. */
+const STARTS_PER_SECOND = 64;
+
+/** A call, which holds one message at a time. */
 export interface Holder {
+  /** The call itself if its connection is unknown. All its bytes then count against the other calls. */
   readonly connection: object;
-  /** Its message has stalled, and others need its room. */
+  /** Its message has stalled, and others need the space. */
   stalled(): void;
 }
 
-interface Held {
-  readonly bytes: number;
-  movedBytes: number;
-  idleChecks: number;
-}
-
-/**
- * The memory for large messages in one direction. Calls wait for room. While room is short, calls whose message has
- * stalled lose theirs.
- */
+/** Counts the bytes of large messages in one direction, and makes calls wait for space. See decision 46. */
 export class Budget {
-  readonly #maxBytes: number;
+  readonly maxBytes: number;
   readonly #clock: Clock;
-  readonly #held = new Map<Holder, Held>();
+  readonly #stallSeconds: number;
+  /** The oldest first. */
+  readonly #held = new Map<Holder, { bytes: number; movedBytes: number; idleSeconds: number }>();
   readonly #waiting = new Map<Holder, { readonly bytes: number; readonly resolve: () => void }>();
   readonly #byConnection = new WeakMap<object, number>();
   #bytes = 0;
-  #servesNewest = false;
+  /** The total without what any connection holds beyond its share, which must not make the others wait. */
+  #sharedBytes = 0;
   #cancelCheck: Cancel | undefined;
 
-  constructor(maxBytes: number, clock: Clock) {
-    this.#maxBytes = maxBytes;
+  constructor(direction: 'receiving' | 'sending', clock: Clock, maxBytes = BUDGET_BYTES) {
+    this.maxBytes = maxBytes;
     this.#clock = clock;
+    this.#stallSeconds = STALL_SECONDS[direction];
   }
 
-  /** Whether the connection of a call holds more than its share. */
-  isHeavy({ connection }: Holder): boolean {
-    return (this.#byConnection.get(connection) ?? 0) >= this.#maxBytes * HEAVY_SHARE;
+  get waiting(): number {
+    return this.#waiting.size;
   }
 
-  /**
-   * Any room is enough for a message of any size, so that smaller ones cannot starve it. The last part is for
-   * connections that hold nothing, so that one that keeps up does not wait for a crowd that is behind.
-   */
-  hasRoom({ connection }: Holder): boolean {
-    return this.#bytes < this.#maxBytes * (this.#byConnection.get(connection) ? HEAVY_LIMIT : 1);
+  heldBy(call: Holder): number {
+    return this.#held.get(call)?.bytes ?? 0;
+  }
+
+  /** Any space admits a message of any size, so that smaller ones cannot starve it. The oldest can always finish. */
+  hasRoom(call: Holder): boolean {
+    return this.#isWithinShare(call, this.maxBytes - this.#sharedBytes) || this.#held.keys().next().value === call;
   }
 
   mayOverdraw(call: Holder): boolean {
-    return this.#bytes - (this.#held.get(call)?.bytes ?? 0) < this.#limit(call, OVERDRAFT * this.#maxBytes);
+    return this.heldBy(call) > 0 || this.#isWithinShare(call, OVERDRAFT * this.maxBytes - this.#bytes);
   }
 
-  hasLongQueue(call: Holder): boolean {
-    return !this.hasRoom(call) && this.#waiting.size >= this.#limit(call, MANY_WAITING);
+  /** Whether the call's connection alone holds a whole budget. */
+  isBehind(call: Holder): boolean {
+    return this.#bytes >= this.maxBytes && this.#ofConnection(call) >= this.maxBytes;
   }
 
-  /** Resolves when the call has the room, or is released. */
-  async reserve(call: Holder, bytes: number): Promise<void> {
-    if (this.hasRoom(call)) this.take(call, bytes);
-    else await new Promise<void>((resolve) => this.#waiting.set(call, { bytes, resolve }));
+  /**
+   * Calls `take` when there is space, or for 0 bytes when the connection is not behind. Returns a promise only if the
+   * call must wait. `release` also ends the wait.
+   */
+  reserve(call: Holder, bytes: number): Promise<void> | undefined {
+    if (this.#admits(call, bytes)) return void this.take(call, bytes);
+    return new Promise((resolve) => this.#waiting.set(call, { bytes, resolve }));
   }
 
-  /** Gives up the room that the call had, and reserves another. Returns a promise only if the call must wait. */
-  exchange(call: Holder, bytes: number): Promise<void> | undefined {
-    this.release(call);
-    return this.hasRoom(call) ? void this.take(call, bytes) : this.reserve(call, bytes);
-  }
-
-  /** Takes room at once, in place of the room that the call had. */
+  /** Sets how many bytes the call holds. */
   take(call: Holder, bytes: number): void {
-    this.#count(call, bytes);
-    this.#held.set(call, { bytes, movedBytes: 0, idleChecks: 0 });
+    this.#count(call, bytes - this.heldBy(call));
+    this.#held.set(call, { movedBytes: 0, idleSeconds: 0, ...this.#held.get(call), bytes });
     this.#checkLater();
   }
 
@@ -96,14 +91,14 @@ export class Budget {
     const held = this.#held.get(call);
     if (held === undefined) return;
     held.movedBytes += bytes;
-    if (held.movedBytes >= PROGRESS_BYTES) held.movedBytes = held.idleChecks = 0;
+    if (held.movedBytes >= PROGRESS_BYTES) held.movedBytes = held.idleSeconds = 0;
   }
 
-  /** Ends the call's wait, and passes its room on. */
+  /** Ends the call's wait, and passes its space on. */
   release(call: Holder): void {
     this.#endWait(call);
     if (!this.#held.has(call)) return;
-    this.#count(call, 0);
+    this.#count(call, -this.heldBy(call));
     this.#held.delete(call);
     this.#serveWaiting();
     if (this.#held.size > 0) return;
@@ -111,14 +106,25 @@ export class Budget {
     this.#cancelCheck = undefined;
   }
 
-  #limit(call: Holder, whole: number): number {
-    return this.isHeavy(call) ? whole * HEAVY_LIMIT : whole;
+  #admits(call: Holder, bytes: number): boolean {
+    return bytes === 0 ? !this.isBehind(call) : this.hasRoom(call);
   }
 
-  #count(call: Holder, bytes: number): void {
-    const change = bytes - (this.#held.get(call)?.bytes ?? 0);
+  #ofConnection({ connection }: Holder): number {
+    return this.#byConnection.get(connection) ?? 0;
+  }
+
+  #isWithinShare(call: Holder, freeBytes: number): boolean {
+    const own = this.#ofConnection(call);
+    return own < SHARE * (own + freeBytes);
+  }
+
+  #count(call: Holder, change: number): void {
+    const own = this.#ofConnection(call);
+    const share = call.connection === call ? Infinity : SHARE * this.maxBytes;
     this.#bytes += change;
-    this.#byConnection.set(call.connection, (this.#byConnection.get(call.connection) ?? 0) + change);
+    this.#sharedBytes += Math.min(own + change, share) - Math.min(own, share);
+    this.#byConnection.set(call.connection, own + change);
   }
 
   #endWait(call: Holder): void {
@@ -126,25 +132,29 @@ export class Budget {
     this.#waiting.delete(call);
   }
 
-  /** Serves both ends of the queue in turn, so that a new call need not wait for a whole crowd of stalled ones. */
-  #serveWaiting(): void {
-    const calls = [...this.#waiting.keys()];
-    for (const call of this.#servesNewest ? calls.reverse() : calls) {
-      if (!this.hasRoom(call)) continue;
-      this.take(call, this.#waiting.get(call)!.bytes);
+  /** @param starts - how many handlers may start: all at once would overdraw the budget again */
+  #serveWaiting(starts = 1): void {
+    for (const [call, { bytes }] of this.#waiting) {
+      if (!this.#admits(call, bytes) || (bytes === 0 && starts-- <= 0)) continue;
+      this.take(call, bytes);
       this.#endWait(call);
     }
-    if (this.#waiting.size < calls.length) this.#servesNewest = !this.#servesNewest;
+  }
+
+  #isInTheWay(call: Holder, idleSeconds: number): boolean {
+    if (this.#bytes > SHARE * OVERDRAFT * this.maxBytes) return idleSeconds > STALL_SECONDS.overdrawn;
+    if (idleSeconds <= this.#stallSeconds) return false;
+    return [...this.#waiting.keys()].some(({ connection }) => connection !== call.connection);
   }
 
   /** Counts checks and not time, so that a pause of this process is not blamed on its clients. */
   #checkLater(): void {
-    this.#cancelCheck ??= onDeadline(this.#clock, CHECK_MS, () => {
+    this.#cancelCheck ??= onDeadline(this.#clock, 1000, () => {
       this.#cancelCheck = undefined;
       this.#checkLater();
+      this.#serveWaiting(STARTS_PER_SECOND);
       for (const [call, held] of [...this.#held]) {
-        const isShort = this.#waiting.size > 0 || this.#bytes - held.bytes >= this.#maxBytes;
-        if (++held.idleChecks <= STALL_CHECKS || !isShort) continue;
+        if (held.bytes === 0 || this.#waiting.has(call) || !this.#isInTheWay(call, ++held.idleSeconds)) continue;
         call.stalled();
         this.release(call);
       }

@@ -141,7 +141,7 @@ export class ServedCall implements CallContext, Observable {
     Promise.resolve(this.returned).then((output) => output !== undefined && warnOfLoss(), warnOfLoss);
   }
 
-  /** For a handler that knows the size of its answer, and can wait before it makes it. See `Budget.exchange`. */
+  /** For a handler that knows the size of its answer, and can wait before it makes it. See `Budget.reserve`. */
   roomFor(bytes: number): Promise<void> | undefined {
     return this.#call.roomFor?.(bytes);
   }

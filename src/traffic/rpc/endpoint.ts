@@ -5,10 +5,11 @@ import { checkOptions } from '../../base/core/options.js';
 import type { Transport } from '../../base/core/transport.js';
 import { ChannelRequests, RequestError } from '../../io/requests/request.js';
 import { unsent, type RequestContext } from '../../io/requests/serve.js';
-import type { Deliver } from './call-context.js';
+import type { Deliver, ServedCall } from './call-context.js';
 import { notEncodable } from './errors.js';
 import type { RpcServer } from './server.js';
 import { Streams } from './streams/streams.js';
+import { WaitingReplies, type Unsent } from './waiting-replies.js';
 import { checkTexts } from './whole-texts.js';
 import { parseHead } from './wire.js';
 
@@ -33,6 +34,7 @@ export class Endpoint {
   readonly #clients = new Set<Client>();
   #server: RpcServer | null = null;
   #streams: Streams | null = null;
+  #waiting: WaitingReplies | null = null;
 
   private constructor(transport: Transport, clock: Clock) {
     this.#transport = transport;
@@ -108,17 +110,20 @@ export class Endpoint {
   /** Sends the output of a call that came on this transport. */
   readonly deliver: Deliver = (output, call, context) => {
     const caller = call.caller as RequestContext;
-    let reason: ReturnType<ChannelRequests['tryReply']>;
+    let reason: Unsent;
     try {
       reason = this.requests.tryReply(caller, checkTexts(output));
     } catch (cause) {
       throw notEncodable('the codec of the transport', cause);
     }
-    if (reason === null) return null;
-    if (reason === 'cancelled') throw context.givenUp();
-    const { code, message, outcome, details } = unsent(reason, caller.run, caller.id);
-    throw new RequestError(code, message, { outcome, details });
+    return reason === 'queue-full' ? this.#deliverLater(output, caller, context) : checkSent(reason, caller, context);
   };
+
+  #deliverLater(output: unknown, caller: RequestContext, context: ServedCall): Promise<null> {
+    const send = (copy: unknown): Unsent => (context.isGivenUp ? 'cancelled' : this.requests.tryReply(caller, copy));
+    this.#waiting ??= new WaitingReplies(this.#clock);
+    return this.#waiting.add(caller.from, output, send).then((reason) => checkSent(reason, caller, context));
+  }
 
   /** The peers that are connected now. */
   connected(): Set<NodeId> {
@@ -139,4 +144,11 @@ export class Endpoint {
     for (const client of this.#clients) client.serverLeaves(context.from);
     return null;
   }
+}
+
+function checkSent(reason: Unsent, caller: RequestContext, context: ServedCall): null {
+  if (reason === null) return null;
+  if (reason === 'cancelled') throw context.givenUp();
+  const { code, message, outcome, details } = unsent(reason, caller.run, caller.id);
+  throw new RequestError(code, message, { outcome, details });
 }

@@ -33,8 +33,8 @@ export function tooLarge(maxBytes: number, remedy: string): QuorateError {
 
 /** Finds the messages in bytes that arrive in pieces of any size. */
 export interface Framing {
-  /** The room that the message that is being read needs. */
-  readonly awaitedBytes: number;
+  /** How many bytes of an incomplete message have arrived. */
+  readonly heldBytes: number;
   /**
    * Takes the next piece, and gives `found` each message that is whole now. Messages may share their memory with the piece.
    *
@@ -60,8 +60,8 @@ export class EnvelopeReader implements Framing {
     this.#remedy = remedy;
   }
 
-  get awaitedBytes(): number {
-    return this.#awaited;
+  get heldBytes(): number {
+    return this.#gathered.length;
   }
 
   push(piece: Uint8Array, found: (envelope: Envelope) => void): void {

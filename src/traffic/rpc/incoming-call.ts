@@ -1,14 +1,13 @@
-import type { Cancel } from '../../base/core/clock.js';
 import { TimeoutError, type QuorateError } from '../../base/core/errors.js';
 import { warningTo, type Report } from '../../base/core/report.js';
-import { Interruptible, onDeadline } from '../../base/waiting/index.js';
+import { Interruptible } from '../../base/waiting/index.js';
 import { RequestError } from '../../io/requests/request.js';
 import { SMALL_BYTES } from './budget.js';
 import type { ArrivedCall, Deliver, ServedStreams } from './call-context.js';
 import { decodeValue, encodeMessage, type MethodCodecs } from './codecs.js';
 import { streamsOutput, type StreamKind } from './contract.js';
 import { afterEffect, notEncodable } from './errors.js';
-import { buffersFull, InputRoom, keyOf, type Memory } from './memory.js';
+import { buffersFull, InputRoom, type Memory } from './memory.js';
 import type { Messages } from './messages.js';
 import { warnOfDropped, type AnswerMetadata, type Metadata } from './metadata.js';
 import type { RpcServer } from './server.js';
@@ -22,9 +21,6 @@ export interface Serving {
 
 /** What the input of a call fails with after its status. */
 export const ENDED = new RequestError('cancelled', 'the call is over', { outcome: 'unknown' });
-
-/** How long a handler keeps the room for its expected answer. Slow ones, such as long polls, must not hold up others. */
-const RESERVED_MS = 100;
 
 /**
  * One call over gRPC, Connect or plain HTTP. It holds room for its large messages, and ends at its deadline and when
@@ -62,17 +58,14 @@ export abstract class IncomingCall implements ArrivedCall, ServedStreams {
   #sending: Interruptible | undefined;
   #controller: AbortController | undefined;
   #hasBegun = false;
-  #cancelRelease: Cancel | undefined;
   /** The only input, until it is decoded. */
   #message: Uint8Array | null = null;
-  /** The key of a call without streams in `answerSizes`. */
-  #key: string | undefined;
 
-  constructor(server: RpcServer, serving: Serving, connection: object) {
+  constructor(server: RpcServer, serving: Serving, connection?: object) {
     this.server = server;
     this.#serving = serving;
-    this.connection = connection;
-    this.room = new InputRoom(serving.memory, connection, (error) => this.end(error));
+    this.connection = connection ?? this;
+    this.room = new InputRoom(serving.memory, this.connection, (error) => this.end(error));
   }
 
   /** Whether the client can still get bytes. */
@@ -104,10 +97,8 @@ export abstract class IncomingCall implements ArrivedCall, ServedStreams {
     try {
       const reading = this.read()?.then((bytes) => void (this.#message = bytes));
       if (reading !== undefined) await reading;
-      if (this.kind === 'none') this.#key = this.#message === null ? this.path : keyOf(this.path, this.#message);
-      else this.streams = this;
-      const expectedBytes = this.#expectedBytes();
-      if (expectedBytes !== undefined) await this.#serving.memory.sending.reserve(this, expectedBytes);
+      if (this.kind !== 'none') this.streams = this;
+      else if (this.#serving.memory.sending.isBehind(this)) await this.roomFor(0);
       this.room.release();
       if (this.isOver) return;
       const input =
@@ -118,14 +109,11 @@ export abstract class IncomingCall implements ArrivedCall, ServedStreams {
       this.timeoutMs = this.deadline - server.clock.now();
       if (this.isTooLate()) return this.expire();
       this.#hasBegun = true;
-      if (expectedBytes !== undefined)
-        this.#cancelRelease = onDeadline(server.clock, RESERVED_MS, () => this.#releaseUnused());
       await server.answerBy(this.#deliver, this.path, input, this);
     } catch (error) {
       this.room.release();
       this.refuse(error);
     }
-    this.#cancelRelease?.();
     this.#releaseUnused();
     if (this.sentHeaders !== undefined && this.endedWith === undefined) this.#warnOfLateHeaders(this.sentHeaders);
   }
@@ -146,17 +134,8 @@ export abstract class IncomingCall implements ArrivedCall, ServedStreams {
     return this.timeoutMs <= 0;
   }
 
-  /** The room to wait for before the handler runs: if the request is known for a large answer, or its connection is behind. */
-  #expectedBytes(): number | undefined {
-    const { sending, answerSizes } = this.#serving.memory;
-    if (this.#key === undefined || this.isOver) return undefined;
-    const isBehind = sending.isHeavy(this) && !sending.hasRoom(this);
-    return answerSizes.get(this.#key) ?? (isBehind ? answerSizes.last : undefined);
-  }
-
   roomFor(bytes: number): Promise<void> | undefined {
-    this.#cancelRelease?.();
-    return this.isOver ? undefined : this.#serving.memory.sending.exchange(this, bytes);
+    return this.isOver ? undefined : this.#serving.memory.sending.reserve(this, bytes);
   }
 
   #releaseUnused(): void {
@@ -244,8 +223,9 @@ export abstract class IncomingCall implements ArrivedCall, ServedStreams {
     const bytes = this.encode(item);
     this.sendHeaders();
     if (!hasWaited && bytes.length <= SMALL_BYTES) return this.writeSmall(bytes);
-    if (hasWaited || sending.hasRoom(this)) return this.writeLarge(bytes);
-    return sending.reserve(this, bytes.length).then(() => (this.isOver ? undefined : this.#sendItem(item, true)));
+    const waiting = hasWaited ? undefined : sending.reserve(this, bytes.length);
+    if (waiting === undefined) return this.writeLarge(bytes);
+    return waiting.then(() => (this.isOver ? undefined : this.#sendItem(item, true)));
   }
 
   protected writeLarge(bytes: Uint8Array): Promise<void> {
@@ -275,9 +255,7 @@ export abstract class IncomingCall implements ArrivedCall, ServedStreams {
   /** The handler has run, so its output cannot wait for room. */
   #encodeOnly(output: unknown): Uint8Array {
     const bytes = this.encode(output);
-    const { sending, answerSizes } = this.#serving.memory;
-    if (this.#key !== undefined) answerSizes.set(this.#key, bytes.length);
-    if (bytes.length > SMALL_BYTES && !sending.mayOverdraw(this))
+    if (bytes.length > SMALL_BYTES && !this.#serving.memory.sending.mayOverdraw(this))
       throw afterEffect(buffersFull(`an answer of ${bytes.length} bytes was dropped`));
     return bytes;
   }

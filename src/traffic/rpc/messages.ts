@@ -45,7 +45,8 @@ export abstract class Messages {
   /** Takes the next piece. Returns false if the source must pause. */
   protected push(piece: Uint8Array): boolean {
     const isBehind = this.#arrived.length > 0;
-    this.#limits.room?.moved(piece.length);
+    const { room } = this.#limits;
+    room?.budget.moved(room, piece.length);
     this.#step(() => this.#framing.push(piece, this.#add));
     return this.#state !== 'open' || !(isBehind || this.#needsRoom);
   }
@@ -69,7 +70,7 @@ export abstract class Messages {
       if (this.#state === 'ended') return undefined;
       if (this.#state !== 'open') throw this.#state.reason;
       if (this.#needsRoom) {
-        await this.#limits.room!.reserve('receiving', this.#framing.awaitedBytes);
+        await this.#limits.room!.reserve(this.#framing.heldBytes);
         continue;
       }
       this.resume();
@@ -90,7 +91,9 @@ export abstract class Messages {
   }
 
   get #needsRoom(): boolean {
-    return this.#framing.awaitedBytes > SMALL_BYTES && this.#limits.room?.isReserved === false;
+    const { room } = this.#limits;
+    const { heldBytes } = this.#framing;
+    return heldBytes > SMALL_BYTES && room !== undefined && heldBytes > room.budget.heldBy(room);
   }
 
   /** Messages that came before an error are still read. */
@@ -118,7 +121,7 @@ export abstract class Messages {
     const seemsSmall = !bytes.at(-1) && !bytes.at(-2); // gzip ends with the plain size, which may be a lie
     const small = seemsSmall ? await this.#upTo(Math.min(SMALL_BYTES, maxBytes), bytes) : undefined;
     if (small !== undefined) return small;
-    await room?.reserve('decompressing', maxBytes);
+    await room?.reserve(Math.min(maxBytes, room.budget.maxBytes / 4)); // gunzip cannot pause for space
     const large = await this.#upTo(maxBytes, bytes);
     if (large === undefined) throw tooLarge(maxBytes, remedy);
     return large;

@@ -64,14 +64,8 @@ describe.each([
     timeout: 'connect-timeout-ms',
   },
 ])('$name', ({ Call, frame, down, up, timeout }) => {
-  it('holds back a request whose large answers are unread, and no other', async () => {
-    const { one, send, pass, fill } = setUp(Call);
-    const calls = [...(await fill()), ...times(3, () => send('one', LARGE))];
-    await pass();
-    expect(one).toHaveBeenCalledTimes(4);
-    expect(await read(send('one', 65_536))).toHaveLength(65_536);
-    for (const body of await Promise.all(calls.map(read))) expect(body).toBe(`"${text(LARGE)}"`);
-  });
+  const download = (send: ReturnType<typeof setUp>['send'], more = {}) =>
+    read(send('down', frame(String(LARGE)), { ...down, ...more }));
 
   it.each([
     [256 << 10, false],
@@ -79,7 +73,7 @@ describe.each([
   ])('counts unread answers of %i bytes: %s', async (bytes, counts) => {
     const { send, isPending } = setUp(Call);
     for (let i = 0; i < 5; i++) await send('one', bytes);
-    expect(await isPending(send('one', bytes))).toBe(counts);
+    expect(await isPending(download(send))).toBe(counts);
   });
 
   it('gives a large answer its length', async () => {
@@ -89,37 +83,33 @@ describe.each([
   it('passes on the room of a client that leaves', async () => {
     const { send, fill, isPending } = setUp(Call);
     const [first] = await fill();
-    const waiting = send('one', LARGE);
+    const waiting = download(send);
     expect(await isPending(waiting)).toBe(true);
     await first!.body!.cancel();
     expect(await isPending(waiting)).toBe(false);
   });
 
-  it('runs no handler for a waiting call that times out or is cancelled', async () => {
-    const { one, send, pass, fill } = setUp(Call);
-    const unread = await fill();
-    const caller = new AbortController();
-    const calls = [send('one', LARGE, { [timeout]: '50' }), send('one', LARGE, {}, caller.signal)];
+  it('ends a wait for room at the deadline', async () => {
+    const { send, pass, fill } = setUp(Call);
+    await fill();
+    const waiting = download(send, { [timeout]: '50' });
     await pass(50);
-    caller.abort();
-    await Promise.all(unread.map(read));
-    const errors = (await Promise.all(calls)).map(({ headers }) => headers.get('quorate-error'));
-    expect([errors, one.mock.calls.length]).toEqual([['timeout; failed', 'cancelled; unknown'], 4]);
+    expect(await waiting).toMatch(/timeout|deadline_exceeded/);
   });
 
   it('breaks off the answer of a stalled reader, but not of a slow one', async () => {
     const { report, send, pass, fill } = setUp(Call);
     const [slow, stalled] = await fill();
-    const waiting = send('one', LARGE);
-    await pass(3000);
+    const waiting = download(send);
+    await pass(31_000);
     await slow!.body!.getReader().read();
-    await pass(3000);
+    await pass(31_000);
     await expect(stalled!.text()).rejects.toMatchObject({ code: 'overloaded' });
-    expect(await read(waiting)).toHaveLength(LARGE);
+    expect((await waiting).length).toBeGreaterThan(3 * LARGE);
     expect(report.mock.calls).toMatchObject([[{ code: 'overloaded' }]]);
   });
 
-  it('lets answers of unforeseen size fill four budgets', async () => {
+  it('lets answers fill four budgets', async () => {
     const { send } = setUp(Call);
     const responses = await Promise.all(times(17, (more) => send('one', LARGE + more)));
     expect(responses.slice(-2).map(({ headers }) => headers.get('quorate-error'))).toEqual([
@@ -148,7 +138,7 @@ describe.each([
   it('reads a large item only when a stalled one is ended', async () => {
     const { send, pass, isPending } = setUp(Call);
     const item = frame('1'.padEnd(LARGE));
-    const [first] = times(4, () => send('up', openBody(item.subarray(0, 70_000)).body, up));
+    const [first] = times(5, () => send('up', openBody(item.subarray(0, 250_000)).body, up));
     await pass();
     const large = send('both', openBody(item.subarray(0, 70_000), item.subarray(70_000)).body, up);
     const echoed = large.then(({ body }) => body!.getReader().read());
@@ -163,7 +153,7 @@ describe('a compressed message', () => {
   it('waits for room only if it is large once decompressed', async () => {
     const { one, memory, send } = setUp(ConnectCall);
     const others = times(4, () => new InputRoom(memory, {}, () => {}));
-    for (const room of others) await room.reserve('decompressing', LARGE);
+    for (const room of others) await room.reserve(LARGE);
     const post = (bytes: number) => send('one', gzipSync('3'.padEnd(bytes)), { 'content-encoding': 'gzip' });
     const large = times(3, () => post(65_537));
     for (let i = 0; i < 3; i++) await post(65_535);

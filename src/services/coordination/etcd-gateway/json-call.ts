@@ -19,8 +19,6 @@ export class JsonCall {
   readonly #clock: Clock;
   /** Breaks the answer off, once it has begun. */
   #reset: ((reason: unknown) => void) | undefined;
-  #hasReserved = false;
-  #isWaiting = false;
 
   constructor(request: Request, memory: Memory, clock: Clock) {
     this.#request = request;
@@ -47,14 +45,13 @@ export class JsonCall {
     }
   }
 
-  /** See `Budget.exchange`. */
+  /** See `Budget.reserve`. */
   roomFor(bytes: number): Promise<void> | undefined {
-    this.#hasReserved = true;
-    return this.#memory.sending.exchange(this, bytes);
+    return this.#memory.sending.reserve(this, bytes);
   }
 
   stalled(): void {
-    if (!this.#isWaiting) this.#reset?.(buffersFull('a client of the etcd gateway stopped reading a large answer'));
+    this.#reset?.(buffersFull('a client of the etcd gateway stopped reading a large answer'));
   }
 
   /** Responds with objects, each followed by `end`. Large ones are encoded as the client reads them. */
@@ -63,8 +60,7 @@ export class JsonCall {
     const bytes = sizeOf(objects);
     if (bytes <= SMALL_BYTES)
       return new Response(objects.map((one) => JSON.stringify(toJson(one)) + end).join(''), { headers: HEADERS });
-    if (!this.#hasReserved && !sending.mayOverdraw(this))
-      throw buffersFull('the answer to a call that took effect was dropped');
+    if (!sending.mayOverdraw(this)) throw buffersFull('the answer to a call that took effect was dropped');
     sending.take(this, bytes);
     return this.#stream(() => this.#pieces(objects, end));
   }
@@ -96,23 +92,14 @@ export class JsonCall {
     feed: WatchFeed,
     signal: AbortSignal,
   ): AsyncGenerator<Uint8Array, void> {
-    const { sending } = this.#memory;
     for await (const answer of answers) {
       const bytes = sizeOf(answer);
       signal.throwIfAborted();
-      if (bytes > SMALL_BYTES) await this.#waitForRoom(bytes, feed);
+      if (bytes > SMALL_BYTES) await this.roomFor(bytes)?.then(() => feed.turn());
       signal.throwIfAborted();
       yield lineOf(answer);
-      sending.release(this);
+      this.#release();
     }
-  }
-
-  /** The wait for a turn is not the fault of the client, so it does not count as a stall. */
-  async #waitForRoom(bytes: number, feed: WatchFeed): Promise<void> {
-    this.#isWaiting = true;
-    await this.roomFor(bytes)?.then(() => feed.turn());
-    this.#isWaiting = false;
-    this.#memory.sending.take(this, bytes);
   }
 
   #stream(open: (signal: AbortSignal) => AsyncGenerator<Uint8Array, void>): Response {

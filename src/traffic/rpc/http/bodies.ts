@@ -2,7 +2,6 @@ import { Gathered, readBody } from '../../../base/core/body.js';
 import type { Clock } from '../../../base/core/clock.js';
 import { QuorateError } from '../../../base/core/errors.js';
 import { soon } from '../../../base/waiting/index.js';
-import { SMALL_BYTES } from '../budget.js';
 import type { Envelope, Framing } from '../envelopes.js';
 import { Messages, type MessageLimits } from '../messages.js';
 
@@ -118,13 +117,12 @@ export function streamOf(bytes: Uint8Array): ReadableStream<Uint8Array<ArrayBuff
 export function wholeBody(request: Request, { maxBytes, remedy }: MessageLimits, flags = 0): Framing {
   const gathered = new Gathered();
   const framing = {
-    awaitedBytes: 0,
+    heldBytes: 0,
     push(piece: Uint8Array): void {
       const length = gathered.length + piece.length;
       if (length > maxBytes) throw new QuorateError('too-large', `the body has more than ${maxBytes} bytes; ${remedy}`);
       gathered.add(piece);
-      if (length <= SMALL_BYTES) return;
-      framing.awaitedBytes = lengthOf(request) >= length ? Math.min(lengthOf(request), maxBytes) : maxBytes;
+      framing.heldBytes = length;
     },
     end(found: (envelope: Envelope) => void): void {
       if (gathered.length === 0 && lengthOf(request) > 0) throw bodyIsGone();

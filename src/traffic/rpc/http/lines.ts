@@ -1,6 +1,5 @@
 import { Gathered } from '../../../base/core/body.js';
 import { MalformedError, QuorateError } from '../../../base/core/errors.js';
-import { SMALL_BYTES } from '../budget.js';
 import type { Framing } from '../envelopes.js';
 import { json } from '../json.js';
 import type { InputRoom } from '../memory.js';
@@ -46,8 +45,8 @@ export function linesIn(body: ReadableStream<Uint8Array> | null, maxBytes: numbe
     return line;
   };
   const framing: Framing = {
-    get awaitedBytes() {
-      return line.length > SMALL_BYTES ? maxBytes : 0;
+    get heldBytes() {
+      return line.length;
     },
     push(piece, found) {
       let start = 0;

@@ -95,7 +95,7 @@ export abstract class FetchCall extends IncomingCall {
   #leave: Cancel | undefined;
 
   constructor(request: Request, settings: HttpSettings) {
-    super(settings.server, settings, request); // a Request does not tell its connection
+    super(settings.server, settings); // a Request does not tell its connection
     this.request = request;
     this.settings = settings;
     this.limits = { maxBytes: settings.maxBodyBytes, remedy: SEND_LESS, room: this.room };

@@ -20,7 +20,7 @@ export const WINDOW = 3 << 18;
 const ITEM_BYTES = 64;
 
 /** How long a sender waits when the transport has no room. */
-const FULL_MS = 2;
+export const FULL_MS = 2;
 
 /** What a link sends, and what came of it on the other side. */
 export type LinkMessage =
@@ -36,6 +36,8 @@ export interface LinkOptions {
   readonly channel: Channel;
   readonly clock: Clock;
   readonly codec: Codec;
+  /** Whether an item of this size may join the send queue now. */
+  readonly admits?: (peer: NodeId, bytes: number) => boolean;
 }
 
 /** One end of a stream. It sends items as fast as the other end reads them, and yields the items that arrive. */
@@ -85,7 +87,7 @@ export class Link implements ServedStreams {
    * @throws QuorateError with code `too-large` if the item exceeds the transport's size limit
    */
   async send(value: unknown): Promise<void> {
-    const { channel, clock, codec } = this.#options;
+    const { channel, clock, codec, admits } = this.#options;
     while (this.#credit <= 0 && this.#failure === null)
       await new Promise<void>((resolve) => (this.#wakeSender = resolve));
     const raw = isBytes(value);
@@ -93,7 +95,8 @@ export class Link implements ServedStreams {
     const message: LinkMessage = { id: this.id, n: this.sent, item, raw };
     for (;;) {
       if (this.#failure !== null) throw this.#failure.reason;
-      const reason = trySend(channel, this.peer, message);
+      const reason =
+        admits?.(this.peer, ITEM_BYTES + item.length) === false ? 'queue-full' : trySend(channel, this.peer, message);
       if (reason === null) break;
       if (reason === 'too-large') throw tooLarge(item.length, channel, this.peer);
       if (reason !== 'queue-full') throw lost(this.peer);

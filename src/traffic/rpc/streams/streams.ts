@@ -4,7 +4,7 @@ import { ClosedError, MalformedError, QuorateError } from '../../../base/core/er
 import type { NodeId } from '../../../base/core/node-id.js';
 import { isCount } from '../../../base/core/parsing.js';
 import { systemRandom } from '../../../base/core/system.js';
-import type { Transport } from '../../../base/core/transport.js';
+import type { PeerStatus, Transport } from '../../../base/core/transport.js';
 import { onAbort } from '../../../base/waiting/index.js';
 import type { Requests } from '../../../io/requests/request.js';
 import type { Attempt } from '../attempts.js';
@@ -12,10 +12,28 @@ import type { MethodCodecs } from '../codecs.js';
 import { afterEffect } from '../errors.js';
 import { messagePack } from '../whole-texts.js';
 import type { CallBody } from '../wire.js';
-import { Link, WINDOW, type LinkOptions } from './link.js';
+import { FULL_MS, Link, WINDOW, type LinkOptions } from './link.js';
 
 /** The channel on which the items of streams travel; the calls that they belong to are requests as all others. */
 const CHANNEL = 'rpc/streams';
+
+/** Items wait while this much is queued for their peer. The rest of the queue is for calls and other protocols. */
+const QUEUED_BYTES = 4 << 20;
+
+/** Keeps items to their part of the send queues. `status()` lists all peers, so it is not read for every item. */
+function itemLimit(transport: Transport, clock: Clock): NonNullable<LinkOptions['admits']> {
+  let full: readonly PeerStatus[] = [];
+  let readAt = 0;
+  let addedBytes = 0;
+  const isFull = (peer: NodeId): boolean => full.some(({ id }) => id === peer);
+  return (peer, bytes) => {
+    if (isFull(peer) ? clock.now() >= readAt + FULL_MS : (addedBytes += bytes) > QUEUED_BYTES / 4) {
+      full = transport.status().peers.filter(({ queuedBytes }) => queuedBytes >= QUEUED_BYTES);
+      [readAt, addedBytes] = [clock.now(), 0];
+    }
+    return !isFull(peer);
+  };
+}
 
 /** The streams of one transport. */
 export class Streams {
@@ -30,7 +48,7 @@ export class Streams {
     if (!channel.supports.ordered) {
       throw new QuorateError('not-supported', 'streams need a transport that keeps the order of messages, such as TCP');
     }
-    this.#options = { channel, clock, codec: messagePack };
+    this.#options = { channel, clock, codec: messagePack, admits: itemLimit(transport, clock) };
     this.stop = channel.listen({
       message: (from, message) => this.#receive(from, Object(message) as Record<string, unknown>),
     });

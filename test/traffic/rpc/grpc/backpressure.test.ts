@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { ClosedError } from '../../../../src/entries/core.js';
 import { VirtualClock } from '../../../../src/entries/testing.js';
-import { AnswerSizes, Memory } from '../../../../src/traffic/rpc/memory.js';
+import { Memory } from '../../../../src/traffic/rpc/memory.js';
 import { LARGE, MemoryCalls } from './memory-calls.js';
 
 let clock: VirtualClock;
@@ -26,7 +26,8 @@ async function many(length: number, open: (index: number) => Call): Promise<Call
 
 const statuses = (calls: Call[]): string => calls.map(({ status }) => status ?? '-').join('');
 const begun = (calls: Call[]): string => calls.map(({ writtenBytes }) => Math.sign(writtenBytes)).join('');
-const unfinished = (count: number) => many(count, () => server.open('get').sendPart(10));
+/** Five of these fill the budget. */
+const unfinished = (count: number) => many(count, () => server.open('get').sendPart(160_005));
 const unread = (count: number, connection?: string) =>
   many(count, () => server.open('watch', connection).sendAll(LARGE));
 
@@ -37,11 +38,11 @@ describe('requests', () => {
   });
 
   it('wait above 64 KiB, until a call leaves', async () => {
-    const [first] = await unfinished(4);
+    const [first] = await unfinished(5);
     const calls = await many(2, (more) =>
       server
         .open('get')
-        .sendAll(1, 65_536 + more)
+        .sendAll(1, 65_537 + more)
         .readAll(),
     );
     expect(statuses(calls)).toBe('0-');
@@ -52,27 +53,37 @@ describe('requests', () => {
 
   it('need room for each item of a stream, and none in between', async () => {
     const calls = await many(5, () => server.open('chat').send(1, LARGE).readAll());
-    await unfinished(4);
+    await unfinished(5);
     calls[0]!.send(1, LARGE);
     await pass();
     expect(calls.map(({ writtenBytes }) => writtenBytes)).toEqual([7, 7, 7, 7, 7]);
   });
 
   it('are ended if they stall, but only as many as wait', async () => {
-    const calls = await unfinished(6);
+    const calls = await unfinished(7);
     await pass(5000);
     calls[0]!.sendPart(16_384);
-    calls[1]!.sendPart(16_383);
-    expect(statuses(calls)).toBe('------');
+    expect(statuses(calls)).toBe('-------');
     await pass(1000);
     await pass(60_000);
-    expect(statuses(calls)).toBe('-88---');
+    expect(statuses(calls)).toBe('-88----');
+  });
+
+  it('count the bytes that have arrived, not their announced length', async () => {
+    await many(8, () => server.open('get').sendPart(70_000));
+    expect(statuses(await many(1, () => server.open('get').sendAll(1, LARGE).readAll()))).toBe('0');
+  });
+
+  it('all finish when their first parts have filled the budget', async () => {
+    const calls = await unfinished(9);
+    for (const call of calls) call.readAll().sendPart(1000).sendPart(LARGE).push(null);
+    await pass();
+    expect(statuses(calls)).toBe('000000000');
   });
 
   it('are refused when 2,048 wait', async () => {
-    const calls = await many(4 + 2048 + 1, () => server.open('get'));
-    for (const call of calls) call.push(Uint8Array.of(0, 0, 3, 0x0d, 0x40));
-    await pass();
+    await unfinished(5);
+    const calls = await many(2048 + 1, () => server.open('get').sendPart(66_000));
     expect(statuses(calls.slice(-2))).toBe('-8');
   });
 });
@@ -95,21 +106,30 @@ describe('stream items', () => {
     expect([begun(await unread(5, 'a')), begun(await unread(2, 'b'))]).toEqual(['11100', '10']);
   });
 
-  it('get room from both ends of the queue, unless their call has left', async () => {
+  it('get room in order, unless their call has left', async () => {
     const calls = await unread(9);
     for (const index of [4, 0, 1]) calls[index]!.destroy();
     await pass();
-    expect(begun(calls.slice(4))).toBe('01001');
+    expect(begun(calls.slice(4))).toBe('01100');
   });
 
   it('end the call of a stalled reader, but not of a slow one', async () => {
     const calls = await unread(5);
-    await pass(3000);
+    await pass(31_000);
     calls[0]!.readPiece();
     await pass();
-    await pass(3000);
+    await pass(31_000);
     expect(calls.map(({ destroyed }) => destroyed)).toEqual([false, true, false, false, false]);
     expect([server.codes, server.errors]).toMatchObject([['overloaded'], [{ code: 'overloaded' }]]);
+  });
+
+  it('wait for a paused reader that holds up no other connection, and let its small calls pass', async () => {
+    const calls = await unread(7, 'a');
+    expect(begun(await many(1, () => server.open('get', 'a').sendAll(9)))).toBe('1');
+    await pass(600_000);
+    for (const call of calls) call.readAll();
+    await pass();
+    expect(statuses(calls)).toBe('0000000');
   });
 
   it('are not cut by a status, which is logged as it is sent', async () => {
@@ -137,24 +157,24 @@ describe('answers', () => {
   const ask = (count: number, bytes = LARGE, connection?: string) =>
     many(count, () => server.open('get', connection).sendAll(bytes));
 
-  it('hold back the same request, and no other', async () => {
-    const calls = await ask(7);
+  it('of one connection all arrive, however many it asks for', async () => {
+    const calls = await ask(30, LARGE, 'a');
     expect([server.handled, begun(await ask(1, 9))]).toEqual([4, '1']);
     for (const call of calls) call.readAll();
     await pass();
-    expect([statuses(calls), server.codes.length]).toEqual(['0000000', 8]);
+    expect([statuses(calls), server.codes.length]).toEqual(['0'.repeat(30), 31]);
   });
 
   it('hold back the connection that does not read them', async () => {
-    await ask(3, LARGE, 'a');
-    expect([begun(await ask(1, 9, 'a')), begun(await ask(1, 9, 'b'))]).toEqual(['0', '1']);
+    await ask(4, LARGE, 'a');
+    expect([begun(await ask(1, 9, 'a')), begun(await unread(1, 'b'))]).toEqual(['0', '1']);
   });
 
-  it('of unforeseen size fill four budgets, until they have stalled', async () => {
+  it('fill four budgets, until they have stalled', async () => {
     const calls = await many(17, (more) => server.open('get').sendAll(LARGE + more));
     expect([statuses(calls.slice(-2)), begun(await ask(1, 65_536))]).toEqual(['-8', '1']);
     await pass(6000);
-    expect(server.codes.filter((code) => code === 'overloaded')).toHaveLength(1 + 12);
+    expect(server.codes.filter((code) => code === 'overloaded')).toHaveLength(1 + 5);
   });
 
   it('are logged as cancelled if the client leaves midway', async () => {
@@ -162,28 +182,9 @@ describe('answers', () => {
     await pass();
     expect(server.codes).toEqual(['cancelled']);
   });
-
-  it('of slow handlers lose their room, and their calls go on', async () => {
-    await many(7, () => server.open('hang').sendAll(LARGE).readAll());
-    expect(server.handled).toBe(5);
-    await pass(150);
-    expect([server.handled, server.calls.size]).toEqual([7, 6]);
-  });
-
-  it('are remembered for 1,000 requests, while they are large', () => {
-    const sizes = new AnswerSizes();
-    for (let index = 0; index <= 1000; index++) sizes.set(String(index), 65_537 + index);
-    sizes.set('2', 65_536);
-    expect([...['0', '1', '2'].map((key) => sizes.get(key)), sizes.last]).toEqual([
-      undefined,
-      65_538,
-      undefined,
-      66_537,
-    ]);
-  });
 });
 
-it('a handler that asks for room waits for it, also when its answer was expected', async () => {
+it('a handler that asks for room waits for it', async () => {
   const [first] = await many(1, () => server.open('list').sendAll(LARGE));
   const calls = await many(5, () => server.open('list').sendAll(LARGE));
   await pass(1000);

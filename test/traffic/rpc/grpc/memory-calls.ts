@@ -11,13 +11,13 @@ export const LARGE = 200_000;
 const sized = { input: rpc.type<number>(), output: rpc.type<string>() };
 const service = rpc.defineService('s', {
   get: rpc.method(sized),
-  hang: rpc.method(sized),
   list: rpc.method(sized),
   watch: rpc.method({ ...sized, stream: 'server' }),
   chat: rpc.method({ ...sized, stream: 'both' }),
 });
 const text = (bytes: number): string => 'x'.repeat(Math.max(bytes - 2, 0));
 const request = (answerBytes: number, bytes: number) => envelope(0, Buffer.from(String(answerBytes).padEnd(bytes)));
+const LARGE_REQUEST = request(1, LARGE);
 
 /** An HTTP/2 stream whose client reads only when the test says so. */
 class MemoryStream extends Duplex {
@@ -33,7 +33,7 @@ class MemoryStream extends Duplex {
   /** Asks for an answer of one size, with a request of another. */
   send(answerBytes: number, bytes = 0): this {
     const whole = request(answerBytes, bytes);
-    for (const piece of [whole.subarray(0, 5), whole.subarray(5)]) this.push(piece);
+    for (const piece of [whole.subarray(0, -1), whole.subarray(-1)]) this.push(piece);
     return this;
   }
 
@@ -44,7 +44,7 @@ class MemoryStream extends Duplex {
 
   /** Sends the next bytes of a large request. */
   sendPart(bytes: number): this {
-    this.push(request(1, LARGE).subarray(this.#sentBytes, (this.#sentBytes += bytes)));
+    this.push(LARGE_REQUEST.subarray(this.#sentBytes, (this.#sentBytes += bytes)));
     return this;
   }
 
@@ -93,7 +93,6 @@ export class MemoryCalls {
   constructor(clock: Clock) {
     const handlers = rpc.implement(service, {
       get: (bytes) => (this.handled++, text(bytes)),
-      hang: (bytes) => (this.handled++ === 0 ? text(bytes) : new Promise(() => {})),
       async list(bytes, context) {
         await (context as ServedCall).roomFor(bytes);
         return text(bytes);

@@ -1,0 +1,55 @@
+import type { Clock } from '../../base/core/clock.js';
+import type { NodeId } from '../../base/core/node-id.js';
+import type { DropReason } from '../../base/core/transport.js';
+import { pauseInBackground } from '../../base/waiting/index.js';
+import { Budget } from './budget.js';
+import { messagePack } from './whole-texts.js';
+
+/** Why a response was not sent, or `null` if it was. */
+export type Unsent = DropReason | 'cancelled' | null;
+
+/** A transport does not say when its queue has space, so the oldest response of each peer polls with backoff. */
+const MAX_BACKOFF_MS = 100;
+
+/** The responses that wait for space in the send queues of a transport. */
+export class WaitingReplies {
+  readonly #clock: Clock;
+  readonly #budget: Budget;
+  readonly #queues = new Map<NodeId, { last?: Promise<unknown> }>();
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+    this.#budget = new Budget('sending', clock);
+  }
+
+  /** Sends a copy of the output later, since its handler may change the original. */
+  add(peer: NodeId, output: unknown, send: (output: unknown) => Unsent): Promise<Unsent> {
+    const connection = this.#queues.get(peer) ?? {};
+    const holder = { connection, stalled: () => (bytes = undefined) };
+    let bytes = this.#budget.mayOverdraw(holder) ? copyOf(output) : undefined;
+    if (bytes === undefined) return Promise.resolve('queue-full');
+    this.#budget.take(holder, bytes.length);
+    const poll = async (): Promise<Unsent> => {
+      for (let ms = 1; bytes !== undefined; ms = Math.min(2 * ms, MAX_BACKOFF_MS)) {
+        const reason = send(messagePack.decode(bytes));
+        if (reason !== 'queue-full') return reason;
+        await pauseInBackground(this.#clock, ms);
+      }
+      return 'queue-full';
+    };
+    const sent = (connection.last?.then(poll, poll) ?? poll()).finally(() => {
+      this.#budget.release(holder);
+      if (connection.last === sent) this.#queues.delete(peer);
+    });
+    this.#queues.set(peer, connection);
+    return (connection.last = sent);
+  }
+}
+
+function copyOf(output: unknown): Uint8Array | undefined {
+  try {
+    return messagePack.encode(output ?? null);
+  } catch {
+    return undefined; // only a custom codec of the transport can encode it
+  }
+}

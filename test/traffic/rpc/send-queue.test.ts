@@ -1,0 +1,52 @@
+import { expect, it } from 'vitest';
+import { defineService, implement, method, type } from '../../../src/entries/rpc.js';
+import { Scene } from './scene.js';
+
+const counter = defineService('counter', {
+  next: method({ output: type<{ count: number }>() }),
+  download: method({ output: type<Uint8Array>(), stream: 'server' }),
+});
+
+async function setUp(scene: Scene) {
+  const state = { count: 0 };
+  const handlers = implement(counter, {
+    next: () => (state.count++, state),
+    download: () => [new Uint8Array(500_000)],
+  });
+  const transport = scene.transport('server');
+  const channel = transport.channel('rpc');
+  const trySend = channel.trySend!.bind(channel);
+  const queue = { isFull: false };
+  channel.trySend = (...message) => (queue.isFull ? 'queue-full' : trySend(...message));
+  (await scene.server('other', handlers)).listen(transport);
+  return { queue, transport, client: (await scene.client(['server'])).service(counter) };
+}
+
+it('responses wait for a full send queue until their deadlines, and keep their values', async () => {
+  const scene = new Scene();
+  const { queue, client } = await setUp(scene);
+  queue.isFull = true;
+  const calls = Promise.allSettled([50, 5000, 5000].map((timeoutMs) => client.next(undefined, { timeoutMs })));
+  await scene.clock.run(1000);
+  queue.isFull = false;
+  await scene.clock.run(5000);
+  expect(await calls).toMatchObject([
+    { reason: { code: 'timeout' } },
+    { value: { count: 2 } },
+    { value: { count: 3 } },
+  ]);
+});
+
+it('streams leave half of the send queue free', async () => {
+  const scene = new Scene();
+  const { transport, client } = await setUp(scene);
+  const items = Promise.all(Array.from({ length: 30 }, () => client.download()[Symbol.asyncIterator]().next()));
+  const queued: number[] = [];
+  while (queued.length < 20) {
+    await scene.clock.run(1);
+    queued.push(transport.status().peers.find(({ id }) => id === 'client')!.queuedBytes);
+  }
+  await items;
+  expect(Math.max(...queued)).toBeGreaterThan(4 << 20);
+  expect(Math.max(...queued)).toBeLessThan(8 << 20);
+});
