@@ -15,6 +15,40 @@ export interface Accepted {
 /** A failure that fits none of the reasons is a break: fix the source. */
 export const ACCEPTED: readonly Accepted[] = [
   {
+    reason: 'accepts more',
+    change: 'RPC calls do not wait for predicted sizes, and a reader may pause for a minute.',
+    tests: {
+      'traffic/rpc/http-backpressure.test.ts': [
+        "'plain HTTP' holds back a request whose large answers are unread, and no other",
+        "'plain HTTP' counts unread answers of 262145 bytes: true",
+        "'plain HTTP' passes on the room of a client that leaves",
+        "'plain HTTP' runs no handler for a waiting call that times out or is cancelled",
+        "'plain HTTP' breaks off the answer of a stalled reader, but not of a slow one",
+        "'plain HTTP' reads a large item only when a stalled one is ended",
+        "'Connect' holds back a request whose large answers are unread, and no other",
+        "'Connect' counts unread answers of 262145 bytes: true",
+        "'Connect' passes on the room of a client that leaves",
+        "'Connect' runs no handler for a waiting call that times out or is cancelled",
+        "'Connect' breaks off the answer of a stalled reader, but not of a slow one",
+        "'Connect' reads a large item only when a stalled one is ended",
+      ],
+      'traffic/rpc/http-uploads.test.ts': [
+        'a small body passes a full server, and a large one waits until stalled ones are ended',
+        '2,048 large bodies may wait, and not one more',
+      ],
+    },
+  },
+  {
+    reason: 'internal or wording',
+    change: 'AnswerSizes and the separate budget for decompression are gone.',
+    tests: {
+      'traffic/rpc/http-backpressure.test.ts': [
+        'a compressed message waits for room only if it is large once decompressed',
+      ],
+      'traffic/rpc/grpc/backpressure.test.ts': ['(the file)'],
+    },
+  },
+  {
     reason: 'corrected wrong result',
     change:
       'A parent waits for a retried child, and a lowered keyConcurrency holds: see job-round-trips.ts of the kit.',

@@ -30,7 +30,7 @@ export class InputRoom implements Holder {
   }
 
   /** See `Budget.reserve`. @throws RequestError with code `overloaded` */
-  reserve(bytes: number): Promise<void> | undefined {
+  growTo(bytes: number): Promise<void> | undefined {
     if (this.budget.waiting >= MAX_WAITING && !this.budget.hasRoom(this))
       throw buffersFull('too many large messages wait to be read');
     return this.budget.reserve(this, bytes);

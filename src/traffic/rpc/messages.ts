@@ -70,7 +70,7 @@ export abstract class Messages {
       if (this.#state === 'ended') return undefined;
       if (this.#state !== 'open') throw this.#state.reason;
       if (this.#needsRoom) {
-        await this.#limits.room!.reserve(this.#framing.heldBytes);
+        await this.#limits.room!.growTo(this.#framing.heldBytes);
         continue;
       }
       this.resume();
@@ -121,7 +121,7 @@ export abstract class Messages {
     const seemsSmall = !bytes.at(-1) && !bytes.at(-2); // gzip ends with the plain size, which may be a lie
     const small = seemsSmall ? await this.#upTo(Math.min(SMALL_BYTES, maxBytes), bytes) : undefined;
     if (small !== undefined) return small;
-    await room?.reserve(Math.min(maxBytes, room.budget.maxBytes / 4)); // gunzip cannot pause for space
+    await room?.growTo(Math.min(maxBytes, room.budget.maxBytes / 4)); // gunzip cannot pause for space
     const large = await this.#upTo(maxBytes, bytes);
     if (large === undefined) throw tooLarge(maxBytes, remedy);
     return large;

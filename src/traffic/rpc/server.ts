@@ -282,7 +282,7 @@ export class RpcServer implements AsyncDisposable {
     let delivered: unknown;
     try {
       if (context.hasExpired) throw context.givenUp();
-      delivered = warningTo(this.warnOnce, () => deliver(output, call, context));
+      delivered = warningTo(this.warnOnce, deliver.bind(null, output, call, context)); // a closure would keep it too
     } catch (error) {
       return this.#fail(context, error, error as QuorateError);
     }

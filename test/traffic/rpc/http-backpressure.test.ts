@@ -153,7 +153,7 @@ describe('a compressed message', () => {
   it('waits for room only if it is large once decompressed', async () => {
     const { one, memory, send } = setUp(ConnectCall);
     const others = times(4, () => new InputRoom(memory, {}, () => {}));
-    for (const room of others) await room.reserve(LARGE);
+    for (const room of others) await room.growTo(LARGE);
     const post = (bytes: number) => send('one', gzipSync('3'.padEnd(bytes)), { 'content-encoding': 'gzip' });
     const large = times(3, () => post(65_537));
     for (let i = 0; i < 3; i++) await post(65_535);

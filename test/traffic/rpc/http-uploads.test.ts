@@ -2,23 +2,26 @@ import { expect, test } from 'vitest';
 import { VirtualClock } from '../../../src/entries/testing.js';
 import { scene } from './connect/scene.js';
 
+const LARGEST = Buffer.alloc(8 << 20);
+
+/** A server with so many stalled bodies of 8 MiB. */
 function setUp(stalled: number) {
   const clock = new VirtualClock();
   const server = scene({ one: (bytes) => bytes }, {}, { clock, log() {} });
   const results: unknown[] = [];
-  const send = (bytes: number, ends: boolean, headers = {}): void => {
+  const send = (bytes: number, ends: boolean): void => {
     const body = new ReadableStream<Uint8Array>({
       start(controller) {
-        controller.enqueue(Buffer.alloc(bytes, ' ').fill(String(bytes), 0, 5));
+        controller.enqueue(bytes === LARGEST.length ? LARGEST : Buffer.alloc(bytes, ' ').fill(String(bytes), 0, 5));
         if (ends) controller.close();
       },
     });
-    void server.send('echo/one', body, { 'content-type': 'application/json', ...headers }).then(async (response) => {
+    void server.send('echo/one', body, { 'content-type': 'application/json' }).then(async (response) => {
       const value: unknown = await response.json();
       results.push(response.ok ? value : (value as { code: string }).code);
     });
   };
-  for (let i = 0; i < stalled; i++) send(70_000, false);
+  for (let i = 0; i < stalled; i++) send(LARGEST.length, false);
   const after = async (ms: number) => {
     await new Promise((resolve) => setImmediate(resolve));
     clock.advance(ms);
@@ -37,12 +40,14 @@ test('a small body passes a full server, and a large one waits until stalled one
   expect(new Set(await after(1))).toEqual(new Set([65_536, 'overloaded', 65_537]));
 });
 
-test('a body with a length reserves only that', async () => {
-  const { send, after } = setUp(31);
-  for (const ends of [false, false, true]) send(70_000, ends, { 'content-length': '70000' });
+test('a body without a length counts only what has arrived', async () => {
+  const { send, after } = setUp(0);
+  for (let i = 0; i <= 40; i++) send(70_000, i === 40);
   expect(await after(0)).toEqual([70_000]);
 });
 
 test('2,048 large bodies may wait, and not one more', async () => {
-  expect(await setUp(32 + 2048 + 1).after(0)).toEqual(['overloaded']);
+  const { send, after } = setUp(32);
+  for (let i = 0; i <= 2048; i++) send(70_000, false);
+  expect(await after(0)).toEqual(['overloaded']);
 });
