@@ -188,7 +188,7 @@ export function rulesOf(
     concurrency: checkNumber('concurrency', concurrency, { min: 1, max: 10_000 }),
     maxAttempts: maxAttempts === Infinity ? Infinity : checkNumber('maxAttempts', maxAttempts, { min: 1 }),
     maxCrashes: options.maxAttempts ?? MAX_CRASHES,
-    countsDelays: options.maxAttempts !== undefined && maxAttempts < Infinity,
+    countsDelays: options.maxAttempts !== undefined,
     backoffMs: checkNumber('backoffMs', backoffMs, { min: 1, integer: false }),
     maxBackoffMs: checkNumber('maxBackoffMs', maxBackoffMs, { min: 1, integer: false }),
     timeoutMs: checkNumber('timeoutMs', timeoutMs, { min: 1, max: Infinity, integer: false }),
