@@ -36,7 +36,10 @@ export interface CausalBroadcastEvents {
    * for too long. Without a listener, `onError` gets the code `values-lost`.
    */
   lost: [sender: NodeId, count: number];
-  /** A member restarted. Values that it sent before and that have not arrived will not be delivered. */
+  /**
+   * A member restarted, or has not answered for `giveUpAfterMs` since this one started. Values that it sent before that
+   * start and that have not arrived will not be delivered.
+   */
   resumed: [sender: NodeId];
   /** The broadcast has stopped permanently. Without a listener or `onError`, the error is uncaught. */
   error: [error: QuorateError];

@@ -74,7 +74,7 @@ export class CausalBroadcastMachine extends BaseMachine<
   protected override onMessage(from: NodeId, message: BroadcastMessage, now: number): void {
     if (this.state().peers[from] === undefined) return;
     if (message.type === 'missing') return this.#sendAgain(from, message);
-    if (message.type === 'seen') this.#hear(from, message);
+    if (message.type === 'seen') this.#hear(from, message, now);
     else this.#receive(message);
     this.#deliver();
     this.#arm(now);
@@ -85,6 +85,7 @@ export class CausalBroadcastMachine extends BaseMachine<
     timers.exchange = Infinity;
     for (const peer in peers) {
       if (this.#isBehind(peer)) this.#tellSeen(peer, true);
+      this.#beginWithout(peer, now);
       this.#askForMissing(peer, now);
     }
     this.#deliver();
@@ -134,7 +135,7 @@ export class CausalBroadcastMachine extends BaseMachine<
     this.send(to, { type: 'seen', seen: { ...seen }, run, knows, first, asks });
   }
 
-  #hear(from: NodeId, { seen, run, knows, first, asks }: BroadcastSeen): void {
+  #hear(from: NodeId, { seen, run, knows, first, asks }: BroadcastSeen, now: number): void {
     const state = this.state();
     const peer = state.peers[from]!;
     // From before its restart, or from after it with a clock that was set back: then it learns that here.
@@ -146,7 +147,10 @@ export class CausalBroadcastMachine extends BaseMachine<
     if (this.#outrun(Math.max(knows ?? 0, seen[state.id] ?? 0))) return;
     this.#forgetKept();
     const isKnown = knows === state.run;
-    if (isKnown) this.#beginAt(from, first);
+    if (isKnown) {
+      this.#takeOffer(from, first);
+      this.#noteStart(seen, now);
+    }
     if (asks || !isKnown) this.#tellSeen(from, !isKnown);
   }
 
@@ -167,7 +171,42 @@ export class CausalBroadcastMachine extends BaseMachine<
     return true;
   }
 
-  /** A member says from which of its values on this one gets them. */
+  /**
+   * What the first peer has seen is a consistent cut. No sender starts later than that, however late its own handshake
+   * is: otherwise this member could get a reply, but not the value that it replies to.
+   */
+  #noteStart(cut: VersionVector, now: number): void {
+    const { peers, seen } = this.state();
+    for (const sender in peers) {
+      const after = cut[sender];
+      if (seen[sender] === undefined && after !== undefined) peers[sender]!.start ??= { after, since: now };
+    }
+  }
+
+  /** Stops waiting for the handshake with a sender that is down, since the values of all others depend on its own. */
+  #beginWithout(sender: NodeId, now: number): void {
+    const { peers, seen } = this.state();
+    const { start } = peers[sender]!;
+    if (seen[sender] !== undefined || start === undefined || now - start.since < this.#options.giveUpAfterMs) return;
+    seen[sender] = start.after;
+    this.output({ type: 'resumed', sender });
+  }
+
+  /** A sender names the first of its values that is meant for this member. */
+  #takeOffer(sender: NodeId, first: number): void {
+    const { peers, seen } = this.state();
+    const peer = peers[sender]!;
+    const { offered = 0, start, run } = peer;
+    if (first <= offered) return;
+    peer.offered = first;
+    if (start === undefined) return this.#beginAt(sender, first);
+    delete peer.start;
+    const skipped = seen[sender] === undefined ? 0 : start.after + 1 - first;
+    if (skipped > 0) this.output({ type: 'lost', sender, count: skipped });
+    this.#beginAt(sender, Math.min(first, Math.max(start.after, run!) + 1));
+  }
+
+  /** Skips the values of a sender before `first`. */
   #beginAt(sender: NodeId, first: number): void {
     const { seen } = this.state();
     const last = seen[sender];

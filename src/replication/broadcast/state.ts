@@ -25,7 +25,8 @@ export interface Lost {
 }
 
 /**
- * A member restarted, or had removed this member for a while. Its earlier values that are still missing are skipped.
+ * A member restarted, had removed this member for a while, or has not answered since this member started. Its earlier
+ * values that are still missing are skipped.
  *
  * @group Machine
  */
@@ -55,6 +56,10 @@ export interface BroadcastPeer {
   known: VersionVector;
   /** The number of the first local value that this peer should get. */
   first: number;
+  /** The highest `first` that this peer has sent to this member. Missing before the handshake. */
+  offered?: number;
+  /** Before the handshake: the peer's last value according to the first member that reported one, and the time. */
+  start?: { readonly after: number; readonly since: number };
 }
 
 /** All that a {@link CausalBroadcastMachine} knows. Plain data. @group Machine */

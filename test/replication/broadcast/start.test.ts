@@ -1,0 +1,58 @@
+import { expect, it } from 'vitest';
+import { Group } from './group.js';
+
+const members = ['a', 'b', 'c'];
+
+/** Runs some steps while `a` gets no messages and no time. */
+function withoutA(group: Group, steps: () => void): void {
+  const a = group.machines['a']!;
+  delete group.machines['a'];
+  steps();
+  group.machines['a'] = a;
+}
+
+it('a member that restarts while another is down gets the values of the rest', () => {
+  const group = new Group(members);
+  group.say('a', 'old');
+  group.settle();
+  withoutA(group, () => {
+    group.start('c', members, 1000);
+    group.settle();
+    group.say('b', 'new');
+    group.settle(11_000);
+  });
+  expect(group.values('c')).toEqual(['resumed a', 'new']);
+});
+
+it('a restarted member gets a question before its reply, although it reaches the asker later', () => {
+  const group = new Group(members);
+  group.start('c', members, 1000);
+  withoutA(group, () => group.settle(100));
+  group.say('a', 'question');
+  group.pass((_, to) => to === 'b');
+  group.sent.length = 0;
+  group.say('b', 'reply');
+  group.settle();
+  expect(group.values('c')).toEqual(['question', 'reply']);
+});
+
+it('a restarted member does not wait for the numbers between two runs of a sender', () => {
+  const group = new Group(members);
+  group.start('c', members, 1000);
+  withoutA(group, () => group.settle(100));
+  group.start('a', members, 2000);
+  group.say('a', 'new');
+  group.settle();
+  expect(group.values('c')).toEqual(['new']);
+});
+
+it('a member that began without a sender reports the values that were meant for it', () => {
+  const group = new Group([]);
+  for (const id of ['a', 'b']) group.start(id, members);
+  group.say('a', 'early');
+  group.settle();
+  group.start('c', members);
+  withoutA(group, () => group.settle(11_000));
+  group.settle();
+  expect(group.outputs['c']!.at(-1)).toEqual({ type: 'lost', sender: 'a', count: 1 });
+});
