@@ -8,6 +8,7 @@ export interface RollbackOptions {
   readonly catchUp: () => Promise<unknown>;
   /** Whether most voters have announced an older version than that of the data. */
   readonly isWanted: () => boolean;
+  readonly voters: () => readonly NodeId[];
   /** Asks the other members, and resolves with those that still run the version that they announced. */
   readonly poll: () => Promise<readonly NodeId[]>;
   /** Called when {@link Rollback.isRefused} or {@link Rollback.confirmed} may have changed. */
@@ -20,12 +21,14 @@ const FRESH_MS = 3000;
 /**
  * Decides whether a member without the option `revertTo` may run `revert`, which discards data. It may if the majority went back while
  * this member was running, and confirms that now. A member that starts among older ones is part of a release, not of a rollback.
+ * Nor has anybody gone back when the older members become the majority because voters were added or removed.
  */
 export class Rollback {
   readonly #options: RollbackOptions;
   #hasCaughtUp = false;
-  /** Whether this member has run while no majority wanted an older version. */
+  /** Whether this member has run while no majority of the current voters wanted an older version. */
   #ranBefore = false;
+  #voters = '';
   #answers: { readonly members: readonly NodeId[]; readonly until: number } | null = null;
   #isAsking = false;
 
@@ -33,7 +36,7 @@ export class Rollback {
     this.#options = options;
   }
 
-  /** Whether the majority has been older ever since this member started. */
+  /** Whether the majority has been older ever since this member started, or the voters changed. */
   get isRefused(): boolean {
     return this.#hasCaughtUp && !this.#ranBefore;
   }
@@ -57,6 +60,9 @@ export class Rollback {
     const wasRefused = this.isRefused;
     if (!this.#hasCaughtUp) await catchUp();
     this.#hasCaughtUp = true;
+    const voters = [...this.#options.voters()].sort().join(' ');
+    if (voters !== this.#voters) this.#ranBefore = false;
+    this.#voters = voters;
     this.#ranBefore ||= !isWanted();
     if (this.isRefused || !isWanted()) return this.isRefused !== wasRefused;
     const until = clock.now() + FRESH_MS;

@@ -94,6 +94,7 @@ export class Upkeep {
       clock: this.#settings.clock,
       catchUp: () => this.#parts.node.read(),
       isWanted: () => this.versions.isRollbackWanted,
+      voters: () => this.peers.voters,
       poll: async () => {
         const { others } = this.peers;
         const answers = await Promise.all(others.map((member) => this.#runsAnnounced(member).catch(() => false)));

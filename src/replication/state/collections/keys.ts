@@ -75,6 +75,12 @@ export function storedRange<K>(range: Range<K> | undefined): Range<K> | undefine
   return stored;
 }
 
+/** Whether a bound holds a value that has no place among keys, such as a `Date`. It would match all keys or none. */
+export function isUnordered(bound: unknown): boolean {
+  if (isTuple(bound)) return bound.some(isUnordered);
+  return bound !== undefined && bound !== null && typeof bound !== 'string' && typeof bound !== 'number';
+}
+
 /** Half a character at the end of a string stays, since it matches the whole character. */
 function storedPrefix(prefix: unknown): unknown {
   return typeof prefix === 'string' && /[\uD800-\uDBFF]$/.test(prefix) ? prefix : storedKey(prefix);

@@ -1,10 +1,11 @@
+import { describeValue, QuorateError } from '../../../base/core/errors.js';
 import type { ChangeLog } from '../change-log.js';
 import type { Lender } from '../loans.js';
 import type { Collection } from './collection.js';
 import type { Expired, SkipsPage } from './expired.js';
 import type { Expiries, Expiry } from './expiry.js';
 import { keptValue } from './kept-value.js';
-import { checkStateKey, storedKey, storedRange, type Range, type StateKey } from './keys.js';
+import { checkStateKey, isUnordered, storedKey, storedRange, type Range, type StateKey } from './keys.js';
 
 /** What maps of all orders have in common. */
 export abstract class MapCollection<K extends StateKey, V> implements Collection, Lender<K, V> {
@@ -89,7 +90,17 @@ export abstract class MapCollection<K extends StateKey, V> implements Collection
     return value === undefined || this.#expired?.has(key) === true ? undefined : value;
   }
 
+  /** A call in the log only warns, since older members run it too. @throws QuorateError with code `invalid-key` */
+  #checkBound(name: string, bound: unknown): void {
+    if (!isUnordered(bound)) return;
+    const message = `${name} of the range is ${describeValue(bound)}; it must be a string, a number, or an array of these`;
+    if (!this.changes.sharesBytes) throw new QuorateError('invalid-key', message);
+    this.changes.warnOnce('range', 'invalid-key', () => message);
+  }
+
   #visible(given: Range<K> | undefined): Iterable<[K, V]> {
+    this.#checkBound('from', given?.from);
+    this.#checkBound('to', given?.to);
     const range = this.#repaired(given, storedRange(given));
     return this.#expired?.omitFrom((skips) => this.read(range, skips), this.count) ?? this.read(range);
   }
