@@ -1,6 +1,6 @@
 /**
- * Three nodes sell tickets, each to whoever comes, without one of them being in charge. A customer who does not know whether
- * he has got a ticket asks again, at another node, and does not get a second one; a node that breaks down stops nobody.
+ * Three nodes sell tickets without a leader. A guest whose connection is lost retries at another node, and does not
+ * get a second ticket. The sale continues while one node is down.
  */
 import { ChangeRejectedError, RegisterNode } from 'quorate/paxos';
 import { MemoryJournal } from 'quorate/storage/memory';
@@ -14,6 +14,7 @@ interface Show {
 const changes = {
   open: (_: unknown, seats: number): Show => ({ left: seats, guests: [] }),
   buy(show: Show | null, guest: string): Show {
+    if (show?.guests.includes(guest)) return show; // a guest may come back after the retry window of `once`
     if (show === null || show.left === 0) throw new Error('sold out');
     return { left: show.left - 1, guests: [...show.guests, guest] };
   },

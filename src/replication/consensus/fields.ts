@@ -6,7 +6,7 @@ import { isCount, isIdentity } from '../../base/core/parsing.js';
 export type Parse<Value> = (value: unknown) => Value | undefined;
 
 /** A parser for each field of `Value`, except `type`. */
-export type Fields<Value> = { readonly [Name in Exclude<keyof Value, 'type'>]: Parse<Value[Name]> };
+export type Fields<Value> = { readonly [Name in keyof Value as Exclude<Name, 'type'>]: Parse<Value[Name]> };
 
 /** The field parsers for each member of a union, keyed by `type`. */
 export type Kinds<Value extends { readonly type: string }> = {

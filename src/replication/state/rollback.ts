@@ -8,7 +8,7 @@ export interface RollbackOptions {
   readonly catchUp: () => Promise<unknown>;
   /** Whether most voters have announced an older version than that of the data. */
   readonly isWanted: () => boolean;
-  readonly voters: () => readonly NodeId[];
+  readonly voters?: () => readonly NodeId[];
   /** Asks the other members, and resolves with those that still run the version that they announced. */
   readonly poll: () => Promise<readonly NodeId[]>;
   /** Called when {@link Rollback.isRefused} or {@link Rollback.confirmed} may have changed. */
@@ -60,7 +60,7 @@ export class Rollback {
     const wasRefused = this.isRefused;
     if (!this.#hasCaughtUp) await catchUp();
     this.#hasCaughtUp = true;
-    const voters = [...this.#options.voters()].sort().join(' ');
+    const voters = [...(this.#options.voters?.() ?? [])].sort().join(' ');
     if (voters !== this.#voters) this.#ranBefore = false;
     this.#voters = voters;
     this.#ranBefore ||= !isWanted();

@@ -11,7 +11,7 @@ it('removing the upgraded members in the middle of a deploy does not revert the 
   const v2 = defineState({ seats: map<string, string>() }, v1.commands, v1.queries, {
     version: 2,
     migrate: ({ seats }) => void seats.set('crew', 'booked'),
-    revert: ({ seats }) => seats.clear(),
+    revert: ({ seats }) => void seats.delete('1B'),
   });
   await using cluster = await openTestCluster(v1, { members: 5, onError() {} });
   await cluster.state.book('1A');

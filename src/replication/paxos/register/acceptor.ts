@@ -1,7 +1,7 @@
 import type { NodeId } from '../../../base/core/node-id.js';
 import { compareBallots, type Ballot } from '../ballot.js';
 import { isBehind, send, write, type Context } from './context.js';
-import { NOTHING_ACCEPTED, type OfRegister, type Proposal } from './messages.js';
+import { contentOf, NOTHING_ACCEPTED, type OfRegister, type Proposal } from './messages.js';
 import { fail } from './round.js';
 import { observe, promisedFor } from './state.js';
 import { getOwn, sizeOf } from './value.js';
@@ -29,13 +29,13 @@ export function handlePrepare(registers: Context, from: NodeId, { key, ballot }:
 /** Phase 2: accepts the value, unless a higher ballot was promised. */
 export function handleAccept(registers: Context, from: NodeId, proposal: Proposal): void {
   const { state, options } = registers;
-  const { key, ballot, value, applied, next } = proposal;
+  const { key, ballot, value, next } = proposal;
   observe(state, next ?? ballot);
   const accepted = getOwn(state.registers, key)?.accepted ?? null;
   if (compareBallots(accepted, ballot) !== 0) {
     if (compareBallots(ballot, promisedFor(state, key)) < 0) return refuse(registers, from, key, ballot);
     if (!hasRoom(registers, key) || sizeOf(value) > options.maxValueBytes || isBehind(registers)) return;
-    write(registers, { type: 'accepted', key, accepted: ballot, value, applied, next });
+    write(registers, { type: 'accepted', key, accepted: ballot, ...contentOf(proposal), next });
   } else if (next !== null && compareBallots(next, promisedFor(state, key)) > 0) {
     // Recovery has brought the value without this promise, and the proposer counts the answer as one.
     if (isBehind(registers)) return;
@@ -46,8 +46,8 @@ export function handleAccept(registers: Context, from: NodeId, proposal: Proposa
 }
 
 function report(registers: Context, to: NodeId, key: string, ballot: Ballot): void {
-  const { accepted, value, applied } = getOwn(registers.state.registers, key) ?? NOTHING_ACCEPTED;
-  send(registers, to, 'report', { key, ballot, accepted, value, applied });
+  const register = getOwn(registers.state.registers, key) ?? NOTHING_ACCEPTED;
+  send(registers, to, 'report', { key, ballot, accepted: register.accepted, ...contentOf(register) });
 }
 
 /** Refuses a request. The reply carries the promised ballot, so that the proposer can pick a higher ballot. */

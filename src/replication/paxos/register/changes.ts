@@ -2,8 +2,8 @@ import { describeValue } from '../../../base/core/errors.js';
 import { isPromise } from '../../../base/core/returned.js';
 import type { Once, RegisterFailure } from './commands.js';
 import { smallestLimit, type Context } from './context.js';
-import type { Accepted } from './messages.js';
-import { earlierResult, remember } from './once.js';
+import { contentOf, type Accepted } from './messages.js';
+import { ClientTable } from './once.js';
 import type { ResolvedRegisterOptions } from './options.js';
 import { copyOf, getOwn, sizeOf } from './value.js';
 
@@ -45,17 +45,19 @@ export interface Attempt extends Changed {
 export function applyChanges(registers: Context, found: Accepted, batch: readonly Change[]): Changed {
   const { options } = registers;
   const limit = smallestLimit(registers);
-  let { value, applied } = found;
+  const clients = new ClientTable(found, options);
+  let { value } = found;
   const results = batch.map((change): Result => {
     const { once } = change;
-    const earlier = once && earlierResult(value, applied, once);
+    const earlier = once && clients.earlierResult(once);
     if (earlier !== null) return earlier;
-    const result = fitting(applyChange(options, value, change), value, limit - sizeOf(applied));
+    const result = fitting(applyChange(options, value, change), value, limit - clients.reservedBytes);
     value = result.value;
-    if (once !== null) applied = remember(applied, once, result.failure !== null, options.maxClients);
+    if (once !== null) clients.remember(once, result);
     return result;
   });
-  return { value, applied, results };
+  if (value === found.value && !clients.isChanged) return { ...contentOf(found), results };
+  return { ...clients.contentWith(value, Math.min(limit, options.maxMessageBytes)), results };
 }
 
 /** Fails a change whose value exceeds a member's message limit. Such a value could block all later changes. */

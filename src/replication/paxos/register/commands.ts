@@ -61,7 +61,7 @@ export type RegisterOutput =
   | { readonly type: 'failed'; readonly id: number; readonly reason: RegisterFailure; readonly cause: string | null }
   /**
    * The command may have taken effect, or may still do so. `timeout`: it was proposed and not confirmed in time.
-   * `superseded`: it was retried after its client had made a later change. The other reasons are rare: see
+   * `superseded`: it was retried after later changes replaced its result. The other reasons are rare: see
    * {@link RegisterFailure}.
    */
   | { readonly type: 'unknown'; readonly id: number; readonly reason: 'timeout' | 'exhausted' | 'full' | 'superseded' }

@@ -117,7 +117,9 @@ const KEY_BYTES = 128;
 /** The estimated size of a message item or journal record, in bytes. */
 export function bytesOf(item: RegisterItems[ItemType] | Registers['registers'][number] | RegisterRecord): number {
   const extraKeyBytes = 'key' in item ? Math.max(0, sizeOf(item.key) - KEY_BYTES) : 0;
-  return ITEM_BYTES + extraKeyBytes + ('value' in item ? sizeOf(item.value) + sizeOf(item.applied) : 0);
+  if (!('value' in item)) return ITEM_BYTES + extraKeyBytes;
+  const replyBytes = item.replies === undefined ? 0 : sizeOf(item.replies, -2); // their values are two levels deeper
+  return ITEM_BYTES + extraKeyBytes + sizeOf(item.value) + sizeOf(item.applied) + replyBytes;
 }
 
 /** The smallest message size limit among the members; `Infinity` if no limit is known. */

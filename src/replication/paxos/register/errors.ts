@@ -67,7 +67,7 @@ export function callError(
     case 'superseded':
       return new QuorateError(
         'superseded',
-        'the client has made a later change, and the result of this one is no longer kept',
+        'later changes have replaced the result of this one; do not retry it, but read the register',
         {
           outcome: 'unknown',
         },

@@ -16,6 +16,19 @@ export interface Accepted {
    * number of that client's last change, negative if that change failed.
    */
   readonly applied: Readonly<Record<string, number>>;
+  /**
+   * The results of the clients' last changes, oldest first. A reply without `value` equals the register's value. Nodes
+   * before version 0.4 drop this field.
+   */
+  readonly replies?: readonly { readonly client: string; readonly value?: unknown }[];
+}
+
+/** What a ballot decides: a value, and the records of the changes that led to it. */
+export type Content = Omit<Accepted, 'accepted'>;
+
+/** Picks the content from a message or a record. */
+export function contentOf({ value, applied, replies }: Content): Content {
+  return replies === undefined ? { value, applied } : { value, applied, replies };
 }
 
 /** The report of an acceptor that has accepted nothing. */

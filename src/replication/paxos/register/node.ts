@@ -94,7 +94,7 @@ function resolveRegisterNodeOptions(options: RegisterNodeOptions): ResolvedRegis
     seed: options.seed ?? systemSeed(),
   });
   const channel = transport.channel(node.group);
-  const most = maxPayloadBytes(channel) - APPLIED_BYTES * (usual.maxClients + members.length);
+  const most = maxPayloadBytes(channel) - APPLIED_BYTES * (usual.minClients + members.length);
   const registers = {
     ...usual,
     maxValueBytes: fittedSize('maxValueBytes', options, usual, most),
@@ -122,8 +122,9 @@ export interface RegisterNodeEvents {
 /** Options of a change. */
 export interface ChangeOptions extends CallOptions {
   /**
-   * Makes the change safe to retry after an unknown outcome, on any node: it is applied at most once. A repeated call
-   * resolves with the register's current value.
+   * Makes the change safe to retry after an unknown outcome, on any node: it is applied at most once, and a retry
+   * resolves with the first result. This holds until `maxClients` other clients have changed the register, or it is
+   * deleted. A register keeps 64 KiB of results; a retry whose result is gone rejects with `superseded`.
    * @defaultValue none: a repeated call applies the change again
    */
   readonly once?: Once;

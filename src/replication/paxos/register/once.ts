@@ -1,29 +1,96 @@
 import type { Result } from './changes.js';
 import type { Once } from './commands.js';
-import type { Accepted } from './messages.js';
-import { getOwn } from './value.js';
-
-type Applied = Accepted['applied'];
+import type { Content } from './messages.js';
+import type { ResolvedRegisterOptions } from './options.js';
+import { sizeOf } from './value.js';
 
 /** The prefix of client names in `applied`. Node ids have no spaces, so a client cannot collide with a proposer. */
 export const CLIENT = 'client ';
 
-/** The result for a change that the client has already made; `null` if the change is new. */
-export function earlierResult(value: unknown, applied: Applied, { client, sequence }: Once): Result | null {
-  const last = getOwn(applied, CLIENT + client) ?? 0;
-  if (Math.abs(last) < sequence) return null;
-  if (Math.abs(last) > sequence) return { value, failure: 'superseded', cause: null };
-  if (last > 0) return { value, failure: null, cause: null };
-  return { value, failure: 'rejected', cause: 'it was rejected when it was first made' };
-}
+/** The most bytes of earlier results that a register keeps. Each change sends and stores them. */
+const MAX_REPLY_BYTES = 64 * 1024;
 
-/**
- * Records a client's sequence number as the newest entry. The number is negated if the change failed, so that a delayed
- * duplicate cannot succeed later. At `maxClients`, the least recently active client is evicted.
- */
-export function remember(applied: Applied, { client, sequence }: Once, failed: boolean, maxClients: number): Applied {
-  const others = Object.entries(applied).filter(([name]) => name !== CLIENT + client);
-  const clients = others.filter(([name]) => name.startsWith(CLIENT));
-  if (clients.length >= maxClients) others.splice(others.indexOf(clients[0]!), 1);
-  return Object.fromEntries([...others, [CLIENT + client, failed ? -sequence : sequence]]);
+/** The size of a client's entry in `applied`, and of its reply, without the name and the result. */
+const ENTRY_BYTES = 21;
+const REPLY_BYTES = 31;
+
+/** The last change of each client of a register, by which a retry is recognized. Lives for one batch of changes. */
+export class ClientTable {
+  readonly #limits: Pick<ResolvedRegisterOptions, 'minClients' | 'maxClients'>;
+  readonly #proposers: Record<string, number> = {};
+  /** Oldest first. A number is negated if the change failed, so that a delayed duplicate cannot succeed later. */
+  readonly #sequences = new Map<string, number>();
+  readonly #replies = new Map<string, unknown>();
+  isChanged = false;
+
+  constructor({ value, applied, replies }: Content, limits: ResolvedRegisterOptions) {
+    this.#limits = limits;
+    for (const [name, number] of Object.entries(applied)) {
+      if (name.startsWith(CLIENT)) this.#sequences.set(name.slice(CLIENT.length), number);
+      else this.#proposers[name] = number;
+    }
+    // Nodes before 0.4 keep no replies, and answer with the current value. Only the last client can have made that.
+    for (const reply of replies ?? this.#newest(1).map((client) => ({ client })))
+      this.#replies.set(reply.client, 'value' in reply ? reply.value : value);
+  }
+
+  /** The size of the entries that are kept however large the value is. */
+  get reservedBytes(): number {
+    const clients = this.#newest(this.#limits.minClients);
+    return clients.reduce((bytes, client) => bytes + ENTRY_BYTES + client.length, sizeOf(this.#proposers));
+  }
+
+  /** The result for a change that the client has already made; `null` if the change is new. */
+  earlierResult({ client, sequence }: Once): Result | null {
+    const last = this.#sequences.get(client) ?? 0;
+    if (Math.abs(last) < sequence) return null;
+    if (last === -sequence)
+      return { value: null, failure: 'rejected', cause: 'it was rejected when it was first made' };
+    if (last !== sequence || !this.#replies.has(client)) return { value: null, failure: 'superseded', cause: null };
+    return { value: this.#replies.get(client), failure: null, cause: null };
+  }
+
+  remember({ client, sequence }: Once, { value, failure }: Result): void {
+    const failed = failure !== null;
+    this.#sequences.delete(client);
+    this.#sequences.set(client, failed ? -sequence : sequence);
+    if (failed) this.#replies.delete(client);
+    else this.#replies.set(client, value);
+    this.isChanged = true;
+  }
+
+  /** The next content of the register. To fit into `maxBytes`, it omits old replies first, and then old clients. */
+  contentWith(value: unknown, maxBytes: number): Content {
+    const applied = { ...this.#proposers };
+    if (this.#sequences.size === 0) return { value, applied };
+    let room = maxBytes - sizeOf(value) - sizeOf(applied);
+    const clients: string[] = [];
+    for (const client of this.#newest(this.#limits.maxClients)) {
+      room -= ENTRY_BYTES + client.length;
+      if (room < 0 && clients.length >= this.#limits.minClients) break;
+      clients.push(client);
+    }
+    const replies = this.#repliesTo(clients, value, room);
+    for (const client of clients.reverse()) applied[CLIENT + client] = this.#sequences.get(client)!;
+    return { value, applied, replies };
+  }
+
+  #repliesTo(clients: readonly string[], current: unknown, maxBytes: number): NonNullable<Content['replies']> {
+    const replies = [];
+    let [valueBytes, otherBytes] = [0, 0];
+    for (const client of clients.filter((one) => this.#replies.has(one))) {
+      const value = this.#replies.get(client);
+      valueBytes += value === current ? 0 : sizeOf(value);
+      otherBytes += REPLY_BYTES + client.length;
+      const isLatest = replies.length === 0 && value === current; // always kept: it takes only its name
+      if (!isLatest && (valueBytes > MAX_REPLY_BYTES || valueBytes + otherBytes > maxBytes)) break;
+      replies.push(value === current ? { client } : { client, value });
+    }
+    return replies.reverse();
+  }
+
+  /** The most recently active clients, newest first. */
+  #newest(count: number): string[] {
+    return [...this.#sequences.keys()].slice(-count).reverse();
+  }
 }

@@ -63,7 +63,7 @@ export interface RegisterOptions {
   /**
    * For how many clients a register remembers the last change made with `once`. These records are sent with each
    * change.
-   * @defaultValue 100: the records then take a few KB
+   * @defaultValue 1000, or as many as fit beside the value in `maxMessageBytes`, but at least 100
    */
   readonly maxClients?: number;
   /** How many changes and reads may be under way on this node; more are refused. @defaultValue 10000 */
@@ -84,7 +84,10 @@ export interface RegisterOptions {
 }
 
 /** {@link RegisterOptions} after validation, with the defaults filled in. */
-export type ResolvedRegisterOptions = Required<Omit<RegisterOptions, 'backOffMs'>>;
+export type ResolvedRegisterOptions = Required<Omit<RegisterOptions, 'backOffMs'>> & {
+  /** How many clients a register remembers however large its value is. */
+  readonly minClients: number;
+};
 
 /** The most members that a set of registers may have. */
 const MAX_MEMBERS = 64;
@@ -93,7 +96,9 @@ const MAX_MEMBERS = 64;
 export const MAX_MS = 86_400_000;
 
 /** @throws InvalidOptionError, or DisjointQuorumsError if the quorums of the two phases do not intersect */
-export function resolveRegisterOptions(options: RegisterOptions): ResolvedRegisterOptions {
+export function resolveRegisterOptions(
+  options: RegisterOptions & { readonly minClients?: number },
+): ResolvedRegisterOptions {
   const { members, changes } = checkOptions('options', options, 'an object with an id, members and changes');
   const id = checkNodeId('id', options.id);
   const all = majority(members); // also validates the members
@@ -121,7 +126,8 @@ export function resolveRegisterOptions(options: RegisterOptions): ResolvedRegist
     collectEveryMs: time('collectEveryMs', 10_000),
     maxRegisters: number('maxRegisters', 100_000),
     maxValueBytes: number('maxValueBytes', 64 * 1024),
-    maxClients: number('maxClients', 100, { min: 1, max: 1000 }),
+    minClients: options.minClients ?? options.maxClients ?? 100,
+    maxClients: number('maxClients', 1000, { min: 1, max: 1000 }),
     maxPendingChanges: number('maxPendingChanges', 10_000),
     maxMessageBytes: number('maxMessageBytes', 256 * 1024),
     maxUnstoredBytes: number('maxUnstoredBytes', 16 * 1024 * 1024),

@@ -43,6 +43,21 @@ function applied(given: unknown): Accepted['applied'] | undefined {
   return entries.length <= MAX_APPLIED && entries.every(fits) ? Object.fromEntries(entries) : undefined;
 }
 
+function reply(given: unknown): NonNullable<Accepted['replies']>[number] | undefined {
+  const { client, value: result } = Object(given) as Record<string, unknown>;
+  if (!isNodeId(client)) return undefined;
+  if (result === undefined) return { client };
+  return value(result) === undefined ? undefined : { client, value: result };
+}
+
+/** Adds the optional field `replies` to an item or record that holds a value. */
+function withReplies<Item extends object>(item: Item | undefined, given: unknown): Item | undefined {
+  const list = (Object(given) as Record<string, unknown>)['replies'];
+  if (item === undefined || !('applied' in item) || list === undefined) return item;
+  const replies = parseList(list, reply);
+  return replies !== undefined && replies.length <= MAX_APPLIED ? { ...item, replies } : undefined;
+}
+
 // No spread syntax here: bundlers cannot tree-shake an object that uses it, so programs without registers would include
 // these objects and their parsers.
 const QUESTION: Fields<OfRegister> = { key, ballot: parseBallot };
@@ -58,8 +73,8 @@ const ACCEPTANCE: Fields<RegisterItems['accepted']> = { key, ballot: parseBallot
 const REFUSAL: Fields<RegisterItems['refused']> = { key, ballot: parseBallot, promised: parseBallot };
 const REGISTER: Fields<Registers['registers'][number]> = { accepted: parseBallot, value, applied, key };
 
-function listOf<Item>(fields: Fields<Item>): Parse<Item[]> {
-  return (given) => parseList(given, (item) => parseFields(item, fields));
+function listOf<Item extends object>(fields: Fields<Item>): Parse<Item[]> {
+  return (given) => parseList(given, (item) => withReplies(parseFields(item, fields), item));
 }
 
 const MESSAGES: Kinds<RegisterMessage> = {
@@ -102,5 +117,5 @@ export function parseRegisterMessage(given: unknown): RegisterMessage | undefine
 
 /** Parses a decoded journal value. Returns `undefined` if it is not a valid record. */
 export function parseRecord(given: unknown): RegisterRecord | undefined {
-  return parseKind(given, RECORDS);
+  return withReplies(parseKind(given, RECORDS), given);
 }

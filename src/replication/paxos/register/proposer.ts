@@ -4,7 +4,7 @@ import { compareBallots } from '../ballot.js';
 import { applyChanges } from './changes.js';
 import { bytesOf, newBallot, send, type Context } from './context.js';
 import { collectWhenAllKnow } from './deletion.js';
-import { NOTHING_ACCEPTED, type Acceptance, type OfRegister, type Report } from './messages.js';
+import { contentOf, NOTHING_ACCEPTED, type Acceptance, type OfRegister, type Report } from './messages.js';
 import { fail, finish, retryTimer, type FastPath, type Question, type Round } from './round.js';
 import { promisedFor } from './state.js';
 import { getOwn } from './value.js';
@@ -63,15 +63,13 @@ export function roundOf({ state }: Context, { key, ballot }: OfRegister): Round 
 
 /** Handles an acceptor's report of its accepted value: the reply to a read or prepare request. */
 export function handleReport(registers: Context, from: NodeId, report: Report): void {
-  const { key, accepted, value, applied } = report;
+  const { key, accepted } = report;
   const round = roundOf(registers, report);
   if (round === undefined || round.question!.type === 'accept') return;
   round.votes[from] = true;
   const order = compareBallots(accepted, round.found.accepted);
-  if (order > 0) {
-    round.found = { accepted, value, applied };
-    round.holders = {};
-  }
+  if (order > 0) round.holders = {};
+  if (order > 0 || (order === 0 && report.replies !== undefined)) round.found = { accepted, ...contentOf(report) };
   if (order >= 0) round.holders[from] = true;
   if (tally(registers.options.quorums.phase1, round.votes) !== 'won') return;
   if (round.question!.type === 'prepare') propose(registers, key, round, round.question!.item);
@@ -102,10 +100,10 @@ function propose(registers: Context, key: string, round: Round, { ballot }: OfRe
   }
   round.results = results;
   if (isNew) round.attempts = [...attempts, { round: ballot.round, ...changed }];
-  const value = isNew ? changed.value : found.value;
+  const content = contentOf(isNew ? changed : found);
   const applied = isNew ? { ...changed.applied, [options.id]: ballot.round } : found.applied;
-  const next = value === null ? null : newBallot(registers);
-  ask(registers, round, { type: 'accept', item: { key, ballot, value, applied, next } });
+  const next = content.value === null ? null : newBallot(registers);
+  ask(registers, round, { type: 'accept', item: { key, ballot, ...content, applied, next } });
 }
 
 /**
@@ -130,10 +128,10 @@ export function handleAccepted(registers: Context, from: NodeId, acceptance: Acc
     round.votes[from] = true;
     round.mustStay ||= undecided;
     if (tally(options.quorums.phase2, round.votes) !== 'won') return;
-    const { value, applied, next } = round.question.item;
+    const proposal = round.question.item;
     state.fastPaths[key] = {
-      ballot: next,
-      found: { accepted: ballot, value, applied },
+      ballot: proposal.next,
+      found: { accepted: ballot, ...contentOf(proposal) },
       votes: round.votes,
       mustStay: round.mustStay,
     };

@@ -3,7 +3,7 @@ import { nextRandom } from '../../../base/core/random.js';
 import { compareBallots, type Ballot } from '../ballot.js';
 import { bytesOf, isBehind, newBallot, output, write, type Context } from './context.js';
 import { KeyOrder } from './key-order.js';
-import { NOTHING_ACCEPTED, type Accepted, type Recover, type Registers } from './messages.js';
+import { contentOf, NOTHING_ACCEPTED, type Accepted, type Recover, type Registers } from './messages.js';
 import { observe } from './state.js';
 import { getOwn } from './value.js';
 
@@ -88,9 +88,10 @@ function partBehind(registers: Context, to: NodeId, after: string): Pick<Registe
   const part: (Accepted & { key: string })[] = [];
   let bytes = 0;
   for (const key of order.behind(after, now)) {
-    const { accepted, value, applied } = getOwn(state.registers, key) ?? NOTHING_ACCEPTED;
+    const register = getOwn(state.registers, key) ?? NOTHING_ACCEPTED;
+    const { accepted } = register;
     if (accepted === null) continue;
-    const item = { key, accepted, value, applied };
+    const item = { key, accepted, ...contentOf(register) };
     bytes += bytesOf(item);
     if (bytes > most && part.length > 0) return { registers: part, next: part.at(-1)!.key };
     part.push(item);
@@ -114,8 +115,8 @@ export function handleRegisters(registers: Context, from: NodeId, message: Regis
   // All members together cannot hold more registers. The limit stops a faulty member from filling this node.
   if (state.registerCount + message.registers.length > options.members.length * options.maxRegisters) return;
   if (isBehind(registers)) return; // the timer requests this page again
-  for (const { key, accepted, value, applied } of message.registers) {
-    write(registers, { type: 'accepted', key, accepted, value, applied, next: null });
+  for (const register of message.registers) {
+    write(registers, { type: 'accepted', ...register, next: null });
   }
   if (message.next === null) delete recovery.waiting[from];
   else {

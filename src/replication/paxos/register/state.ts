@@ -1,7 +1,7 @@
 import type { NodeId } from '../../../base/core/node-id.js';
 import { seedRandom, type RandomState } from '../../../base/core/random.js';
 import { compareBallots, type Ballot } from '../ballot.js';
-import { NOTHING_ACCEPTED, type Accepted, type ItemType, type RegisterItems } from './messages.js';
+import { contentOf, NOTHING_ACCEPTED, type Accepted, type ItemType, type RegisterItems } from './messages.js';
 import { resolveRegisterOptions, type RegisterOptions } from './options.js';
 import type { Recovery } from './recovery.js';
 import type { FastPath, Round } from './round.js';
@@ -164,17 +164,17 @@ function promise(state: RegisterState, key: string, ballot: Ballot): void {
   const register = getOwn(state.registers, key);
   if (register === undefined) state.registerCount++;
   const promised = higher(register?.promised ?? null, ballot);
-  const { accepted, value, applied } = register ?? NOTHING_ACCEPTED;
-  state.registers[key] = { promised, accepted, value, applied };
+  const found = register ?? NOTHING_ACCEPTED;
+  state.registers[key] = { promised, accepted: found.accepted, ...contentOf(found) };
 }
 
 function accept(state: RegisterState, record: RegisterRecord & { type: 'accepted' }): void {
-  const { key, accepted, value, applied, next } = record;
+  const { key, accepted, next } = record;
   const register = getOwn(state.registers, key);
   if (register !== undefined && compareBallots(register.accepted, accepted) >= 0) return;
   if (register === undefined) state.registerCount++;
   const promised = higher(next, higher(register?.promised ?? null, accepted!)); // accepting implies a promise
-  state.registers[key] = { promised, accepted, value, applied };
+  state.registers[key] = { promised, accepted, ...contentOf(record) };
 }
 
 function collect(state: RegisterState, { key, accepted, floor }: RegisterRecord & { type: 'collected' }): void {
@@ -197,9 +197,9 @@ export function* recordsOf(state: RegisterState): Generator<RegisterRecord> {
   for (const key of Object.keys(state.registers)) {
     const register = getOwn(state.registers, key); // may have been removed while the checkpoint is written
     if (register === undefined) continue;
-    const { promised, accepted, value, applied } = register;
+    const { promised, accepted } = register;
     if (accepted === null) yield { type: 'promised', key, ballot: promised };
-    else yield { type: 'accepted', key, accepted, value, applied, next: promised };
+    else yield { type: 'accepted', key, accepted, ...contentOf(register), next: promised };
   }
 }
 

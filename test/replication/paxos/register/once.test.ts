@@ -177,6 +177,44 @@ describe('a change that a client asks for again', () => {
     expect(node.told()).toEqual([{ type: 'unknown', id, reason: 'superseded' }]);
   });
 
+  function change(node: ScriptedNode, name: string, argument: unknown, client: string | null) {
+    node.change('k', name, argument, client === null ? null : once(1, client));
+    node.accepted(node.items('accept')[0] ?? node.promised());
+    return node.told()[0];
+  }
+
+  it.each(['c2', null])('gets its own result after a change by the client %s', (other) => {
+    const node = new ScriptedNode();
+    for (const client of ['c1', other]) change(node, 'add', 1, client);
+    expect(change(node, 'add', 1, 'c1')).toMatchObject({ type: 'done', value: 1 });
+  });
+
+  it('gets its own result after 999 other clients', () => {
+    const node = new ScriptedNode();
+    change(node, 'add', 1, 'first');
+    const command = { type: 'change', key: 'k', name: 'add', argument: 1 } as const;
+    const commands = Array.from({ length: 999 }, (_, n) => ({ ...command, id: 100 + n, once: once(1, `c${n}`) }));
+    node.input(...commands.map((one) => ({ type: 'command' as const, command: one })));
+    node.accepted(node.items('accept')[0]!);
+    expect(node.told()).toHaveLength(999);
+    expect(change(node, 'add', 1, 'first')).toMatchObject({ type: 'done', value: 1 });
+  });
+
+  it('is unknown when 64 KiB of later results have replaced its own', () => {
+    const node = new ScriptedNode();
+    for (const client of 'xyz') change(node, 'set', client.repeat(40_000), client);
+    expect(change(node, 'set', '', 'y')).toMatchObject({ value: 'y'.repeat(40_000) });
+    expect(change(node, 'set', '', 'x')).toMatchObject({ type: 'unknown', reason: 'superseded' });
+  });
+
+  it('is remembered of only 100 clients when the value fills the message', () => {
+    const node = new ScriptedNode({ maxMessageBytes: 8000 });
+    for (let n = 0; n < 110; n++) change(node, 'add', 1, `c${n}`);
+    change(node, 'set', 'x'.repeat(8000), null);
+    expect(Object.keys(node.register('k')!.applied)).toHaveLength(101);
+    expect(node.register('k')!.replies).toEqual([]);
+  });
+
   it('is remembered of so many clients, of those that came last', () => {
     const node = new ScriptedNode({ maxClients: 2 });
     for (const client of ['c1', 'c2', 'c1', 'c3']) {

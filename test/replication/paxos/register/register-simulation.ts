@@ -168,7 +168,10 @@ class RegisterCluster implements SimulatedProtocol<
     const rejected = output.type === 'failed' && output.reason === 'rejected';
     if (output.type !== 'done' && !rejected) return this.#fail(call, output.type === 'unknown');
     const text = rejected ? output.cause : (output as { value: unknown }).value;
-    this.#recorder.ok(call.recorded, { text: call.asked > 1 ? undefined : (text as string | null), rejected });
+    this.#recorder.ok(call.recorded, {
+      text: call.asked > 1 && rejected ? undefined : (text as string | null),
+      rejected,
+    });
     this.#think(call.client);
   }
 
