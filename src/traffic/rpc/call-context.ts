@@ -4,6 +4,7 @@ import { isQuorateError, TimeoutError, type QuorateError } from '../../base/core
 import { warnOnce, type Report, type WarnOnce } from '../../base/core/report.js';
 import { isPromise } from '../../base/core/returned.js';
 import { after, onAbort } from '../../base/waiting/index.js';
+import { encodeMessage, type MethodCodecs } from './codecs.js';
 import type { StreamKind } from './contract.js';
 import { cancelled, isCallError } from './errors.js';
 import { parseMetadata, type AnswerMetadata, type Metadata } from './metadata.js';
@@ -58,6 +59,8 @@ export interface ArrivedCall {
   readonly answerMetadata?: AnswerMetadata;
   /** The error with which the protocol has ended the call. @internal */
   readonly endedWith?: QuorateError | undefined;
+  /** How the call is encoded, unless its transport encodes it. @internal */
+  readonly codecs?: MethodCodecs | undefined;
   /** Reserves memory for the answer. @internal */
   roomFor?(bytes: number): Promise<void> | undefined;
 }
@@ -126,6 +129,12 @@ export class ServedCall implements CallContext, Observable {
     this.#signals = signals;
     this.#report = report;
     this.warnOnce = warnOnce;
+  }
+
+  /** An output as its caller gets it. Protobuf sends only the declared fields, and reads them through getters too. */
+  asSent(output: unknown): unknown {
+    const { codecs } = this.#call;
+    return codecs?.path === undefined ? output : codecs.output.decode(encodeMessage(codecs, 'output', output));
   }
 
   /** Reports a failure that the caller cannot be told of. */

@@ -1,4 +1,5 @@
 import { isBytes } from '../../base/core/bytes.js';
+import { isDate } from '../../base/core/date.js';
 import { describeIssues, type SchemaResult } from '../../base/core/standard-schema.js';
 import { andThen, isUnchecked, NO_OUTPUT, validate, type AnySchema } from './contract.js';
 import { typeOf } from './json.js';
@@ -80,7 +81,8 @@ function readAll(value: unknown): void {
 }
 
 function withKeysOf(model: unknown, value: unknown): unknown {
-  if (Array.isArray(model) && Array.isArray(value)) return value.map((item, i) => withKeysOf(model[i], item));
+  if (Array.isArray(model) && Array.isArray(value))
+    return value.slice(0, model.length).map((item, i) => withKeysOf(model[i], item));
   if (!hasFields(model) || !hasFields(value)) return value;
   const keys = Object.keys(value).filter((key) => key in model);
   return Object.fromEntries(keys.map((key) => [key, withKeysOf(model[key], value[key])]));
@@ -89,7 +91,7 @@ function withKeysOf(model: unknown, value: unknown): unknown {
 /** Instances of classes are equal only if they are identical, since they may have private state. */
 function isEqual(a: unknown, b: unknown): boolean {
   if (Object.is(a, b)) return true;
-  if (a instanceof Date && b instanceof Date) return a.getTime() === b.getTime();
+  if (isDate(a) && isDate(b)) return Number(a) === Number(b);
   if (!isLiteral(a) || !isLiteral(b) || Array.isArray(a) !== Array.isArray(b)) return false;
   const keys = Object.keys(a);
   return keys.length === Object.keys(b).length && keys.every((key) => key in b && isEqual(a[key], b[key]));

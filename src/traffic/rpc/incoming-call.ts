@@ -45,7 +45,7 @@ export abstract class IncomingCall implements ArrivedCall, ServedStreams {
   protected readonly room: InputRoom;
   protected input: Messages | undefined;
   protected kind: StreamKind = 'none';
-  protected codecs!: MethodCodecs;
+  codecs!: MethodCodecs;
   /** The content type of the answer. */
   protected type = '';
   /** Whether the status was sent, or can no longer be. */

@@ -241,15 +241,18 @@ export class RpcServer implements AsyncDisposable {
     if (this.#state !== 'open') this.#told.get(endpoint)?.delete(caller.from);
     if (call.type === undefined && call.stream === undefined)
       return this.answerBy(endpoint.deliver, call.path, call.input, call);
-    const { deliver, input, streams } = warningTo(this.warnOnce, () => this.#open(call, endpoint));
-    if (streams === undefined) return this.answerBy(deliver, call.path, input, call);
+    const { deliver, input, streams, codecs } = warningTo(this.warnOnce, () => this.#open(call, endpoint));
+    if (streams === undefined) return this.answerBy(deliver, call.path, input, { ...call, codecs });
     return Promise.resolve()
-      .then(() => this.answerBy(deliver, call.path, input, { ...call, streams }))
+      .then(() => this.answerBy(deliver, call.path, input, { ...call, streams, codecs }))
       .finally(() => endpoint.streams.close(streams));
   }
 
   /** Decodes the input of a call on a transport, and opens its streams. */
-  #open(call: ParsedCall, endpoint: Endpoint): { deliver: Deliver; input: unknown; streams: Link | undefined } {
+  #open(
+    call: ParsedCall,
+    endpoint: Endpoint,
+  ): { deliver: Deliver; input: unknown; streams: Link | undefined; codecs?: MethodCodecs } {
     const accept = (codecs?: MethodCodecs): Link | undefined =>
       call.stream === undefined
         ? undefined
@@ -261,7 +264,7 @@ export class RpcServer implements AsyncDisposable {
       if (codecs === undefined) throw unsupported(call.type, all.keys());
       const deliver: Deliver = (output, ...more) =>
         endpoint.deliver(streamsOutput(stream) ? output : encodeOutput(codecs.output, output), ...more);
-      return { deliver, input: decodeValue(codecs.input, call.input), streams: accept(codecs) };
+      return { deliver, input: decodeValue(codecs.input, call.input), streams: accept(codecs), codecs };
     } catch (error) {
       this.recordRefusal(call.path, call, error);
       throw error;

@@ -1,3 +1,4 @@
+import protobuf from 'protobufjs';
 import { describe, expect, it, vi } from 'vitest';
 import { pause } from '../../../src/base/waiting/index.js';
 import { memoryStore } from '../../../src/entries/coordination.js';
@@ -9,6 +10,7 @@ import {
   idempotencyKeys,
   implement,
   method,
+  protobufService,
   type,
   type CallContext,
   type RpcServer,
@@ -145,4 +147,23 @@ describe('a stored key', () => {
     await time.clock.run(30_000);
     expect([done, charge.mock.calls.length]).toEqual([count, count]);
   });
+});
+
+it('a Protobuf retry gets the fields that the first call read through getters', async () => {
+  const { root } = protobuf.parse(
+    'syntax="proto3"; message M { int32 total = 1; } service S { rpc Go(M) returns (M); }',
+  );
+  const [time, service] = [new Scene(), protobufService(root, 'S')];
+  class Order {
+    readonly price = 250;
+    get total() {
+      return 2 * this.price;
+    }
+  }
+  const keys = idempotencyKeys({ clock: time.clock, store: memoryStore({ clock: time.clock }), owner: () => 'ann' });
+  await time.server('a', implement(service, { go: () => new Order() }), { middleware: [keys] });
+  const client = (await time.client(['a'])).service(service);
+  const call = () => client['go']!({}, { metadata: { 'idempotency-key': 'k' } });
+  const [retried] = await Promise.all([Promise.resolve(call()).then(call), time.clock.run(2000)]);
+  expect(retried).toEqual({ total: 500 });
 });

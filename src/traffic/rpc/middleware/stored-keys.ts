@@ -147,7 +147,7 @@ export class StoredKeys {
     try {
       const output = await run();
       bytes = this.#encode(record, () =>
-        streamsOutput(context.stream) ? storedError(notKept(FOR_STREAM)) : storedOutput(output),
+        streamsOutput(context.stream) ? storedError(notKept(FOR_STREAM)) : storedOutput(context.asSent(output)),
       );
       return output;
     } catch (error) {
