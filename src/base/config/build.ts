@@ -61,10 +61,22 @@ function checkTypo(path: Path, read: unknown, value: unknown, warn: Refuse): voi
   const parent = path.slice(0, -1);
   const settings = valueAt(value, parent);
   if (!isGroup(settings) || valueAt(value, path) !== undefined) return;
-  const plain = (name: unknown): string => String(name).toLowerCase().replace(/[-_]/g, '');
-  const unset = Object.keys(settings).filter((name) => valueAt(read, [...parent, name]) === undefined);
+  const plain = (name: unknown): string => String(name).toLowerCase().replace(/[-_.]/g, '');
+  const unset = pathsIn(settings)
+    .filter((inner) => valueAt(read, [...parent, ...inner]) === undefined)
+    .map((inner) => inner.join('.'));
   const meant = unset.find((name) => name.length > 2 && isWithin(plain(path.at(-1)), plain(name), 1));
-  if (meant !== undefined) warn(path, `is not a setting, and is ignored; did you mean ${meant}?`);
+  if (meant === undefined) return;
+  const hint = meant.includes('.') ? ' In a variable, __ separates nested names' : '';
+  warn(path, `is not a setting, and is ignored; did you mean ${meant}?${hint}`);
+}
+
+/** The paths of all settings and groups, to a depth that ends the search in a value that contains itself. */
+function pathsIn(group: unknown, depth = 5): Path[] {
+  if (!isGroup(group) || depth === 0) return [];
+  return Object.entries(group).flatMap(([name, part]) =>
+    [[], ...pathsIn(part, depth - 1)].map((rest) => [name, ...rest]),
+  );
 }
 
 /** What a schema says of the settings, with the names that are known so far. */

@@ -125,6 +125,9 @@ export class References {
         continue;
       }
       const end = endOf(text, at);
+      // A generated password in an environment variable may contain `${` by chance.
+      if (end < 0 && this.#isInEnvironment)
+        return { value: result + text.slice(start), weight: text.length + result.length };
       if (end < 0) return this.#mistake(path, 'has a reference without a closing }; write $${ for the text ${');
       if (this.#steps === MAX_STEPS) return this.#mistake(path, `has a chain of over ${MAX_STEPS} references`);
       this.#steps++;
@@ -137,6 +140,11 @@ export class References {
       at = end + 1;
     }
     return { value: result + text.slice(at), weight: text.length + result.length };
+  }
+
+  get #isInEnvironment(): boolean {
+    const layer = this.#open.at(-1)?.layer;
+    return layer?.variableOf !== undefined && layer.definitions === undefined;
   }
 
   /** What a reference stands for. */

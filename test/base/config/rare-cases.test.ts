@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { z } from 'zod';
 import { defaults, openConfig, type ConfigValues } from '../../../src/entries/config.js';
-import { file, flags } from '../../../src/entries/config/node.js';
+import { environment, file, flags } from '../../../src/entries/config/node.js';
 import { ChangingSource } from './changing-source.js';
 
 const anything = z.record(z.string(), z.unknown());
@@ -46,4 +46,20 @@ it('a flag that is given three times has all three values', async () => {
 it('an optional file that is there and broken is refused', async () => {
   const sources = [file(new URL(import.meta.url), { optional: true, format: 'json' })]; // this test is no JSON
   await expect(openConfig({ schema: anything, sources })).rejects.toMatchObject({ code: 'invalid-config' });
+});
+
+it('an unclosed reference in an environment variable is literal', async () => {
+  const sources = [environment({ prefix: 'SHOP_', variables: { SHOP_PASSWORD: 'a${b' } })];
+  await using config = await openConfig({ schema: anything, sources });
+  expect(config.value.password).toBe('a${b');
+});
+
+it('a variable with one _ between nested names gets a warning', async () => {
+  const logged: string[] = [];
+  await using _ = await openConfig({
+    schema: z.object({ database: z.object({ host: z.string() }).default({ host: 'local' }) }),
+    sources: [environment({ prefix: 'SHOP_', variables: { SHOP_DATABASE_HOST: 'db' } })],
+    log: (_level, message) => logged.push(message),
+  });
+  expect(logged).toEqual([expect.stringContaining('did you mean database.host?')]);
 });

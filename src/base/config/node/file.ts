@@ -173,7 +173,11 @@ export class FileWatch {
   /** Finds the folders again. To be called before each reading, so that no change is missed between the two. */
   async renew(): Promise<void> {
     // A folder that was made while others were opened has not been told of: so it looks again until there is none.
-    for (let i = 0; i < MAX_LINKS && !this.#isClosed; i++) if (!this.#follow(await foldersOf(this.#path))) return;
+    for (let i = 0; i < MAX_LINKS && !this.#isClosed; i++) {
+      const folders = await foldersOf(this.#path);
+      if (i === 0) this.#unwatch(); // a new folder may have the inode number of a deleted one, whose watcher is dead
+      if (!this.#follow(folders)) return;
+    }
   }
 
   /** Watches these folders and no others; returns whether there were new ones. */
@@ -188,7 +192,7 @@ export class FileWatch {
     return opened.length > 0;
   }
 
-  /** Returns whether it could. */
+  /** Returns whether to look again: the folder is watched now, or has just been deleted. */
   #open(key: string, folder: string): boolean {
     try {
       const watcher = watchFolder(folder, { persistent: false }, () => this.#listener.changed());
@@ -200,6 +204,7 @@ export class FileWatch {
       });
       return true;
     } catch (error) {
+      if ((error as NodeJS.ErrnoException).code === 'ENOENT') return true;
       this.#listener.failed(error); // the system has a limit on watches
       return false;
     }
@@ -207,6 +212,10 @@ export class FileWatch {
 
   close(): void {
     this.#isClosed = true;
+    this.#unwatch();
+  }
+
+  #unwatch(): void {
     for (const watcher of this.#watchers.values()) watcher.close();
     this.#watchers.clear();
   }

@@ -115,6 +115,16 @@ describe('a change of a watched file is noticed', () => {
     await until(3);
   });
 
+  it('when its folder is deleted and made again at once', async () => {
+    const until = await follow(at('etc', 'a.json'));
+    for (const port of [1, 2, 3, 4, 5]) {
+      rmSync(at('etc'), { recursive: true, force: true });
+      mkdirSync(at('etc'));
+      write(at('etc', 'a.json'), port);
+      await until(port);
+    }
+  });
+
   it('when its folder is made later, and replaced', async () => {
     const until = await follow(at('x', 'y', 'a.json'));
     for (const port of [1, 2]) {
