@@ -2,7 +2,8 @@ import { isTemporary } from '../../../base/core/error-meaning.js';
 import { ClosedError, InvalidOptionError, MalformedError, QuorateError } from '../../../base/core/errors.js';
 import { checkNumber, checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.js';
 import { isCount } from '../../../base/core/parsing.js';
-import type { Report, ReportOptions } from '../../../base/core/report.js';
+import { warnerOf, type Report, type ReportOptions } from '../../../base/core/report.js';
+import { unlessThrown } from '../../../base/core/returned.js';
 import { linkAbort, waitAtMost, whileHeld } from '../../../base/waiting/index.js';
 import { unlessRefused } from '../../../io/client/errors.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
@@ -38,11 +39,12 @@ export interface SettingsCache {
  * outages of watches. If neither is set, these failures are reported like the store's own errors.
  */
 export interface SettingsOptions<Value> extends ReportOptions {
-  /** The value to use until settings are first set. */
+  /** The value to use until settings are first set. It is not merged into stored settings: put defaults in `check`. */
   readonly initial: Value;
   /**
    * Validates settings: returns them if they are valid, and throws otherwise. Runs before settings are stored and when
-   * they are received. You can pass a schema's `parse` function.
+   * they are received. You can pass a schema's `parse` function. If it converts values, such as seconds to milliseconds,
+   * `initial` and `set` take the unconverted form.
    *
    * @defaultValue none: any value is accepted
    */
@@ -82,6 +84,8 @@ export class Settings<Value> {
   readonly #prefix: string;
   readonly #key: string;
   readonly #first: SettingsVersion<Value>;
+  readonly #initial: Value;
+  readonly #hasCheck: boolean;
   readonly #check: (value: unknown) => Value;
   readonly #historyLimit: number;
   readonly #cacheAfterMs: number;
@@ -98,6 +102,8 @@ export class Settings<Value> {
     this.#owner = { what: `the settings ${name}`, log: options.log ?? logOf(store) };
     this.#prefix = `settings/${checkName(name)}/`;
     this.#key = `${this.#prefix}current`;
+    this.#initial = options.initial;
+    this.#hasCheck = options.check !== undefined;
     this.#check = options.check ?? ((value) => value as Value);
     this.#first = { version: 0, value: this.#check(options.initial), changedAt: 0, note: '' };
     this.#historyLimit = checkNumber('historyLimit', historyLimit, { min: 0, max: 1000 });
@@ -135,8 +141,17 @@ export class Settings<Value> {
   #take(text: string): SettingsVersion<Value> {
     const { value, ...version } = parseVersion({ key: this.#key, text });
     const taken = { ...version, value: this.#check(value) };
+    if (!this.#hasCheck) this.#warnOfMissing(value);
     this.#lastSeen.save(text);
     return taken;
+  }
+
+  /** Filling in the fields would bring back those that a program has deleted on purpose. */
+  #warnOfMissing(value: unknown): void {
+    const fields = missingFields(this.#initial, value).join(', ');
+    if (fields === '') return;
+    const message = `${this.#owner.what} are stored without ${fields}, which initial has; pass a check that supplies defaults`;
+    warnerOf(this.#owner)(message, 'invalid-option', () => message);
   }
 
   async #fromCache(): Promise<SettingsVersion<Value> | null> {
@@ -158,9 +173,20 @@ export class Settings<Value> {
   async set(value: Value, options: SetOptions = {}): Promise<SettingsVersion<Value>> {
     const { signal, note = '' } = checkOptionKeys('set', checkOptions('options', options), SET_KEYS, this.#owner);
     if (typeof note !== 'string') throw new InvalidOptionError('note', note, 'a string');
+    const input = unlessThrown(() => JSON.stringify(value)); // before `check`, which may change it in place
     const checked = this.#check(value);
-    toJson('value', checked, this.#owner);
-    return whileHeld(this.#store.clock, this.#set(checked, options, { signal }));
+    const stored = this.#toStore(input, checked);
+    toJson('value', stored, this.#owner);
+    return { ...(await whileHeld(this.#store.clock, this.#set(stored, options, { signal }))), value: checked };
+  }
+
+  /** Readers call `check` too. So its result is stored only if a second call leaves it unchanged, and otherwise its input. */
+  #toStore(input: string | undefined, checked: Value): Value {
+    const output = unlessThrown(() => JSON.stringify(checked));
+    if (input === undefined || output === undefined || input === output) return checked;
+    const read = (text: string): string | undefined =>
+      unlessThrown(() => JSON.stringify(this.#check(JSON.parse(text))));
+    return read(output) === output || read(input) === undefined ? checked : (JSON.parse(input) as Value);
   }
 
   async #set(value: Value, { ifVersion, note = '' }: SetOptions, call: CallOptions): Promise<SettingsVersion<Value>> {
@@ -216,7 +242,7 @@ export class Settings<Value> {
   async rollback(version: number, options: SetOptions = {}): Promise<SettingsVersion<Value>> {
     checkNumber('version', version, { min: 0 });
     const { signal } = checkOptionKeys('rollback', checkOptions('options', options), SET_KEYS, this.#owner);
-    const value = version === 0 ? this.#first.value : await this.#former(version, { signal });
+    const value = version === 0 ? this.#initial : await this.#former(version, { signal });
     return this.set(value, { note: `rollback to version ${version}`, ...pickOptions(options, SET_KEYS) });
   }
 
@@ -275,6 +301,19 @@ export class Settings<Value> {
       return null;
     }
   }
+}
+
+/** The paths of the fields that `initial` has and `value` lacks. */
+function missingFields(initial: unknown, value: unknown): string[] {
+  if (!hasFields(initial) || !hasFields(value)) return [];
+  return Object.entries(initial).flatMap(([name, field]) => {
+    if (field !== undefined && value[name] === undefined) return name;
+    return missingFields(field, value[name]).map((path) => `${name}.${path}`);
+  });
+}
+
+function hasFields(value: unknown): value is Record<string, unknown> {
+  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
 /** What stands in the store. @throws MalformedError */

@@ -300,3 +300,24 @@ it('a watch of settings reports a cache that cannot be read, and waits for the s
   expect((await owners.settled(first)).value).toMatchObject({ version: 0 });
   expect(onError.mock.calls[0]![0]).toBe(damage);
 });
+
+it.each([(limit: number) => limit * 1000, String])(
+  'a check that converts settings applies once: %#',
+  async (convert) => {
+    const converting = (value: unknown) => ({ limit: convert(check(value).limit) });
+    const settings = new Settings(new Owners().open(), 'shop', { initial, check: converting });
+    const seen = [await settings.set({ limit: 5 }), await settings.get()];
+    for (const version of [0, 1]) seen.push(await settings.rollback(version), await settings.get());
+    expect(seen.map(({ value }) => value.limit)).toEqual([5, 5, 1, 1, 5, 5].map((limit) => convert(limit)));
+  },
+);
+
+it('settings without a check warn once of fields that only initial has', async () => {
+  const [store, log] = [new Owners().open(), vi.fn()];
+  await new Settings(store, 'shop', { initial: {} }).set({ fees: {}, tags: [] });
+  const settings = new Settings(store, 'shop', { initial: { limit: 1, fees: { post: 5 }, tags: ['a'] }, log });
+  await Promise.all([settings.get(), settings.get()]);
+  expect(log.mock.calls).toEqual([
+    ['warn', expect.stringContaining('without limit, fees.post, which'), expect.anything()],
+  ]);
+});
