@@ -59,14 +59,25 @@ export async function withLockOptions<Result>(
   const signal = checkSignal(options.signal);
   if (timeoutMs === Infinity) return wait(signal);
   checkNumber('timeoutMs', timeoutMs, { min: 0, integer: false });
-  if (timeoutMs > 0 || take === undefined)
-    return withLimit({ clock, timeoutMs, signal, what, outcome: 'failed', awaitsAction: true }, wait);
+  const limit = { clock, timeoutMs, signal, what, outcome: 'failed', awaitsAction: true } as const;
+  if (take === undefined) return withLimit(limit, wait);
+  if (timeoutMs > 0) return withLimit(limit, wait).catch((error: unknown) => throwAsBusy(what, error));
   const taken = await take(signal).catch((cause: unknown) => {
     const isAway = signal?.aborted !== true && (isTemporary(cause) || isQuorateError(cause, 'session-lost'));
     throw isAway ? new TimeoutError(what, 0, { outcome: 'failed', cause }) : cause;
   });
-  if (taken === null) throw new TimeoutError(what, 0, { outcome: 'failed' });
+  if (taken === null) throwAsBusy(what, new TimeoutError(what, 0, { outcome: 'failed' }));
   return taken;
+}
+
+/** Rewords the timeout of a lock: "no answer" sounds like an outage, although the store has given no error. */
+function throwAsBusy(what: string, error: unknown): never {
+  if (error instanceof TimeoutError && error.cause === undefined) {
+    const reword = (text = ''): string => text.replace(`${what} had no answer`, () => `${what} was not acquired`);
+    error.stack = reword(error.stack);
+    error.message = reword(error.message);
+  }
+  throw error;
 }
 
 /** `retryTemporary` with the clock and the pauses of a store. */

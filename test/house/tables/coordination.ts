@@ -208,6 +208,10 @@ export default {
       Election: {
         make: (more, scene) => new c.Election(inMemory(scene), 'a', more),
         waits: {
+          run: behindGrant(
+            (store) => new c.Election(store, 'a').campaign(),
+            (store, options) => new c.Election(store, 'a').run(() => {}, options),
+          ),
           campaign: behindGrant(
             (store) => new c.Election(store, 'a').campaign(),
             (store, options) => new c.Election(store, 'a').campaign(options),

@@ -1,14 +1,20 @@
-import { ClosedError } from '../../../base/core/errors.js';
+import { isTemporary } from '../../../base/core/error-meaning.js';
+import { ClosedError, isQuorateError } from '../../../base/core/errors.js';
+import { checkFunction } from '../../../base/core/options.js';
+import { causesOf } from '../../../base/core/reason.js';
 import type { Report } from '../../../base/core/report.js';
-import { withAnySignal } from '../../../base/waiting/index.js';
+import { onAbort, pause, pauseInBackground, withAnySignal } from '../../../base/waiting/index.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import { reporterOf, WATCH_FAILED } from '../background.js';
 import { checkName } from '../checks.js';
 import type { CoordinationStore, WatchOptions } from '../store.js';
 import { retryWatch, signalOf, type LockOptions } from '../waits.js';
-import type { Grant } from './grant.js';
+import { runInStore, type Grant, type Place } from './grant.js';
 import { QueueLock } from './queue-lock.js';
 import { checkOwnerOptions, Queue, type Holder, type OwnerOptions } from './queue.js';
+
+/** The pause of `run` between two terms, in milliseconds, so that work that always throws does not spin. */
+const BETWEEN_TERMS_MS = 1000;
 
 /**
  * Elects one leader among processes. When the leader resigns, dies or is cut off, the next candidate takes over. A
@@ -21,6 +27,9 @@ export class Election {
   readonly #queue: Queue;
   readonly #lock: QueueLock;
   readonly #report: Report;
+  readonly #reportWork: Report;
+  /** The current campaign and term of `run`. */
+  #term: Promise<void> | null = null;
   #resignation = new AbortController();
   #leadership: Grant | null = null;
 
@@ -33,11 +42,60 @@ export class Election {
     this.#queue = new Queue(store, `elections/${checkName(name)}/`, checkOwnerOptions('Election', options));
     this.#lock = new QueueLock(this.#queue, { abortsOnRelease: true });
     this.#report = reporterOf(store, options ?? {}, WATCH_FAILED);
+    this.#reportWork = reporterOf(store, options ?? {}, 'the work of a leader failed');
+  }
+
+  /**
+   * Calls `work` each time this process becomes the leader, and campaigns again a second after each term. Waits through
+   * outages of the store, even if it has never answered.
+   *
+   * `work` must return soon after the signal of its grant aborts: the leadership is released only then. If `work`
+   * returns earlier, this process still leads. If it throws, the error is reported and the next candidate takes over.
+   *
+   * @returns a promise that resolves when the store or its app has closed, and the work has stopped
+   * @throws the signal's reason if the signal aborts, but only after the work has stopped and the leadership is
+   * released; QuorateError for a failure that waiting cannot fix, such as a wrong password
+   */
+  async run(work: (grant: Grant) => unknown, options?: CallOptions): Promise<void> {
+    checkFunction('work', work);
+    const given = signalOf('run', options, this.#queue.logging);
+    for (;;) {
+      const { signal: resigned } = this.#resignation;
+      try {
+        await (this.#term = withAnySignal([given, resigned], (signal) => this.#serveTerm(work, signal)));
+      } catch (error) {
+        given?.throwIfAborted();
+        if (isTemporary(error)) this.#queue.report(error);
+        else if (!isQuorateError(error, 'closed')) throw error;
+        else if (!resigned.aborted) return;
+      }
+      await pause(this.#queue.store.clock, BETWEEN_TERMS_MS, given);
+    }
+  }
+
+  /** Campaigns, does the work, and releases the leadership when that has stopped. */
+  async #serveTerm(work: (grant: Grant) => unknown, stop: AbortSignal): Promise<void> {
+    const { store } = this.#queue;
+    const place = (await this.#lock.lock({ signal: stop })) as Place;
+    const { signal } = place;
+    await runInStore(store, place, async () => {
+      if (stop.aborted || signal.aborted) return;
+      const unwatch = onAbort(stop, () => place.interrupt(stop.reason as Error));
+      try {
+        await work(place);
+        await pauseInBackground(store.clock, Infinity, signal);
+      } catch (error) {
+        const isStop = signal.aborted && [error, ...causesOf(error)].includes(signal.reason);
+        if (!isStop) this.#reportWork(error);
+      } finally {
+        unwatch();
+      }
+    });
   }
 
   /**
    * Waits until this process is the leader, even through outages of the store. The process leads until the grant's
-   * signal aborts.
+   * signal aborts, and is then no longer a candidate: use {@link run} to remain one.
    *
    * @throws TimeoutError with outcome `failed` after `timeoutMs`; ClosedError after `resign`
    * @throws QuorateError for a failure that waiting cannot fix: the password is wrong, the store is full, or the store
@@ -55,12 +113,14 @@ export class Election {
 
   /**
    * Gives up the leadership, or cancels a running campaign. The grant's signal aborts at once. Resolves once another
-   * process can lead.
+   * process can lead. `run` campaigns again afterwards. Do not await this call inside the work of `run`: it waits for
+   * that work to stop.
    */
   async resign(): Promise<void> {
     this.#resignation.abort(new ClosedError('the campaign'));
     this.#resignation = new AbortController();
     await this.#leadership?.release();
+    await this.#term?.catch(() => {}); // `run` handles the error
   }
 
   /**

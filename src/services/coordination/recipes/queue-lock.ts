@@ -1,3 +1,5 @@
+import { warnerOf } from '../../../base/core/report.js';
+import { after } from '../../../base/waiting/index.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import type { Entry } from '../entry.js';
 import type { CoordinationStore } from '../store.js';
@@ -5,6 +7,13 @@ import { retryCall, signalOf, withLockOptions, type LockOptions } from '../waits
 import { runInStore, type Grant } from './grant.js';
 import { findPlace } from './queue-place.js';
 import type { PlaceKind, Queue, Turn } from './queue.js';
+import { holdingsOf } from './shared-session.js';
+
+/** The group of the readers of a `ReadWriteLock`. */
+export const READERS = 'readers/';
+
+/** After how long a wait behind a read lock of the same process gets a warning, in milliseconds. */
+const OWN_READER_MS = 60_000;
 
 /** How a {@link QueueLock} uses its queue. */
 export interface QueueLockOptions extends PlaceKind {
@@ -14,7 +23,7 @@ export interface QueueLockOptions extends PlaceKind {
 
 /**
  * A lock with a queue of waiters. A waiter holds the lock when no conflicting waiter is ahead of it. Each waiter
- * watches a single key, so a release wakes one process.
+ * watches a single key, so a release wakes one process. Up to 100,000 calls of one process can wait; processes take turns.
  *
  * @hideconstructor
  */
@@ -56,7 +65,10 @@ export class QueueLock {
     );
   }
 
-  /** Takes the lock if it is free; otherwise resolves with `null`. Throws if the store is unavailable. */
+  /**
+   * Takes the lock if it is free; otherwise resolves with `null`. Throws if the store is unavailable, and retries only
+   * after a lost answer.
+   */
   async tryLock(options?: CallOptions): Promise<Grant | null> {
     const take = async (turn: Turn): Promise<Grant | null> => {
       if ((await this.#rivalBefore(turn)) === null) return turn.place;
@@ -80,11 +92,27 @@ export class QueueLock {
     const look = (): Promise<Entry | null> => store.previous(this.#rivals, place.token, { signal });
     const first = await retryCall(store, signal, () => this.#rivalBefore(turn));
     for (let rival = first; rival !== null; rival = await retryCall(store, signal, look)) {
-      await store.untilGone(rival.key, { signal });
+      const cancel = after(store.clock, OWN_READER_MS, () => void this.#warnOfOwnReader(turn));
+      try {
+        await store.untilGone(rival.key, { signal });
+      } finally {
+        cancel();
+      }
     }
     if (first !== null) await findPlace(store, place.key, signal); // the engine may have ended the session meanwhile
     place.requireHeld();
     return place;
+  }
+
+  /** Unlike other nested locks, a nested read lock passes tests: it hangs only when a writer asks in between. */
+  async #warnOfOwnReader({ session, place, signal }: Turn): Promise<void> {
+    const keys = Array.from(holdingsOf(session) ?? [], ({ key }) => key);
+    const readers = keys.filter((key) => key !== place.key && key.startsWith(this.prefix + READERS));
+    if (readers.length === 0) return;
+    const holder = await this.#queue.first(signal).catch(() => null); // the session reports outages
+    if (holder === null || !readers.includes(holder.key)) return;
+    const what = `a call has waited ${OWN_READER_MS} ms for ${this.prefix}, which this process holds for reading`;
+    warnerOf(this.#queue.logging)(what, 'timeout', () => `${what}; locks are not reentrant, so look for a nested call`);
   }
 
   /** The last one that must go before it is the turn of a place. */

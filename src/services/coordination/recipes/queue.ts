@@ -20,7 +20,7 @@ import { awaitSession, sharedSession, uniqueName } from './shared-session.js';
 export interface OwnerOptions extends ReportOptions {
   /**
    * How long the lock stays held after its owner stops responding, in milliseconds. Others wait this long after a
-   * crash.
+   * crash. Locks with the same store and `ttlMs` share one session: they are renewed and lost together.
    *
    * @defaultValue 15,000: longer than usual process pauses, and still an acceptable wait
    */
@@ -50,6 +50,8 @@ export interface Holder extends Guard {
 /** A place that was just taken. */
 export interface Turn {
   readonly place: QueuePlace;
+  /** The session that keeps the place. */
+  readonly session: Session;
   /** The entry that was the last one before; `null` for none. */
   readonly previous: Entry | null;
   /** Aborts when the wait is given up, or the place is lost. */
@@ -135,7 +137,7 @@ export class Queue {
     const options = { store, report, prefix, name, owner, isShared, abortsOnRelease, session, waits, line };
     const { place, previous } = await takePlace(options, signal);
     try {
-      return await action({ place, previous, signal });
+      return await action({ place, session, previous, signal });
     } catch (error) {
       void place.release();
       throw error;

@@ -1,14 +1,15 @@
 import { checkName } from '../checks.js';
 import type { CoordinationStore } from '../store.js';
-import { QueueLock } from './queue-lock.js';
+import { QueueLock, READERS } from './queue-lock.js';
 import { checkOwnerOptions, Queue, type OwnerOptions } from './queue.js';
 
-const READERS = 'readers/';
 const WRITERS = 'writers/';
 
 /**
  * A lock that many readers hold together, or one writer alone. Waiters get it in the order in which they asked, so
  * later readers cannot starve a writer. When a writer releases it, all readers next in line are woken at once.
+ *
+ * It is not reentrant: a nested read waits forever once a writer has asked in between.
  *
  * A `Mutex` costs less, so prefer it unless reads take a long time.
  */

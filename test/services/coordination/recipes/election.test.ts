@@ -124,3 +124,37 @@ it('an observer sees a leader that was elected before its watch began', async ()
   await candidate(owners, 'a').campaign();
   expect((await owners.settled(leaders.next())).value).toMatchObject({ owner: 'a' });
 });
+
+describe('run of an election', () => {
+  it.each(['resign', 'abort'])('hands over after %s only when the work has stopped', async (how) => {
+    const [owners, stop] = [new Owners(), new AbortController()];
+    const a = candidate(owners, 'a');
+    const leaders = observed(a);
+    await owners.clock.run(1);
+    const work = () => new Promise<void>((resolve) => void owners.clock.after(500, resolve));
+    const ended = a.run(work, { signal: stop.signal }).catch((error: unknown) => error);
+    await owners.clock.run(1);
+    const next = candidate(owners, 'b').campaign();
+    void (how === 'resign' ? a.resign() : stop.abort());
+    await owners.clock.run(400);
+    expect(leaders).toEqual([null, 'a']);
+    await owners.clock.run(2000);
+    await (await next).release();
+    await owners.clock.run(2000);
+    expect(leaders).toEqual([null, 'a', 'b', how === 'resign' ? 'a' : null]);
+    stop.abort();
+    expect(await owners.settled(ended)).toBe(stop.signal.reason);
+  });
+
+  it('reports work that throws, leads again, and ends with its store', async () => {
+    const [owners, errors] = [new Owners(), [] as unknown[]];
+    const store = owners.open();
+    let terms = 0;
+    const running = new Election(store, 'a', { onError: (error) => errors.push(error) }).run(() => {
+      if (++terms < 3) throw new Error('bug');
+    });
+    await owners.clock.run(60_000);
+    await owners.settled(Promise.all([store.close(), running]));
+    expect([terms, errors.length]).toEqual([3, 2]);
+  });
+});

@@ -50,3 +50,26 @@ describe('a read-write lock', () => {
     expect(() => fence.check(second)).toThrow(expect.objectContaining({ code: 'stale-token' }));
   });
 });
+
+it.each([
+  [true, 1],
+  [false, 0],
+])('a long wait warns only behind a reader of the same process: %s', async (isOwn, count) => {
+  const [owners, logged] = [new Owners(), [] as string[]];
+  const lock = new ReadWriteLock(owners.open(), 'page', { log: (_, message) => logged.push(message) });
+  await (isOwn ? lock : open(owners)).read.lock();
+  for (const next of [open(owners).write, lock.read, lock.read]) {
+    void next.lock();
+    await owners.clock.run(10);
+  }
+  await owners.clock.run(200_000);
+  expect(logged).toHaveLength(count);
+});
+
+it.each([0, 200])('a busy lock does not sound like an outage after %i ms', async (timeoutMs) => {
+  const owners = new Owners();
+  await open(owners).write.lock();
+  expect(String(await owners.rejection(open(owners).read.lock({ timeoutMs })))).toContain(
+    `was not acquired within ${timeoutMs} ms`,
+  );
+});
