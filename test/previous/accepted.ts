@@ -15,6 +15,15 @@ export interface Accepted {
 /** A failure that fits none of the reasons is a break: fix the source. */
 export const ACCEPTED: readonly Accepted[] = [
   {
+    reason: 'internal or wording',
+    change: "A fleet's record keeps the URLs of ten earlier versions.",
+    tests: {
+      'tools/supervisor/fleet.test.ts': [
+        'a deploy with a URL makes each host of the plan download once, and a late host before it starts the version',
+      ],
+    },
+  },
+  {
     reason: 'accepts more',
     change: 'RPC calls do not wait for predicted sizes, and a reader may pause for a minute.',
     tests: {

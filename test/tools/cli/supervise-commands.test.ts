@@ -231,3 +231,9 @@ describe('quorate supervise', () => {
     expect(stopPrograms).toHaveBeenCalledTimes(stops);
   });
 });
+
+it('a cwd that only a version has stays relative', async () => {
+  const { folder, path } = configWith({ versions: 'releases', programs: { a: { cwd: 'api' } } });
+  mkdirSync(join(folder, 'releases/1/api'), { recursive: true });
+  expect((await readConfig(path, () => {})).options.programs).toEqual({ a: { cwd: 'api' } });
+});

@@ -111,3 +111,10 @@ it('reports no success while the folder of a version is not durable', async () =
   onTestFinished(() => sync.mockRestore());
   for (let i = 0; i < 2; i++) await expect(agent.fetch('2', source)).rejects.toThrow('EIO');
 });
+
+it('retries a download after status 503', async () => {
+  const { agent, versions, serve, source } = await open();
+  serve.mockImplementationOnce((response) => response.writeHead(503).end());
+  await agent.fetch('2', source);
+  expect(readdirSync(versions)).toEqual(['2']);
+});

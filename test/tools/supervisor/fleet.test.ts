@@ -191,13 +191,27 @@ describe('a deploy with a URL', () => {
     for (const version of ['2', '3', '4']) await scene.deploy(version, source);
     expect(hosts.map(({ fetch }) => fetch.mock.calls.length)).toEqual([3, 3, 0]);
     const stored = await scene.settled(scene.store.get('fleets/shop/versions'));
-    expect(JSON.parse(stored!.text)).toMatchObject({ sources: [{ version: '3' }, { version: '4' }] });
+    expect(JSON.parse(stored!.text)).toMatchObject({ sources: [{ version: '2' }, { version: '3' }, { version: '4' }] });
     await scene.plan('a', 'b', 'c');
     const { fetch, setPrograms } = scene.join('c');
     fetch.mockRejectedValueOnce(new Error('cut'));
     await scene.clock.run(5000);
     expect([scene.running['c'], fetch.mock.calls.map(([version]) => version)]).toEqual([{ web: '4' }, ['4', '4']]);
     expect(setPrograms).toHaveBeenCalledAfter(fetch);
+  });
+
+  it('is not rolled back for a new host that downloads slowly', async () => {
+    const scene = new Scene({ rollout: { readyMs: 2000 } });
+    scene.join('a');
+    await scene.plan('a');
+    await scene.deploy('2', source);
+    scene.join('b').fetch.mockImplementation(() => new Promise(() => {}));
+    await scene.plan('a', 'b');
+    await scene.clock.run(70_000);
+    expect((await scene.settled(scene.fleet.status())).rollout).toMatchObject({
+      phase: 'forward',
+      from: { 'b/web': '1' },
+    });
   });
 
   it('waits for a slow host, begins no upgrade if that fails, and ends the other downloads', async () => {
@@ -225,4 +239,29 @@ describe('a deploy with a URL', () => {
     await scene.settled(scene.store.put('fleets/shop/hosts/a', '{"programs":[],"controls":null}'));
     expect(await refusal()).toMatchObject({ code: 'no-such-version' });
   });
+});
+
+it('a deploy replaces an upgrade that is only watched, and rolls back to it', async () => {
+  const scene = new Scene({ rollout: {} });
+  scene.join('a');
+  await scene.plan('a');
+  for (const version of ['2', '3']) await scene.deploy(version);
+  await scene.settled(scene.fleet.abort());
+  scene.join('b');
+  await scene.plan('a', 'b');
+  expect(scene.running).toEqual({ a: { web: '2' }, b: { web: '2' } });
+});
+
+it.each([
+  [true, '2'],
+  [false, '1'],
+])('with one of three hosts down and stateless: %s, a deploy ends at %s', async (stateless, web) => {
+  const scene = new Scene();
+  for (const host of ['a', 'b']) scene.join(host);
+  await scene.settled(
+    scene.fleet.set({ programs: { web: { command: ['web'], hosts: [...'abc'], stateless } }, version: '1' }),
+  );
+  await scene.clock.run(1000);
+  await scene.deploy('2');
+  expect(scene.running).toEqual({ a: { web }, b: { web } });
 });

@@ -131,3 +131,19 @@ it('a program is not ready before it has a process, and ends even if its folder 
   rmSync(program.run!.directory, { recursive: true });
   expect(await program.ended()).toMatchObject({ code: 3 });
 });
+
+it.each([
+  ['api', '/releases/7/api'],
+  ['.', '.'],
+])('the cwd %s is %s', (cwd, expected) => {
+  expect(started({ cwd }).start.mock.lastCall![0].cwd).toBe(expected);
+});
+
+it.each([
+  [{ cwd: '/releases/7' }, true],
+  [{ command: ['node', '/releases/7/main.js'] }, true],
+  [{ cwd: '/releases/7-data' }, false],
+  [{ cwd: 'api' }, false],
+])('%j leads into the former version: %s', (options, isStale) => {
+  expect(started(options).program.stalePath('8', '/releases') !== null).toBe(isStale);
+});

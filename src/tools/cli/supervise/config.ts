@@ -1,3 +1,4 @@
+import { existsSync, readdirSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { parseJson } from '../../../base/config/node/json.js';
 import { LineError } from '../../../base/config/node/lines.js';
@@ -72,22 +73,31 @@ export async function readConfig(path: string, warn: Warn): Promise<Configuratio
   const options = {
     ...others,
     directory: typeof directory === 'string' ? resolve(folder, directory) : directory,
-    ...(programs !== undefined && { programs: programsIn(programs, versions === undefined ? folder : null, folder) }),
+    ...(programs !== undefined && { programs: programsIn(programs, folder, versions) }),
     ...(versions !== undefined && { versions: typeof versions === 'string' ? resolve(folder, versions) : versions }),
     ...(gate !== undefined && { gate: commandGate(gate, folder) }),
   };
   return { options, fleet: fleet === null ? null : checkFleet(fleet) };
 }
 
-/** @param home - where programs run that do not say it; `null`: in the folder of their version */
+/** Resolves each `cwd` from the folder of the configuration, unless only versions have it. */
 function programsIn(
   programs: Readonly<Record<string, ProgramOptions>>,
-  home: string | null,
   folder: string,
+  versions: string | undefined,
 ): Readonly<Record<string, ProgramOptions>> {
+  const home = versions === undefined ? folder : null;
+  const root = typeof versions === 'string' ? resolve(folder, versions) : '';
+  const isInVersion = (cwd: string): boolean =>
+    !existsSync(resolve(folder, cwd)) &&
+    existsSync(root) &&
+    readdirSync(root).some((version) => existsSync(resolve(root, version, cwd)));
   const placed = programsOf(programs).map(([name, program]): [string, ProgramOptions] => {
     if (!isObject(program)) return [name, program];
-    const cwd = typeof program.cwd === 'string' ? resolve(folder, program.cwd) : (program.cwd ?? home);
+    const cwd =
+      typeof program.cwd === 'string' && !isInVersion(program.cwd)
+        ? resolve(folder, program.cwd)
+        : (program.cwd ?? home);
     return [name, cwd === null ? program : { ...program, cwd }];
   });
   return Object.fromEntries(placed);

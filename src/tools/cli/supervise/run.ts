@@ -186,9 +186,19 @@ async function follow(
   wanted: RolloutStatus['phase'],
   say: Say,
 ): Promise<number> {
+  let followed: string | undefined;
   for (let last = ''; ;) {
     const { [what]: rollout = null, running } = await deployer.look();
     if (rollout === null) throw new QuorateError('no-rollout', 'the agent has no record of an upgrade');
+    followed ??= rollout.to;
+    if (
+      wanted === 'done' &&
+      rollout.to !== followed &&
+      Object.values(rollout.from).every((from) => from === followed)
+    ) {
+      say({ running, ...rollout }, asText(`all programs ran ${followed}, and the upgrade to ${rollout.to} has begun`));
+      return 0;
+    }
     const text = (what === 'rollout' ? rolloutText : changeLine)(rollout, running);
     if (text !== last) say({ running, ...rollout }, text);
     last = text;

@@ -230,7 +230,7 @@ export class Agent implements AsyncDisposable {
   }
 
   #members(): readonly ChangeMember[] {
-    return this.#assignments.wanted.map(({ name }) => {
+    return this.#assignments.wanted.map(({ name, stateless }) => {
       const program = this.#programs.get(name);
       const state = this.#supervision.stateOf(name);
       const isFinished = hasFinished(state, program?.lastEnd ?? null);
@@ -245,6 +245,7 @@ export class Agent implements AsyncDisposable {
         ends: this.#supervision.endsOf(name),
         group: '',
         isAway: false,
+        stateless,
       };
     });
   }
@@ -260,6 +261,8 @@ export class Agent implements AsyncDisposable {
     const program = this.#programs.get(name)!;
     try {
       const version = program.assignedVersion;
+      const stale = program.stalePath(version, this.#settings.versions);
+      if (stale !== null) this.#fail('problem', stale);
       program.start(version, this.#settings.versions, this.#settings.keepRuns);
       this.#tell('program-started', `${name} starts${version === null ? '' : ` with version ${version}`}`);
       void this.#follow(name);
@@ -396,7 +399,7 @@ export class Agent implements AsyncDisposable {
    * if the version is bad: see `rollout` in {@link Agent.status}.
    *
    * @throws QuorateError with code `no-versions` if the option `versions` is not set, `no-such-version` if the version
-   * has no folder, or `rollout-running` if another upgrade is in progress
+   * has no folder, or `rollout-running` if another upgrade is not yet in `watchMs`
    */
   deploy(version: string): void {
     this.#assignments.deploy(version, this.#members());

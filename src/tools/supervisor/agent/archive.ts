@@ -19,7 +19,7 @@ export async function download(
   const { ok, status, headers, body } = await fetch(url, { signal, headers: { 'accept-encoding': 'identity' } });
   if (!ok || body === null) {
     await body?.cancel();
-    throw new Error(`the server answered ${status}, not 200`);
+    throw Object.assign(new Error(`the server answered ${status}, not 200`), { status });
   }
   const hash = createHash('sha256');
   async function* hashed(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
@@ -36,6 +36,12 @@ export async function download(
   const encoding = headers.get('content-encoding');
   const hint = encoding === null ? '' : `the server sent Content-Encoding: ${encoding}, and after decoding `;
   if (found !== sha256) throw new Error(`${hint}its SHA-256 is ${found}, not ${sha256}`);
+}
+
+/** Whether a download failed because of the network, which `fetch` reports as a TypeError, or a busy server. */
+export function isWorthRetrying(error: unknown): boolean {
+  const { status = 0 } = error as { readonly status?: number };
+  return error instanceof TypeError || status === 429 || status >= 500;
 }
 
 /** Unpacks an archive into an empty folder. Throws if a path or a link leads out of it. */

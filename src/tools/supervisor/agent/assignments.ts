@@ -135,7 +135,7 @@ export class Assignments {
 
   /** Begins to upgrade the programs. @throws QuorateError with code `in-fleet`, `no-versions`, `no-such-version` or `rollout-running` */
   deploy(version: string, members: readonly ChangeMember[]): void {
-    this.#versions.deploy(version, Object.fromEntries(members.map((member) => [member.name, member.version])));
+    this.#versions.deploy(version, members);
     this.#save(confirmed(this.#record, members));
   }
 

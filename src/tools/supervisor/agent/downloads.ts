@@ -5,9 +5,9 @@ import { join } from 'node:path';
 import { ClosedError, QuorateError } from '../../../base/core/errors.js';
 import { reasonOf } from '../../../base/core/reason.js';
 import { systemClock } from '../../../base/core/system.js';
-import { linkAbort, unlessAborted, withLimit } from '../../../base/waiting/index.js';
+import { linkAbort, retryTemporary, unlessAborted, withLimit } from '../../../base/waiting/index.js';
 import { nodeFileLayer } from '../../../io/storage/file/node-file-layer.js';
-import { download, flush, unpack } from './archive.js';
+import { download, flush, isWorthRetrying, unpack } from './archive.js';
 import { checkVersion } from './options.js';
 import { checkSource, type VersionSource } from './source.js';
 import { readJson } from './state-files.js';
@@ -16,6 +16,8 @@ import { requireVersions } from './versions.js';
 /** The file in a version's folder with the digest of its archive. */
 const DIGEST_FILE = '.quorate-sha256.json';
 const FETCH_WITHIN_MS = 30 * 60_000;
+const ATTEMPTS = 3;
+const BACK_OFF = { clock: systemClock, backoffMs: 1000, maxBackoffMs: 2000 };
 /** How much of a failure's reason is kept, in characters: tar may complain of every file. */
 const MAX_REASON = 500;
 
@@ -68,7 +70,10 @@ async function install(source: VersionSource, folder: string, scratch: string, s
     await remove(scratch);
     await mkdir(files, { recursive: true });
     const limit = { clock: systemClock, timeoutMs: FETCH_WITHIN_MS, signal, what: 'the download' };
-    await withLimit(limit, (end) => download(source, archive, end));
+    const mayRetry = (error: unknown, failures: number): boolean => failures < ATTEMPTS && isWorthRetrying(error);
+    await withLimit(limit, (end) =>
+      retryTemporary({ ...BACK_OFF, signal: end }, () => download(source, archive, end), mayRetry),
+    );
     await unpack(archive, files, signal);
     await remove(join(files, DIGEST_FILE));
     await writeFile(join(files, DIGEST_FILE), JSON.stringify(source.sha256));

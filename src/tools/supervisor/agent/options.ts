@@ -1,6 +1,7 @@
 import { isAbsolute, resolve } from 'node:path';
 import { describeValue, InvalidOptionError } from '../../../base/core/errors.js';
 import {
+  checkBoolean,
   checkFunction,
   checkList,
   checkNumber,
@@ -20,7 +21,8 @@ export interface ProgramOptions {
   /** The program and its arguments. A name without `/` is looked for on the PATH. */
   readonly command: readonly string[];
   /**
-   * The working directory.
+   * The working directory. A relative path, such as `api`, is inside the folder of the program's version, unless it
+   * exists in the agent's working directory.
    *
    * @defaultValue the folder of the program's version, or the agent's working directory if there are no versions
    */
@@ -38,6 +40,13 @@ export interface ProgramOptions {
   readonly ready?: string;
   /** How long the program has to exit after SIGTERM before it is killed, in milliseconds. @defaultValue 10,000 */
   readonly stopMs?: number;
+  /**
+   * Whether the program needs no quorum, like a web server. An upgrade then restarts it even if no majority stays ready,
+   * and does not count it towards the majority of other programs.
+   *
+   * @defaultValue false
+   */
+  readonly stateless?: boolean;
 }
 
 /** Options of {@link openAgent}. */
@@ -90,10 +99,11 @@ export interface AgentOptions extends ReportOptions {
 export const AGENT_KEYS = `directory programs strategy waits resetMs giveUp versions version rollout gate gateMs
   outputBytes keepRuns`;
 /** The keys of {@link ProgramOptions}. */
-export const PROGRAM_KEYS = 'command cwd env restart ready stopMs';
+export const PROGRAM_KEYS = 'command cwd env restart ready stopMs stateless';
 
 /** A {@link ProgramOptions} that is checked and whole. */
-export interface Program extends Required<Omit<ProgramOptions, 'cwd'>> {
+export interface Program
+  extends Required<Omit<ProgramOptions, 'cwd' | 'stateless'>>, Pick<ProgramOptions, 'stateless'> {
   readonly name: string;
   readonly cwd: string | null;
 }
@@ -224,6 +234,7 @@ function checkProgram(name: string, option: string, program: ProgramOptions): Pr
     restart,
     ready,
     stopMs: checkNumber(`${option}.stopMs`, stopMs, { min: 0, max: 86_400_000 }),
+    stateless: checkBoolean(`${option}.stateless`, program.stateless ?? false),
   };
 }
 

@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto';
-import { closeSync, openSync, readSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { closeSync, existsSync, openSync, readSync, writeFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
 import type { Clock } from '../../../base/core/clock.js';
-import { isQuorateError } from '../../../base/core/errors.js';
+import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import { reasonOf } from '../../../base/core/reason.js';
 import { unlessThrown } from '../../../base/core/returned.js';
 import { withLimit } from '../../../base/waiting/index.js';
@@ -130,7 +130,7 @@ export class SupervisedProgram {
     this.#version = version;
     writeFileSync(join(directory, FILES.spec), `${this.#specOf(version)}\n${version ?? ''}`);
     const home = version === null || versions === null ? process.cwd() : join(versions, version);
-    const cwd = this.#program.cwd ?? home;
+    const cwd = this.#cwdIn(home);
     const own = {
       QUORATE_PROGRAM: name,
       [NOTIFY_VARIABLE]: join(directory, FILES.notice),
@@ -142,6 +142,22 @@ export class SupervisedProgram {
       this.#end({ code: null, signal: null, error: reasonOf(error), stopped: false }, directory);
       throw error;
     }
+  }
+
+  #cwdIn(home: string): string {
+    const { cwd } = this.#program;
+    // Compatibility: a relative path that exists in the agent's working directory means that folder.
+    return cwd !== null && existsSync(cwd) ? cwd : resolve(home, cwd ?? '');
+  }
+
+  /** The error to report if the program is about to change its version, but its paths lead into the former one. */
+  stalePath(version: string | null, versions: string | null): QuorateError | null {
+    if (versions === null || version === null || this.#version === null || version === this.#version) return null;
+    const former = join(versions, this.#version);
+    const paths = [resolve(this.#cwdIn(join(versions, version))), ...this.#program.command];
+    if (!paths.some((path) => `${path}/`.startsWith(`${former}/`))) return null;
+    const what = `${this.name} should run version ${version}, but its cwd or command is in ${former}`;
+    return new QuorateError('invalid-option', `${what}; use a path relative to the version's folder`);
   }
 
   /** Waits for the end of the run. */

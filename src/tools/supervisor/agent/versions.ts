@@ -4,7 +4,14 @@ import type { Clock } from '../../../base/core/clock.js';
 import { QuorateError } from '../../../base/core/errors.js';
 import type { Report } from '../../../base/core/report.js';
 import type { RolloutMember } from '../rollout/rollout.js';
-import { Upgrades, withAbort, withRollout, type RolloutStatus, type VersionRecord } from '../rollout/upgrades.js';
+import {
+  Upgrades,
+  withAbort,
+  withoutWatch,
+  withRollout,
+  type RolloutStatus,
+  type VersionRecord,
+} from '../rollout/upgrades.js';
 import { checkVersion, type AgentSettings } from './options.js';
 import { readJson, writeJson } from './state-files.js';
 
@@ -47,7 +54,7 @@ export class Versions {
   }
 
   /** Begins to upgrade programs from the versions that they have. @throws QuorateError with code `in-fleet`, `no-versions`, `no-such-version` or `rollout-running` */
-  deploy(version: string, members: Readonly<Record<string, string>>): void {
+  deploy(version: string, members: readonly RolloutMember[]): void {
     if (this.#isGiven)
       throw new QuorateError('in-fleet', 'the agent is part of a fleet; deploy through the fleet instead');
     const folder = join(requireVersions(this.#settings.versions), checkVersion(version));
@@ -56,7 +63,15 @@ export class Versions {
         'no-such-version',
         `there is no folder ${folder}; put the version there first, or give its URL and SHA-256`,
       );
-    this.#begin(withRollout(this.#record, version, members, this.status?.stuck === true));
+    const from = Object.fromEntries(members.map((member) => [member.name, member.version]));
+    this.#begin(
+      withRollout(
+        withoutWatch(this.#record, version, members, this.status),
+        version,
+        from,
+        this.status?.stuck === true,
+      ),
+    );
   }
 
   /** Undoes the upgrade that is under way. @throws QuorateError with code `no-rollout` */

@@ -3,6 +3,9 @@ import { reasonOf } from '../../../base/core/reason.js';
 import type { Agent } from '../agent/agent.js';
 import { versionIn, type Download, type FleetRecord, type FleetView } from './view.js';
 
+/** How many earlier versions a host that came later can still download, when an operator goes back to one. */
+const KEPT_SOURCES = 10;
+
 /** The names of the programs that the plan gives a host. */
 function programsAt({ plan }: FleetView, host: string): string[] {
   return Object.keys(plan.programs).filter((name) => plan.programs[name]!.hosts.includes(host));
@@ -25,8 +28,9 @@ export function isFetched(view: FleetView, id: string): boolean {
 
 /** A record with the source of the version that it rolls out. Keeps the sources that a rollback needs. */
 export function withSource(record: FleetRecord, download: Download): FleetRecord {
-  const former = Object.values(record.rollout!.from).filter((version) => version !== download.version);
-  const kept = (record.sources ?? []).filter(({ version }) => former.includes(version));
+  const former = Object.values(record.rollout!.from);
+  const others = (record.sources ?? []).filter(({ version }) => version !== download.version);
+  const kept = others.filter(({ version }, at) => former.includes(version) || at >= others.length - KEPT_SOURCES);
   return { ...record, sources: [...kept, download] };
 }
 

@@ -191,6 +191,7 @@ export class FleetMember implements AsyncDisposable {
       controls: this.#controls,
       changes: this.#changes,
       fetched: this.#fetches.results,
+      ...(this.#missing && { downloading: this.#missing.version }),
     };
   }
 

@@ -10,7 +10,7 @@ import { checkPrograms, checkVersion, programsOf, withoutValue } from '../agent/
 import { checkDeploy, type VersionSource } from '../agent/source.js';
 import { confirmed } from '../rollout/changes.js';
 import { checkRollout, type RolloutOptions } from '../rollout/rollout.js';
-import { isUnderWay, withAbort, withRollout, type Gate, type UpgradeRules } from '../rollout/upgrades.js';
+import { isUnderWay, withAbort, withoutWatch, withRollout, type Gate, type UpgradeRules } from '../rollout/upgrades.js';
 import { isFetched, withSource } from './fetches.js';
 import { FleetMember } from './fleet-member.js';
 import {
@@ -118,7 +118,7 @@ export class Fleet {
    * controller then performs the upgrade. With `url` and `sha256`, first waits until all running agents have downloaded
    * the version: see {@link Agent.fetch}.
    *
-   * @throws QuorateError with code `rollout-running` if another upgrade is in progress, or `no-versions` if there is no
+   * @throws QuorateError with code `rollout-running` if another upgrade is not yet in `watchMs`, or `no-versions` if there is no
    * version to roll back to; `no-such-version` if a download fails, or `no-agent` if no agent runs to make it; also
    * any error of the store
    */
@@ -209,11 +209,12 @@ function withDeploy(view: FleetView, version: string): FleetRecord {
       `${without?.name ?? 'the fleet'} has no version to roll back to; set one in the plan`,
     );
   const { change } = view.record;
+  const status = statusOf(view).rollout;
   const record = withRollout(
-    view.record,
+    withoutWatch(view.record, version, members, status),
     version,
     Object.fromEntries(members.map((member) => [member.name, member.version])),
-    statusOf(view).rollout?.stuck === true,
+    status?.stuck === true,
   );
   if (change === undefined || record === view.record) return record;
   return { ...record, change: { ...confirmed(change, members), plan: change.plan } };

@@ -59,13 +59,15 @@ export interface HostRecord {
    * the agent's version is too old to download.
    */
   readonly fetched?: Readonly<Record<string, string | null>>;
+  /** The version that the agent must download before it can follow the plan. */
+  readonly downloading?: string;
 }
 
 /** What the controller decides, as one value: so a step of an upgrade and a step of a change never pass each other. */
 export interface FleetRecord extends VersionRecord {
   /** With the revision of the plan that it has taken over. Older agents keep it, and do not read it. */
   readonly change?: ChangeRecord & { readonly plan: string };
-  /** Where to download the versions in use, for hosts that were away during their deploy. */
+  /** Where to download recent versions, for hosts that were away during their deploy. */
   readonly sources?: readonly Download[];
 }
 
@@ -99,6 +101,15 @@ function isOld({ hosts }: FleetView, host: string): boolean {
   return hosts.has(host) && hosts.get(host)!.changes === undefined;
 }
 
+/** Whether a host still downloads a version that runs elsewhere. Its delay says nothing about that version. */
+function isCatchingUp({ hosts }: FleetView, host: string): boolean {
+  const wanted = hosts.get(host)?.downloading;
+  return (
+    wanted !== undefined &&
+    [...hosts.values()].some(({ programs }) => programs.some(({ version }) => version === wanted))
+  );
+}
+
 /** What a member should be started with now; `undefined` when the plan says that. */
 function startAt(view: FleetView, host: string, program: string): Start | undefined {
   const { change } = view.record;
@@ -125,7 +136,7 @@ export function optionsIn(view: FleetView, host: string, program: string): Progr
 /** All members that should run. */
 export function membersOf(view: FleetView): readonly ChangeMember[] {
   const { change } = view.record;
-  return Object.entries(view.plan.programs).flatMap(([group, { hosts }]) =>
+  return Object.entries(view.plan.programs).flatMap(([group, { hosts, stateless }]) =>
     hosts.map((host) => {
       const name = memberName(host, group);
       const found = view.hosts.get(host)?.programs.find((program) => program.name === group);
@@ -145,7 +156,8 @@ export function membersOf(view: FleetView): readonly ChangeMember[] {
         isLeader: found?.leader === true,
         ends: isRight ? (found?.ends ?? 0) : 0,
         group,
-        isAway: !view.hosts.has(host),
+        isAway: !view.hosts.has(host) || isCatchingUp(view, host),
+        stateless,
         cannotWait,
       };
     }),

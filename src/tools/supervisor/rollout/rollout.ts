@@ -32,7 +32,7 @@ export interface RolloutOptions {
   /**
    * How many programs are upgraded at a time after the canary: a number, or a percentage of all programs such as
    * `'25%'` (rounded down, at least 1). Programs that are not ready count towards this limit, and a majority stays
-   * ready whatever the value.
+   * ready whatever the value, unless the programs are `stateless`.
    *
    * @defaultValue 1
    */
@@ -75,6 +75,8 @@ export interface RolloutMember {
   readonly isAway: boolean;
   /** Whether it is left as it is. It still counts for the majority. */
   readonly stays?: boolean;
+  /** Whether it needs no majority, and counts for none. */
+  readonly stateless?: boolean | undefined;
 }
 
 /** What an upgrade wants next: that a member runs a version. */
@@ -85,6 +87,9 @@ export interface RolloutAction {
 
 /** An upgrade without progress for so long is reported as stuck, in milliseconds: as in Kubernetes. */
 const STUCK_MS = 600_000;
+
+/** How `waitsFor` begins until the gate approves. Agents of all releases report this text. */
+export const FOR_GATE = 'the gate, which';
 
 /** An end may have come from outside; two in a row come from the version. */
 const MAX_ENDS = 1;
@@ -227,7 +232,7 @@ export class Rollout {
     if (this.#hasGate && judge(this.#measures) !== 'on') {
       const failure = this.#measures.at(-1) === 'error' ? this.#gateFailure : undefined;
       return this.#waits(
-        `the gate, which ${failure === undefined ? 'cannot say yet whether it is good' : `failed: ${failure}`}`,
+        `${FOR_GATE} ${failure === undefined ? 'cannot say yet whether it is good' : `failed: ${failure}`}`,
       );
     }
     this.#wellSince ??= now;
@@ -281,9 +286,9 @@ export class Rollout {
     if (!next.isReady || next.isFinished) return undefined;
     const unready = members.find((member) => !member.isReady && !member.isAway && !chosen.includes(member));
     const group = members
-      .filter(({ group, isFinished }) => group === next.group && !isFinished)
+      .filter(({ group, isFinished, stateless }) => group === next.group && !isFinished && stateless !== true)
       .map((member) => (chosen.includes(member) ? { ...member, isReady: false } : member));
-    if (moreMayFail(group) === 0) return unready ?? group.find(({ isReady }) => !isReady);
+    if (next.stateless !== true && moreMayFail(group) === 0) return unready ?? group.find(({ isReady }) => !isReady);
     return this.#isLate(now) ? undefined : unready;
   }
 

@@ -3,7 +3,14 @@ import { describeValue, QuorateError } from '../../../base/core/errors.js';
 import { reasonOf } from '../../../base/core/reason.js';
 import type { Report } from '../../../base/core/report.js';
 import { withLimit } from '../../../base/waiting/index.js';
-import { Rollout, type Measure, type RolloutMember, type RolloutOptions, type RolloutRecord } from './rollout.js';
+import {
+  FOR_GATE,
+  Rollout,
+  type Measure,
+  type RolloutMember,
+  type RolloutOptions,
+  type RolloutRecord,
+} from './rollout.js';
 
 /**
  * Judges a new version, or new options of programs. For new options, `version` is the version that the programs run, or
@@ -63,6 +70,26 @@ export function withRollout(
   return { ...record, rollout: { to, from: members, phase: 'forward', reason: null } };
 }
 
+/** Completes an upgrade that is only being watched, so that the upgrade to `next` can begin, and rolls back no further. */
+export function withoutWatch(
+  record: VersionRecord,
+  next: string,
+  members: readonly RolloutMember[],
+  status: RolloutStatus | null,
+): VersionRecord {
+  if (status?.waitsFor?.startsWith(FOR_GATE) === true) return record;
+  const { rollout } = record;
+  if (rollout?.phase !== 'forward' || rollout.to === next || !members.some(({ isReady }) => isReady)) return record;
+  if (!members.every(({ version, isReady, isAway }) => version === rollout.to && (isReady || isAway))) return record;
+  return completed(record, rollout);
+}
+
+/** Also gives the version to members that were taken off the list: they may come again. */
+function completed(record: VersionRecord, rollout: RolloutRecord): VersionRecord {
+  const versions = Object.fromEntries(Object.keys(record.versions).map((name) => [name, rollout.to]));
+  return { ...record, versions, rollout: { ...rollout, phase: 'done' }, deployed: rollout.to };
+}
+
 /** A record whose upgrade goes back. @throws QuorateError with code `no-rollout` */
 export function withAbort<Kept extends VersionRecord>(record: Kept): Kept {
   const { rollout } = record;
@@ -109,13 +136,10 @@ export class Upgrades {
     this.#ask(rollout, members);
     const actions = rollout.next(members, this.#clock.now());
     if (actions.length === 0 && this.#record.rollout === rollout.record) return this.#record;
-    const { phase, to } = rollout.record;
-    const isDone = phase === 'done';
-    // At the end also those that were taken off the list: they may come again.
-    const changes = isDone ? Object.keys(this.#record.versions).map((name) => ({ name, version: to })) : actions;
+    if (rollout.record.phase === 'done') return (this.#record = completed(this.#record, rollout.record));
     const versions = { ...this.#record.versions };
-    for (const { name, version } of changes) versions[name] = version;
-    this.#record = { ...this.#record, versions, rollout: rollout.record, ...(isDone && { deployed: to }) };
+    for (const { name, version } of actions) versions[name] = version;
+    this.#record = { ...this.#record, versions, rollout: rollout.record };
     return this.#record;
   }
 
