@@ -4,9 +4,11 @@ import type { NodeId } from '../../base/core/node-id.js';
 import type { Entry } from './store.js';
 
 /*
+ * Compatibility: versions up to 0.3.0 retire runs. This one begins no retirement, but follows those in journals and of older peers.
+ *
  * How runs of programs are forgotten of which nothing is left. A retirement is an entry at the root, above all names: it lists such runs, each
  * with its last event. A replica that takes it in drops those events, and tells others the retirement instead. When all have it, one
- * of them removes it: the runs are forgotten. `replica/forgetting.ts` says when.
+ * of them removes it: the runs are forgotten.
  *
  * A replica that was away meanwhile would take removed values of these runs for new ones. So retirements are counted as events of a run of
  * their own: an odd number when one begins, the next even one when all have it. A replica that lacks the odd one was away.

@@ -6,7 +6,6 @@ import {
   newestCount,
   type CausalContext,
 } from '../../base/clock/context.js';
-import { encodeVector, type VersionVector } from '../../base/clock/vector.js';
 import { compareBytes } from '../../base/core/bytes.js';
 import type { Key } from '../../base/core/key.js';
 import type { NodeId } from '../../base/core/node-id.js';
@@ -31,6 +30,7 @@ export interface Place {
   readonly parent: Place | null;
   /** Most places have children or entries, and most of those one entry: what they do not need takes no memory. */
   children: Map<Key, Place> | null;
+  /** In order of arrival. Changed in place, so copy it to remove entries in a loop. */
   entries: readonly Entry[];
 }
 
@@ -58,6 +58,9 @@ export interface Piece {
   readonly delta: Delta;
   readonly rest: CausalContext;
 }
+
+/** Where runs record their end. No shape reaches it, since the names of a shape are strings. */
+const ENDED_RUNS: Path = [0, 'ended'];
 
 const NO_ENTRIES: readonly Entry[] = [];
 
@@ -96,7 +99,7 @@ export class MergeStore {
 
   /** How many values there are. */
   get size(): number {
-    return this.#size - this.retirements.length;
+    return this.#size - this.retirements.length - (this.find(ENDED_RUNS)?.entries.length ?? 0);
   }
 
   /** The runs that are being forgotten: entries of {@link retiredRuns}. */
@@ -114,10 +117,15 @@ export class MergeStore {
     return this.forgotten.has(actor) || actor in this.#retired.vector;
   }
 
-  /** Whether anything is left that a run wrote, apart from the `ignored` entries. */
-  hasEntriesOf(actor: NodeId, ignored?: WeakSet<Entry>): boolean {
-    for (const entry of this.#byActor.get(actor)?.values() ?? []) if (!ignored?.has(entry)) return true;
-    return false;
+  /** Writes the last event of a run. */
+  end(actor: NodeId): void {
+    this.write(actor, ENDED_RUNS, new Uint8Array(0), []);
+  }
+
+  /** Whether a run has ended, and all its events are here. */
+  hasEnded(actor: NodeId): boolean {
+    const last = this.entryOf(actor, this.#context.vector[actor] ?? 0);
+    return last !== undefined && last.place === this.find(ENDED_RUNS);
   }
 
   /** The events of a set that this replica has not seen. */
@@ -147,23 +155,11 @@ export class MergeStore {
   /** Writes a value, in place of entries that this replica has seen. Returns the number of the write. */
   write(actor: NodeId, path: Path, value: Uint8Array, replaced: readonly Entry[]): number {
     const count = newestCount(this.#context, actor) + 1;
-    for (const entry of replaced) this.#remove(entry);
+    for (const entry of replaced.slice()) this.#remove(entry);
     addDots(this.#context, actor, count);
     this.#news.entries.add(this.#add(path, { actor, count, value }));
     this.#note(actor, count);
     return count;
-  }
-
-  /** Retires runs of which nothing is left, in place of retirements that are there. */
-  retire(actor: NodeId, runs: VersionVector): void {
-    this.write(actor, [], encodeVector(runs), this.retirements);
-    this.#updateRetired();
-  }
-
-  /** Forgets what all others have retired, too. */
-  endRetirements(): void {
-    for (const entry of this.retirements) this.#remove(entry);
-    this.#updateRetired();
   }
 
   /** Notes that so many retirements have begun or ended. */
@@ -177,11 +173,11 @@ export class MergeStore {
   /** Removes an entry, here and, by the next delta, elsewhere. */
   remove(entry: Entry): void {
     this.#remove(entry);
-    if (this.remover !== null) this.#addEvent(this.remover);
+    if (this.remover !== null) this.addEvent(this.remover);
   }
 
   /** The next event of an actor, which leaves no entry. */
-  #addEvent(actor: NodeId): void {
+  addEvent(actor: NodeId): void {
     const count = newestCount(this.#context, actor) + 1;
     addDots(this.#context, actor, count);
     this.#note(actor, count);
@@ -211,7 +207,7 @@ export class MergeStore {
    * its events or the entries here, whichever are fewer.
    */
   merge({ context, entries }: Delta): boolean {
-    const before = this.retirements;
+    const before = this.retirements.slice();
     const kept = new Set<Entry>();
     const added: DeltaEntry[] = [];
     // Only these can have entries here, and each look into a large table is slow.
@@ -237,7 +233,8 @@ export class MergeStore {
     const news = this.lackingOf(context);
     const isNews = !isEmpty(news);
     if (isNews) mergeContext(this.#context, news);
-    if (this.retirements !== before) this.#updateRetired();
+    if (this.retirements.length !== before.length || this.retirements.some((entry, i) => entry !== before[i]))
+      this.#updateRetired();
     return isNews || changes + added.length > 0;
   }
 
@@ -352,7 +349,8 @@ export class MergeStore {
       place = child;
     }
     const entry = { actor, count, value, place };
-    place.entries = place.entries.length === 0 ? [entry] : [...place.entries, entry];
+    if (place.entries.length === 0) place.entries = [entry];
+    else (place.entries as Entry[]).push(entry);
     this.#index(entry);
     this.#size++;
     this.#listener?.added(entry);
@@ -372,7 +370,8 @@ export class MergeStore {
     this.#news.entries.delete(entry);
     this.#size--;
     let { place } = entry;
-    place.entries = place.entries.length === 1 ? NO_ENTRIES : place.entries.filter((other) => other !== entry);
+    if (place.entries.length === 1) place.entries = NO_ENTRIES;
+    else (place.entries as Entry[]).splice(place.entries.lastIndexOf(entry), 1);
     while (place.parent !== null && place.entries.length === 0 && place.children === null) {
       const { children } = place.parent;
       children!.delete(place.key);
@@ -390,7 +389,7 @@ function retirementsLast<Run extends readonly [NodeId, ...unknown[]]>(runs: Iter
 }
 
 /** The keys that lead to a place. */
-function pathOf(place: Place): Key[] {
+export function pathOf(place: Place): Key[] {
   const path: Key[] = [];
   for (let at = place; at.parent !== null; at = at.parent) path.push(at.key);
   return path.reverse();

@@ -6,6 +6,7 @@ import { checkClock } from '../../base/core/system.js';
 import { checkSignal, deferred, waitAtMost } from '../../base/waiting/index.js';
 import {
   comparePositions,
+  droppedIn,
   formatToken,
   MAX_SHARDS,
   parseToken,
@@ -75,6 +76,15 @@ export interface SessionReplicaOptions {
   /** @defaultValue `systemClock` */
   readonly clock?: Clock;
 }
+
+/**
+ * The `positions` of a `MergeReplica` also say whether its other positions imply a shard's, and whether no replica has
+ * what a session needs of it.
+ */
+type CausalPositions = (
+  shards: readonly string[],
+  needed: SessionToken,
+) => Readonly<Record<string, Position & { readonly isCovered?: true; readonly isLost?: true }>>;
 
 const KEYS = 'positions onChange settle flush endOf isRetired maxTokenBytes timeoutMs maxWaiting clock';
 
@@ -153,7 +163,7 @@ export class SessionReplica {
     await this.#reached(seen, signal);
     this.#format(this.#options.positions([]), 'failed'); // no call is made that cannot be answered
     const value = await this.#options.settle(call);
-    const answer = { value, token: this.#tokenFor(seen) };
+    const answer = { value, token: this.#tokenFor(seen, token ?? '') };
     await this.#options.flush();
     return answer;
   }
@@ -177,13 +187,22 @@ export class SessionReplica {
   }
 
   /** How far this replica is after a call, and which shards the session can drop. */
-  #tokenFor(seen: SessionToken): string {
+  #tokenFor(seen: SessionToken, text: string): string {
     const { isRetired, maxTokenBytes } = this.#options;
     const positions = this.#options.positions([]);
-    const retired = Object.entries(seen)
-      .filter(([shard, { epoch, index }]) => epoch + index > 0 && !Object.hasOwn(positions, shard) && isRetired(shard))
-      .map(([shard]) => shard);
-    return withRetired(this.#format(positions, 'unknown'), retired, maxTokenBytes);
+    const omitted = Object.entries(seen).filter(
+      ([shard, { epoch, index }]) => epoch + index > 0 && !Object.hasOwn(positions, shard),
+    );
+    const answer = this.#format(positions, 'unknown');
+    if (omitted.length === 0) return answer;
+    const retired = omitted.map(([shard]) => shard).filter((shard) => isRetired(shard));
+    const [known, dropped] = [this.#positionsFor(seen), droppedIn(text)];
+    const covered = omitted.filter(([shard]) => known[shard]?.isCovered && !dropped.has(shard));
+    return withRetired(answer, retired, maxTokenBytes, Object.fromEntries(covered));
+  }
+
+  #positionsFor(token: SessionToken): ReturnType<CausalPositions> {
+    return (this.#options.positions as CausalPositions)(Object.keys(token), token);
   }
 
   #format(positions: SessionToken, outcome: Outcome): string {
@@ -223,11 +242,13 @@ export class SessionReplica {
 
   /** The first shard that has not come as far as the token. Shards of other replicas do not count. */
   #missing(token: SessionToken): { readonly shard: string; readonly position: Position } | null {
-    const positions = this.#options.positions(Object.keys(token));
+    const positions = this.#positionsFor(token);
     for (const [shard, needed] of Object.entries(token)) {
       const position = Object.hasOwn(positions, shard) ? positions[shard] : undefined;
       if (position === undefined) continue;
-      if (comparePositions(position, needed) < 0) return { shard, position };
+      if (position.isLost) throw sessionLostError(shard, needed, position.index);
+      if (comparePositions(position, needed) < 0)
+        return { shard, position: { epoch: position.epoch, index: position.index } };
       const end = position.epoch > needed.epoch ? this.#options.endOf(shard, needed.epoch) : undefined;
       if (end !== undefined && needed.index > end) throw sessionLostError(shard, needed, end);
     }
@@ -286,8 +307,7 @@ function sessionLostError(shard: string, { epoch, index }: Position, end: number
 
 /** The positions of a replica do not fit into a token, and a shorter one would promise less. Code `token-too-large`. */
 function tokenTooLargeError(problem: string, outcome: Outcome): QuorateError {
-  const remedy =
-    'use fewer shards; with merged values, write old values again: each process run counts as a shard while its values remain';
+  const remedy = 'use fewer shards, or raise maxTokenBytes';
   return new QuorateError('token-too-large', `the session token ${problem}: ${remedy}`, { outcome });
 }
 

@@ -28,6 +28,12 @@ const VERSION = '1';
  */
 const RETIRED = '=00.0';
 
+/**
+ * Begins the position of a shard that the rest of the token implies. A session drops the shard, unless a concurrent
+ * answer has taken it further. Earlier versions read an ordinary position of epoch 0.
+ */
+const COVERED = '=00.';
+
 /** Compares two positions by epoch, then by index. Negative if `a` is earlier, positive if it is later, 0 if equal. */
 export function comparePositions(a: Position, b: Position): number {
   return a.epoch - b.epoch || a.index - b.index;
@@ -106,13 +112,21 @@ export function parseToken(text: string): SessionToken {
   return Object.fromEntries(parts.map(parseShard));
 }
 
-/** The text of a token, with as many retired shards as the limits leave room for. */
-export function withRetired(text: string, retired: readonly string[], maxBytes: number): string {
-  if (retired.length === 0) return text;
+/** The text of a token, with as many retired and covered shards as the limits leave room for. */
+export function withRetired(
+  text: string,
+  retired: readonly string[],
+  maxBytes: number,
+  covered: SessionToken = {},
+): string {
+  const marks = [
+    ...retired.map((shard) => encodeURIComponent(shard) + RETIRED),
+    ...Object.entries(covered).map(([shard, { index }]) => encodeURIComponent(shard) + COVERED + index),
+  ];
+  if (marks.length === 0) return text;
   const parts = partsOf(text);
   let bytes = text.length;
-  for (const shard of retired) {
-    const part = encodeURIComponent(shard) + RETIRED;
+  for (const part of marks) {
     bytes += 1 + part.length;
     if (bytes > maxBytes || parts.length === MAX_SHARDS) break;
     parts.push(part);
@@ -120,11 +134,13 @@ export function withRetired(text: string, retired: readonly string[], maxBytes: 
   return `${VERSION}:${parts.join(';')}`;
 }
 
-/** The retired shards in a text that {@link parseToken} takes. */
-function retiredIn(text: string): string[] {
-  return partsOf(text)
-    .filter((part) => part.endsWith(RETIRED))
-    .map((part) => parseShard(part)[0]);
+/** The retired shards (with index 0) and the covered ones in a text that {@link parseToken} takes. */
+export function droppedIn(text: string): Map<string, Position> {
+  return new Map(
+    partsOf(text)
+      .filter((part) => part.includes(COVERED))
+      .map(parseShard),
+  );
 }
 
 function partsOf(text: string): string[] {
@@ -185,7 +201,9 @@ export class Session {
    */
   receive(token: string): void {
     const seen = new Map(Object.entries(joinTokens(this.#seen, parseToken(token))));
-    for (const shard of retiredIn(token)) seen.delete(shard);
+    for (const [shard, upTo] of droppedIn(token)) {
+      if (upTo.index === 0 || comparePositions(seen.get(shard)!, upTo) <= 0) seen.delete(shard);
+    }
     if (seen.size > MAX_SHARDS) throw new OverloadedError('the number of shards in the session', MAX_SHARDS);
     this.#seen = Object.fromEntries(seen);
   }

@@ -23,11 +23,24 @@ export default {
   'quorate/merge/replica': {
     plain: ``,
     rows: {
-      MergeReplica: { make: 'made by openMergeReplica', fails: 'as openMergeReplica' },
+      MergeReplica: {
+        make: 'made by openMergeReplica',
+        fails: 'as openMergeReplica',
+        waits: { ready: 'as openMergeReplica' },
+      },
       openMergeReplica: {
         make: (more) =>
           openMergeReplica({ transport: new MemoryNetwork().transport('a'), members: {}, shape, ...more }),
         fails: dropTransfer,
+        waits: {
+          ready: {
+            async prepare({ keep }) {
+              const transport = new MemoryNetwork().transport('a');
+              const replica = keep(await openMergeReplica({ transport, members: { b: null }, shape }));
+              return { call: (options) => replica.ready(options) };
+            },
+          },
+        },
       },
     },
   },

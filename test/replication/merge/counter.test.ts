@@ -1,17 +1,10 @@
-import { describe, expect, it } from 'vitest';
+import { expect, it } from 'vitest';
 import { messagePackCodec } from '../../../src/entries/codec.js';
 import { counter, map, MergeState } from '../../../src/entries/merge.js';
 
-/** A replica that takes over the shares of the given replicas when it adds. */
-function replica(id: string, inherited = '') {
+function replica(id: string) {
   const state = new MergeState({ counts: map(counter()) }, { id, random: () => 0 });
-  const past = {
-    inherits: (run: string) => inherited.includes(run.charAt(0)),
-    isKnown: (): boolean => true,
-    allHave: () => true,
-  };
-  state.replica.past = past;
-  return { state, past, count: state.data.counts.get('n'), remove: () => state.data.counts.delete('n') };
+  return { state, count: state.data.counts.get('n'), remove: () => state.data.counts.delete('n') };
 }
 
 /** Returns the value that all have after they merged each other's states. */
@@ -23,55 +16,14 @@ function exchange(...replicas: ReturnType<typeof replica>[]): number | undefined
   return first;
 }
 
-describe('the shares of runs that have ended', () => {
-  /** Two heirs of shares of 100 and 200. */
-  function heirs() {
-    const a = replica('a', 'xy');
-    const b = replica('b', 'xy');
-    const x = replica('x');
-    const y = replica('y');
-    x.count.add(100);
-    y.count.add(200);
-    exchange(a, b, x, y);
-    return { a, b };
-  }
-
-  it('stay removed if one replica takes them over while another removes them, also once the runs are forgotten', () => {
-    const { a, b } = heirs();
-    a.count.add(1);
-    b.remove();
-    expect(exchange(a, b)).toBe(1);
-    a.past.isKnown = () => false;
-    a.count.add(2);
-    expect(exchange(a, b)).toBe(3);
-  });
-
-  it('count once if two replicas take them over, also once the runs are forgotten', () => {
-    const { a, b } = heirs();
-    for (const total of [303, 306, 309]) {
-      a.count.add(1);
-      b.count.add(2);
-      expect(exchange(a, b)).toBe(total);
-      a.past.isKnown = b.past.isKnown = () => false;
-    }
-  });
-
-  it('are subtracted once if their heir is removed while it adds', () => {
-    const { a, b } = heirs();
-    a.count.add(1);
-    exchange(a, b);
-    b.remove();
-    a.count.add(2);
-    expect(exchange(a, b)).toBe(2);
-  });
-
-  it('are all removed with one heir, though another takes them over meanwhile', () => {
-    const { a, b } = heirs();
-    a.count.add(1);
-    a.remove();
-    b.count.add(2);
-    expect(exchange(a, b)).toBe(2);
-  });
+it.each([
+  ['once if two replicas took it', [102, 1, [['x', 1, 100, 1]]], 103],
+  ['nothing if it was removed meanwhile', [100, 'x', 1], 1],
+])('a share that 0.3.0 took over counts %s', (_, other, value) => {
+  const { state, count } = replica('c');
+  for (const [actor, entry] of Object.entries({ a: [101, 1, [['x', 1, 100, 1]]], b: other }))
+    state.store.write(actor, ['counts', 'n'], messagePackCodec().encode(entry), []);
+  expect(count.value).toBe(value);
 });
 
 it('a removal takes nothing from a share that has begun again meanwhile', () => {

@@ -42,6 +42,21 @@ interface Text {
 const load = async <Library>(name: string): Promise<Library> => (await import(name)) as Library;
 
 describe('documents of Yjs', () => {
+  it('send at most ten times the bytes of the keystrokes in a long text', async () => {
+    const Y = await load<Yjs>('yjs');
+    const [state, doc] = [new MergeState({ text: document(Y.mergeUpdates) }, { id: 'a' }), new Y.Doc()];
+    let [made, sent] = [0, 0];
+    doc.on('update', (update) => {
+      state.data.text.update(update);
+      made += update.length;
+      sent += state.takeDelta()!.length;
+    });
+    doc.getText('text').insert(0, 'word '.repeat(20_000));
+    made = sent = 0;
+    for (let i = 0; i < 1000; i++) doc.getText('text').insert(500 + i, 'x');
+    expect(sent).toBeLessThan(10 * made);
+  });
+
   it('are equal after two replicas wrote at once, and after many small updates', async () => {
     const Y = await load<Yjs>('yjs');
     const replicas = ['a', 'b'].map((id) => {

@@ -12,7 +12,6 @@ import {
   type MergeOutput,
 } from '../../../src/replication/merge/replica/machine.js';
 import type { MergeMessage } from '../../../src/replication/merge/replica/messages.js';
-import { RETIREMENTS } from '../../../src/replication/merge/retired.js';
 import { MergeStore, type Delta } from '../../../src/replication/merge/store.js';
 import { budget } from '../../budget.js';
 
@@ -45,14 +44,13 @@ class Changing implements Machine<MergeMessage, MergeCommand | Change, MergeOutp
     const number = Number(state.run.slice(-8));
     const random = (): number => (number + 0.5) / 36 ** 8;
     this.#values = new MergeState(shape, { id, random, clock: new VirtualClock() });
-    const { store, replica } = this.#values;
+    const { store } = this.#values;
     const { gone, ...others } = state;
     this.#gone = gone;
     this.#machine = new MergeMachine(
-      { store, compareEveryMs: 1000, forgetAfterMs: 0, maxMessageBytes: 60_000, maxIncomingBytes: Infinity },
+      { store, compareEveryMs: 1000, maxMessageBytes: 60_000, maxIncomingBytes: Infinity },
       others,
     );
-    replica.past = this.#machine.forgetting;
     store.listen({ ...this.#machine.indexed, written: () => {} });
   }
 
@@ -151,10 +149,6 @@ function explore({ changes, maxInFlight, crashes, lost, isOrdered = true }: Limi
         const [a, b] = Object.values(all).map(({ state }) => String(state.values));
         return isOver(commands, messages) && a === b;
       },
-      ...(crashes > 0 && {
-        'a run is forgotten': ({ nodes: all }) =>
-          Object.values(all).every(({ state }) => decodeDelta(state.values!).context.vector[RETIREMENTS] === 2),
-      }),
     },
   });
 }

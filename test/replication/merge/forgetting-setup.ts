@@ -4,10 +4,6 @@ import { Group, type Replica } from './group.js';
 
 export const HOUR_MS = 3_600_000;
 
-/** The runs that a replica keeps in mind, perhaps only those of one member. */
-export const runsOf = (replica: Replica, id = ''): string[] =>
-  Object.keys(replica.positions()).filter((shard) => shard.startsWith(`merge/${id}`) && shard !== 'merge/~');
-
 const membersOf = (ids: readonly NodeId[]): Record<NodeId, null> => Object.fromEntries(ids.map((id) => [id, null]));
 
 /** Replicas with journals, which can be started again. */

@@ -1,8 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { MergeState, set } from '../../../src/entries/merge.js';
-import { SessionReplica } from '../../../src/entries/session-token.js';
-import { textOf, type Replica } from './group.js';
-import { HOUR_MS, runsOf, DurableGroup } from './forgetting-setup.js';
+import { MemoryJournal } from '../../../src/entries/storage/memory.js';
+import { encodeDelta } from '../../../src/replication/merge/delta-codec.js';
+import { Session, SessionReplica } from '../../../src/entries/session-token.js';
+import { textOf } from './group.js';
+import { HOUR_MS, DurableGroup } from './forgetting-setup.js';
 
 describe('replicas forget', () => {
   it('nothing while a member is away, which then goes on', async () => {
@@ -24,36 +25,7 @@ describe('replicas forget', () => {
   });
 });
 
-describe('a run that is being forgotten', () => {
-  it('is not taken in again from one that has not heard of that', () => {
-    const [a, b] = ['a', 'b'].map((id) => new MergeState({ tags: set() }, { id, random: () => 0 }));
-    b!.data.tags.add('old').delete('old');
-    a!.merge(b!.encode());
-    a!.store.retire(a!.actor, { [b!.actor]: 1 });
-    expect(a!.merge(b!.encode())).toBe(false);
-  });
-});
-
 describe('a session that has seen a run which is forgotten since', () => {
-  it('goes on', async () => {
-    const group = new DurableGroup();
-    const ids = ['a', 'b', 'c'];
-    for (const id of ids) await group.start(id, ids);
-    const first = group.replicas.get('b')!;
-    first.data.tags.add('old');
-    await group.equal();
-    const { token } = new SessionReplica({ ...first, clock: group.clock });
-    first.data.tags.delete('old');
-    const b = await group.start('b', ids);
-    await group.clock.run(2 * HOUR_MS);
-    expect(runsOf(b, 'b')).toEqual([]);
-    const read = (replica: Replica): Promise<unknown> => {
-      const { positions, onChange } = replica;
-      return group.settled(new SessionReplica({ positions, onChange, clock: group.clock }).run(token, () => 'here'));
-    };
-    expect(await read(b)).toMatchObject({ value: 'here' });
-  });
-
   it('goes on a moment later on replicas that do not remember it', async () => {
     const group = new DurableGroup();
     for (const id of ['a', 'b']) await group.start(id, ['a', 'b']);
@@ -74,62 +46,85 @@ describe('a session that has seen a run which a replica has not heard of yet', (
   });
 });
 
-describe('a member that was removed, and comes back', () => {
-  it('is refused when the others have forgotten what it still has, and begins again without a loss for them', async () => {
+describe('a group in which 0.3.0 has retired runs', () => {
+  async function restored(vectors: Record<string, Record<string, number>>): Promise<DurableGroup> {
     const group = new DurableGroup();
-    const ids = ['a', 'b', 'c'];
-    for (const id of ids) await group.start(id, ids);
-    const [a, b, c] = group.all;
-    c!.data.tags.add('removed').add('kept');
-    await group.equal();
-    await group.close('c');
-    group.setMembers(['a', 'b']);
-    a!.data.tags.delete('removed');
-    b!.data.tags.add('kept');
-    await group.clock.run(2 * HOUR_MS);
-    for (const replica of [a!, b!]) expect(runsOf(replica, 'c')).toEqual([]);
+    for (const [id, vector] of Object.entries(vectors)) {
+      const data = encodeDelta({ context: { vector, beyond: {} }, entries: [] });
+      await group.journals
+        .set(id, new MemoryJournal())
+        .get(id)!
+        .append([{ group: 'merge', index: 0, data }]);
+    }
+    return group;
+  }
 
-    group.setMembers(ids);
-    const back = await group.start('c', ids);
-    const failed = new Promise((resolve) => back.on('failed', resolve));
-    expect(await group.settled(failed)).toMatchObject({ code: 'replica-outdated' });
-    await group.clock.run(60_000);
-    expect([a!, b!].map(textOf)).toEqual(['[["kept"],null,[]]', '[["kept"],null,[]]']);
+  it('refuses a journal from before that', async () => {
+    const group = await restored({ a: { '~': 2 }, b: { 'b~00000000': 1 } });
+    await group.start('a', ['a', 'b']);
+    const b = await group.start('b', ['a', 'b']);
+    expect(await group.settled(new Promise((resolve) => b.on('failed', resolve)))).toMatchObject({
+      code: 'replica-outdated',
+    });
+  });
 
-    group.journals.delete('c');
-    const fresh = await group.start('c', ids);
-    fresh.data.tags.add('of c');
+  it('takes in new replicas that have worked and restarted without it for hours', async () => {
+    const group = await restored({ a: { '~': 2 } });
+    for (const id of 'xyxy') {
+      (await group.start(id, [...'axy'])).data.counts.get('n').add(1);
+      await group.clock.run(HOUR_MS);
+    }
+    const a = await group.start('a', [...'axy']);
     await group.equal();
-    expect(textOf(a!)).toBe('[["kept","of c"],null,[]]');
+    expect(a.data.counts.get('n').value).toBe(4);
   });
 });
 
-describe('two new replicas that exchange values before a group with forgotten runs lists them', () => {
-  it.each([
-    { aheadMs: 0, togetherMs: HOUR_MS / 3, count: 7, refused: [] },
-    { aheadMs: 0, togetherMs: HOUR_MS, count: 0, refused: ['d', 'e'] },
-    { aheadMs: HOUR_MS, togetherMs: 1000, count: 0, refused: ['d', 'e'] },
-  ])('join if both are too young to be forgotten: %j', async ({ aheadMs, togetherMs, count, refused }) => {
-    const group = new DurableGroup();
-    const a = await group.start('a', ['a', 'b']);
-    (await group.start('b', ['a', 'b'])).data.tags.add('old').delete('old');
-    await group.start('b', ['a', 'b']);
-    await group.clock.run(2 * HOUR_MS);
-    a.on('problem', () => {});
-    group.replicas.get('b')!.on('problem', () => {});
+it('a deleted counter leaves nothing of running or closed writers', async () => {
+  const group = new DurableGroup();
+  for (const id of 'abb') (await group.start(id, [...'ab'])).data.counts.get('n').add(1);
+  await group.equal();
+  group.all[0]!.data.counts.delete('n');
+  await group.clock.run(180_000);
+  expect(group.all.map((replica) => replica.status().entries)).toEqual([0, 0]);
+});
 
-    const ids = ['a', 'b', 'd', 'e'];
-    const errors: string[] = [];
-    const start = async (id: string, amount: number, waitMs: number) => {
-      const replica = await group.start(id, ids);
-      replica.on('failed', () => errors.push(id)).on('problem', ({ code }) => errors.push(code));
-      replica.data.counts.get('n').add(amount);
-      await group.clock.run(waitMs);
-    };
-    await start('d', 3, aheadMs);
-    await start('e', 4, togetherMs);
-    group.setMembers(ids);
-    await group.clock.run(300_000);
-    expect([a.data.counts.get('n').value, errors.sort()]).toEqual([count, refused]);
+it('new replicas are not ready until the running one lists them', async () => {
+  const group = new DurableGroup();
+  await (await group.start('a', ['a'])).ready();
+  const [x] = [await group.start('x', [...'axy']), await group.start('y', [...'axy'])];
+  expect(await group.settled(x.ready().catch((error: unknown) => error))).toMatchObject({ code: 'timeout' });
+  group.setMembers([...'axy']);
+  await group.settled(x.ready());
+});
+
+describe('a session', () => {
+  it('reads its writes with a short token after many restarts', async () => {
+    const [group, session, ids] = [new DurableGroup(), new Session(), ['a', 'b'.repeat(100)]];
+    const a = await group.start('a', ids);
+    for (let i = 0; i < 30; i++) {
+      const b = await group.start(ids[1]!, ids);
+      for (const replica of [b, a]) {
+        const call = () => (replica === b ? void b.data.tags.add(i) : expect(a.data.tags.size).toBe(i + 1));
+        const sessions = new SessionReplica({ ...replica, clock: group.clock });
+        session.receive((await group.settled(sessions.run(session.token, call))).token);
+        expect(session.token.length).toBeLessThan(1600);
+      }
+    }
+  });
+
+  it('keeps a covered shard that a concurrent answer has taken further', () => {
+    const session = new Session();
+    for (const token of ['1:x=0.7;y=0.5', '1:a=0.1;x=00.5;y=00.5']) session.receive(token);
+    expect(session.token).toBe('1:a=0.1;x=0.7');
+  });
+
+  it('is lost once no member has its write', async () => {
+    const group = await DurableGroup.start();
+    group.all[1]!.data.tags.add('x');
+    await group.equal();
+    const sessions = new SessionReplica({ ...group.all[0]!, clock: group.clock, timeoutMs: 30_000 });
+    const answer = sessions.run(sessions.token.replace('=0.1', '=0.2'), () => {}).catch((error: unknown) => error);
+    expect(await group.settled(answer)).toMatchObject({ code: 'session-lost' });
   });
 });

@@ -37,7 +37,7 @@ function routed(transport: Transport, maxBytes: number, route: Route): Transport
 type Route = (to: NodeId, message: MergeMessage, send: (message: unknown) => void) => void;
 
 const FIELDS_OF_CAUSES = ['after', 'fetches', 'question', 'answers'];
-const FIELDS_OF_FORGETTING = ['run', 'members', 'retirements', 'isYoung'];
+const FIELDS_OF_FORGETTING = ['run', 'members', 'retirements', 'isYoung', 'isFresh', 'phase', 'wantsReply'];
 
 function omit(message: object, fields: readonly string[]): object {
   return Object.fromEntries(Object.entries(message).filter(([name]) => !fields.includes(name)));

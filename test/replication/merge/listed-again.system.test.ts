@@ -3,7 +3,7 @@ import { DurableGroup, HOUR_MS } from './forgetting-setup.js';
 
 const ids = ['a', 'b', 'c'];
 
-/** Replica c has added 100, and has been unlisted for two hours. Its tag keeps its run from being forgotten. */
+/** Replica c has added 100, and has been unlisted for two hours. */
 async function withoutC() {
   const group = new DurableGroup();
   const problems = vi.fn<(error: unknown) => void>();
@@ -20,7 +20,7 @@ async function withoutC() {
   await add('c', 100);
   group.setMembers(['a', 'b']);
   await group.clock.run(2 * HOUR_MS);
-  return { group, start, add, values, problems };
+  return { group, start, add, values };
 }
 
 describe('a replica that is listed again after hours', () => {
@@ -53,52 +53,4 @@ describe('a replica that is listed again after hours', () => {
     await group.equal();
     expect(values()).toEqual([121, 121, 121]);
   });
-
-  it('reports that runs were forgotten, if it joins because it has only its own values', async () => {
-    const { group, start, problems } = await withoutC();
-    const { tags, counts } = group.replicas.get('a')!.data;
-    tags.delete('of c');
-    counts.delete('n');
-    await group.clock.run(HOUR_MS);
-    problems.mockClear();
-    group.setMembers([...ids, 'new']);
-    (await start('new', ['a', 'b', 'new'])).data.tags.add('new');
-    await group.clock.run(300_000);
-    expect(problems.mock.calls).toMatchObject([[{ code: 'replica-outdated' }]]);
-  });
-});
-
-it.each([
-  { removed: 32, entries: 34, failures: [] },
-  { removed: 33, keepsTag: true, entries: 68, failures: [] },
-  { removed: 33, entries: 2, failures: [[{ code: 'replica-outdated' }]] },
-])('removed members cannot return once many of them have left nothing but counts: %j', async (expected) => {
-  const group = new DurableGroup();
-  const stay = ['a', 'b'];
-  const a = await group.start('a', stay);
-  await group.start('b', stay);
-  a.data.tags.add('of a');
-  for (let i = 0; i < expected.removed; i++) {
-    group.setMembers([...stay, `c${i}`]);
-    const { data } = await group.start(`c${i}`, [...stay, `c${i}`]);
-    data.counts.get('n').add(3);
-    if (expected.keepsTag) data.tags.add(i);
-    await group.equal();
-    await group.close(`c${i}`);
-  }
-  group.setMembers(stay);
-  for (let i = 0; i < 2; i++) {
-    await group.clock.run(2 * HOUR_MS);
-    a.data.counts.get('n').add(1);
-  }
-  expect(a.status().entries).toBe(expected.entries);
-
-  const failed = vi.fn();
-  group.setMembers([...stay, 'c0']);
-  (await group.start('c0', [...stay, 'c0'])).on('failed', failed);
-  await group.clock.run(300_000);
-  expect([a.data.counts.get('n').value, failed.mock.calls]).toMatchObject([
-    3 * expected.removed + 2,
-    expected.failures,
-  ]);
 });

@@ -142,7 +142,7 @@ describe('replicas of merged values', () => {
     await a!.close();
   });
 
-  it('keep what a removed one had told, and do not listen to it', async () => {
+  it('accept the changes of a removed one that still drains', async () => {
     const group = await Group.start();
     const [a, b, c] = group.all;
     c!.data.counts.get('x').add(5);
@@ -150,7 +150,7 @@ describe('replicas of merged values', () => {
     for (const replica of [a!, b!]) replica.setMembers({ a: null, b: null });
     c!.data.counts.get('x').add(1);
     await group.clock.run(5000);
-    expect([a, b].map((replica) => replica!.data.counts.get('x').value)).toEqual([5, 5]);
+    expect([a, b].map((replica) => replica!.data.counts.get('x').value)).toEqual([6, 6]);
   });
 
   it('count messages that are none, and go on', async () => {

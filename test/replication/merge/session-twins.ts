@@ -29,7 +29,7 @@ class User {
 }
 
 /** What happened in all runs, so that a test can tell that it looked at something. */
-export type Seen = Record<'answers' | 'crashes' | 'parts' | 'forgotten', number>;
+export type Seen = Record<'answers' | 'crashes' | 'parts', number>;
 
 /**
  * Sessions that go from replica to replica on a bad network. A replica must show just what a naive twin shows that has the writes which
@@ -41,7 +41,6 @@ class Trial {
   readonly #journals = new Map(IDS.map((id) => [id, new MemoryJournal()]));
   readonly #sessions = new Map<NodeId, SessionReplica>();
   readonly #users = [new User(), new User(), new User()];
-  readonly #forgotten = new Set<string>();
   readonly #failures: unknown[] = [];
   #writes: Write[] = [];
   /** These crash in their next write to the disk. */
@@ -118,18 +117,12 @@ class Trial {
   async check(): Promise<void> {
     for (const id of Array.from(this.#crashed)) await this.start(id);
     if (this.#failures.length > 0) throw this.#failures[0];
-    for (const { shard } of this.#writes) {
-      if (this.#forgotten.has(shard) || !this.group.all.some((replica) => replica.isRetired(shard))) continue;
-      this.#forgotten.add(shard);
-      this.#seen.forgotten++;
-    }
     for (const replica of this.group.all) this.#look(replica);
   }
 
   #countedBy(replica: Replica): Write[] {
     const positions = replica.positions();
-    const isForgotten = (shard: string): boolean => this.#forgotten.has(shard) || replica.isRetired(shard);
-    return this.#writes.filter(({ shard, index }) => (positions[shard]?.index ?? 0) >= index || isForgotten(shard));
+    return this.#writes.filter(({ shard, index }) => (positions[shard]?.index ?? 0) >= index);
   }
 
   /** Checks what holds of a replica at all times. */
@@ -231,7 +224,6 @@ export async function checkSessions(seed: number, steps: number, seen: Seen): Pr
     for (const id of IDS) await trial.start(id);
     trial.spoil();
     for (let step = 1; step <= steps; step++) {
-      if (step % 100 === 0) await trial.group.clock.run(HOUR_MS); // so that runs are forgotten
       await trial.step();
     }
     await trial.end();

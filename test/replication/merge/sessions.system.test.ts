@@ -110,8 +110,8 @@ describe('a session on merged values', () => {
     expect(sizes).toEqual([20]);
   });
 
-  it('keeps all four guarantees under loss, delays, copies, crashes and forgotten runs', async () => {
-    const seen = { answers: 0, crashes: 0, parts: 0, forgotten: 0 };
+  it('keeps all four guarantees under loss, delays, copies and crashes', async () => {
+    const seen = { answers: 0, crashes: 0, parts: 0 };
     for (const seed of seedsFor(1, 30)) await checkSessions(seed, 200, seen);
     for (const count of Object.values(seen)) expect(count).toBeGreaterThan(0);
   });

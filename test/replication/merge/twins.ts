@@ -2,8 +2,6 @@ import { expect } from 'vitest';
 import { seededRandom } from '../../../src/entries/core.js';
 import { counter, map, MergeState, multiRegister, register, set } from '../../../src/entries/merge.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
-import { Forgetting, type ForgettingState } from '../../../src/replication/merge/replica/forgetting.js';
-import { neededRetirements, RETIREMENTS } from '../../../src/replication/merge/retired.js';
 import { NaiveReplica, sorted, type Operation } from './naive.js';
 
 const shape = {
@@ -23,8 +21,6 @@ class Twin {
   readonly id: string;
   readonly state: MergeState<typeof shape>;
   readonly naive = new NaiveReplica();
-  readonly forgetting: Forgetting;
-  readonly #known: ForgettingState;
   readonly #random: () => number;
   /** What was added to each counter by this run. */
   readonly #added = new Map<string, Operation[]>();
@@ -33,15 +29,6 @@ class Twin {
     this.id = id;
     this.#random = random;
     this.state = new MergeState(shape, { id, random, clock });
-    const peers = ids.filter((other) => other !== id);
-    this.#known = { run: this.state.actor, peers, reports: {}, empty: null };
-    this.forgetting = new Forgetting(this.state.store, this.#known);
-    // As if the members did not agree on who takes over what a run had added.
-    this.state.replica.past = { ...this.forgetting, inherits: this.forgetting.isOver };
-  }
-
-  get retirements(): number {
-    return this.state.store.context.vector[RETIREMENTS] ?? 0;
   }
 
   #pick<Item>(items: readonly Item[]): Item {
@@ -91,8 +78,6 @@ class Twin {
   mergeAll(other: Twin): void {
     this.state.merge(other.state.encode());
     for (const operation of other.naive.known.values()) this.naive.receive(operation);
-    const { actor, store } = other.state;
-    if (other.id !== this.id) this.#known.reports[other.id] = { run: actor, vector: { ...store.context.vector } };
   }
 
   /** Compares what both show. */
@@ -139,27 +124,23 @@ function run(seed: number, steps: number): void {
     readonly to: string;
     readonly delta: Uint8Array | null;
     readonly operation: Operation;
-    readonly retirements: number;
   }[] = [];
   const mergeRate = seed % 2 === 0 ? 0.05 : 0.5;
   for (let step = 0; step < steps; step++) {
     const twin = twins[Math.floor(random() * twins.length)]!;
     if (random() < 0.1) clock.advance(1);
     if (random() < 0.5) {
-      const news = { ...twin.change(seed % 3 === 0), retirements: twin.retirements };
+      const news = twin.change(seed % 3 === 0);
       for (const to of ids) if (to !== twin.id && random() < 0.9) mail.push({ to, ...news });
     } else if (mail.length > 0) {
       const place = Math.floor(random() * mail.length);
-      const { to, delta, operation, retirements } = mail[place]!;
+      const { to, delta, operation } = mail[place]!;
       const receiver = twins.find(({ id }) => id === to)!;
-      if (retirements >= neededRetirements(receiver.retirements)) {
-        if (delta !== null) receiver.state.merge(delta);
-        receiver.naive.receive(operation);
-      }
+      if (delta !== null) receiver.state.merge(delta);
+      receiver.naive.receive(operation);
       if (random() < 0.9) mail.splice(place, 1);
     }
     if (random() < mergeRate) twin.mergeAll(twins[Math.floor(random() * twins.length)]!);
-    if (random() < mergeRate) twin.forgetting.advance();
     if (random() < 0.02) {
       const next = new Twin(twin.id, random, clock);
       next.mergeAll(twin);

@@ -4,7 +4,7 @@ import { decodeDelta } from '../delta-codec.js';
 import { isEmpty } from '../events.js';
 import type { Delta } from '../store.js';
 import { EarlyDeltas, MAX_EARLY_BYTES } from './early-deltas.js';
-import type { MergeStatement, Part } from './messages.js';
+import type { MergeMessage, MergeStatement, Part } from './messages.js';
 import type { MergeNode } from './protocol.js';
 import { IncomingTransfers } from './transfers.js';
 
@@ -31,7 +31,7 @@ export class CatchingUp {
   }
 
   /** A part of a transfer has arrived. */
-  takePart(from: NodeId, part: Part, now: number): void {
+  takePart(from: NodeId, part: Part & Pick<MergeMessage, 'phase'>, now: number): void {
     const state = this.#node.state;
     const after = decodeContext(part.after);
     const deltas = this.#incoming.add(from, part);
@@ -40,10 +40,12 @@ export class CatchingUp {
     if (dropped !== undefined) this.#node.outputAtOnce({ type: 'dropped', peer: dropped });
     if (!part.isLast && dropped !== from) {
       state.catchingUp = { from, until: now + this.#node.compareEveryMs };
-      return this.#fetch(from);
+      return this.fetch(from);
     }
     // It may answer an earlier run of this replica, which had more.
-    if (part.isLast && isEmpty(this.#node.store.lackingOf(after))) this.#mergeAndRelease(deltas.map(decodeDelta));
+    const isCaughtUp = part.isLast && isEmpty(this.#node.store.lackingOf(after));
+    if (isCaughtUp) this.#mergeAndRelease(deltas.map(decodeDelta));
+    this.#node.outputAtOnce({ type: 'compared', peer: from, phase: part.phase, events: after, isCaughtUp });
     if (state.catchingUp?.from === from) state.catchingUp = null;
     this.#fetchForEarly(now);
   }
@@ -67,7 +69,7 @@ export class CatchingUp {
 
   /** A round of comparisons is over. */
   tick(now: number): void {
-    for (const silent of this.#incoming.tick(this.#node.compareEveryMs)) this.#fetch(silent);
+    for (const silent of this.#incoming.tick(this.#node.compareEveryMs)) this.fetch(silent);
     this.#fetchForEarly(now);
   }
 
@@ -98,10 +100,11 @@ export class CatchingUp {
     if (from === undefined) return;
     if (this.#incoming.isPaused(from)) return this.#fetchForEarly(now);
     state.catchingUp = { from, until: now + this.#node.compareEveryMs };
-    this.#fetch(from);
+    this.fetch(from);
   }
 
-  #fetch(from: NodeId): void {
+  /** Asks a peer for all that this replica lacks. The answer also says which of this replica's events the peer has. */
+  fetch(from: NodeId): void {
     const next = this.#incoming.nextOf(from);
     this.#node.say(from, { type: 'fetch', context: encodeContext(this.#node.store.context), ...(next && { next }) });
   }

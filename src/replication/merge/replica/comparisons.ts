@@ -3,10 +3,10 @@ import type { NodeId } from '../../../base/core/node-id.js';
 import { isEmpty, sizeOf, without } from '../events.js';
 import { answerComparison, beginComparison } from '../ranges/compare.js';
 import { RangeSet } from '../ranges/range-set.js';
+import { replicaOf } from '../state.js';
 import type { Entry } from '../store.js';
 import type { CatchingUp } from './catching-up.js';
-import type { Forgetting } from './forgetting.js';
-import type { MergeStatement } from './messages.js';
+import type { MergeMessage } from './messages.js';
 import type { OutgoingDeltas } from './outgoing-deltas.js';
 import type { MergeNode } from './protocol.js';
 import { YoungRuns } from './young-runs.js';
@@ -20,19 +20,23 @@ export class Comparisons {
   hasShared = false;
   readonly young: YoungRuns;
   readonly #node: MergeNode;
-  readonly #forgetting: Forgetting;
   readonly #catchingUp: CatchingUp;
   readonly #deltas: OutgoingDeltas;
   readonly #limits: { readonly maxBytes: number };
   readonly #ranges = new RangeSet();
 
-  constructor(node: MergeNode, forgetting: Forgetting, catchingUp: CatchingUp, deltas: OutgoingDeltas) {
-    this.young = new YoungRuns(node.state.run, node.forgetAfterMs);
+  constructor(node: MergeNode, catchingUp: CatchingUp, deltas: OutgoingDeltas) {
+    this.young = new YoungRuns(node.state.run);
     this.#node = node;
-    this.#forgetting = forgetting;
     this.#catchingUp = catchingUp;
     this.#deltas = deltas;
     this.#limits = { maxBytes: node.maxMessageBytes };
+  }
+
+  /** Names the list of members, to compare it with those of others. */
+  get members(): string {
+    const { peers, run } = this.#node.state;
+    return [...peers, replicaOf(run)].sort().join(' ');
   }
 
   /** The store has a new entry. */
@@ -46,31 +50,36 @@ export class Comparisons {
   }
 
   /** Says which events this replica has seen, and begins to compare what is left of them. */
-  begin(peer: NodeId): void {
+  begin(peer: NodeId, wantsReply = false): void {
     const context = encodeContext(this.#node.store.context);
     const ranges = beginComparison(this.#ranges, this.#limits);
     const { run, question, questions } = this.#node.state;
     const answers = questions[peer];
-    const asking = { ...(question > 0 && { question }), ...(answers && { answers }) };
+    const asking = {
+      ...(question > 0 && { question }),
+      ...(answers && { answers }),
+      ...(wantsReply && { wantsReply }),
+    };
     const age = this.young.has(run) && { isYoung: true as const };
-    const { members } = this.#forgetting;
+    const { members } = this;
     this.#node.say(peer, { type: 'compare', context, ranges, run, members, fetches: true, ...age, ...asking });
   }
 
   /** Notes what a peer has, and sees to it that each side gets what it lacks. */
-  answer(from: NodeId, message: MergeStatement & { readonly type: 'compare' }, now: number): void {
+  answer(from: NodeId, message: MergeMessage & { readonly type: 'compare' }, now: number): void {
     const { store, state, say, outputAtOnce } = this.#node;
     const { context, ranges, run, members, fetches, question, answers } = message;
     const theirs = decodeContext(context);
     this.hasShared ||= state.run in theirs.vector;
     if (run !== undefined && message.isYoung) this.young.add(from, run);
     const lacking = store.lackingOf(theirs);
-    if (run !== undefined && members === this.#forgetting.members && isEmpty(lacking)) {
-      state.reports[from] = { run, vector: theirs.vector };
+    if (run !== undefined && members === this.members && isEmpty(lacking)) {
       const answered = answers?.[0] === state.run ? answers[1] : 0;
       outputAtOnce({ type: 'reported', peer: from, answered: fetches ? answered : null });
     }
     if (run !== undefined && question !== undefined) state.questions[from] = [run, question];
+    outputAtOnce({ type: 'compared', peer: from, phase: message.phase, events: theirs, isCaughtUp: isEmpty(lacking) });
+    if (message.wantsReply) this.begin(from);
     const news = without(store.context, theirs);
     if (!fetches) this.#catchingUp.askOlder(from, lacking, now, false);
     else if (!isEmpty(lacking)) this.#catchingUp.fetchLacking(from, lacking, now);

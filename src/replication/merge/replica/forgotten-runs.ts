@@ -18,6 +18,10 @@ export class ForgottenRuns {
   readonly #ask: (question: number) => void;
   /** By run: the question that asks for it, and how often each peer has reported since. */
   readonly #asked = new Map<NodeId, { readonly question: number; readonly reports: Map<NodeId, number> }>();
+  /** By event that a session waits for: the question that asks for it. */
+  readonly #awaited = new Map<string, number>();
+  /** The latest question that each peer has answered. */
+  #answers = new Map<NodeId, number>();
   #question = 0;
 
   constructor(store: MergeStore, ask: (question: number) => void) {
@@ -35,12 +39,28 @@ export class ForgottenRuns {
     return false;
   }
 
+  /** Whether no listed peer had an event that this replica lacks, when asked after a session named it. */
+  isLost(run: NodeId, count: number): boolean {
+    const event = `${run} ${count}`;
+    if (!this.#awaited.has(event)) {
+      if (this.#awaited.size >= MAX_ASKED) this.#awaited.delete(this.#awaited.keys().next().value!);
+      this.#awaited.set(event, ++this.#question);
+      this.#ask(this.#question);
+    }
+    return Math.min(...this.#answers.values()) >= this.#awaited.get(event)!;
+  }
+
+  setPeers(peers: readonly NodeId[]): void {
+    this.#answers = new Map(peers.map((peer) => [peer, this.#answers.get(peer) ?? 0]));
+  }
+
   /**
    * This replica has all that a peer had. Returns whether it found out that runs were forgotten.
    *
    * @param answered - the latest question that the peer knew then; `null` from an older program
    */
   reported(peer: NodeId, answered: number | null, peers: readonly NodeId[]): boolean {
+    if (this.#answers.has(peer)) this.#answers.set(peer, answered ?? 0);
     let isFound = false;
     for (const [run, { question, reports }] of this.#asked) {
       if (answered === null) reports.set(peer, (reports.get(peer) ?? 0) + 1);

@@ -1,4 +1,10 @@
-import { decodeContext, emptyContext, mergeContext, type CausalContext } from '../../../base/clock/context.js';
+import {
+  decodeContext,
+  emptyContext,
+  encodeContext,
+  mergeContext,
+  type CausalContext,
+} from '../../../base/clock/context.js';
 import { BaseMachine } from '../../../base/core/base-machine.js';
 import { isQuorateError } from '../../../base/core/errors.js';
 import type { Input } from '../../../base/core/machine.js';
@@ -10,7 +16,6 @@ import { neededRetirements, RETIREMENTS } from '../retired.js';
 import type { Delta, Entry, MergeStore } from '../store.js';
 import { CatchingUp } from './catching-up.js';
 import { Comparisons } from './comparisons.js';
-import { Forgetting } from './forgetting.js';
 import type { MergeMessage, MergeStatement } from './messages.js';
 import { OutgoingDeltas } from './outgoing-deltas.js';
 import type { MergeCommand, MergeMachineOptions, MergeMachineState, MergeNode, MergeOutput } from './protocol.js';
@@ -20,6 +25,9 @@ import { OutgoingTransfers } from './transfers.js';
 
 export { initialMergeState } from './protocol.js';
 export type { MergeCommand, MergeMachineOptions, MergeMachineState, MergeOutput } from './protocol.js';
+
+/** How many former members are remembered. */
+const MAX_FORMER = 10_000;
 
 /**
  * Keeps the values of a replica equal with those of its peers. Each change goes to all of them at once, with the events that it comes after.
@@ -31,8 +39,6 @@ export type { MergeCommand, MergeMachineOptions, MergeMachineState, MergeOutput 
  * ranges of the entries.
  */
 export class MergeMachine extends BaseMachine<MergeMessage, MergeCommand, MergeOutput, Uint8Array, MergeMachineState> {
-  /** What it knows of earlier runs of programs. */
-  readonly forgetting: Forgetting;
   readonly #store: MergeStore;
   readonly #options: MergeMachineOptions;
   readonly #state: MergeMachineState;
@@ -42,6 +48,8 @@ export class MergeMachine extends BaseMachine<MergeMessage, MergeCommand, MergeO
   readonly #deltas: OutgoingDeltas;
   readonly #catchingUp: CatchingUp;
   readonly #comparisons: Comparisons;
+  /** Members that were unlisted. They are still heard, since discovery drops a process before its last requests end. */
+  readonly #former = new Set<NodeId>();
   /** How many retirements were known when what is under way began. */
   #round: number;
   /** What the program has changed before the first list of peers came; `null` from then on. */
@@ -54,7 +62,6 @@ export class MergeMachine extends BaseMachine<MergeMessage, MergeCommand, MergeO
     this.#store = options.store;
     if (state.values !== undefined) this.#store.merge(decodeDelta(state.values));
     delete state.values;
-    this.forgetting = new Forgetting(this.#store, state);
     this.#removals = new Removals(this.#store);
     this.#outgoing = new OutgoingTransfers(this.#store, this.#removals, state.run, options.maxMessageBytes);
     const node: MergeNode = {
@@ -65,7 +72,7 @@ export class MergeMachine extends BaseMachine<MergeMessage, MergeCommand, MergeO
     };
     this.#deltas = new OutgoingDeltas(node);
     this.#catchingUp = new CatchingUp(node, (deltas) => this.#merge(deltas));
-    this.#comparisons = new Comparisons(node, this.forgetting, this.#catchingUp, this.#deltas);
+    this.#comparisons = new Comparisons(node, this.#catchingUp, this.#deltas);
     this.#round = this.#retirements;
     this.#unsent = state.peers.length === 0 ? emptyContext() : null;
   }
@@ -91,24 +98,32 @@ export class MergeMachine extends BaseMachine<MergeMessage, MergeCommand, MergeO
     super.step(input, now);
   }
 
-  protected override onCommand(command: MergeCommand, now: number): void {
+  protected override onCommand(command: MergeCommand): void {
     const state = this.#state;
     if (command.type === 'written') return;
     if (command.type === 'flush') return this.output({ type: 'flushed' });
     if (command.type === 'question') return void (state.question = command.number);
     if (command.type === 'too-large') return this.#outgoing.drop(command.peer);
+    if (command.type !== 'peers') return this.#askPeers(command.type);
     const before = state.peers;
-    const { members } = this.forgetting;
+    for (const peer of before) if (!command.peers.includes(peer)) this.#former.add(peer);
+    while (this.#former.size > MAX_FORMER) this.#former.delete(this.#former.values().next().value!);
+    const { members } = this.#comparisons;
     state.peers = command.peers;
-    if (this.forgetting.members !== members) {
+    if (this.#comparisons.members !== members) {
       Object.assign(state, { retirements: {}, questions: {} });
-      this.forgetting.reset();
-      state.forgetsFrom = now + this.#options.forgetAfterMs;
       this.#catchingUp.clearEarly();
     }
     if (this.#unsent !== null && !isEmpty(this.#unsent)) this.#deltas.publish(this.#unsent);
     this.#unsent = null;
     for (const peer of command.peers) if (!before.includes(peer)) this.#comparisons.begin(peer);
+  }
+
+  #askPeers(purpose: 'join' | 'leave'): void {
+    for (const peer of this.#state.peers) {
+      this.#comparisons.begin(peer, purpose === 'join');
+      if (purpose === 'leave') this.#catchingUp.fetch(peer);
+    }
   }
 
   /** Back after a cut: there may be much to tell. */
@@ -125,12 +140,17 @@ export class MergeMachine extends BaseMachine<MergeMessage, MergeCommand, MergeO
     this.#outgoing.tick(compareEveryMs);
     this.#catchingUp.tick(now);
     timers.compare = now + compareEveryMs;
-    if (now >= this.#state.forgetsFrom) this.forgetting.advance();
+    this.#options.sweep?.();
     this.#publish();
   }
 
   protected override onMessage(from: NodeId, message: MergeMessage, now: number): void {
-    if (!this.#state.peers.includes(from)) return;
+    if (!this.#state.peers.includes(from) && !this.#former.has(from)) {
+      // A sign of life, so that new replicas wait to be listed, and do not take themselves for the whole group.
+      if (message.type === 'compare' && message.phase === 'starting')
+        this.#say(from, { type: 'ask', events: encodeContext(emptyContext()) });
+      return;
+    }
     try {
       if (this.#isCurrent(from, message)) this.#handle(from, message, now);
     } catch (error) {
@@ -161,9 +181,9 @@ export class MergeMachine extends BaseMachine<MergeMessage, MergeCommand, MergeO
   /** Begins where the others are, if this replica has nothing from others that they may have forgotten. */
   #joinIn(from: NodeId, retirements: number): boolean {
     const { vector, beyond } = this.#store.context;
-    const { run } = this.#state;
+    const { run, isFresh } = this.#state;
     const { young, hasShared } = this.#comparisons;
-    const older = Object.keys({ ...vector, ...beyond }).filter((actor) => !young.has(actor));
+    const older = Object.keys({ ...vector, ...beyond }).filter((actor) => !isFresh && !young.has(actor));
     if (older.some((actor) => actor !== run && actor !== RETIREMENTS)) {
       this.outputAtOnce({ type: 'outdated' });
       return false;
@@ -176,6 +196,7 @@ export class MergeMachine extends BaseMachine<MergeMessage, MergeCommand, MergeO
   }
 
   #handle(from: NodeId, message: MergeMessage, now: number): void {
+    if (this.#state.isFresh && !message.isFresh) this.#state.isFresh = false;
     switch (message.type) {
       case 'delta':
         return this.#catchingUp.takeDelta(from, message, now);
@@ -198,7 +219,7 @@ export class MergeMachine extends BaseMachine<MergeMessage, MergeCommand, MergeO
   #publish(): void {
     const delta = this.#store.takeDelta();
     if (delta === null) return;
-    this.write(encodeDelta(delta));
+    this.write(recordsOf([delta], this.#state.isFresh)[0]!);
     this.#endChange(delta.context);
     if (this.#unsent === null) this.#deltas.publish(delta.context);
     else mergeContext(this.#unsent, delta.context);
@@ -211,12 +232,13 @@ export class MergeMachine extends BaseMachine<MergeMessage, MergeCommand, MergeO
     for (const delta of deltas) {
       const news = this.#store.lackingOf(delta.context);
       if (this.#store.merge(delta)) isChanged = true;
+      this.#deltas.merged(news);
       // These never had an entry here, but may have one elsewhere.
       for (const run of runsOf(this.#store.removedOf(news))) this.#removals.add(...run);
       mergeContext(events, delta.context);
     }
     if (!isChanged) return false;
-    for (const record of recordsOf(deltas)) this.write(record);
+    for (const record of recordsOf(deltas, this.#state.isFresh)) this.write(record);
     this.output({ type: 'changed' });
     this.#endChange(events);
     return true;
@@ -231,7 +253,7 @@ export class MergeMachine extends BaseMachine<MergeMessage, MergeCommand, MergeO
   }
 
   #say(to: NodeId, statement: MergeStatement): void {
-    this.send(to, { ...statement, retirements: this.#retirements });
+    this.send(to, { ...statement, retirements: this.#retirements, ...(this.#state.isFresh && { isFresh: true }) });
   }
 
   get #retirements(): number {

@@ -6,7 +6,13 @@ import { isCount } from '../../../base/core/parsing.js';
 export type MergeMessage = MergeStatement & {
   /** How many retirements the sender knows: see `merge/retired.ts`. Older programs do not say it. */
   readonly retirements?: number;
+  /** See `MergeMachineState.isFresh`. */
+  readonly isFresh?: true;
+  readonly phase?: Phase;
 };
+
+/** Sent by a replica that does not have the group's values yet, or is about to leave. */
+export type Phase = 'starting' | 'closing';
 
 export type MergeStatement =
   /** Changes, and the events that did not fit: the other one asks for those that it lacks. */
@@ -27,6 +33,8 @@ export type MergeStatement =
       readonly members?: string;
       /** The sender knows `fetch` and `part`. Older programs do not. */
       readonly fetches?: true;
+      /** Asks for a comparison in return. */
+      readonly wantsReply?: true;
       /** The sender's run is too young to be forgotten. Older programs do not say it. */
       readonly isYoung?: true;
       /** The number of the sender's latest question, and the latest one that it got from the receiver: see `ForgottenRuns`. */
@@ -62,9 +70,15 @@ export interface Part extends PartName {
 /** The message of a value from outside; undefined when it is none. Its bytes are still to be decoded. */
 export function parseMergeMessage(value: unknown): MergeMessage | undefined {
   if (typeof value !== 'object' || value === null) return undefined;
-  const { retirements } = value as Record<string, unknown>;
+  const { retirements, isFresh, phase } = value as Record<string, unknown>;
   const statement = parseStatement(value as Record<string, unknown>);
-  return statement !== undefined && isCount(retirements) ? { ...statement, retirements } : statement;
+  if (statement === undefined) return undefined;
+  return {
+    ...statement,
+    ...(isCount(retirements) && { retirements }),
+    ...(isFresh === true && { isFresh }),
+    ...((phase === 'starting' || phase === 'closing') && { phase }),
+  };
 }
 
 function parseStatement(value: Record<string, unknown>): MergeStatement | undefined {
@@ -92,7 +106,7 @@ function parseStatement(value: Record<string, unknown>): MergeStatement | undefi
 }
 
 function parseCompare(value: Record<string, unknown>): MergeStatement | undefined {
-  const { context, ranges, run, members, fetches, isYoung, question, answers } = value;
+  const { context, ranges, run, members, fetches, wantsReply, isYoung, question, answers } = value;
   if (!isBytes(context) || !isBytes(ranges)) return undefined;
   return {
     type: 'compare',
@@ -100,6 +114,7 @@ function parseCompare(value: Record<string, unknown>): MergeStatement | undefine
     ranges,
     ...(isNodeId(run) && typeof members === 'string' && { run, members }),
     ...(fetches === true && { fetches }),
+    ...(wantsReply === true && { wantsReply }),
     ...(isYoung === true && { isYoung }),
     ...(isCount(question) && { question }),
     ...(Array.isArray(answers) && isNodeId(answers[0]) && isCount(answers[1]) && { answers: [answers[0], answers[1]] }),

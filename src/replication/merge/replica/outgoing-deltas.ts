@@ -3,12 +3,13 @@ import {
   copyContext,
   emptyContext,
   encodeContext,
+  mergeContext,
   newestCount,
   type CausalContext,
 } from '../../../base/clock/context.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import { encodeDelta } from '../delta-codec.js';
-import { common, isEmpty, without } from '../events.js';
+import { common, isEmpty } from '../events.js';
 import { RETIREMENTS } from '../retired.js';
 import type { MergeStatement } from './messages.js';
 import type { MergeNode } from './protocol.js';
@@ -16,12 +17,20 @@ import type { MergeNode } from './protocol.js';
 /** Sends deltas to peers, each with the events that it comes after. */
 export class OutgoingDeltas {
   readonly #node: MergeNode;
-  /** The events that a peer has if it has the last published one of this run, and the number of that. */
+  /** The number of this run's last published event, and the events that were merged since. */
   #published: { readonly causes: CausalContext; readonly count: number };
 
   constructor(node: MergeNode) {
     this.#node = node;
-    this.#published = { causes: emptyContext(), count: newestCount(node.store.context, node.state.run) };
+    this.#published = {
+      causes: copyContext(node.store.context),
+      count: newestCount(node.store.context, node.state.run),
+    };
+  }
+
+  /** Notes events of other replicas, which the next change comes after. */
+  merged(events: CausalContext): void {
+    mergeContext(this.#published.causes, events);
   }
 
   /** Tells all peers of the events that the program has just made. */
@@ -50,14 +59,14 @@ export class OutgoingDeltas {
     const { context } = this.#node.store;
     const { run } = this.#node.state;
     const before = this.#published;
-    const after = without(context, before.causes);
+    const after = common(before.causes, context);
     for (const own of [run, RETIREMENTS]) {
       delete after.vector[own];
       delete after.beyond[own];
     }
     addDots(after, run, 1, before.count);
     const count = newestCount(context, run);
-    if (count > before.count) this.#published = { causes: copyContext(context), count };
+    if (count > before.count) this.#published = { causes: emptyContext(), count };
     return after;
   }
 }

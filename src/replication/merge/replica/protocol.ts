@@ -1,8 +1,8 @@
+import type { CausalContext } from '../../../base/clock/context.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import type { RandomState } from '../../../base/core/random.js';
 import type { MergeStore } from '../store.js';
-import type { ForgettingState } from './forgetting.js';
-import type { MergeStatement, Question } from './messages.js';
+import type { MergeStatement, Phase, Question } from './messages.js';
 
 /** What the local host asks of a `MergeMachine`. */
 export type MergeCommand =
@@ -12,6 +12,8 @@ export type MergeCommand =
   | { readonly type: 'flush' }
   /** Wants to tell reports that are made from now on from earlier ones. */
   | { readonly type: 'question'; readonly number: number }
+  /** Asks all peers what they have, to get their values or to hand over its own. */
+  | { readonly type: 'join' | 'leave' }
   /** A part of the transfer to a peer was too large to send. */
   | { readonly type: 'too-large'; readonly peer: NodeId }
   /** The other replicas, from now on. */
@@ -29,15 +31,27 @@ export type MergeOutput =
   | { readonly type: 'dropped'; readonly peer: NodeId }
   /** This replica has all that a peer had when it knew of a question; `null` from older programs, which do not say it. */
   | { readonly type: 'reported'; readonly peer: NodeId; readonly answered: number | null }
+  /** A peer has these events. If `isCaughtUp`, this replica has all that the peer had. */
+  | {
+      readonly type: 'compared';
+      readonly peer: NodeId;
+      readonly phase: Phase | undefined;
+      readonly events: CausalContext;
+      readonly isCaughtUp: boolean;
+    }
   /** This replica goes on with only its own values, though the others may have had and forgotten them. */
   | { readonly type: 'rejoined' }
   /** The others have forgotten what this replica still has: it must begin again without its values. */
   | { readonly type: 'outdated' };
 
 /** What a `MergeMachine` knows besides the values. Plain data. */
-export interface MergeMachineState extends ForgettingState {
-  /** From when on runs of programs may be forgotten. */
-  forgetsFrom: number;
+export interface MergeMachineState {
+  /** Names this run. */
+  readonly run: NodeId;
+  /** The other replicas. */
+  peers: readonly NodeId[];
+  /** Whether none of its values has passed through a version that retires runs. If so, it can join any group. */
+  isFresh?: boolean;
   /** How many retirements each peer knew. */
   retirements: Record<NodeId, number>;
   /** The number of the latest question of this replica, and that of each peer. */
@@ -57,8 +71,8 @@ export interface MergeMachineOptions {
   readonly store: MergeStore;
   /** How often it compares itself with another replica, in milliseconds. */
   readonly compareEveryMs: number;
-  /** How long the list of members must have been the same before runs of programs are forgotten, in milliseconds. */
-  readonly forgetAfterMs: number;
+  /** Removes entries that are no longer needed. Called once in each round of comparisons. */
+  readonly sweep?: () => void;
   /** How large a message may be, in bytes. */
   readonly maxMessageBytes: number;
   /** How many bytes of unfinished transfers it keeps, of all peers together. */
@@ -82,11 +96,8 @@ export function initialMergeState(run: NodeId, random: RandomState): MergeMachin
     timers: { compare: -Infinity },
     random,
     catchingUp: null,
-    reports: {},
     retirements: {},
     question: 0,
     questions: {},
-    empty: null,
-    forgetsFrom: 0,
   };
 }

@@ -10,9 +10,12 @@ const FIRST = '\u0001';
 const NEXT = '\u0002';
 const LAST = '\u0003';
 
+/** Marks the other records of a fresh replica: see `MergeMachineState.isFresh`. */
+const FRESH = '\u0004';
+
 /** Encodes deltas that were merged together as journal records, one record for each delta. */
-export function recordsOf(deltas: readonly Delta[]): Uint8Array[] {
-  if (deltas.length === 1) return [encodeDelta(deltas[0]!)];
+export function recordsOf(deltas: readonly Delta[], isFresh = false): Uint8Array[] {
+  if (deltas.length === 1) return [encodeDelta(deltas[0]!, isFresh ? FRESH : undefined)];
   return deltas.map((delta, i) => encodeDelta(delta, i === 0 ? FIRST : i < deltas.length - 1 ? NEXT : LAST));
 }
 
@@ -26,6 +29,12 @@ export function replayInto(store: MergeStore): (record: Uint8Array) => void {
     parts.push(delta);
     if (mark !== FIRST && mark !== NEXT) for (const part of parts.splice(0)) store.merge(part);
   };
+}
+
+/** Whether a fresh replica wrote a record; `undefined` for a part of a transfer, which does not say. */
+export function isFreshRecord(record: Uint8Array): boolean | undefined {
+  const mark = markOf(record);
+  return [FIRST, NEXT, LAST].includes(mark) ? undefined : mark === FRESH;
 }
 
 /** The first actor of a delta. */

@@ -1,10 +1,11 @@
 import { tell } from '../../../base/core/call-listener.js';
-import { QuorateError } from '../../../base/core/errors.js';
+import type { QuorateError } from '../../../base/core/errors.js';
 import type { JournalRecord } from '../../../base/core/journal.js';
 import type { NodeId } from '../../../base/core/node-id.js';
+import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { seedRandom } from '../../../base/core/random.js';
 import type { DropReason } from '../../../base/core/transport.js';
-import { deferred, whileHeld, type Deferred } from '../../../base/waiting/index.js';
+import { checkSignal, deferred, whileHeld, withLimit, type Deferred } from '../../../base/waiting/index.js';
 import { blocksIn } from '../../../io/driver/blocks.js';
 import { ChannelDriver, type NodeStatus } from '../../../io/driver/channel-driver.js';
 import { reporter, warner, type Report } from '../../../base/core/report.js';
@@ -13,11 +14,10 @@ import { MemberAddresses } from '../../../io/driver/member-addresses.js';
 import { tellFailure } from '../../../io/driver/node-events.js';
 import { RecordCheckpoints, recordChunks } from '../../../io/driver/record-checkpoints.js';
 import { replayGroup } from '../../../io/driver/replay-group.js';
-import { encodeDelta } from '../delta-codec.js';
 import { isEmpty } from '../events.js';
 import { MergeState, type MergedData, type MergeShape } from '../state.js';
 import type { MergeStore } from '../store.js';
-import type { Forgetting } from './forgetting.js';
+import { CounterMarks } from './counter-marks.js';
 import { ForgottenRuns } from './forgotten-runs.js';
 import {
   initialMergeState,
@@ -34,7 +34,19 @@ import {
   type MergeReplicaOptions,
   type ResolvedMergeOptions,
 } from './options.js';
-import { replayInto } from './records.js';
+import { Positions } from './positions.js';
+import { Presence } from './presence.js';
+import {
+  droppedError,
+  lateError,
+  outdatedError,
+  rejoinedError,
+  unlistedError,
+  unsentError,
+  unsharedError,
+  wentBackError,
+} from './problems.js';
+import { isFreshRecord, recordsOf, replayInto } from './records.js';
 
 /** The events of a {@link MergeReplica}, with the arguments of their listeners. */
 export interface MergeReplicaEvents {
@@ -62,7 +74,7 @@ export interface MergeReplicaEvents {
 export interface MergeReplicaStatus extends Omit<NodeStatus, 'admitted'> {
   /** The other replicas. */
   readonly peers: readonly NodeId[];
-  /** How many entries the state holds. A counter has one entry for each replica that added to it. */
+  /** How many entries the state holds. A counter has one entry for each process run that added to it. */
   readonly entries: number;
   /** How many transfers from peers the replica dropped because they exceeded `maxIncomingBytes`. */
   readonly droppedTransfers: number;
@@ -71,11 +83,11 @@ export interface MergeReplicaStatus extends Omit<NodeStatus, 'admitted'> {
 /** After how many bytes of records the journal is replaced by a checkpoint. */
 const CHECKPOINT_BYTES = 16 * 1024 * 1024;
 
-/** Longer than programs need to find each other after a start, and than most members are taken out that come back. */
-const FORGET_AFTER_MS = 3_600_000;
+/** How long a replica runs unlisted before it is reported: longer than discovery lags, or a process drains. */
+const UNLISTED_MS = 45_000;
+const MAX_UNLISTED = 1000;
 
-/** After how many comparisons from unlisted replicas one is reported: lists differ for a moment while they change. */
-const UNLISTED_COMPARISONS = 10;
+const READY_MS = 30_000;
 
 /** How often a replica reports that it cannot send its changes. */
 const UNSENT_REPORT_MS = 60_000;
@@ -97,7 +109,10 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
   readonly #store: MergeStore;
   readonly #driver: ChannelDriver<MergeMessage, MergeCommand, MergeOutput, Uint8Array, MergeMachineState>;
   readonly #addresses: MemberAddresses;
-  readonly #forgetting: Forgetting;
+  readonly #state: MergeMachineState;
+  readonly #marks: CounterMarks;
+  readonly #presence: Presence;
+  readonly #positions: Positions;
   readonly #forgotten: ForgottenRuns;
   readonly #checkClock: (() => unknown) | undefined;
   readonly #listeners = new Set<() => void>();
@@ -107,12 +122,14 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
   readonly #behind = new Set<NodeId>();
   #isClosing = false;
   #nextUnsentReportAt = -Infinity;
-  #unlisted = 0;
+  #closed: Promise<void> | undefined;
+  /** When each unlisted replica's current run was first heard, or last reported. */
+  readonly #unlisted = new Map<NodeId, { readonly run: NodeId | undefined; readonly since: number }>();
   #malformed = 0;
   #droppedTransfers = 0;
 
   /** @internal */
-  constructor(options: ResolvedMergeOptions<Shape>, { data, store, replica }: MergeState<Shape>) {
+  constructor(options: ResolvedMergeOptions<Shape>, { data, store, replica }: MergeState<Shape>, isFresh = false) {
     super();
     const { transport, random } = options;
     this.data = data;
@@ -120,19 +137,35 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
     this.#reportError = reporter(options, 'a replica of merged values has a problem');
     this.#store = store;
     this.#forgotten = new ForgottenRuns(store, (number) => this.#driver.command({ type: 'question', number }));
-    const state = initialMergeState(replica.actor, seedRandom(Math.floor(random() * 0x1_0000_0000)));
-    const machine = new MergeMachine({ ...options, store, forgetAfterMs: FORGET_AFTER_MS }, state);
-    this.#forgetting = machine.forgetting;
-    replica.past = machine.forgetting;
+    const { actor } = replica;
+    this.#state = { ...initialMergeState(actor, seedRandom(Math.floor(random() * 0x1_0000_0000))), isFresh };
+    this.#marks = new CounterMarks(store, options.shape, actor);
+    this.#presence = new Presence(store, actor, options.clock);
+    this.#positions = new Positions(store, options.group, this.#forgotten, () =>
+      this.#housekeep(() => store.addEvent(actor)),
+    );
+    const sweep = (): void => this.#housekeep(() => this.#marks.sweep());
+    const machine = new MergeMachine({ ...options, store, sweep }, this.#state);
     replica.clockWentBack = (ms) => queueMicrotask(() => this.#report(wentBackError(transport.id, ms))); // not inside a write
     this.#checkClock = replica.checkClock;
     store.remover = replica.actor;
-    store.listen({ ...machine.indexed, written: () => this.#written() });
+    store.listen({
+      added: (entry) => {
+        machine.indexed.added(entry);
+        this.#marks.added(entry);
+      },
+      removed: (entry) => {
+        machine.indexed.removed(entry);
+        this.#marks.removed(entry);
+      },
+      written: () => this.#written(),
+    });
     this.#driver = new ChannelDriver({
       clock: options.clock,
       channel: options.channel,
       machine,
       parse: parseMergeMessage,
+      gate: { stamp: (_, message) => this.#withPhase(message), admits: () => true },
       store: this.#journal(),
       deliver: (output) => this.#deliver(output),
       dropped: (to, message, reason) => this.#dropped(to, message, reason),
@@ -140,6 +173,7 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
       ended: (reason) => {
         for (const { reject } of this.#flushes) reject(reason);
         this.#flushes = [];
+        this.#presence.end();
       },
       failed: (error) => tellFailure(error, () => this.emit('failed', error), options.onError),
     });
@@ -148,8 +182,30 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
   }
 
   /**
-   * Replaces the list of replicas, for example after one was added or permanently removed. The writes of a removed
-   * replica are kept.
+   * Resolves once this replica has all values of one running peer. Await it before serving requests.
+   *
+   * If the whole group is starting, it resolves once it has the values of all peers. If some stay silent for five
+   * seconds, its journal's values or those of one starting peer are enough.
+   *
+   * @throws TimeoutError after `timeoutMs` (30 s by default); the replica stays usable, and keeps trying
+   * @throws ClosedError once the replica is closed; the reason of the signal
+   */
+  async ready(
+    options: { readonly timeoutMs?: number | undefined; readonly signal?: AbortSignal | undefined } = {},
+  ): Promise<void> {
+    checkOptionKeys('ready', checkOptions('options', options), 'signal timeoutMs', this.#options);
+    const { timeoutMs = READY_MS } = options;
+    if (timeoutMs !== Infinity) checkNumber('timeoutMs', timeoutMs, { min: 0, integer: false });
+    const limit = { clock: this.#options.clock, timeoutMs, signal: checkSignal(options.signal) };
+    await withLimit({ ...limit, what: "the request for another replica's values", outcome: 'failed' }, (signal) =>
+      this.#presence.ready(() => this.#driver.command({ type: 'join' }), signal),
+    );
+    this.#driver.requireOpen();
+  }
+
+  /**
+   * Replaces the list of replicas, for example from service discovery. A removed replica's writes are kept, its later
+   * changes are still accepted, and it may return at any time.
    *
    * @throws InvalidOptionError
    */
@@ -163,34 +219,28 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
     for (const id of this.#behind) if (!this.#peers.includes(id)) this.#behind.delete(id);
     this.#addresses.keep(this.#peers);
     this.#addresses.add(peers);
-    this.#forgetting.expectPeers(this.#peers);
+    for (const id of this.#peers) this.#unlisted.delete(id);
+    this.#presence.setPeers(this.#peers);
+    this.#forgotten.setPeers(this.#peers);
     this.#driver.command({ type: 'peers', peers: this.#peers });
   }
 
   /**
    * Returns the positions that this replica has reached, for `SessionReplica` of `quorate/session-token`:
-   * `new SessionReplica(replica)`.
+   * `new SessionReplica(replica)`. A long list omits the positions that the others imply, unless `shards` names them.
    *
    * @param shards - the shards that a session has seen
    */
-  readonly positions = (shards: readonly string[] = []): Record<string, { epoch: number; index: number }> => {
-    const prefix = `${this.#options.group}/`;
-    const { vector } = this.#store.context;
-    const unknown = shards
-      .filter((shard) => shard.startsWith(prefix))
-      .map((shard) => [shard, this.#forgotten.has(shard.slice(prefix.length)) ? Number.MAX_SAFE_INTEGER : 0] as const);
-    const known = Object.entries(vector).map(([actor, count]) => [prefix + actor, count] as const);
-    return Object.fromEntries([...unknown, ...known].map(([shard, index]) => [shard, { epoch: 0, index }]));
-  };
+  readonly positions: (shards?: readonly string[]) => Record<string, { epoch: number; index: number }> = (
+    shards = [],
+    needed = {},
+  ) => this.#positions.of(shards, needed, this.#isOpen);
 
   /**
    * Whether sessions can drop a shard from their tokens; used by `SessionReplica`. Each shard of `positions` stands for
-   * one run of a replica, and is retired once the replicas have forgotten that run.
+   * one run of a replica, and is retired if no replica knows that run.
    */
-  readonly isRetired = (shard: string): boolean => {
-    const prefix = `${this.#options.group}/`;
-    return shard.startsWith(prefix) && this.#store.isForgotten(shard.slice(prefix.length));
-  };
+  readonly isRetired = (shard: string): boolean => this.#positions.isRetired(shard);
 
   /**
    * Calls the listener whenever values change, here or on another replica. The listener must not throw. Returns a
@@ -228,13 +278,24 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
   }
 
   /**
-   * Closes the replica once all local changes are durable and on their way. The transport and the journal stay open.
-   * Closing twice is harmless.
+   * Closes the replica once all local changes are durable, and a peer has confirmed them. It waits up to three seconds
+   * for that; a replica without a journal then emits `problem`. The transport and the journal stay open. Closing twice
+   * is harmless.
    */
   async close(): Promise<void> {
+    await (this.#closed ??= this.#close());
+  }
+
+  async #close(): Promise<void> {
+    if (this.#marks.hasCounted) this.#housekeep(() => this.#store.end(this.#state.run));
     this.#isClosing = true;
-    await this.flush().catch(() => {}); // it is closed already, or was told as `failed`
-    const isUnshared = this.#behind.size > 0 && this.#peers.every((id) => this.#behind.has(id));
+    const flush = (): Promise<void> => this.flush().catch(() => {}); // it is closed already, or was told as `failed`
+    await flush();
+    const hasPeers = this.#peers.length > 0;
+    const hasWaited = hasPeers && (await this.#presence.handOver(() => this.#driver.command({ type: 'leave' })));
+    if (hasWaited) await flush(); // what peers sent meanwhile
+    const isUnshared =
+      hasPeers && !this.#presence.isShared && (hasWaited || this.#peers.every((id) => this.#behind.has(id)));
     if (isUnshared && this.#options.journal === null) this.#report(unsharedError(this.#options.transport.id));
     this.#behind.clear();
     this.#driver.close();
@@ -246,16 +307,29 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
     await this.close();
   }
 
+  get #isOpen(): boolean {
+    return !this.#isClosing && this.#driver.over === null;
+  }
+
+  #housekeep(write: () => void): void {
+    if (this.#isOpen) this.#presence.housekeep(write);
+  }
+
+  #withPhase(message: MergeMessage): MergeMessage {
+    const { phase } = this.#presence;
+    return phase === undefined ? message : { ...message, phase };
+  }
+
   /** The first of the changes that are told together. */
   #written(): void {
-    if (this.#isClosing || this.#driver.over !== null)
-      queueMicrotask(() => this.#report(lateError(this.#options.transport.id))); // not inside a write
+    if (!this.#isOpen) queueMicrotask(() => this.#report(lateError(this.#options.transport.id))); // not inside a write
     this.#driver.command({ type: 'written' });
     this.#changed();
   }
 
   /** Comparisons recover what an outage drops. They cannot help if the transport is closed, or a message too large. */
   #dropped(to: NodeId, { type }: MergeMessage, reason: DropReason): void {
+    this.#presence.lost(to);
     if (type === 'delta') this.#behind.add(to);
     if (type === 'part' && reason === 'too-large') this.#driver.command({ type: 'too-large', peer: to });
     const isLasting = reason === 'too-large' || (reason === 'closed' && type === 'delta' && !this.#isClosing);
@@ -265,10 +339,21 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
     this.#report(unsentError(transport.id, reason));
   }
 
-  #received(from: NodeId, { type }: MergeMessage): void {
-    if (type === 'fetch' || type === 'ask') this.#behind.delete(from);
-    if (type === 'compare' && !this.#peers.includes(from) && ++this.#unlisted % UNLISTED_COMPARISONS === 0)
-      this.#report(unlistedError(from));
+  #received(from: NodeId, message: MergeMessage): void {
+    if (message.type === 'fetch' || message.type === 'ask') this.#behind.delete(from);
+    if (this.#peers.includes(from)) this.#presence.heard(from, message.phase);
+    else if (message.type === 'compare') this.#heardUnlisted(from, message.run);
+  }
+
+  #heardUnlisted(id: NodeId, run: NodeId | undefined): void {
+    const now = this.#options.clock.now();
+    const known = this.#unlisted.get(id);
+    if (known !== undefined && known.run === run) {
+      if (now - known.since < UNLISTED_MS) return;
+      this.#report(unlistedError(id));
+    }
+    if (this.#unlisted.size >= MAX_UNLISTED) this.#unlisted.clear();
+    this.#unlisted.set(id, { run, since: now });
   }
 
   #report(problem: QuorateError): void {
@@ -290,6 +375,8 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
       case 'reported':
         if (this.#forgotten.reported(output.peer, output.answered, this.#peers)) this.#changed();
         return;
+      case 'compared':
+        return this.#presence.compared(output.peer, output.phase, output.events, output.isCaughtUp);
       case 'rejoined':
         return this.#report(rejoinedError(this.#options.transport.id));
       case 'outdated':
@@ -310,7 +397,7 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
     const { journal, group } = this.#options;
     const report = this.#reportError;
     if (journal === null) return async () => {};
-    const chunks = (): AsyncGenerator<Uint8Array> => recordChunks(piecesOf(this.#store));
+    const chunks = (): AsyncGenerator<Uint8Array> => recordChunks(piecesOf(this.#store, this.#state));
     const checkpoints = new RecordCheckpoints({ journal, group, everyBytes: CHECKPOINT_BYTES, chunks, report });
     return (writes) => {
       const records = writes.map((data): JournalRecord => ({ group, index: 0, data }));
@@ -321,67 +408,19 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
   }
 }
 
-function droppedError(peer: NodeId, maxBytes: number): QuorateError {
-  const problem = `dropped the transfer from replica ${JSON.stringify(peer)}: maxIncomingBytes is ${maxBytes}, and unfinished transfers exceeded it`;
-  const remedy = 'raise maxIncomingBytes if the values are that large; otherwise restart or remove that replica';
-  return new QuorateError('too-large', `${problem}; ${remedy}`);
-}
-
-function lateError(id: NodeId): QuorateError {
-  const problem = `replica ${JSON.stringify(id)} was changed after it closed or failed, so the change may be lost`;
-  return new QuorateError('closed', `${problem}; stop all writers before you close it`);
-}
-
-function unsharedError(id: NodeId): QuorateError {
-  const problem = `replica ${JSON.stringify(id)} closed with changes that it could not send to any other, so they may be lost`;
-  return new QuorateError(
-    'unreachable',
-    `${problem}; keep it open until transport.status() shows a connected peer, or give it a journal and reopen it later`,
-  );
-}
-
-function unsentError(id: NodeId, reason: 'closed' | 'too-large'): QuorateError {
-  const advice =
-    reason === 'closed'
-      ? 'its transport is closed; close the replica before its transport'
-      : 'a message is too large; delete very long keys and set elements, or raise maxMessageBytes of all transports';
-  return new QuorateError(reason, `replica ${JSON.stringify(id)} cannot send its changes: ${advice}`);
-}
-
-function unlistedError(peer: NodeId): QuorateError {
-  const problem = `replica ${JSON.stringify(peer)} is running but not in members, so its messages are ignored`;
-  return new QuorateError('invalid-option', `${problem}; add it with setMembers, or stop it`);
-}
-
-function wentBackError(id: NodeId, ms: number): QuorateError {
-  const problem = `the clock of replica ${JSON.stringify(id)} went back by ${Math.round(ms)} ms, so its last writes to registers may win against later ones`;
-  return new QuorateError('clock-offset', `${problem}; synchronize the clock with NTP, and set those registers again`);
-}
-
-function rejoinedError(id: NodeId): QuorateError {
-  const problem = `replica ${JSON.stringify(id)} was removed from the members for too long, so its deleted values may be back, and its counts wrong`;
-  return new QuorateError('replica-outdated', `${problem}; check the values that it wrote`);
-}
-
-function outdatedError(id: NodeId): QuorateError {
-  const problem = `replica ${JSON.stringify(id)} was removed from the members for too long, and may hold values that the others have deleted`;
-  const remedy = 'open it with an empty journal to get all values from the others';
-  return new QuorateError('replica-outdated', `${problem}; ${remedy}; only changes that it never shared are lost`);
-}
-
 /** The whole state in pieces, as of when the first one is asked for: what changes meanwhile is in the records behind them. */
-function* piecesOf(store: MergeStore): Generator<Uint8Array, void, undefined> {
+function* piecesOf(store: MergeStore, state: MergeMachineState): Generator<Uint8Array, void, undefined> {
   const snapshot = store.snapshotOf(store.context);
   for (let rest = snapshot.context; !isEmpty(rest);) {
     const piece = snapshot.pieceOf(rest, CHUNK_BYTES);
-    yield encodeDelta(piece.delta);
+    yield* recordsOf([piece.delta], state.isFresh);
     ({ rest } = piece);
   }
 }
 
 /**
  * Opens a replica of merged values. Restores them from the journal, if there is one, and starts synchronizing. The
- * replica is usable at once, even if no other replica is reachable.
+ * replica is usable at once, even if no other replica is reachable; `ready()` waits for the values of the others.
  *
  * @throws InvalidOptionError
  * @throws MalformedError when the journal has records that are not in a replica's format
@@ -398,8 +437,13 @@ export async function openMergeReplica<Shape extends MergeShape>(
     maxValueBytes: Math.floor(maxMessageBytes / 2),
   });
   state.store.warnOnce = warner(resolved);
+  let isFresh: boolean | undefined;
   if (journal !== null) {
-    const replay = replayInto(state.store);
+    const merge = replayInto(state.store);
+    const replay = (record: Uint8Array): void => {
+      merge(record);
+      if (isFresh !== false) isFresh = isFreshRecord(record) ?? isFresh;
+    };
     await replayGroup(
       journal,
       group,
@@ -409,7 +453,7 @@ export async function openMergeReplica<Shape extends MergeShape>(
       },
     );
   }
-  return new MergeReplica(resolved, state);
+  return new MergeReplica(resolved, state, isFresh ?? isEmpty(state.store.context));
 }
 
 /** Further methods inherited from `Emitter`. */

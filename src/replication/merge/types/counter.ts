@@ -4,17 +4,16 @@ import { isNodeId, type NodeId } from '../../../base/core/node-id.js';
 import { checkNumber } from '../../../base/core/options.js';
 import { isCount } from '../../../base/core/parsing.js';
 import type { Entry } from '../store.js';
-import { valueOf, type MergeType, type Past, type Site } from './type.js';
+import { valueOf, type MergeType, type Site } from './type.js';
 
 /*
  * Each replica has a share: the sum of what it added, and the number of its write with which the sum began (its run). It alone changes its
  * share, each time by a new entry in place of the old one. Who removes a counter has seen the shares of others up to some write, and they
  * may be adding at the same time: so it leaves a mark with what it removed, which is subtracted from later sums of the same run. The
- * replica itself removes the marks when it begins another run.
+ * replica itself removes the marks when it begins another run; `replica/counter-marks.ts` removes the rest.
  *
- * When a program was started again, it takes the shares of its earlier runs into its own, so that counters do not grow with each start.
- * Another replica may remove such a share at the same time, or take it over, too: so the new share says whose shares are in it, until
- * all have seen that and those runs are forgotten.
+ * Compatibility: versions up to 0.3.0 take the shares of earlier runs into their own, and list them there. This one only reads such
+ * shares: after a long partition, both sides may have taken the same share.
  */
 
 /** An entry of a counter: the share of a replica, or a mark on it. */
@@ -50,9 +49,9 @@ export class MergedCounter {
     this.#min = min;
   }
 
-  /** The sum of what all replicas added, as far as this replica knows. O(replicas that added). */
+  /** The sum of what all replicas added, as far as this replica knows. O(process runs that added). */
   get value(): number {
-    const parts = new Parts(this.#site);
+    const parts = new Parts(this.#site.entries);
     let value = 0;
     for (const share of parts.shares.values()) value += parts.left(share);
     if (!Number.isSafeInteger(value)) this.#site.replica.store.warnOnce(ROUNDED, 'overflow', () => ROUNDED);
@@ -67,29 +66,48 @@ export class MergedCounter {
    */
   add(amount = 1): void {
     checkNumber('amount', amount, { min: this.#min });
-    const { store, actor, past } = this.#site.replica;
-    const parts = new Parts(this.#site);
-    const next = newestCount(store.context, actor) + 1;
+    const { store, actor } = this.#site.replica;
+    const parts = new Parts(sinceShareOf(actor, this.#site.entries));
     const share = parts.shares.get(actor);
     const goesOn = share !== undefined && !parts.isRemoved(share);
-    const run = goesOn ? share.run : next;
+    const run = goesOn ? share.run : newestCount(store.context, actor) + 1;
     const replaced = parts.of(actor, (part) => part.run !== null || part.count < run);
-    replaced.push(...parts.uselessMarks(past));
-    const taken = goesOn
-      ? share.taken.filter((other) => past.isKnown(other[0]) || parts.isLost(other, share) || !parts.isOnly(other))
-      : [];
-    let total = goesOn ? share.total + amount : amount;
-    for (const other of parts.shares.values()) {
-      if (other.owner === actor || !past.inherits(other.owner, other.entry) || !parts.isFinal(other)) continue;
-      const left = parts.left(other);
-      taken.push([other.owner, other.count, left, next]);
-      replaced.push(...parts.of(other.owner));
-      total += left;
-    }
+    const total = goesOn ? share.total + amount : amount;
     if (!Number.isSafeInteger(total))
       throw new QuorateError('overflow', 'the counter would exceed the safe integers; use another key');
-    this.#site.write(taken.length === 0 ? [total, run] : [total, run, taken], replaced);
+    this.#site.write([total, run], replaced);
   }
+}
+
+/** This replica's share and the entries that arrived after it, which include any mark that removes it. All entries if it has none. */
+function sinceShareOf(actor: NodeId, entries: readonly Entry[]): readonly Entry[] {
+  const at = entries.findLastIndex((entry) => entry.actor === actor && markedRunOf(entry) === undefined);
+  return at <= 0 ? entries : entries.slice(at);
+}
+
+/** The first byte of an array of three in MessagePack. */
+const THREE_ITEMS = 0x93;
+
+/** The run whose share an entry of a counter marks as removed; `undefined` if it is not a mark. */
+export function markedRunOf(entry: Entry): NodeId | undefined {
+  const part = entry.value[0] === THREE_ITEMS ? parse(entry) : null;
+  return part?.run === null ? part.owner : undefined;
+}
+
+/** The runs that have a share in a counter. */
+export function runsCountedIn(entries: readonly Entry[]): Set<NodeId> {
+  const shares = Array.from(new Parts(entries).shares.values());
+  return new Set(shares.flatMap(({ owner, taken }) => [owner, ...taken.map(([other]) => other)]));
+}
+
+/** Above so many entries, a counter keeps them decoded. */
+const MANY_ENTRIES = 32;
+const decoded = /* @__PURE__ */ new WeakMap<Entry, Part | null>();
+
+function parseOnce(entry: Entry): Part | null {
+  let part = decoded.get(entry);
+  if (part === undefined) decoded.set(entry, (part = parse(entry)));
+  return part;
 }
 
 /** The entries of a counter. While a replica catches up, there may be several of one owner: then the newest counts. */
@@ -98,9 +116,8 @@ class Parts {
   readonly marks = new Map<NodeId, Part>();
   readonly #all: readonly Part[];
 
-  constructor(site: Site) {
-    const { entries } = site;
-    this.#all = entries.map(parse).filter((part) => part !== null);
+  constructor(entries: readonly Entry[]) {
+    this.#all = entries.map(entries.length > MANY_ENTRIES ? parseOnce : parse).filter((part) => part !== null);
     for (const part of this.#all) {
       const newest: Map<NodeId, Part> = part.run === null ? this.marks : this.shares;
       if (part.count > (newest.get(part.owner)?.count ?? 0)) newest.set(part.owner, part);
@@ -136,24 +153,6 @@ class Parts {
     );
   }
 
-  /** Whether a share is still there, and nothing that it took over is also in another one. */
-  isFinal(share: Share): boolean {
-    return !this.isRemoved(share) && share.taken.every((other) => this.isOnly(other));
-  }
-
-  /** Marks on shares that all replicas have dropped. */
-  uselessMarks(past: Past): Entry[] {
-    const marks = this.#all.filter(({ owner, run }) => run === null && !past.isKnown(owner) && !this.shares.has(owner));
-    return marks
-      .filter((mark) => this.#takers(mark.owner).length === 0 && past.allHave(mark.entry))
-      .map(({ entry }) => entry);
-  }
-
-  /** Whether just one share has taken it over. */
-  isOnly([owner]: Taken): boolean {
-    return this.#takers(owner).length === 1;
-  }
-
   #takers(owner: NodeId): NodeId[] {
     const all = Array.from(this.shares.values());
     return all.filter(({ taken }) => taken.some((other) => other[0] === owner)).map((share) => share.owner);
@@ -180,11 +179,11 @@ function isTaken(value: unknown): value is Taken {
 }
 
 function clear(site: Site): void {
-  const { store, actor, past } = site.replica;
-  const parts = new Parts(site);
+  const { store, actor } = site.replica;
+  const parts = new Parts(site.entries);
   const removed = new Map<NodeId, Pick<Part, 'count' | 'total'>>();
   for (const { taken } of parts.shares.values()) {
-    for (const [owner, count, total] of taken) if (past.isKnown(owner)) removed.set(owner, { count, total });
+    for (const [owner, count, total] of taken) if (store.isKnown(owner)) removed.set(owner, { count, total });
   }
   for (const share of parts.shares.values()) removed.set(share.owner, share);
   removed.delete(actor); // nobody else adds to this share, so it needs no mark
@@ -192,16 +191,16 @@ function clear(site: Site): void {
     // An older share may come after the mark on a newer one: that mark knows more.
     if (!parts.isRemoved({ owner, count })) site.write([total, owner, count], parts.of(owner));
   }
-  for (const entry of [...parts.of(actor), ...parts.uselessMarks(past)]) store.remove(entry);
+  for (const entry of parts.of(actor)) store.remove(entry);
 }
 
 function isThere(site: Site): boolean {
-  const parts = new Parts(site);
+  const parts = new Parts(site.entries);
   return Array.from(parts.shares.values()).some((share) => !parts.isRemoved(share));
 }
 
 function counterFrom(min: number): MergeType<MergedCounter> {
-  return { view: (site) => new MergedCounter(site, min), clear, isThere };
+  return { view: (site) => new MergedCounter(site, min), clear, isThere, counterDepth: 0 };
 }
 
 const upAndDown = /* @__PURE__ */ counterFrom(Number.MIN_SAFE_INTEGER);

@@ -51,6 +51,7 @@ export function map<View, K extends Key = string>(of: MergeType<View>): MergeTyp
   const view = (site: Site): MergedMap<K, View> => new MergedMap(site, of);
   return {
     view,
+    ...(of?.counterDepth !== undefined && { counterDepth: of.counterDepth + 1 }),
     clear: (site) => {
       const all = view(site);
       for (const key of all.keys()) all.delete(key);

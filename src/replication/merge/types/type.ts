@@ -15,22 +15,10 @@ export interface Replica {
   readonly clock: HybridClock;
   /** How large a value may be, encoded, in bytes. */
   readonly maxValueBytes: number;
-  /** What this replica knows about the runs of replicas that have ended. */
-  past: Past;
   /** Called when the wall clock is far behind the last write to a register, with the difference in milliseconds. */
   clockWentBack?: (ms: number) => void;
   /** Compares the wall clock with the last write to a register. */
   readonly checkClock?: () => unknown;
-}
-
-/** What a replica knows of runs of programs that have ended. */
-export interface Past {
-  /** Whether this replica takes over what a run had added to a counter. */
-  readonly inherits: (run: NodeId, share?: Entry) => boolean;
-  /** Whether a run was not forgotten yet. */
-  readonly isKnown: (run: NodeId) => boolean;
-  /** Whether all replicas have had an entry. */
-  readonly allHave: (entry: Entry) => boolean;
 }
 
 /**
@@ -46,6 +34,8 @@ export interface MergeType<View> {
   readonly clear: (site: Site) => void;
   /** Whether a path that has entries holds a visible value. */
   readonly isThere: (site: Site) => boolean;
+  /** How many keys lead from a value of this type to its counters, if it has any. @internal */
+  readonly counterDepth?: number;
 }
 
 const codec = /* @__PURE__ */ messagePackCodec();

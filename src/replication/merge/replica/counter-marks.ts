@@ -1,0 +1,57 @@
+import type { NodeId } from '../../../base/core/node-id.js';
+import type { MergeShape } from '../state.js';
+import { pathOf, type Entry, type MergeStore, type Place } from '../store.js';
+import { markedRunOf, runsCountedIn } from '../types/counter.js';
+
+/**
+ * Frees the marks (tombstones) of deleted counters. A mark is needed only while its run may have added concurrently. The
+ * run itself knows that it has not, and so does every replica that has seen the run end.
+ */
+export class CounterMarks {
+  readonly #store: MergeStore;
+  readonly #shape: MergeShape;
+  readonly #run: NodeId;
+  readonly #byRun = new Map<NodeId, Set<Entry>>();
+  /** Whether this run has written to a counter, so that other replicas need to know when it ends. */
+  hasCounted = false;
+
+  constructor(store: MergeStore, shape: MergeShape, run: NodeId) {
+    this.#store = store;
+    this.#shape = shape;
+    this.#run = run;
+  }
+
+  added(entry: Entry): void {
+    if (!this.hasCounted && entry.actor === this.#run) this.hasCounted = this.#isCounter(entry.place);
+    const run = this.#markedRunOf(entry);
+    if (run !== undefined) this.#byRun.set(run, (this.#byRun.get(run) ?? new Set<Entry>()).add(entry));
+  }
+
+  removed(entry: Entry): void {
+    const run = this.#markedRunOf(entry);
+    if (run !== undefined) this.#byRun.get(run)?.delete(entry);
+  }
+
+  /** A mark on a share that still counts stays, until the next deletion replaces it. */
+  sweep(): void {
+    const store = this.#store;
+    const counted = new Map<Place, Set<NodeId>>();
+    for (const [run, marks] of this.#byRun) {
+      if (marks.size > 0 && run !== this.#run && store.isKnown(run) && !store.hasEnded(run)) continue;
+      for (const mark of marks) {
+        if (!counted.has(mark.place)) counted.set(mark.place, runsCountedIn(mark.place.entries));
+        if (!counted.get(mark.place)!.has(run)) store.remove(mark);
+      }
+      this.#byRun.delete(run);
+    }
+  }
+
+  #markedRunOf(entry: Entry): NodeId | undefined {
+    return this.#isCounter(entry.place) ? markedRunOf(entry) : undefined;
+  }
+
+  #isCounter(place: Place): boolean {
+    const path = pathOf(place);
+    return typeof path[0] === 'string' && this.#shape[path[0]]?.counterDepth === path.length - 1;
+  }
+}

@@ -1,0 +1,67 @@
+import type { VersionVector } from '../../../base/clock/vector.js';
+import { RETIREMENTS } from '../retired.js';
+import type { MergeStore } from '../store.js';
+import type { ForgottenRuns } from './forgotten-runs.js';
+
+type Token = Record<string, { epoch: number; index: number; isCovered?: true; isLost?: true }>;
+
+/** Less than half of a cookie, since an answer also names the shards that the session can drop. */
+const MAX_TOKEN_BYTES = 1500;
+
+/**
+ * A replica's positions for session tokens: one shard for each run. Delivery is causal, so an event stands for all that
+ * its writer had seen. When a token gets long, the replica writes an empty event, and omits the runs that it covers.
+ */
+export class Positions {
+  readonly #store: MergeStore;
+  readonly #prefix: string;
+  readonly #missing: ForgottenRuns;
+  readonly #writeEvent: () => void;
+  #covered: VersionVector = {};
+
+  constructor(store: MergeStore, group: string, missing: ForgottenRuns, writeEvent: () => void) {
+    this.#store = store;
+    this.#prefix = `${group}/`;
+    this.#missing = missing;
+    this.#writeEvent = writeEvent;
+  }
+
+  /** The newest positions, and those of `shards`. @param needed - what a waiting session has seen */
+  of(shards: readonly string[], needed: Readonly<Token>, canWrite: boolean): Token {
+    const positions = this.#newest(canWrite);
+    const { vector } = this.#store.context;
+    for (const shard of shards) {
+      if (!shard.startsWith(this.#prefix)) continue;
+      const run = shard.slice(this.#prefix.length);
+      if (!Object.hasOwn(vector, run)) {
+        positions[shard] = { epoch: 0, index: this.#missing.has(run) ? Number.MAX_SAFE_INTEGER : 0 };
+        continue;
+      }
+      const position = (positions[shard] ??= { epoch: 0, index: vector[run]!, isCovered: true });
+      const index = needed[shard]?.index ?? 0;
+      if (index > position.index && this.#missing.isLost(run, index)) position.isLost = true;
+    }
+    return positions;
+  }
+
+  isRetired(shard: string): boolean {
+    const run = shard.slice(this.#prefix.length);
+    return shard.startsWith(this.#prefix) && this.#store.isForgotten(run) && !(run in this.#store.context.vector);
+  }
+
+  #newest(canWrite: boolean): Token {
+    const { vector } = this.#store.context;
+    const positions: Token = {};
+    let bytes = 0;
+    for (const run in vector) {
+      const index = vector[run]!;
+      if (index === this.#covered[run] && run !== RETIREMENTS) continue;
+      positions[this.#prefix + run] = { epoch: 0, index };
+      bytes += `${encodeURIComponent(this.#prefix + run)}=0.${index};`.length;
+    }
+    if (bytes <= MAX_TOKEN_BYTES || !canWrite) return positions;
+    this.#covered = { ...vector };
+    this.#writeEvent();
+    return this.#newest(false);
+  }
+}

@@ -1,0 +1,146 @@
+import { copyContext, newestCount, type CausalContext } from '../../../base/clock/context.js';
+import type { Clock } from '../../../base/core/clock.js';
+import type { NodeId } from '../../../base/core/node-id.js';
+import { systemClock } from '../../../base/core/system.js';
+import { deferred, waitAtMost } from '../../../base/waiting/index.js';
+import { isEmpty, without } from '../events.js';
+import type { MergeStore } from '../store.js';
+import type { Phase } from './messages.js';
+
+/** How long a starting replica listens for a running peer, before it settles for its journal or for starting peers. */
+const COLD_START_MS = 5000;
+
+/** How long `close` waits for a peer to confirm. */
+const HAND_OVER_MS = 3000;
+
+/** How often a waiting replica asks its peers again. */
+const ASK_EVERY_MS = 250;
+
+/** After how much real time without a tick a clock counts as stopped. */
+const STOPPED_MS = 50;
+
+/** Decides when a starting replica has the group's values, and when a closing one has handed over its own. */
+export class Presence {
+  readonly #store: MergeStore;
+  readonly #run: NodeId;
+  readonly #clock: Clock;
+  readonly #isRestored: boolean;
+  /** Peers whose values this replica got while they were starting too. */
+  readonly #starting = new Set<NodeId>();
+  /** Peers that are closing or unreachable. */
+  readonly #away = new Set<NodeId>();
+  readonly #waiting = new Set<() => void>();
+  #peers: readonly NodeId[] = [];
+  /** Since when `ready` has heard from no peer whose values are still missing. */
+  #quietSince = 0;
+  #askedAt = -Infinity;
+  #isReady = false;
+  #isOver = false;
+  /** Up to which event of this run a peer has the program's changes. */
+  #shared = 0;
+  /** What a peer that stays must confirm; `null` until the replica closes. */
+  #unconfirmed: CausalContext | null = null;
+
+  constructor(store: MergeStore, run: NodeId, clock: Clock) {
+    this.#store = store;
+    this.#run = run;
+    this.#clock = clock;
+    this.#isRestored = !isEmpty(store.context);
+  }
+
+  get phase(): Phase | undefined {
+    if (!this.#checkReady()) return 'starting';
+    return this.#unconfirmed === null ? undefined : 'closing';
+  }
+
+  /** Whether a peer has confirmed all changes that the program made here. */
+  get isShared(): boolean {
+    return this.#shared >= newestCount(this.#store.context, this.#run);
+  }
+
+  setPeers(peers: readonly NodeId[]): void {
+    this.#peers = peers;
+    for (const ids of [this.#starting, this.#away]) for (const id of ids) if (!peers.includes(id)) ids.delete(id);
+    this.#wake();
+  }
+
+  heard(peer: NodeId, phase: Phase | undefined): void {
+    if (!this.#starting.has(peer)) this.#quietSince = this.#clock.now();
+    if (phase === 'closing') this.lost(peer);
+    else this.#away.delete(peer);
+  }
+
+  lost(peer: NodeId): void {
+    this.#away.add(peer);
+    this.#wake();
+  }
+
+  /** A peer has these events. @param isCaughtUp - whether this replica has all that the peer had */
+  compared(peer: NodeId, phase: Phase | undefined, events: CausalContext, isCaughtUp: boolean): void {
+    this.#shared = Math.max(this.#shared, events.vector[this.#run] ?? 0);
+    if (this.#unconfirmed !== null && phase !== 'closing') this.#unconfirmed = without(this.#unconfirmed, events);
+    if (isCaughtUp && phase === 'starting') this.#starting.add(peer);
+    else if (isCaughtUp) this.#isReady = true;
+    this.#wake();
+  }
+
+  /** Makes writes that change no value, so that their loss is not reported. */
+  housekeep(write: () => void): void {
+    const { isShared } = this;
+    const before = newestCount(this.#store.context, this.#run);
+    write();
+    if (isShared) this.#shared += newestCount(this.#store.context, this.#run) - before;
+  }
+
+  /** Ends all waits. */
+  end(): void {
+    this.#isOver = true;
+    this.#wake();
+  }
+
+  ready(ask: () => void, signal: AbortSignal): Promise<void> {
+    if (this.#clock.now() - this.#askedAt > COLD_START_MS / 2) this.#quietSince = this.#clock.now(); // silence counts only while it asks
+    return this.#until(() => (this.#isReady ||= this.#checkReady() || this.#isColdStart()), ask, signal);
+  }
+
+  /** Waits for a peer to confirm all values. Returns `false` if it could not wait. */
+  async handOver(ask: () => void): Promise<boolean> {
+    const clock = this.#clock;
+    const deadline = clock.now() + HAND_OVER_MS;
+    this.#unconfirmed = copyContext(this.#store.context);
+    const isAlone = (): boolean => this.#peers.every((peer) => this.#away.has(peer));
+    const isDone = (): boolean =>
+      isEmpty(this.#unconfirmed!) || (this.isShared && isAlone()) || clock.now() >= deadline;
+    const done = this.#until(isDone, ask).then(() => true);
+    // Compatibility: tests await `close()` without advancing their virtual clock.
+    for (let before = -Infinity; clock.now() > before;) {
+      before = clock.now();
+      if (await waitAtMost({ clock: systemClock, timeoutMs: STOPPED_MS }, done)) return true;
+    }
+    return false;
+  }
+
+  #checkReady(): boolean {
+    return (this.#isReady ||= this.#peers.every((peer) => this.#starting.has(peer)));
+  }
+
+  #isColdStart(): boolean {
+    return (this.#isRestored || this.#starting.size > 0) && this.#clock.now() - this.#quietSince >= COLD_START_MS;
+  }
+
+  async #until(isDone: () => boolean, ask: () => void, signal?: AbortSignal): Promise<void> {
+    while (!this.#isOver && !isDone()) {
+      const done = deferred();
+      const check = (): void => void ((this.#isOver || isDone()) && done.resolve());
+      this.#waiting.add(check);
+      this.#askedAt = this.#clock.now();
+      ask();
+      const limit = { clock: this.#clock, timeoutMs: ASK_EVERY_MS, signal };
+      await waitAtMost(limit, done.promise).finally(() => this.#waiting.delete(check));
+    }
+  }
+
+  #wake(): void {
+    for (const check of this.#waiting) check();
+  }
+}
