@@ -10,7 +10,7 @@ const SECTIONS = {
     'getting-started app engines/app-sql choosing guarantees glossary core requirements replicated-kv how-it-is-tested',
   'Route traffic': 'http tcp-proxy health resilience layers rate-limits cache',
   'Call services': 'rpc rpc-reference grpc grpc-reference protobuf connect idempotency frameworks',
-  'Replicate data': 'state state-releases state-testing session-tokens replicas merge shards clocks',
+  'Replicate data': 'state state-releases state-testing session-tokens replicas merge merge-reference shards clocks',
   'Coordinate processes': `coordination locks registry tasks kubernetes etcd-api
     engines/etcd engines/sql engines/redis engines/consul engines/zookeeper engines/nats`,
   'Run jobs':

@@ -54,3 +54,17 @@ describe('a replica that is listed again after hours', () => {
     expect(values()).toEqual([121, 121, 121]);
   });
 });
+
+it('two sites that unlist each other and restart count every sale once', async () => {
+  const group = new DurableGroup();
+  const sell = () => group.all.forEach(({ data }) => data.counts.get('n').add(1));
+  for (const id of 'abxy') await group.start(id, [...'abxy']);
+  sell();
+  await group.equal();
+  for (const site of ['ab', 'xy']) group.setMembers([...site]);
+  for (const site of ['ab', 'xy']) await group.start(site[1]!, [...site]);
+  for (let i = 0; i < 9; i++) await group.clock.run(HOUR_MS / 3).then(sell);
+  group.setMembers([...'abxy']);
+  await group.equal();
+  expect(group.all[0]!.data.counts.get('n').value).toBe(40);
+});
