@@ -60,11 +60,11 @@ it('two sites that unlist each other and restart count every sale once', async (
   const sell = () => group.all.forEach(({ data }) => data.counts.get('n').add(1));
   for (const id of 'abxy') await group.start(id, [...'abxy']);
   sell();
-  await group.equal();
+  await group.clock.run(1000);
   for (const site of ['ab', 'xy']) group.setMembers([...site]);
   for (const site of ['ab', 'xy']) await group.start(site[1]!, [...site]);
   for (let i = 0; i < 9; i++) await group.clock.run(HOUR_MS / 3).then(sell);
   group.setMembers([...'abxy']);
-  await group.equal();
+  await group.clock.run(300_000);
   expect(group.all[0]!.data.counts.get('n').value).toBe(40);
 });

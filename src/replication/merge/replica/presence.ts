@@ -36,8 +36,10 @@ export class Presence {
   #askedAt = -Infinity;
   #isReady = false;
   #isOver = false;
-  /** Up to which event of this run a peer has the program's changes. */
+  /** The newest event of this run that a peer has confirmed. */
   #shared = 0;
+  /** The latest range of this run's events that changed no value. */
+  #housekeeping = { after: 0, upTo: 0 };
   /** What a peer that stays must confirm; `null` until the replica closes. */
   #unconfirmed: CausalContext | null = null;
 
@@ -55,7 +57,12 @@ export class Presence {
 
   /** Whether a peer has confirmed all changes that the program made here. */
   get isShared(): boolean {
-    return this.#shared >= newestCount(this.#store.context, this.#run);
+    return this.#shared >= this.#lastChange;
+  }
+
+  get #lastChange(): number {
+    const count = newestCount(this.#store.context, this.#run);
+    return count === this.#housekeeping.upTo ? this.#housekeeping.after : count;
   }
 
   setPeers(peers: readonly NodeId[]): void {
@@ -86,10 +93,9 @@ export class Presence {
 
   /** Makes writes that change no value, so that their loss is not reported. */
   housekeep(write: () => void): void {
-    const { isShared } = this;
-    const before = newestCount(this.#store.context, this.#run);
+    const after = this.#lastChange;
     write();
-    if (isShared) this.#shared += newestCount(this.#store.context, this.#run) - before;
+    this.#housekeeping = { after, upTo: newestCount(this.#store.context, this.#run) };
   }
 
   /** Ends all waits. */

@@ -293,7 +293,10 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
     await flush();
     const hasPeers = this.#peers.length > 0;
     const hasWaited = hasPeers && (await this.#presence.handOver(() => this.#driver.command({ type: 'leave' })));
-    if (hasWaited) await flush(); // what peers sent meanwhile
+    if (hasWaited) {
+      this.#driver.command({ type: 'leave' }); // confirms what peers have sent meanwhile
+      await flush();
+    }
     const isUnshared =
       hasPeers && !this.#presence.isShared && (hasWaited || this.#peers.every((id) => this.#behind.has(id)));
     if (isUnshared && this.#options.journal === null) this.#report(unsharedError(this.#options.transport.id));
