@@ -30,6 +30,9 @@ const USES_OF_TIME = 64;
  *
  * O(1) per call. All loads share one timer, and entries have none: an expired entry stays in memory until its key is
  * requested or its space is needed. The cache's time does not advance within synchronous code.
+ *
+ * If `ttlMs` or `sizeOf` throws, `fetch` returns the value without caching it. Calls in one event loop turn may share a
+ * reading of the clock.
  */
 export class Cache<Key, Value> {
   readonly #settings: Settings<Key, Value>;

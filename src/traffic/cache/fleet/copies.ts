@@ -54,7 +54,7 @@ export class Copies<Value> {
       // An owner that hangs keeps callers waiting once, not each time.
       staleWhileRevalidateMs: Math.min(ownerTimeoutMs, fixedMs + graceMs - freshMs),
       staleIfErrorMs: 0,
-      loadTimeoutMs: ownerTimeoutMs + loadTimeoutMs,
+      loadTimeoutMs: ownerTimeoutMs + 2 * loadTimeoutMs, // the owner may fail at the end of its load
       load: async (key, context) => {
         const { value, leftMs } = await ask(key, context);
         return value === undefined ? undefined : { value, leftMs, until: Infinity };

@@ -1,6 +1,6 @@
-import { evictOldest } from '../../../base/collections/evict.js';
-import type { Cancel, Clock } from '../../../base/core/clock.js';
+import type { Clock } from '../../../base/core/clock.js';
 import { InvalidOptionError, isQuorateError, MalformedError, QuorateError } from '../../../base/core/errors.js';
+import { isPlain } from '../../../base/core/is-plain.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import {
   checkFunction,
@@ -14,8 +14,11 @@ import { onErrorIn, reporter, type Report, type ReportOptions } from '../../../b
 import { checkClock } from '../../../base/core/system.js';
 import type { Transport } from '../../../base/core/transport.js';
 import { HashRing } from '../../../base/hashing/ring.js';
-import { backOffMs } from '../../../base/waiting/index.js';
-import { openRequests, type Requests } from '../../../io/requests/request.js';
+import { deferred, onAbort } from '../../../base/waiting/index.js';
+import { MemberAddresses } from '../../../io/driver/member-addresses.js';
+import { checkMember, type Member } from '../../../io/driver/members.js';
+import { ChannelRequests } from '../../../io/requests/request.js';
+import type { RequestContext } from '../../../io/requests/serve.js';
 import { followEndpoints, sourceReporter } from '../../balancer/endpoints/follow-endpoints.js';
 import type { Endpoint } from '../../health/endpoint.js';
 import { Cache } from '../cache.js';
@@ -28,18 +31,24 @@ import {
   type Loader,
 } from '../options.js';
 import { Copies, type Answer } from './copies.js';
+import { packDates, unpackDates } from './dates.js';
+import { Deletes } from './deletes.js';
 
 /** Options of {@link FleetCache}. The options of `Cache` apply to the keys that this member owns. */
 export interface FleetCacheOptions<Value> extends Omit<CacheOptions<string, Value>, 'load' | 'onError'>, ReportOptions {
-  /** Loads the value of a key. The value must be plain data that the transport can send. */
+  /** Loads the value of a key. The value must be plain data that the transport can send, and may contain dates. */
   readonly load: Loader<string, Value>;
   /** Connects this member with the others. It stays open when the cache is closed. */
   readonly transport: Transport;
   /**
-   * The ids of all members, including this one; or a source, such as a registry, that yields the whole list on each
-   * change. Endpoint weights apply: a member of weight 2 owns twice as many keys.
+   * All members, including this one: their addresses by id; their ids; or a source, such as a registry, that yields the
+   * whole list on each change. An id of the form `host:port` or a URL is dialed, unless the transport has an address
+   * for it. Endpoint weights apply: a member of weight 2 owns twice as many keys.
    */
-  readonly members: readonly NodeId[] | AsyncIterable<readonly NodeId[] | readonly Endpoint[]>;
+  readonly members:
+    | readonly NodeId[]
+    | Readonly<Record<NodeId, string | null>>
+    | AsyncIterable<readonly NodeId[] | readonly Endpoint[]>;
   /**
    * The name of the transport channel that the cache uses. Caches that share a transport need different names.
    *
@@ -59,7 +68,7 @@ export interface FleetCacheOptions<Value> extends Omit<CacheOptions<string, Valu
    * How long to wait for the owner of a key before this member loads the value by itself, in milliseconds. If the owner
    * takes longer to load a value, both members load it.
    *
-   * @defaultValue 2000
+   * @defaultValue 2000 since the owner's last sign of life, so that members share a slow load up to `loadTimeoutMs`
    */
   readonly ownerTimeoutMs?: number;
 }
@@ -80,6 +89,10 @@ export interface FleetCacheStatus {
 
 /** How long a member may be away before the process is warned, in milliseconds. */
 const RESTART_MS = 10_000;
+/** An id that is also an address: `host:port`, or a URL. */
+const ADDRESS = /:\d+$|:\/\//;
+/** A request without effect, which members of all versions answer. */
+const PING = { type: 'forget', keys: [] };
 
 /**
  * A cache that several processes share. Consistent hashing assigns each key to one owner. Other members ask the owner
@@ -96,7 +109,13 @@ export class FleetCache<Value> implements AsyncDisposable {
   readonly #own: Cache<string, Value>;
   readonly #hot: Copies<Value>;
   readonly #options: CacheOptions<string, Value>;
-  readonly #requests: Requests;
+  readonly #requests: ChannelRequests;
+  readonly #transport: Transport;
+  readonly #addresses: MemberAddresses;
+  /** How often a slow owner is pinged; `null` if `ownerTimeoutMs` limits the whole wait. */
+  readonly #pingMs: number | null;
+  /** Whether a message can be lost while its peer stays connected. */
+  readonly #isLossy: boolean;
   readonly #deletes: Deletes;
   readonly #following = new AbortController();
   readonly #clock: Clock;
@@ -130,19 +149,27 @@ export class FleetCache<Value> implements AsyncDisposable {
     this.#own = new Cache(this.#options);
     const ask = this.#ask.bind(this);
     this.#hot = new Copies(this.#options, { clock, hotTtlMs: options.hotTtlMs, ownerTimeoutMs: timeoutMs, ask });
-    if (!isSource(members)) for (const id of checkList('members', members, 'ids')) this.#ring.add(id);
-    this.#requests = openRequests(transport.channel(channelName), {
+    const listed = isSource(members) ? [] : readMembers(members, transport);
+    for (const { id } of listed) this.#ring.add(id);
+    const channel = transport.channel(channelName);
+    this.#pingMs = options.ownerTimeoutMs === undefined ? timeoutMs / 2 : null;
+    this.#isLossy = !channel.supports.ordered;
+    this.#requests = new ChannelRequests(channel, {
       clock,
       timeoutMs,
       onError,
-      handler: (body, { from, signal }) => this.#serve(body, from, signal),
+      handler: (body, context) => this.#serve(body, context),
     });
     this.#deletes = new Deletes({
       clock,
       random: options.random,
       onError,
-      tell: (member, keys) => this.#requests.request(member, { type: 'forget', keys }),
+      tell: (member, keys, mostMs = Infinity) =>
+        this.#requests.request(member, { type: 'forget', keys }, { timeoutMs: Math.min(timeoutMs, mostMs) }),
     });
+    this.#transport = transport;
+    this.#addresses = new MemberAddresses(transport);
+    this.#addresses.add(listed);
     this.#list(this.#ring.nodes);
     if (isSource(members)) void this.#follow(members, sourceReporter(options, members));
   }
@@ -161,6 +188,8 @@ export class FleetCache<Value> implements AsyncDisposable {
    * Removes a key from every member. Call it after the source data has changed. Resolves when all reachable members
    * have removed the key. Unreachable members are retried at least once a second. A member that is not listed gets the
    * delete when it is listed again.
+   *
+   * A silent member delays a delete by `ownerTimeoutMs`, and later ones by 50 ms until it responds again.
    */
   async delete(key: string): Promise<void> {
     const owner = this.#ownerOf(key);
@@ -172,6 +201,17 @@ export class FleetCache<Value> implements AsyncDisposable {
     this.#deletes.record(text);
     const others = this.#ring.nodes.filter((id) => id !== owner && id !== this.#id);
     await Promise.all(others.map((id) => this.#deletes.tell(id, keys)));
+  }
+
+  /** Removes all keys from every member. Members that are away are treated as by {@link FleetCache.delete}. */
+  async clear(): Promise<void> {
+    // Twice: during the first round, a member may copy an old value from an owner that has not cleared yet.
+    for (let round = 0; round < 2; round++) {
+      this.#forget(null);
+      this.#deletes.record(null);
+      const others = this.#ring.nodes.filter((id) => id !== this.#id);
+      await Promise.all(others.map((id) => this.#deletes.tell(id, null)));
+    }
   }
 
   /** Returns the current size and the counters. */
@@ -189,6 +229,7 @@ export class FleetCache<Value> implements AsyncDisposable {
   async close(): Promise<void> {
     this.#following.abort();
     this.#deletes.close();
+    this.#addresses.close();
     await this.#requests.close();
   }
 
@@ -206,7 +247,7 @@ export class FleetCache<Value> implements AsyncDisposable {
     if (typeof key !== 'string') return this.#answer(key, signal);
     const owner = this.#ownerOf(key);
     try {
-      const answer = await this.#requests.request(owner, { type: 'fetch', key }, { signal });
+      const answer = await this.#request(owner, key, signal);
       this.#awaySince.delete(owner);
       return parseAnswer(answer) as Answer<Value>;
     } catch (error) {
@@ -214,6 +255,33 @@ export class FleetCache<Value> implements AsyncDisposable {
       this.#ownersAway++;
       if (!(this.#warnsOnly && this.#mayBeRestarting(owner, error))) this.#onError(error);
       return this.#answer(key, signal);
+    }
+  }
+
+  /** Waits for the owner's answer for as long as the owner answers pings. */
+  async #request(owner: NodeId, key: string, signal: AbortSignal): Promise<unknown> {
+    const [requests, timeoutMs] = [this.#requests, this.#pingMs];
+    const body = { type: 'fetch', key, readsDates: true };
+    if (timeoutMs === null) return requests.request(owner, body, { signal });
+    const { promise, resolve, reject } = deferred<unknown>();
+    const abandon = new AbortController();
+    const unwatch = onAbort(signal, () => abandon.abort(signal.reason));
+    const ping = (): void => {
+      const options = { timeoutMs, signal: abandon.signal };
+      if (this.#isLossy) requests.request(owner, body, options).then(resolve, () => {});
+      requests.request(owner, PING, options).then(() => {
+        if (!abandon.signal.aborted) cancel = this.#clock.after(timeoutMs, ping);
+      }, reject);
+    };
+    let cancel = this.#clock.after(timeoutMs, ping);
+    const longestMs = 2 * timeoutMs + (this.#options.loadTimeoutMs ?? 30_000);
+    requests.request(owner, body, { timeoutMs: longestMs, signal: abandon.signal }).then(resolve, reject);
+    try {
+      return await promise;
+    } finally {
+      cancel();
+      unwatch();
+      abandon.abort(null); // the default reason would cost a stack trace
     }
   }
 
@@ -229,15 +297,27 @@ export class FleetCache<Value> implements AsyncDisposable {
   }
 
   /** Never asks another member, also for keys of which this one is not the owner: members may disagree about that for a while. */
-  async #serve(body: unknown, from: NodeId, signal: AbortSignal): Promise<unknown> {
+  async #serve(body: unknown, context: RequestContext): Promise<unknown> {
     const request = parseRequest(body);
-    this.#deletes.meet(from);
+    this.#deletes.meet(context.from);
     if (request.type === 'forget') return this.#forget(request.keys);
+    const { signal } = context;
     try {
-      return await this.#answer(request.key, signal);
+      const answer = await this.#answer(request.key, signal);
+      return request.readsDates ? this.#reply(context, answer) : answer;
     } catch (error) {
       if (!signal.aborted) this.#onError(error);
       throw new QuorateError('load-failed', `the key's owner, ${this.#id}, could not load it; see that member's log`);
+    }
+  }
+
+  /** Sends the answer as it is, or returns what to send instead. Only values that the codec refuses are searched for dates. */
+  #reply(context: RequestContext, answer: Answer<Value>): object {
+    try {
+      this.#requests.tryReply(context, answer);
+      return answer;
+    } catch {
+      return packDates(answer);
     }
   }
 
@@ -263,6 +343,9 @@ export class FleetCache<Value> implements AsyncDisposable {
   }
 
   #list(members: readonly NodeId[]): void {
+    const known = new Set(this.#transport.status().peers.flatMap(({ id, address }) => (address ? [id] : [])));
+    this.#addresses.add(members.filter((id) => ADDRESS.test(id) && !known.has(id)).map((id) => ({ id, address: id })));
+    this.#addresses.keep(members);
     this.#deletes.list(members.filter((id) => id !== this.#id));
   }
 
@@ -281,15 +364,25 @@ function isSource(members: unknown): members is Parameters<typeof followEndpoint
   return typeof (Object(members) as Partial<AsyncIterable<unknown>>)[Symbol.asyncIterator] === 'function';
 }
 
+/** @throws InvalidOptionError */
+function readMembers(
+  members: readonly NodeId[] | Readonly<Record<NodeId, string | null>>,
+  transport: Transport,
+): Member[] {
+  if (typeof members === 'object' && members !== null && isPlain(members))
+    return Object.entries(members).map(([id, address]) => checkMember('members', { id, address }, transport));
+  return checkList('members', members as readonly NodeId[], 'ids').map((id) => ({ id, address: null }));
+}
+
 /** What members ask each other: the value of a key, or to forget keys; `null` stands for all. */
 type FleetRequest =
-  | { readonly type: 'fetch'; readonly key: string }
+  | { readonly type: 'fetch'; readonly key: string; readonly readsDates: boolean }
   | { readonly type: 'forget'; readonly keys: readonly string[] | null };
 
 /** @throws MalformedError */
 function parseRequest(body: unknown): FleetRequest {
-  const { type, key, keys } = Object(body) as Readonly<Record<string, unknown>>;
-  if (type === 'fetch' && typeof key === 'string') return { type, key };
+  const { type, key, keys, readsDates } = Object(body) as Readonly<Record<string, unknown>>;
+  if (type === 'fetch' && typeof key === 'string') return { type, key, readsDates: readsDates === true };
   if (type === 'forget' && (keys === null || (Array.isArray(keys) && keys.every((one) => typeof one === 'string'))))
     return { type, keys };
   throw new MalformedError('the message is not a FleetCache request; give the cache its own channelName');
@@ -297,109 +390,10 @@ function parseRequest(body: unknown): FleetRequest {
 
 /** @throws MalformedError */
 function parseAnswer(body: unknown): Answer<unknown> {
+  unpackDates(Object(body) as object);
   const { value, leftMs } = Object(body) as Answer<unknown>;
   if (typeof body === 'object' && body !== null) return Number.isFinite(leftMs) ? { value, leftMs } : { value };
   throw new MalformedError("the key's owner sent an invalid answer; give the cache its own channelName");
-}
-
-/** Beyond so many a member forgets everything instead. */
-const MOST_KEYS = 1000;
-/** How many guests, and how many former members, are remembered. */
-const MOST_UNLISTED = 100;
-/** Pauses do not grow: a member that comes back serves deleted values until it is asked again. */
-const BACK_OFF = { backoffMs: 1000, maxBackoffMs: 1000 };
-
-/** What {@link Deletes} works with. */
-interface DeletesOptions {
-  readonly clock: Clock;
-  readonly random: (() => number) | undefined;
-  /** Asks a member to forget keys, `null` for all, and waits until it did. */
-  readonly tell: (member: NodeId, keys: readonly string[] | null) => Promise<unknown>;
-  readonly onError: (error: unknown) => void;
-}
-
-/** Makes every member forget what was deleted. A member that does not confirm is asked again within a second. */
-class Deletes {
-  readonly #options: DeletesOptions;
-  /** What members have not confirmed; `null` stands for all keys. */
-  readonly #missed = new Map<NodeId, Set<string> | null>();
-  #members: ReadonlySet<NodeId> = new Set();
-  /** Unlisted processes that have sent a request: by their own lists they may own keys. */
-  readonly #guests = new Set<NodeId>();
-  /** The last keys that this member has deleted, and how many it has deleted in all. */
-  readonly #recent: string[] = [];
-  #count = 0;
-  /** That count at the time when a member left the list, if it had confirmed all. */
-  readonly #leftAt = new Map<NodeId, number>();
-  #cancel: Cancel | null = null;
-  #closed = false;
-
-  constructor(options: DeletesOptions) {
-    this.#options = options;
-  }
-
-  /** The members that have not confirmed all. */
-  get behind(): readonly NodeId[] {
-    return [...this.#missed.keys()];
-  }
-
-  /** Sets the other members. Those that are new or back get what was deleted without them. */
-  list(members: readonly NodeId[]): void {
-    const before = this.#members;
-    this.#members = new Set(members);
-    for (const id of before) if (!this.#members.has(id) && !this.#missed.delete(id)) this.#leftAt.set(id, this.#count);
-    for (const id of members) {
-      const count = before.has(id) ? 0 : this.#count - (this.#leftAt.get(id) ?? 0);
-      if (count > 0) void this.tell(id, count > MOST_KEYS ? null : new Set(this.#recent.slice(-count)));
-      this.#leftAt.delete(id);
-      this.#guests.delete(id);
-    }
-    evictOldest(this.#leftAt, MOST_UNLISTED);
-  }
-
-  /** A process has sent a request. */
-  meet(id: NodeId): void {
-    if (!this.#members.has(id)) evictOldest(this.#guests.add(id), MOST_UNLISTED);
-  }
-
-  /** Keeps a delete for later members, and sends it to each guest once. */
-  record(key: string): void {
-    this.#count++;
-    if (this.#recent.push(key) > MOST_KEYS) this.#recent.shift();
-    for (const id of this.#guests) this.#options.tell(id, [key]).catch(() => this.#guests.delete(id));
-  }
-
-  /** Resolves when the member has confirmed, or could not. */
-  async tell(member: NodeId, keys: ReadonlySet<string> | null): Promise<void> {
-    try {
-      await this.#options.tell(member, keys && [...keys]);
-    } catch (error) {
-      if (this.#closed) return;
-      if (this.#members.has(member)) this.#miss(member, keys);
-      else this.#leftAt.delete(member);
-      this.#options.onError(error);
-    }
-  }
-
-  close(): void {
-    this.#closed = true;
-    this.#cancel?.();
-  }
-
-  #miss(member: NodeId, keys: ReadonlySet<string> | null): void {
-    const missed = this.#missed.get(member);
-    const all = missed === null || keys === null ? null : new Set([...(missed ?? []), ...keys]);
-    this.#missed.set(member, all !== null && all.size > MOST_KEYS ? null : all);
-    const { clock, random } = this.#options;
-    this.#cancel ??= clock.after(backOffMs(BACK_OFF, 1, random), () => void this.#retry());
-  }
-
-  async #retry(): Promise<void> {
-    this.#cancel = null;
-    const missed = [...this.#missed];
-    this.#missed.clear();
-    await Promise.all(missed.map(([member, keys]) => this.tell(member, keys)));
-  }
 }
 
 /** A key as a string and as a number, if it is an id that programs have in both forms. */

@@ -1,0 +1,80 @@
+import { expect, it, onTestFinished } from 'vitest';
+import { FleetCache, type FleetCacheOptions } from 'quorate/cache/fleet';
+import { networkOf } from '../../lifecycle/network.js';
+import { INITIAL, World } from '../../lifecycle/deployment.js';
+import { owned } from './fleet-fixtures.js';
+
+const key = owned('b');
+
+/** Three members on a network that encodes messages, needs addresses, and loses packets silently. */
+async function setUp(loadMs = 0, options: Partial<FleetCacheOptions<unknown>> = {}) {
+  const world = new World(1);
+  const [{ clock }, connect] = [world, networkOf(world)];
+  const source = { value: 'old' as unknown, loads: 0 };
+  const load = () => (source.loads++, new Promise((resolve) => clock.after(loadMs, () => resolve(source.value))));
+  const members = Object.fromEntries(INITIAL.map(({ id, address }) => [id, address]));
+  const caches = INITIAL.map((instance) => {
+    const transport = connect(instance);
+    onTestFinished(() => transport.close());
+    return new FleetCache({ transport, members, load, clock, onError() {}, ...options });
+  });
+  const fetchAll = () => world.settle(Promise.all(caches.map((cache) => cache.fetch(key))));
+  async function timeOf(call: Promise<unknown>): Promise<number> {
+    const start = clock.now();
+    return world.settle(call.then(() => clock.now() - start));
+  }
+  await world.pass(100);
+  return { world, source, a: caches[0]!, fetchAll, timeOf };
+}
+
+it.each([
+  [{}, 1],
+  [{ ownerTimeoutMs: 2000 }, 3],
+])('with %o, a slow load runs on %i members', async (options, loads) => {
+  const { fetchAll, source } = await setUp(20_000, options);
+  expect([await fetchAll(), source.loads]).toEqual([['old', 'old', 'old'], loads]);
+});
+
+it('stops waiting for an owner that goes silent during a load', async () => {
+  const { world, a, timeOf } = await setUp(10_000);
+  world.clock.after(3500, () => world.isolated.add('b'));
+  expect(await timeOf(a.fetch(key))).toBeLessThan(3500 + 2000 + 10_000);
+});
+
+it('asks a live owner again if the request was lost', async () => {
+  const { world, a, timeOf } = await setUp();
+  world.isolated.add('b');
+  world.clock.after(500, () => world.isolated.clear());
+  expect(await timeOf(a.fetch(key))).toBeLessThan(2000);
+});
+
+it.each([new Date(5), { rows: [{ at: new Date(1) }, { at: new Date(NaN) }], bytes: Uint8Array.of(1), text: '1' }])(
+  'shares the dates in %o',
+  async (value) => {
+    const { fetchAll, source } = await setUp();
+    source.value = value;
+    expect([await fetchAll(), source.loads]).toEqual([[value, value, value], 1]);
+  },
+);
+
+it('waits in full for a silent member once in each outage', async () => {
+  const { world, a, timeOf } = await setUp();
+  for (let outage = 0; outage < 2; outage++) {
+    world.isolated.add('b');
+    expect(await timeOf(a.delete(key))).toBeGreaterThan(1999);
+    expect(await timeOf(a.delete(key))).toBeLessThan(100);
+    world.isolated.clear();
+    await world.pass(5000);
+  }
+});
+
+it.each([false, true])('clears all members (the owner is away: %s)', async (isAway) => {
+  const { world, a, source, fetchAll } = await setUp();
+  await fetchAll();
+  source.value = 'new';
+  if (isAway) world.isolated.add('b');
+  await world.settle(a.clear());
+  world.isolated.clear();
+  if (isAway) await world.pass(3000);
+  expect(await fetchAll()).toEqual(['new', 'new', 'new']);
+});
