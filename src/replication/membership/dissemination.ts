@@ -2,6 +2,7 @@ import type { NodeId } from '../../base/core/node-id.js';
 import { nextRandom } from '../../base/core/random.js';
 import { GossipQueue } from './gossip-queue.js';
 import type { Group } from './group.js';
+import type { Member } from './member.js';
 import {
   eventBytes,
   eventKey,
@@ -18,6 +19,9 @@ const NONE: readonly never[] = Object.freeze([]);
 /** How many events wait to be passed on at most: what 1000 members can carry in some seconds. */
 export const MAX_EVENTS = 1024;
 
+/** For how many rounds a leaving member relays departures, so that it ends within a shutdown's grace period. */
+const MAX_RELAY_ROUNDS = 20;
+
 /** Passes news on: with each message that is sent anyway, and to some members now and then while there is any. */
 export class Dissemination {
   readonly #group: Group;
@@ -26,6 +30,7 @@ export class Dissemination {
   #gossipAt: number;
   /** In every second message events come first, so that neither kind of news keeps the other from travelling. */
   #eventsFirst: boolean;
+  #relayRounds: number;
 
   constructor(group: Group, state: MembershipState) {
     this.#group = group;
@@ -33,6 +38,7 @@ export class Dissemination {
     this.#events = new GossipQueue(state.events);
     this.#gossipAt = state.timers['gossip']!;
     this.#eventsFirst = state.eventsFirst;
+    this.#relayRounds = state.relayRounds ?? 0;
   }
 
   /** When news is sent next; `Infinity` while there is none. */
@@ -52,20 +58,25 @@ export class Dissemination {
     return size < MAX_EVENTS && (this.#group.size === 1 || this.#events.unsent + coming < MAX_EVENTS);
   }
 
-  state(): Pick<MembershipState, 'updates' | 'events' | 'eventsFirst'> {
-    return { updates: this.#updates.state(), events: this.#events.state(), eventsFirst: this.#eventsFirst };
+  state(): Pick<MembershipState, 'updates' | 'events' | 'eventsFirst' | 'relayRounds'> {
+    return {
+      updates: this.#updates.state(),
+      events: this.#events.state(),
+      eventsFirst: this.#eventsFirst,
+      ...(this.#relayRounds > 0 && { relayRounds: this.#relayRounds }),
+    };
   }
 
   /** Passes on what is new of a member, in place of what was. */
   pass(update: MemberUpdate, now: number): void {
-    if (!this.#isPassed(update.member.name)) return;
+    if (!this.#isPassed(update.member.name, update.member.state)) return;
     this.#updates.add(update.member.name, update, updateBytes(update));
     this.#arm(now);
   }
 
   /** Passes on the first news of a member that was not known. */
   passFirst(update: MemberUpdate, now: number): void {
-    if (!this.#isPassed(update.member.name)) return;
+    if (!this.#isPassed(update.member.name, update.member.state)) return;
     this.#updates.addNew(update.member.name, update, updateBytes(update));
     this.#arm(now);
   }
@@ -88,16 +99,21 @@ export class Dissemination {
     this.#arm(now);
   }
 
-  /** This member leaves: it sends what it said itself, and does not wait for what others pass on as well. */
+  /** This member leaves: it sends only its own news and departures, and leaves the rest to others. */
   finish(now: number): void {
-    this.#updates.retain(({ member }) => this.#isPassed(member.name));
+    this.#relayRounds = 0;
+    this.#updates.retain(({ member }) => this.#isPassed(member.name, member.state));
     this.#events.retain(({ origin }) => this.#isPassed(origin));
     this.hurry(now);
   }
 
-  /** Whether news of a member, or from it, is passed on. */
-  #isPassed(name: NodeId): boolean {
-    return this.#group.standing !== 'leaving' || name === this.#group.self.name;
+  /**
+   * Whether news of a member, or from it, is passed on. A leaving member also relays departures: when most members
+   * leave at once, their messages reach mostly each other.
+   */
+  #isPassed(name: NodeId, state?: Member['state']): boolean {
+    if (this.#group.standing !== 'leaving' || name === this.#group.self.name) return true;
+    return state === 'left' && this.#relayRounds < MAX_RELAY_ROUNDS;
   }
 
   /** Sends news with the next turn, and not only when it is due. */
@@ -129,6 +145,8 @@ export class Dissemination {
       const { updates, events } = this.for(name);
       this.#group.send(name, { type: 'gossip', updates, events });
     }
+    if (this.#group.standing === 'leaving' && this.#updates.size > 1 && ++this.#relayRounds === MAX_RELAY_ROUNDS)
+      this.#updates.retain(({ member }) => this.#isPassed(member.name));
     const isDone = this.#isDone || receivers.length === 0;
     this.#gossipAt = isDone ? Infinity : now + options.gossipIntervalMs;
     return isDone;

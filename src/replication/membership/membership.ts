@@ -278,8 +278,8 @@ export class Membership extends Emitter<MembershipEvents> {
   }
 
   /**
-   * Sends a value to all members, including this one, as the event `broadcast`. It arrives once, after a few rounds of
-   * gossip. Members that are cut off for longer miss it, so do not use it for data that all members must agree on.
+   * Sends a value to all members, including this one, as the event `broadcast`. It arrives at most once, after a few
+   * rounds of gossip. Members can miss it even on a perfect network, so do not use it for data that all must agree on.
    *
    * @param value - the value to send; name and value together may take at most 512 bytes as MessagePack
    * @throws InvalidOptionError when the value is too large; OverloadedError when the queue is full; QuorateError with
@@ -320,7 +320,7 @@ export class Membership extends Emitter<MembershipEvents> {
 
   /**
    * Announces that this member is leaving, so that the others do not suspect it. Resolves after about a second, when
-   * enough members have been notified. The member can `join` again.
+   * enough members have been notified, or up to five if many leave at once. The member can `join` again.
    */
   async leave(): Promise<void> {
     if (this.#over) return;

@@ -35,6 +35,8 @@ export interface MembershipState {
   readonly events: readonly GossipItem<GroupEvent>[];
   /** Whether events had priority over updates in the last message. The two take turns. */
   readonly eventsFirst: boolean;
+  /** For how many gossip rounds this member has relayed departures since it began to leave; absent for none. */
+  readonly relayRounds?: number;
   /** The logical clock for broadcasts and queries. */
   readonly time: number;
   /** The most recently delivered events. */

@@ -1,5 +1,5 @@
 import type { RemoteInfo } from 'node:dgram';
-import type { Server } from 'node:net';
+import { isIP, type Server } from 'node:net';
 import { parseAddress } from '../../../base/core/address.js';
 import { ClosedError } from '../../../base/core/errors.js';
 import type { NodeId } from '../../../base/core/node-id.js';
@@ -32,6 +32,8 @@ export interface GossipTransport extends Transport {
    * has the id of this node; {@link ClosedError} if the transport is closed; `signal.reason` if the signal aborts
    */
   identify(address: string, options?: { readonly signal?: AbortSignal }): Promise<NodeId>;
+  /** Returns a function that looks up all addresses of a DNS name; `undefined` for an IP address. @internal */
+  resolverOf?(address: string): (() => Promise<readonly string[]>) | undefined;
 }
 
 /** A channel whose messages may all need connections. */
@@ -76,6 +78,13 @@ export class GossipNode extends DatagramNode<GossipPort> implements GossipTransp
     const target = new Target(parseAddress('address', address), this.#bound.resolving);
     if (!this.isOpen) throw new ClosedError('the transport');
     return this.#questions.who(target, options.signal);
+  }
+
+  resolverOf(address: string): (() => Promise<readonly string[]>) | undefined {
+    const told = parseAddress('address', address);
+    if (isIP(told.host) > 0) return undefined;
+    const target = new Target(told, this.#bound.resolving);
+    return () => target.addresses();
   }
 
   protected override async release(): Promise<void> {

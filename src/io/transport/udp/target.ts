@@ -1,5 +1,5 @@
 import { isIPv4, isIPv6 } from 'node:net';
-import type { HostPort } from '../../../base/core/address.js';
+import { formatAddress, type HostPort } from '../../../base/core/address.js';
 import { QuorateError } from '../../../base/core/errors.js';
 
 /** Where datagrams go: an IP address in the form that the socket takes, and a port. */
@@ -38,6 +38,8 @@ export class Target {
   #known: Endpoint | null = null;
   #lookAgainAt = Number.POSITIVE_INFINITY;
   #isFailing = false;
+  #hosts: readonly string[] = [];
+  #looking: Promise<void> | null = null;
 
   constructor(told: HostPort, resolving: Resolving) {
     this.told = told;
@@ -52,15 +54,24 @@ export class Target {
     return this.#known;
   }
 
+  /** Looks a name up now. Resolves with each `host:port` that the socket reaches, or the last known ones on failure. */
+  async addresses(): Promise<string[]> {
+    if (this.#looking === null) this.#look();
+    await this.#looking;
+    return this.#hosts.map((host) => formatAddress(host, this.told.port));
+  }
+
   #look(): void {
     this.#lookAgainAt = Number.POSITIVE_INFINITY; // none besides this one
     const { lookup, now, resolveEveryMs } = this.#resolving;
-    void lookup(this.told.host).then(
+    this.#looking = lookup(this.told.host).then(
       (addresses) => {
+        this.#looking = null;
         const known = this.#know(addresses, 'has no address that the socket reaches');
         this.#lookAgainAt = now() + (known ? resolveEveryMs : RETRY_MS);
       },
       (cause: unknown) => {
+        this.#looking = null;
         this.#lookAgainAt = now() + RETRY_MS;
         this.#fail('was not found; the last known address is used until a lookup succeeds', cause);
       },
@@ -79,6 +90,7 @@ export class Target {
       return false;
     }
     if (found !== this.#known?.address) this.#known = { address: found, port: this.told.port };
+    this.#hosts = addresses.filter(found === v6 ? isIPv6 : isIPv4);
     this.#isFailing = false;
     return true;
   }

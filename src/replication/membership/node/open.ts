@@ -23,6 +23,8 @@ export interface OpenMembershipOptions
    * The addresses of some members, as `host:port`. Give all members the same list; names are not needed. One seed that
    * answers is enough. Seeds are retried for as long as this member runs.
    *
+   * A DNS name stands for all its addresses. It is looked up again regularly, and unknown members there are joined.
+   *
    * @defaultValue none: this member waits for other members to join it
    */
   readonly seeds?: readonly string[];

@@ -29,11 +29,26 @@ const LONGEST_REST_MS = 20_000;
 /** How long one that looks so waits for an answer, and one that could not join waits before it tries again. */
 const LOOK_MS = 1000;
 
+/** How many addresses of one DNS name are asked at a time. */
+const MOST_RECORDS = 32;
+
 /** How long seeds have to answer: those that start at the same time are up by then. */
 export const READY_MS = 10_000;
 
 /** What is known of who is at an address. */
 type Finding = 'nothing' | 'this process' | 'a member' | QuorateError;
+
+/** A configured address. A DNS name has `resolve`, and may stand for many members. */
+interface Seed {
+  readonly address: string;
+  readonly resolve: (() => Promise<readonly string[]>) | undefined;
+}
+
+/** A process that has answered. */
+interface Identified {
+  readonly name: NodeId;
+  readonly address: string;
+}
 
 /** Where {@link Seeds} get time and chance. */
 interface Platform {
@@ -54,7 +69,7 @@ export function checkSeeds(seeds: readonly string[]): readonly string[] {
  */
 export class Seeds {
   readonly #membership: Membership;
-  readonly #transport: Pick<GossipTransport, 'id' | 'identify'>;
+  readonly #transport: Pick<GossipTransport, 'id' | 'identify' | 'resolverOf'>;
   readonly #platform: Platform;
   readonly #findings = new Map<string, Finding>();
   readonly #waiting = new Set<Deferred<true>>();
@@ -63,7 +78,7 @@ export class Seeds {
 
   constructor(
     membership: Membership,
-    transport: Pick<GossipTransport, 'id' | 'identify'>,
+    transport: Pick<GossipTransport, 'id' | 'identify' | 'resolverOf'>,
     addresses: readonly string[],
     platform: Platform = { clock: systemClock, random: systemRandom },
   ) {
@@ -124,28 +139,30 @@ export class Seeds {
 
   async #follow(address: string): Promise<void> {
     const signal = this.#membership.ended;
+    const seed = { address, resolve: this.#transport.resolverOf?.(address) };
     let name: NodeId | null = null;
     while (!signal.aborted && name === null) {
-      name = await this.#join(address);
+      name = await this.#join(seed);
       if (name === null)
         await this.#rest(backOffMs({ backoffMs: LOOK_MS, maxBackoffMs: LOOK_MS }, 1, this.#platform.random));
     }
-    if (name !== null && name !== this.#transport.id) await this.#keep(address, name);
+    if (name !== null) await this.#keep(seed, name);
   }
 
-  /** Joins the address again whenever the member that was there is gone. */
-  async #keep(address: string, first: NodeId): Promise<void> {
+  /** Joins the seed again whenever the member that was there is gone, or its DNS name has gained unknown members. */
+  async #keep(seed: Seed, first: NodeId): Promise<void> {
     const signal = this.#membership.ended;
     let name = first;
     let looks = 0;
-    while (!signal.aborted && name !== this.#transport.id) {
+    while (!signal.aborted && (seed.resolve || name !== this.#transport.id)) {
       if (this.#isThere(name)) {
         looks = 0;
         await this.#rest(LONGEST_REST_MS, () => !this.#isThere(name));
+        if (!signal.aborted && seed.resolve && this.#isThere(name)) await this.#join(seed);
         continue;
       }
       await this.#rest(this.#restMs(++looks), () => this.#membership.living === 1);
-      if (!signal.aborted && !this.#isThere(name)) name = (await this.#join(address)) ?? name;
+      if (!signal.aborted && !this.#isThere(name)) name = (await this.#join(seed)) ?? name;
     }
   }
 
@@ -165,30 +182,57 @@ export class Seeds {
     this.#membership.off('failed', look).off('left', look);
   }
 
+  /** Whether this is another member, and alive or suspected. */
   #isThere(name: NodeId): boolean {
     const member = this.#membership.member(name);
-    return member !== undefined && isLiving(member);
+    return name !== this.#transport.id && member !== undefined && isLiving(member);
   }
 
   /** Who was joined at the address; `null` when nobody answers. One that has joined nobody yet goes on asking. */
-  async #join(address: string): Promise<NodeId | null> {
-    const signal = this.#membership.ended;
-    const timeoutMs = this.#findings.get(address) === 'nothing' ? Infinity : LOOK_MS;
-    const limit = { clock: this.#platform.clock, timeoutMs, signal, what: address, letsProcessEnd: true };
+  async #join({ address, resolve }: Seed): Promise<NodeId | null> {
+    const finding = this.#findings.get(address);
     try {
-      const name = await withLimit(limit, (limited) => this.#transport.identify(address, { signal: limited }));
-      if (this.#membership.hasLeft) return null; // to join would bring it back
-      if (name === this.#transport.id) this.#found(address, 'this process');
-      else {
-        await this.#membership.join({ [name]: address }, { signal });
+      const found = resolve
+        ? await this.#search(await resolve(), finding === 'a member')
+        : await this.#identify(address, finding === 'nothing' ? Infinity : LOOK_MS);
+      if (found === undefined || this.#membership.hasLeft) return null; // to join would bring it back
+      const { name } = found;
+      if (name !== this.#transport.id) {
+        await this.#membership.join({ [name]: found.address }, { signal: this.#membership.ended });
         this.#found(address, 'a member');
-      }
+      } else if (finding !== 'a member') this.#found(address, 'this process');
       return name;
     } catch (error) {
       // Any other error means that it was closed, or that the seed is away and is tried again.
       if (isQuorateError(error, 'same-id')) this.#found(address, error);
       return null;
     }
+  }
+
+  async #identify(address: string, timeoutMs: number): Promise<Identified> {
+    const signal = this.#membership.ended;
+    const limit = { clock: this.#platform.clock, timeoutMs, signal, what: address, letsProcessEnd: true };
+    return {
+      address,
+      name: await withLimit(limit, (limited) => this.#transport.identify(address, { signal: limited })),
+    };
+  }
+
+  /** The first other process that answers at the addresses of a DNS name. After joining, only unknown ones count. */
+  async #search(records: readonly string[], hasJoined: boolean): Promise<Identified | undefined> {
+    const living = hasJoined ? this.#membership.members().filter(isLiving) : [];
+    const known = new Set(living.map(({ address }) => address));
+    const addresses = records.filter((address) => !known.has(address));
+    while (addresses.length > MOST_RECORDS) addresses.splice(Math.floor(this.#platform.random() * addresses.length), 1);
+    const other = deferred<Identified | undefined>();
+    const answers = addresses.map(async (address) => {
+      const found = await this.#identify(address, 2 * LOOK_MS);
+      if (found.name !== this.#transport.id && !(hasJoined && this.#isThere(found.name))) other.resolve(found);
+      return found;
+    });
+    void Promise.allSettled(answers).then(() => other.resolve(undefined));
+    // Compatibility: if no other process answers, the first record decides. A host's own name may have unused addresses.
+    return (await other.promise) ?? (hasJoined ? undefined : answers[0]);
   }
 
   #found(address: string, finding: Finding): void {

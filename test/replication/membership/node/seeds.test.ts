@@ -108,3 +108,18 @@ describe('a member with several seeds', () => {
     expect(() => checkSeeds(['a:1', 'b:1', 'c'])).toThrow('seeds');
   });
 });
+
+it('joins each separate member that appears later under a DNS name', async () => {
+  const scene = new Scene();
+  const members = ['web', 'a', 'b'].map((name) => scene.start(name));
+  for (const { crash } of members) onTestFinished(crash);
+  const [{ membership }, records] = [members[0]!, ['web']];
+  const transport = { id: 'web', identify: async (address: string) => address, resolverOf: () => async () => records };
+  const seeds = new Seeds(membership, transport, ['peers:1'], { clock: scene.clock, random: () => 0.5 });
+  expect(await scene.settled(seeds.ready(100))).toBe(true);
+  for (const name of ['a', 'b']) {
+    records.push(name);
+    await scene.clock.run(21_000);
+    expect(membership.member(name)?.state).toBe('alive');
+  }
+});
