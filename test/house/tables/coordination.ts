@@ -208,10 +208,7 @@ export default {
       Election: {
         make: (more, scene) => new c.Election(inMemory(scene), 'a', more),
         waits: {
-          run: behindGrant(
-            (store) => new c.Election(store, 'a').campaign(),
-            (store, options) => new c.Election(store, 'a').run(() => {}, options),
-          ),
+          run: sharing((store, options) => new c.Election(store, 'a').run(() => {}, options)),
           campaign: behindGrant(
             (store) => new c.Election(store, 'a').campaign(),
             (store, options) => new c.Election(store, 'a').campaign(options),
