@@ -1,7 +1,7 @@
-import { setImmediate } from 'node:timers/promises';
 import { expect } from 'vitest';
 import type { Transport } from 'quorate/core';
 import { openTcpTransport } from 'quorate/transport/tcp';
+import { nextTurn } from '../next-turn.js';
 import { freePorts } from '../process/free-ports.js';
 import type { World } from './deployment.js';
 import { deployBroadcast, deployRegisters, deployState, type Network } from './replication.js';
@@ -13,7 +13,7 @@ async function tcp(world: World): Promise<Network> {
   const [host, ports] = ['127.0.0.1', await freePorts(3)];
   const portOf = (id: string) => ports['abc'.indexOf(id)]!;
   world.pass = async (ms) => {
-    for (let passed = 0; passed < ms; passed += 10) await clock.run(10).then(() => setImmediate());
+    for (let passed = 0; passed < ms; passed += 10) await clock.run(10).then(nextTurn);
   };
   const open = new Set<Transport>();
   const addressOf = ({ id }: { id: string }) => `${host}:${portOf(id)}`;

@@ -223,7 +223,7 @@ export function validate(schema: AnySchema, value: unknown): SchemaResult<unknow
 
 /** Like `then`, but synchronous if the value is not a promise. */
 export function andThen<T, R>(value: T | Promise<T>, next: (value: T) => R | Promise<R>): R | Promise<R> {
-  return isPromise(value) ? Promise.resolve(value as Promise<T>).then(next) : next(value as T);
+  return isPromise(value) ? Promise.resolve(value).then(next) : next(value);
 }
 
 /** The items of a stream, each as its schema gives it. When one is refused, the handler has begun with those before. */

@@ -71,7 +71,10 @@ const inGroup =
     });
 
 export function groupCases(given: StreamTest): ConformanceCase[] {
-  const test = inGroup(given);
+  return [...sharingCases(inGroup(given)), ...operatorCases(inGroup(given))];
+}
+
+function sharingCases(test: GroupTest): ConformanceCase[] {
   return [
     test('members share the partitions, and the next owner goes on at the last commit', async (members, offsets) => {
       const { bench, stream, held } = members;
@@ -102,6 +105,11 @@ export function groupCases(given: StreamTest): ConformanceCase[] {
       same('the groups', await bench.other.groups.list(stream), ['g']);
       same('another group', (await bench.other.groups.get(stream, 'g2')).partitions[0], { offset: null, owner: null });
     }),
+  ];
+}
+
+function operatorCases(test: GroupTest): ConformanceCase[] {
+  return [
     test('a paused group holds no partition, and goes on where a seek says', async (members, offsets) => {
       const { bench, stream, held } = members;
       const { groups } = bench.engine;
