@@ -128,3 +128,27 @@ describe('a session', () => {
     expect(await group.settled(answer)).toMatchObject({ code: 'session-lost' });
   });
 });
+
+it('replicas that close together wait until one that stays has their changes', async () => {
+  const group = await DurableGroup.start();
+  await group.settled(Promise.all(group.all.map((replica) => replica.ready())));
+  const reachableAt = group.clock.now() + 1000;
+  group.delays = (_, to) => (to === 'c' && group.clock.now() < reachableAt ? [] : [0]);
+  group.replicas.get('a')!.data.tags.add('x');
+  await group.clock.run(100); // b has the change too
+  await group.settled(Promise.all(['a', 'b'].map((id) => group.replicas.get(id)!.close())));
+  expect(group.replicas.get('c')!.data.tags.has('x')).toBe(true);
+});
+
+it('a session is not lost while an unreachable member has its write', async () => {
+  const group = await DurableGroup.start();
+  const open = (id: string) =>
+    new SessionReplica({ ...group.replicas.get(id)!, clock: group.clock, timeoutMs: 30_000 });
+  const { tags } = group.replicas.get('b')!.data;
+  tags.add('x');
+  await group.equal();
+  group.delays = (from) => (from === 'b' ? [] : [0]);
+  tags.add('y');
+  const answer = open('a').run(open('b').token, () => {});
+  expect(await group.rejection(answer)).toMatchObject({ code: 'replica-behind' });
+});

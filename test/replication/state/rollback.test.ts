@@ -7,6 +7,7 @@ function open() {
     clock: new VirtualClock(),
     catchUp: vi.fn(async () => {}),
     isWanted: vi.fn(() => true),
+    voters: vi.fn(() => ['a', 'b', 'c']),
     poll: vi.fn(async () => ['b', 'c']),
     changed: vi.fn(),
   };
@@ -38,4 +39,15 @@ it('one poll runs at a time', async () => {
   isWanted.mockReturnValueOnce(false);
   await Promise.all([rollback.look(), rollback.look(), rollback.look()]);
   expect(poll).toHaveBeenCalledOnce();
+});
+
+it('a majority can go back after an earlier change of voters', async () => {
+  const { rollback, isWanted, voters } = open();
+  isWanted.mockReturnValue(false);
+  voters.mockReturnValueOnce(['a', 'b', 'replaced']);
+  await rollback.look();
+  await rollback.look();
+  isWanted.mockReturnValue(true);
+  await rollback.look();
+  expect([rollback.isRefused, rollback.confirmed]).toEqual([false, ['b', 'c']]);
 });

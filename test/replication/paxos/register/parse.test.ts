@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { parseRegisterMessage } from '../../../../src/replication/paxos/register/parse.js';
+import { parseRecord, parseRegisterMessage } from '../../../../src/replication/paxos/register/parse.js';
 import { ballot } from './script.js';
 
 const appliedBy = (length: number) => Object.fromEntries(Array.from({ length }, (_, at) => [`m${at}`, at]));
@@ -29,4 +29,11 @@ it.each<[string, object]>([
   ['too many proposers', { applied: appliedBy(2049) }],
 ])('a register with %s is refused', (_, fields) => {
   expect(parseRegisterMessage(page(fields))).toBeUndefined();
+});
+
+it('a journal record keeps the replies to clients', () => {
+  const replies = [{ client: 'x', value: 1 }, { client: 'y' }];
+  const content = { value: 2, applied: { 'client x': 1, 'client y': 1 }, replies };
+  const record = { type: 'accepted', key: 'k', accepted: ballot(1, 'a'), next: ballot(2, 'a'), ...content };
+  expect(parseRecord(record)).toEqual(record);
 });

@@ -158,3 +158,15 @@ describe('run of an election', () => {
     expect([terms, errors.length]).toEqual([3, 2]);
   });
 });
+
+it('run campaigns again after a resignation while another process leads', async () => {
+  const owners = new Owners();
+  const [a, b] = [candidate(owners, 'a'), candidate(owners, 'b')];
+  await owners.settled(a.campaign());
+  let terms = 0;
+  void b.run(() => terms++);
+  await owners.clock.run(10);
+  for (const election of [b, a]) await owners.settled(election.resign());
+  await owners.clock.run(2000);
+  expect(terms).toBe(1);
+});
