@@ -131,6 +131,10 @@ export class ServedCall implements CallContext, Observable {
     this.warnOnce = warnOnce;
   }
 
+  get isProtobuf(): boolean {
+    return this.#call.codecs?.path !== undefined;
+  }
+
   /** An output as its caller gets it. Protobuf sends only the declared fields, and reads them through getters too. */
   asSent(output: unknown): unknown {
     const { codecs } = this.#call;

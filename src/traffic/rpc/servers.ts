@@ -129,8 +129,8 @@ export class Servers {
   }
 
   /**
-   * A server that fails fast looks idle, and would get most calls. So it is avoided like one that leaves, unless half of
-   * the servers already are. After it returns, one more failure is enough.
+   * A server that fails fast looks idle, and would get most calls. So it is avoided like one that leaves, as long as
+   * half of the servers remain. After it returns, one more failure is enough.
    */
   failed(id: NodeId): void {
     if (this.#failures === undefined || this.#stop.signal.aborted || this.#leaving.has(id)) return;
@@ -139,7 +139,7 @@ export class Servers {
     if (failures < MAX_FAILURES) return;
     const { nodes } = this.#balancer;
     const used = nodes.filter((node) => !this.#leaving.has(node)).length;
-    if (used > Math.max(1, nodes.length / 2)) this.leaves(id);
+    if (used - 1 >= nodes.length / 2) this.leaves(id);
   }
 
   /** A server stops soon: others get the calls. */

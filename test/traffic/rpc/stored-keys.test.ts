@@ -167,3 +167,27 @@ it('a Protobuf retry gets the fields that the first call read through getters', 
   const [retried] = await Promise.all([Promise.resolve(call()).then(call), time.clock.run(2000)]);
   expect(retried).toEqual({ total: 500 });
 });
+
+it('a Protobuf retry is recognized after a deploy has added a request field', async () => {
+  const time = new Scene();
+  const options = { clock: time.clock, store: memoryStore({ clock: time.clock }), owner: () => 'ann' };
+  const go = vi.fn(() => ({}));
+  for (const [id, added] of Object.entries({ a: '', b: 'string note = 2; repeated int32 tags = 3;' })) {
+    const text = `syntax="proto3"; message M { int32 total = 1; ${added} } service S { rpc Go(M) returns (M); }`;
+    const service = protobufService(protobuf.parse(text).root, 'S');
+    await time.server(id, implement(service, { go }), { middleware: [idempotencyKeys(options)] });
+    const client = (await time.client([id], { transport: time.transport(`to-${id}`) })).service(service);
+    await Promise.all([client['go']!({ total: 1 }, { metadata: { 'idempotency-key': 'k' } }), time.clock.run(2000)]);
+  }
+  expect(go).toHaveBeenCalledOnce();
+});
+
+it('two nodes with one service account do not share keys in memory', async () => {
+  const { time, charge } = await scene(false);
+  const metadata = { 'idempotency-key': 'k', authorization: '{"id":"tills"}' };
+  for (const id of ['till-1', 'till-2']) {
+    const client = await time.client(['a'], { transport: time.transport(id) });
+    await Promise.all([client.service(bank).pay(1, { metadata }), time.clock.run(2000)]);
+  }
+  expect(charge).toHaveBeenCalledTimes(2);
+});

@@ -1,4 +1,5 @@
 import { messagePackCodec } from '../../../base/codec/messagepack.js';
+import { isBytes } from '../../../base/core/bytes.js';
 import type { Clock } from '../../../base/core/clock.js';
 import { crc32 } from '../../../base/core/crc32.js';
 import { InvalidOptionError } from '../../../base/core/errors.js';
@@ -30,7 +31,7 @@ export interface IdempotencyKeysOptions {
    * same in every retry.
    *
    * @defaultValue the identity from `authentication` (of an object, its `id` or `sub`), or else the `authorization`
-   * metadata. Without a store, calls must also have equal identities, or the same caller and `authorization`
+   * metadata. Without a store, calls must also have the same `from`, and equal identities or the same `authorization`
    */
   readonly owner?: (context: CallContext) => string;
   /** @defaultValue the store's clock, or `systemClock` */
@@ -69,7 +70,7 @@ function ownersInMemory(context: CallContext): readonly [owner: string, alias: s
   const lasting = (key: string, value: unknown): unknown => (OF_ONE_TOKEN.test(key) ? undefined : value);
   const identity =
     user === '' ? undefined : unlessThrown(() => user + JSON.stringify(ordered(callers.get(context)), lasting));
-  return [`${context.from} ${context.metadata.authorization ?? ''} ${user}`, identity];
+  return [`${context.from} ${context.metadata.authorization ?? ''} ${user}`, identity && `${context.from} ${identity}`];
 }
 
 /**
@@ -82,6 +83,16 @@ function ordered(value: unknown): unknown {
   if (typeof value !== 'object' || value === null || !isPlain(value)) return value;
   const fields = Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1));
   return Object.fromEntries(fields.map(([name, field]) => [name, ordered(field)]));
+}
+
+/** A Protobuf message without its empty fields, so that a field that a deploy adds does not make a retry differ. */
+function withoutDefaults(value: unknown): unknown {
+  if (Array.isArray(value)) return value.map(withoutDefaults);
+  if (typeof value !== 'object' || value === null || !isPlain(value)) return value;
+  const isEmpty = (field: unknown): boolean =>
+    !field || (typeof field === 'object' && (isBytes(field) ? field : Object.keys(field)).length === 0);
+  const fields = Object.entries(value).filter(([, field]) => !isEmpty(field));
+  return Object.fromEntries(fields.map(([name, field]) => [name, withoutDefaults(field)]));
 }
 
 /**
@@ -115,7 +126,9 @@ export function idempotencyKeys(options: IdempotencyKeysOptions = {}): Middlewar
     };
     const nameOf = (who: unknown): string => JSON.stringify([context.service, context.method, who, key]);
     const once = (who: unknown, alias?: string): Promise<unknown> => {
-      const inputSum = crc32(codec.encode(ordered(input ?? null)));
+      const inputSum = crc32(
+        codec.encode(ordered((store && context.isProtobuf ? withoutDefaults(input) : input) ?? null)),
+      );
       return keys.once({ name: nameOf(who), inputSum, context, run }, alias && nameOf(alias));
     };
     if (owner === undefined)
