@@ -171,8 +171,7 @@ export class Settings<Value> {
    * @throws what `check` throws; QuorateError with code `conflict` when `ifVersion` is not the current version
    */
   async set(value: Value, options: SetOptions = {}): Promise<SettingsVersion<Value>> {
-    const { signal, note = '' } = checkOptionKeys('set', checkOptions('options', options), SET_KEYS, this.#owner);
-    if (typeof note !== 'string') throw new InvalidOptionError('note', note, 'a string');
+    const { signal } = checkOptionKeys('set', checkOptions('options', options), SET_KEYS, this.#owner);
     const input = unlessThrown(() => JSON.stringify(value)); // before `check`, which may change it in place
     const checked = this.#check(value);
     const stored = this.#toStore(input, checked);
@@ -190,6 +189,7 @@ export class Settings<Value> {
   }
 
   async #set(value: Value, { ifVersion, note = '' }: SetOptions, call: CallOptions): Promise<SettingsVersion<Value>> {
+    if (typeof note !== 'string') throw new InvalidOptionError('note', note, 'a string');
     const store = this.#store;
     for (;;) {
       const entry = await store.get(this.#key, call);
@@ -242,8 +242,12 @@ export class Settings<Value> {
   async rollback(version: number, options: SetOptions = {}): Promise<SettingsVersion<Value>> {
     checkNumber('version', version, { min: 0 });
     const { signal } = checkOptionKeys('rollback', checkOptions('options', options), SET_KEYS, this.#owner);
-    const value = version === 0 ? this.#initial : await this.#former(version, { signal });
-    return this.set(value, { note: `rollback to version ${version}`, ...pickOptions(options, SET_KEYS) });
+    const noted = { note: `rollback to version ${version}`, ...pickOptions(options, SET_KEYS) };
+    if (version === 0) return this.set(this.#initial, noted);
+    // It is stored unchanged, since `check` may strip the fields of a newer release.
+    const stored = await this.#former(version, { signal });
+    const value = this.#check(structuredClone(stored));
+    return { ...(await whileHeld(this.#store.clock, this.#set(stored, noted, { signal }))), value };
   }
 
   /** What an earlier version had, before it is checked. */

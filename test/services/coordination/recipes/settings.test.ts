@@ -321,3 +321,12 @@ it('settings without a check warn once of fields that only initial has', async (
     ['warn', expect.stringContaining('without limit, fees.post, which'), expect.anything()],
   ]);
 });
+
+it('a rollback by an older release keeps the fields that its check strips', async () => {
+  await using store = memoryStore();
+  const newer = new Settings(store, 'shop', { initial: { discount: 0, isOpen: false } });
+  for (const discount of [1, 2]) await newer.set({ discount, isOpen: true });
+  const check = (value: unknown) => ({ discount: (value as { discount: number }).discount });
+  await new Settings(store, 'shop', { initial: { discount: 0 }, check }).rollback(1);
+  expect((await newer.get()).value).toEqual({ discount: 1, isOpen: true });
+});
