@@ -658,4 +658,28 @@ export const ACCEPTED: readonly Accepted[] = [
       'tools/metrics/guide.test.ts': ['the guide lists all metrics as they are, below the name of their collector'],
     },
   },
+  {
+    reason: 'internal or wording',
+    change:
+      'An unused client shows the version of the package postgres. The mock of the driver takes it for the first pool.',
+    tests: {
+      'services/coordination/postgres/connections.test.ts': [
+        'a pool divides 2 connections into [1] and one that listens',
+        'a pool divides 3 connections into [1,1] and one that listens',
+        'a pool divides 7 connections into [5,1] and one that listens',
+        'a pool looks for the primary within the time of a call, and checks its certificate',
+        'a pool gives each parameter its type',
+        'a pool tries the next host first after each demotion, and replaces its connections once',
+        'a pool listens once, and again on the new primary',
+        'a pool reports a failure to listen, and tries again',
+        'a pool cancels a statement that is still queued',
+        'a pool reconnects after a timeout, without cancelling what was sent',
+        'a pool acknowledges no write whose wait for the standby was cancelled',
+        'a pool sends renewals on the usual connections only until their own one works',
+        'a pool sends renewals on both again after their connection closed, and fails with its error',
+        'a pool acknowledges a write in spite of other notices',
+        'a pool ends all connections when it is closed, and opens no more',
+      ],
+    },
+  },
 ];

@@ -33,7 +33,8 @@ export class Upkeep {
     const ended = poll()
       .finally(() => this.#checkEventsIfDue())
       .then(() => true);
-    while (!(await waitAtMost({ clock, timeoutMs: pollMs }, ended))) await this.#renewIfDue().catch(onError);
+    while (!(await waitAtMost({ clock, timeoutMs: pollMs, letsProcessEnd: true }, ended)))
+      await this.#renewIfDue().catch(onError);
   }
 
   async #renewIfDue(): Promise<void> {

@@ -25,6 +25,7 @@ function driverPool(url: string, options: { max: number; onclose: () => void; on
 function open(changes?: Partial<PoolOptions>) {
   const pools: ReturnType<typeof driverPool>[] = [];
   const driver = (...args: Parameters<typeof driverPool>) => {
+    if (typeof args[0] !== 'string') return {}; // asks for the driver's version
     pools.push(driverPool(...args));
     return pools.at(-1);
   };

@@ -1,5 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
 import {
+  memoryStore,
   Settings,
   type CoordinationStore,
   type SettingsOptions,
