@@ -1,5 +1,6 @@
 import { isTemporary } from '../../../base/core/error-meaning.js';
 import { ClosedError, InvalidOptionError, MalformedError, QuorateError } from '../../../base/core/errors.js';
+import { isPlainThroughout } from '../../../base/core/is-plain.js';
 import { checkNumber, checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.js';
 import { isCount } from '../../../base/core/parsing.js';
 import { warnerOf, type Report, type ReportOptions } from '../../../base/core/report.js';
@@ -179,13 +180,14 @@ export class Settings<Value> {
     return { ...(await whileHeld(this.#store.clock, this.#set(stored, options, { signal }))), value: checked };
   }
 
-  /** Readers call `check` too. So its result is stored only if a second call leaves it unchanged, and otherwise its input. */
+  /** Readers call `check` too. So its result is stored only if it is plain data that a second call leaves unchanged, and otherwise its input. */
   #toStore(input: string | undefined, checked: Value): Value {
     const output = unlessThrown(() => JSON.stringify(checked));
-    if (input === undefined || output === undefined || input === output) return checked;
-    const read = (text: string): string | undefined =>
-      unlessThrown(() => JSON.stringify(this.#check(JSON.parse(text))));
-    return read(output) === output || read(input) === undefined ? checked : (JSON.parse(input) as Value);
+    if (input === undefined || input === output) return checked;
+    const read = (text: string): Value | undefined => unlessThrown(() => this.#check(JSON.parse(text)));
+    const isStable =
+      output !== undefined && unlessThrown(() => isPlainThroughout(checked) && JSON.stringify(read(output)) === output);
+    return isStable === true || read(input) === undefined ? checked : (JSON.parse(input) as Value);
   }
 
   async #set(value: Value, { ifVersion, note = '' }: SetOptions, call: CallOptions): Promise<SettingsVersion<Value>> {

@@ -3,7 +3,7 @@ import { isBytes } from '../../../base/core/bytes.js';
 import type { Clock } from '../../../base/core/clock.js';
 import { crc32 } from '../../../base/core/crc32.js';
 import { InvalidOptionError } from '../../../base/core/errors.js';
-import { isPlain } from '../../../base/core/is-plain.js';
+import { isPlain, isPlainThroughout } from '../../../base/core/is-plain.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { isPromise, unlessThrown } from '../../../base/core/returned.js';
 import { checkClock } from '../../../base/core/system.js';
@@ -31,7 +31,7 @@ export interface IdempotencyKeysOptions {
    * same in every retry.
    *
    * @defaultValue the identity from `authentication` (of an object, its `id` or `sub`), or else the `authorization`
-   * metadata. Without a store, calls must also have the same `from`, and equal identities or the same `authorization`
+   * metadata. Without a store, calls must also have the same `from`, and equal plain identities or the same `authorization`
    */
   readonly owner?: (context: CallContext) => string;
   /** @defaultValue the store's clock, or `systemClock` */
@@ -63,13 +63,14 @@ function userOf(context: CallContext): string {
 
 /**
  * Compatibility: ids may be unique only within a tenant, so the default owner in memory includes the token. After the
- * token is renewed, the whole identity finds the call.
+ * token is renewed, the whole identity finds the call, if it is plain data.
  */
 function ownersInMemory(context: CallContext): readonly [owner: string, alias: string | undefined] {
   const user = userOf(context);
   const lasting = (key: string, value: unknown): unknown => (OF_ONE_TOKEN.test(key) ? undefined : value);
-  const identity =
-    user === '' ? undefined : unlessThrown(() => user + JSON.stringify(ordered(callers.get(context)), lasting));
+  const caller = callers.get(context);
+  const isComparable = user !== '' && unlessThrown(() => isPlainThroughout(caller)) === true;
+  const identity = isComparable ? user + JSON.stringify(ordered(caller), lasting) : undefined;
   return [`${context.from} ${context.metadata.authorization ?? ''} ${user}`, identity && `${context.from} ${identity}`];
 }
 

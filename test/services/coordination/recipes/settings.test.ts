@@ -331,3 +331,13 @@ it('a rollback by an older release keeps the fields that its check strips', asyn
   await new Settings(store, 'shop', { initial: { discount: 0 }, check }).rollback(1);
   expect((await newer.get()).value).toEqual({ discount: 1, isOpen: true });
 });
+
+it.each([BigInt, (text: string) => ({ text, toJSON: () => '[secret]' })])(
+  'settings that check converts to more than JSON are stored as given: %#',
+  async (convert) => {
+    await using store = memoryStore();
+    const settings = new Settings<unknown>(store, 'shop', { initial: '0', check: (value) => convert(value as string) });
+    await settings.set('42');
+    expect(await settings.history()).toMatchObject([{ value: '42' }]);
+  },
+);
