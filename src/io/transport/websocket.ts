@@ -1,5 +1,5 @@
 import { InvalidOptionError } from '../../base/core/errors.js';
-import { checkOptionKeys } from '../../base/core/options.js';
+import { checkOptionKeys, checkOptions } from '../../base/core/options.js';
 import { StreamNode, type StreamTransport } from './stream/node.js';
 import { checkStreamOptions, STREAM_KEYS, type StreamTransportOptions } from './stream/options.js';
 import { checkUrl, PING_INTERVAL_MS } from './websocket/address.js';
@@ -29,7 +29,11 @@ export async function openWebSocketTransport(
 ): Promise<StreamTransport> {
   checkOptionKeys('openWebSocketTransport', options, `${STREAM_KEYS} WebSocket`);
   // Pages without HTTPS have no `randomUUID`.
-  const { id = `client-${crypto.getRandomValues(new Uint32Array(4)).join('-')}` } = Object(options) as typeof options;
+  const { id = `client-${crypto.getRandomValues(new Uint32Array(4)).join('-')}` } = checkOptions(
+    'options',
+    options,
+    'an object with cluster',
+  );
   const checked = checkStreamOptions({ ...options, id }, checkUrl, PING_INTERVAL_MS);
   const WebSocket = options.WebSocket ?? (globalThis as Pick<WebSocketTransportOptions, 'WebSocket'>).WebSocket;
   if (typeof WebSocket !== 'function') {
