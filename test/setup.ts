@@ -8,7 +8,9 @@ import { catchWarningsOfChildren } from './warnings.js';
 // A property runs a fixed number of cases, and the same ones for one seed.
 fc.configureGlobal({ seed: FIRST_SEED, numRuns: budget(25, 200) });
 
-// Also for code that a test gives no `random`: its pauses and choices are the same in each run, and others in each test.
+// Also for code that a test gives no `random`: its pauses and choices are the same in each run, and others in each test.// Tests kill processes at random moments. If one was running a job, the others rightly report that.
+const OF_KILLED_WORKER = /\[lease-lost\].*its worker died/;
+
 beforeEach(({ task }) => {
   Math.random = seededRandom(1, streamOf(`${task.file.name} ${task.fullTestName}`));
 });
@@ -20,6 +22,8 @@ beforeAll(forgetWarnings);
 const TEACHES = /^test\/examples\/|guide|getting-started|tutorial|-recipe|carriers\/recipes/;
 // In other tests, these would mean that a part blames users for options that are right.
 const BLAMES_OPTIONS = ['unknown-option', 'invalid-option'];
+// Tests kill processes at random moments. If one was running a job, the others rightly report that.
+const OF_KILLED_WORKER = /\[lease-lost\].*its worker died/;
 
 beforeEach(({ task }) => {
   const teaches = TEACHES.test(task.file.name);
@@ -32,6 +36,7 @@ beforeEach(({ task }) => {
   return async () => {
     await new Promise((resolve) => process.nextTick(resolve)); // Node.js emits warnings in the next tick
     process.off('warning', note);
-    expect([...warnings, ...ofChildren()], 'a test that expects a warning calls catchWarnings').toEqual([]);
+    warnings.push(...ofChildren().filter((text) => !OF_KILLED_WORKER.test(text)));
+    expect(warnings, 'a test that expects a warning calls catchWarnings').toEqual([]);
   };
 });
