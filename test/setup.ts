@@ -8,9 +8,7 @@ import { catchWarningsOfChildren } from './warnings.js';
 // A property runs a fixed number of cases, and the same ones for one seed.
 fc.configureGlobal({ seed: FIRST_SEED, numRuns: budget(25, 200) });
 
-// Also for code that a test gives no `random`: its pauses and choices are the same in each run, and others in each test.// Tests kill processes at random moments. If one was running a job, the others rightly report that.
-const OF_KILLED_WORKER = /\[lease-lost\].*its worker died/;
-
+// Also for code that a test gives no `random`: its pauses and choices are the same in each run, and others in each test.
 beforeEach(({ task }) => {
   Math.random = seededRandom(1, streamOf(`${task.file.name} ${task.fullTestName}`));
 });
