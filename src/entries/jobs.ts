@@ -11,7 +11,7 @@ export type { AddedJob, ListJobsOptions, Queue, SendOptions } from '../services/
 export type { QueueOptions, Retention } from '../services/jobs/rules.js';
 export type { QueueHealth, WaitReason } from '../services/jobs/health.js';
 export type { JobDraft, JobOptions, WithIsoTime } from '../services/jobs/draft.js';
-export type { Job } from '../services/jobs/run.js';
+export type { Job, WorkerJob } from '../services/jobs/run.js';
 export type { FailedJob, Worker, WorkerDurations, WorkerOptions, WorkerStatus } from '../services/jobs/worker.js';
 export type { TracedAdd, TracedAttempt } from '../services/jobs/traced.js';
 export type { QueueCounts } from '../services/jobs/problems.js';

@@ -6,6 +6,7 @@ import {
   newestCount,
   type CausalContext,
 } from '../../base/clock/context.js';
+import { encodeVector, type VersionVector } from '../../base/clock/vector.js';
 import { compareBytes } from '../../base/core/bytes.js';
 import type { Key } from '../../base/core/key.js';
 import type { NodeId } from '../../base/core/node-id.js';
@@ -160,6 +161,26 @@ export class MergeStore {
     this.#news.entries.add(this.#add(path, { actor, count, value }));
     this.#note(actor, count);
     return count;
+  }
+
+  // Compatibility: a custom `MergeType` can reach the next three methods. Replicas no longer call them.
+
+  /** Whether anything is left that a run wrote, apart from the `ignored` entries. */
+  hasEntriesOf(actor: NodeId, ignored?: WeakSet<Entry>): boolean {
+    for (const entry of this.#byActor.get(actor)?.values() ?? []) if (!ignored?.has(entry)) return true;
+    return false;
+  }
+
+  /** @deprecated Retiring runs gives wrong values after a long partition. */
+  retire(actor: NodeId, runs: VersionVector): void {
+    this.write(actor, [], encodeVector(runs), this.retirements);
+    this.#updateRetired();
+  }
+
+  /** @deprecated See `retire`. */
+  endRetirements(): void {
+    for (const entry of this.retirements.slice()) this.#remove(entry);
+    this.#updateRetired();
   }
 
   /** Notes that so many retirements have begun or ended. */

@@ -16,7 +16,7 @@ import { OptionConflicts } from './option-conflicts.js';
 import { removeJobs, retryJobs } from './removal.js';
 import { resultsOf } from './results.js';
 import { duration, type QueueRules } from './rules.js';
-import type { Job } from './run.js';
+import type { Job, WorkerJob } from './run.js';
 import type { ScheduleDefinition } from './schedules/definition.js';
 import { QueueSchedules, type Schedule } from './schedules/in-queue.js';
 import type { ScheduleInfo } from './schedules/record.js';
@@ -184,10 +184,7 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
    *
    * @throws InvalidOptionError, ClosedError
    */
-  work(
-    handler: (job: Job<Parsed> & { readonly addedAt: number }) => Result | PromiseLike<Result>,
-    options: WorkerOptions = {},
-  ): Worker {
+  work(handler: (job: WorkerJob<Parsed>) => Result | PromiseLike<Result>, options: WorkerOptions = {}): Worker {
     this.#conflicts.noteWorker(this.#rules);
     return new Worker(this.#link, this.#rules, checkHandler('handler', handler) as (job: Job) => unknown, options);
   }

@@ -5,6 +5,12 @@ import type { Link } from './link.js';
 import { encode } from '../engine-client/texts.js';
 import { decode, failedError, weightOf, type Meta, type Outcome } from './values.js';
 
+/** A {@link Job} as a worker passes it to its handler. */
+export interface WorkerJob<Input = unknown> extends Job<Input> {
+  /** When the job was first added, in milliseconds since the Unix epoch, by the engine's clock. */
+  readonly addedAt: number;
+}
+
 /** A running job, as its handler sees it. */
 export interface Job<Input = unknown> {
   readonly queue: string;

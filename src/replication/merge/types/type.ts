@@ -15,6 +15,12 @@ export interface Replica {
   readonly clock: HybridClock;
   /** How large a value may be, encoded, in bytes. */
   readonly maxValueBytes: number;
+  /** Compatibility: for custom types. Its answers are constant, since no run is retired or taken over. */
+  past: {
+    readonly inherits: (run: NodeId, share?: Entry) => boolean;
+    readonly isKnown: (run: NodeId) => boolean;
+    readonly allHave: (entry: Entry) => boolean;
+  };
   /** Called when the wall clock is far behind the last write to a register, with the difference in milliseconds. */
   clockWentBack?: (ms: number) => void;
   /** Compares the wall clock with the last write to a register. */
