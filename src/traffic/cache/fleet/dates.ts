@@ -1,6 +1,7 @@
 import { isDate } from '../../../base/core/date.js';
 import { MalformedError } from '../../../base/core/errors.js';
 import { isPlain } from '../../../base/core/is-plain.js';
+import { dateAt } from '../../../base/core/system.js';
 
 type Path = readonly (string | number)[];
 
@@ -28,7 +29,7 @@ export function unpackDates(answer: { readonly dates?: unknown }): void {
     const keys = Array.isArray(path) ? path.map(String) : [];
     const last = keys.pop() ?? '';
     const parent = keys.reduce(fieldOf, answer) as Record<string, unknown>;
-    parent[last] = new Date(Number(fieldOf(parent, last)));
+    parent[last] = dateAt(Number(fieldOf(parent, last)));
   }
 }
 
