@@ -20,17 +20,18 @@ import { budget } from '../../budget.js';
 import { Scene } from './scene.js';
 
 const bank = defineService('bank', { pay: method({ input: type<number>(), output: type<unknown>() }) });
-const users = authentication(({ metadata }) => JSON.parse(metadata['authorization']!) as object);
+const users = authentication(({ metadata }) => JSON.parse(metadata['authorization']!) as { sub: string });
+const owner = (context: CallContext) => users.of(context).sub;
 
 /** The input of `pay` is how long it takes. With a store, each call goes to the next of two servers. */
-async function scene(hasStore = true) {
+async function scene(hasStore = true, inMemory: object = { owner }) {
   const time = new Scene();
   const store = memoryStore({ clock: time.clock });
   const charge = vi.fn((_key?: string): unknown => charge.mock.calls.length);
   const handler = (ms: number, { signal, metadata }: CallContext) =>
     pause(time.clock, ms, signal).then(() => charge(metadata['idempotency-key']));
   const serve = (id: string) => {
-    const keys = idempotencyKeys({ clock: time.clock, ttlMs: 600_000, ...(hasStore && { store }) });
+    const keys = idempotencyKeys({ clock: time.clock, ttlMs: 600_000, ...(hasStore ? { store } : inMemory) });
     return time.server(id, implement(bank, { pay: handler }), { middleware: [users, keys], onError() {} });
   };
   const ids = hasStore ? ['a', 'b'] : ['a'];
@@ -40,8 +41,8 @@ async function scene(hasStore = true) {
     [...'abcd'].map((id) => time.client([id], { transport: time.transport(`to-${id}`), onError() {} })),
   );
   let calls = 0;
-  const pay = (ms: number, { key = 'k', timeoutMs = 200_000, tenant = 1 } = {}) => {
-    const metadata = { 'idempotency-key': key, authorization: JSON.stringify({ sub: 'ann', tenant, exp: ++calls }) };
+  const pay = (ms: number, { key = 'k', timeoutMs = 200_000 } = {}) => {
+    const metadata = { 'idempotency-key': key, authorization: JSON.stringify({ sub: 'ann', exp: ++calls }) };
     return clients[calls % servers.length]!.service(bank)
       .pay(ms, { timeoutMs, metadata })
       .catch(({ code }: RequestError) => code);
@@ -85,8 +86,8 @@ describe.each([true, false])('a retry with a renewed token (with a store: %s)', 
   });
 });
 
-it('keys in memory are separate for equal ids of two tenants', async () => {
-  expect(await (await scene(false)).inTurn([1], [1, { tenant: 2 }])).toEqual([1, 2]);
+it("keys in memory without an owner are separate for each token, which may be another tenant's", async () => {
+  expect(await (await scene(false, {})).inTurn([1], [1])).toEqual([1, 2]);
 });
 
 describe('a stored key', () => {
@@ -183,7 +184,7 @@ it('a Protobuf retry is recognized after a deploy has added a request field', as
 });
 
 it('two nodes with one service account do not share keys in memory', async () => {
-  const { time, charge } = await scene(false);
+  const { time, charge } = await scene(false, {});
   const metadata = { 'idempotency-key': 'k', authorization: '{"id":"tills"}' };
   for (const id of ['till-1', 'till-2']) {
     const client = await time.client(['a'], { transport: time.transport(id) });

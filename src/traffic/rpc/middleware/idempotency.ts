@@ -3,9 +3,9 @@ import { isBytes } from '../../../base/core/bytes.js';
 import type { Clock } from '../../../base/core/clock.js';
 import { crc32 } from '../../../base/core/crc32.js';
 import { InvalidOptionError } from '../../../base/core/errors.js';
-import { isPlain, isPlainThroughout } from '../../../base/core/is-plain.js';
+import { isPlain } from '../../../base/core/is-plain.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { isPromise, unlessThrown } from '../../../base/core/returned.js';
+import { isPromise } from '../../../base/core/returned.js';
 import { checkClock } from '../../../base/core/system.js';
 import { hashKey128 } from '../../../base/hashing/key.js';
 import { warnerOf, type CallContext, type ServedCall } from '../call-context.js';
@@ -31,7 +31,8 @@ export interface IdempotencyKeysOptions {
    * same in every retry.
    *
    * @defaultValue the identity from `authentication` (of an object, its `id` or `sub`), or else the `authorization`
-   * metadata. Without a store, calls must also have the same `from`, and equal plain identities or the same `authorization`
+   * metadata. Without a store, calls must also have the same `from` and `authorization`, so a retry with a renewed token
+   * runs again
    */
   readonly owner?: (context: CallContext) => string;
   /** @defaultValue the store's clock, or `systemClock` */
@@ -40,9 +41,6 @@ export interface IdempotencyKeysOptions {
 
 /** How long a call continues without its caller, so that a retry can get its response. */
 const GRACE_MS = 60_000;
-
-/** The claims that differ between the JSON Web Tokens of one user. */
-const OF_ONE_TOKEN = /^(iat|nbf|exp|jti)$/;
 
 /** The default owner. Other fields of an identity may differ in a retry, which would then run again. */
 function userOf(context: CallContext): string {
@@ -61,22 +59,14 @@ function userOf(context: CallContext): string {
   return String(user ?? '');
 }
 
-/**
- * Compatibility: ids may be unique only within a tenant, so the default owner in memory includes the token. After the
- * token is renewed, the whole identity finds the call, if it is plain data.
- */
-function ownersInMemory(context: CallContext): readonly [owner: string, alias: string | undefined] {
-  const user = userOf(context);
-  const lasting = (key: string, value: unknown): unknown => (OF_ONE_TOKEN.test(key) ? undefined : value);
-  const caller = callers.get(context);
-  const isComparable = user !== '' && unlessThrown(() => isPlainThroughout(caller)) === true;
-  const identity = isComparable ? user + JSON.stringify(ordered(caller), lasting) : undefined;
-  return [`${context.from} ${context.metadata.authorization ?? ''} ${user}`, identity && `${context.from} ${identity}`];
+/** Compatibility: ids may be unique only within a tenant, so the default owner in memory includes the token. */
+function ownerInMemory(context: CallContext): string {
+  return `${context.from} ${context.metadata.authorization ?? ''} ${userOf(context)}`;
 }
 
 /**
  * A value with its fields in one order: clients in other languages may write them in another one each time. Numbers that Protobuf has and
- * MessagePack refuses become texts.
+ * MessagePack refuses become strings.
  */
 function ordered(value: unknown): unknown {
   if (typeof value === 'bigint' || (typeof value === 'number' && !Number.isFinite(value))) return String(value);
@@ -125,15 +115,15 @@ export function idempotencyKeys(options: IdempotencyKeysOptions = {}): Middlewar
       if (context.stream === 'none') context.outlastCaller(GRACE_MS);
       return next(input, context);
     };
-    const nameOf = (who: unknown): string => JSON.stringify([context.service, context.method, who, key]);
-    const once = (who: unknown, alias?: string): Promise<unknown> => {
+    const once = (who: unknown): Promise<unknown> => {
+      const name = JSON.stringify([context.service, context.method, who, key]);
       const inputSum = crc32(
         codec.encode(ordered((store && context.isProtobuf ? withoutDefaults(input) : input) ?? null)),
       );
-      return keys.once({ name: nameOf(who), inputSum, context, run }, alias && nameOf(alias));
+      return keys.once({ name, inputSum, context, run });
     };
     if (owner === undefined)
-      return store ? once(userOf(context) || [hashKey128(authorization)]) : once(...ownersInMemory(context));
+      return once(store ? userOf(context) || [hashKey128(authorization)] : ownerInMemory(context));
     const found: unknown = owner(context);
     return isPromise(found) ? found.then(once) : once(found);
   };

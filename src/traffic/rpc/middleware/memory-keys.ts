@@ -9,7 +9,6 @@ import { FOR_STREAM, keyReused, notKept, type KeyedCall } from './stored-keys.js
 
 interface Kept {
   readonly name: string;
-  readonly alias: string | undefined;
   readonly inputSum: number;
   readonly until: number;
   readonly answer: Promise<unknown>;
@@ -26,7 +25,6 @@ export class MemoryKeys {
   readonly #ttlMs: number;
   readonly #maxKeys: number;
   readonly #calls = new LinkedMap<string, Kept>();
-  readonly #byAlias = new Map<string | undefined, Kept>();
 
   constructor(clock: Clock, ttlMs: number, maxKeys: number) {
     this.#clock = clock;
@@ -34,10 +32,9 @@ export class MemoryKeys {
     this.#maxKeys = maxKeys;
   }
 
-  /** @param alias - a second name under which a retry may come */
-  once({ name, inputSum, context, run }: KeyedCall, alias?: string): Promise<unknown> {
+  once({ name, inputSum, context, run }: KeyedCall): Promise<unknown> {
     const now = this.#clock.now();
-    const known = this.#calls.get(name) ?? this.#byAlias.get(alias);
+    const known = this.#calls.get(name);
     if (known !== undefined && known.until > now) {
       if (known.inputSum !== inputSum) throw keyReused();
       if (streamsOutput(context.stream)) throw notKept(FOR_STREAM);
@@ -47,9 +44,8 @@ export class MemoryKeys {
     }
     this.#makeRoom(now, warnerOf(context));
     const answer = Promise.resolve().then(run);
-    const kept: Kept = { name, alias, inputSum, until: now + this.#ttlMs, answer, isOver: false, hasBegun: true };
+    const kept: Kept = { name, inputSum, until: now + this.#ttlMs, answer, isOver: false, hasBegun: true };
     this.#calls.set(name, kept);
-    if (alias !== undefined) this.#byAlias.set(alias, kept);
     answer.then(
       () => (kept.isOver = true),
       (error: unknown) => {
@@ -78,6 +74,5 @@ export class MemoryKeys {
 
   #forget(kept: Kept): void {
     if (this.#calls.get(kept.name) === kept) this.#calls.delete(kept.name);
-    if (this.#byAlias.get(kept.alias) === kept) this.#byAlias.delete(kept.alias);
   }
 }
