@@ -3,7 +3,7 @@ import { fileURLToPath } from 'node:url';
 import { defineConfig, type UserWorkspaceConfig } from 'vitest/config';
 import { entries } from './scripts/entries.js';
 import { budget } from './test/budget.js';
-import { suiteOfFile, suitesOf, testFiles, type Suite } from './test/suites.js';
+import { isOfGuide, suiteOfFile, suitesOf, testFiles, type Suite } from './test/suites.js';
 
 const suites = suitesOf(process.env['TEST_SUITE']);
 // Node.js loads the modules itself, by test/loader. Vite takes much longer to load them, and turns each use of an import into a
@@ -14,11 +14,17 @@ const lateOptimizing = process.version.startsWith('v20.') ? ['--interrupt-budget
 // Node.js reads these certificates at each start. Tests start many processes, and bring their own certificates.
 if (!suites.includes('long')) delete process.env['NODE_EXTRA_CA_CERTS'];
 
-// `openTestApp` replaces the global timers, so it takes over any periodic timer that an earlier file has left running. That keeps
-// it from skipping idle time, and a test of a second takes a minute. So these files get worker processes of their own.
-const replacesTimers = (file: string): boolean => file.startsWith('test/tools/testing/app/');
+/** Each group has its own worker processes, away from the timers that other files leave running. */
+function groupOf(file: string): string {
+  // `openTestApp` takes over periodic timers. They keep it from skipping idle time, and a test of a second takes a minute.
+  if (file.startsWith('test/tools/testing/app/')) return ', test apps';
+  // These fail on any warning, even one from another file's client that still retries a stopped server.
+  return isOfGuide(file) ? ', guides' : '';
+}
 
-const projectOf = (suite: Suite, ofTestApps: boolean): UserWorkspaceConfig => ({
+const groups = [...new Set(testFiles().map(groupOf))];
+
+const projectOf = (suite: Suite, group: string): UserWorkspaceConfig => ({
   resolve: {
     // Tests and examples import the package by its public names; in tests these are the sources.
     alias: entries.map(({ name, source }) => ({
@@ -27,8 +33,8 @@ const projectOf = (suite: Suite, ofTestApps: boolean): UserWorkspaceConfig => ({
     })),
   },
   test: {
-    name: ofTestApps ? `${suite}, test apps` : suite,
-    include: testFiles().filter((file) => suiteOfFile(file) === suite && replacesTimers(file) === ofTestApps),
+    name: suite + group,
+    include: testFiles().filter((file) => suiteOfFile(file) === suite && groupOf(file) === group),
     env: { TEST_SERVERS: suite === 'quick' ? 'hidden' : (process.env['TEST_SERVERS'] ?? 'required') },
     experimental: { viteModuleRunner: needsVite, nodeLoader: false },
     setupFiles: [...(needsVite ? [] : ['test/loader/setup.js']), 'test/setup.ts'],
@@ -50,7 +56,7 @@ const projectOf = (suite: Suite, ofTestApps: boolean): UserWorkspaceConfig => ({
 
 export default defineConfig({
   test: {
-    projects: suites.flatMap((suite) => [projectOf(suite, false), projectOf(suite, true)]),
+    projects: suites.flatMap((suite) => groups.map((group) => projectOf(suite, group))),
     // More than cores: some files wait for sockets, and system files for servers too.
     maxWorkers: availableParallelism() + (suites.includes('system') ? 2 : 1),
   },

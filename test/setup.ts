@@ -3,6 +3,7 @@ import { beforeAll, beforeEach, expect } from 'vitest';
 import { seededRandom, streamOf } from '../src/base/core/random.js';
 import { forgetWarnings } from '../src/base/core/report.js';
 import { budget, FIRST_SEED } from './budget.js';
+import { isOfGuide } from './suites.js';
 import { catchWarningsOfChildren } from './warnings.js';
 
 // A property runs a fixed number of cases, and the same ones for one seed.
@@ -16,15 +17,13 @@ beforeEach(({ task }) => {
 // A process prints a warning once, and files share their process.
 beforeAll(forgetWarnings);
 
-// Guides and examples are correct programs, so neither they nor the processes that they start may get any warning.
-const TEACHES = /^test\/examples\/|guide|getting-started|tutorial|-recipe|carriers\/recipes/;
-// In other tests, these would mean that a part blames users for options that are right.
+// Outside guides and examples, these would mean that a part blames users for options that are right.
 const BLAMES_OPTIONS = ['unknown-option', 'invalid-option'];
 // Tests kill processes at random moments. If one was running a job, the others rightly report that.
 const OF_KILLED_WORKER = /\[lease-lost\].*its worker died/;
 
 beforeEach(({ task }) => {
-  const teaches = TEACHES.test(task.file.name);
+  const teaches = isOfGuide(task.file.name);
   const warnings: string[] = [];
   const note = ({ name, code = '', message }: NodeJS.ErrnoException): void => {
     if (teaches ? name === 'QuorateWarning' : BLAMES_OPTIONS.includes(code)) warnings.push(message);
@@ -35,6 +34,6 @@ beforeEach(({ task }) => {
     await new Promise((resolve) => process.nextTick(resolve)); // Node.js emits warnings in the next tick
     process.off('warning', note);
     warnings.push(...ofChildren().filter((text) => !OF_KILLED_WORKER.test(text)));
-    expect(warnings, 'a test that expects a warning calls catchWarnings').toEqual([]);
+    expect(warnings, `a test that expects a warning calls catchWarnings: ${warnings.join(' | ')}`).toEqual([]);
   };
 });

@@ -27,3 +27,8 @@ export function testFiles(folder = 'test'): string[] {
     .flatMap((entry) => (entry.isDirectory() ? testFiles(`${folder}/${entry.name}`) : [`${folder}/${entry.name}`]))
     .filter((file) => file.endsWith('.test.ts'));
 }
+
+/** Guides and examples are correct programs, so neither their tests nor the processes that those start may get a warning. */
+export function isOfGuide(file: string): boolean {
+  return /^test\/examples\/|guide|getting-started|tutorial|-recipe|carriers\/recipes/.test(file);
+}
