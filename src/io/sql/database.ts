@@ -3,11 +3,12 @@ import { InvalidOptionError, isQuorateError, QuorateError } from '../../base/cor
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
 import { warner, type LogOptions, type WarnOnce } from '../../base/core/report.js';
 import { checkClock, systemRandom } from '../../base/core/system.js';
-import { retryTemporary } from '../../base/waiting/index.js';
+import { retryTemporary, waitAtMost } from '../../base/waiting/index.js';
 import { faultOf, preparedFaultOf } from './errors.js';
 import { LentConnection, unavailable } from './lent-connection.js';
 import { hasCommitted, type DriverQuery, type Query } from './query.js';
 import { Statements } from './statements.js';
+import { tlsRemedyFor } from './url-tls.js';
 
 /** The databases whose SQL this package knows. MariaDB counts as `mysql`. */
 export type SqlDialect = 'postgres' | 'mysql' | 'sqlite';
@@ -102,6 +103,8 @@ export class Database {
   ownerLogging: LogOptions = {};
   /** For the pool of an app whose URL names a schema: what stands before our tables. A pooler may drop the search path. @internal */
   qualifier = '';
+  /** For the pool of an app: how long the server may take to answer BEGIN. @internal */
+  beginTimeoutMs: number | undefined;
   /** Set by `ofPool`. @internal */
   declare readonly poolOrigin?: { readonly pool: object; readonly database: Database };
   readonly #connect: DatabaseOptions['connect'];
@@ -154,7 +157,7 @@ export class Database {
     const attempt = (): Promise<Result> =>
       this.#lend(async (connection) => {
         try {
-          await bounds.begin(connection.query);
+          await this.#begin(connection, bounds);
           statements = new Statements(connection, this.dialect, bounds, this.warnOnce);
           if (this.dialect === 'sqlite') this.#openTransaction = statements.run;
           return await runToEnd(statements, connection.query, work, bounds);
@@ -210,6 +213,18 @@ export class Database {
     return copy;
   }
 
+  /** After a failover an idle connection may be silent. Unlike the user's statements, a plain BEGIN is never slow. */
+  #begin(connection: LentConnection, bounds: TransactionBounds): Promise<unknown> {
+    const { clock, beginTimeoutMs: timeoutMs } = this;
+    const beginning = bounds.begin(connection.query);
+    if (timeoutMs === undefined || bounds !== LOCAL[this.dialect]) return beginning;
+    return waitAtMost({ clock, timeoutMs }, beginning).then((rows) => {
+      if (rows !== undefined) return;
+      connection.isBroken = true;
+      throw unavailable(new Error(`BEGIN had no answer in ${timeoutMs} ms`));
+    });
+  }
+
   /** Its own connection may be in a transaction of others by now. */
   #runLate(...statement: Parameters<Query>): ReturnType<Query> {
     const message = 'a query was made after its connection was released, so it runs on another connection';
@@ -232,7 +247,7 @@ export class Database {
     try {
       return await this.#connect();
     } catch (error) {
-      throw unavailable(error);
+      throw unavailable(error, this.dialect === 'postgres' ? tlsRemedyFor(error) : undefined);
     }
   }
 }

@@ -37,9 +37,9 @@ export class LentConnection {
 }
 
 /** Says that a connection could not be made, or has ended. */
-export function unavailable(cause: unknown): QuorateError {
+export function unavailable(cause: unknown, remedy?: string): QuorateError {
   if (isQuorateError(cause, 'database-unavailable')) return cause; // of another Database, on which this one stands
-  const remedy =
+  remedy ??=
     isPermanent(cause) || isRefusedLogin(cause)
       ? 'check host, user, password and database in the settings of the pool'
       : 'try again';

@@ -13,8 +13,8 @@ interface Ssl extends EngineTls {
 /** A URL without its TLS parameters, and what they ask for. */
 export interface SecuredUrl {
   readonly url: string;
-  /** `prefer` uses TLS if the server has it. `undefined` leaves the choice to the driver and its environment. */
-  readonly ssl: Ssl | 'prefer' | false | undefined;
+  /** A string uses TLS if the server has it. `undefined` leaves the choice to the driver and its environment. */
+  readonly ssl: Ssl | 'prefer' | 'allow' | false | undefined;
 }
 
 type Parameters = Readonly<Record<string, string | undefined>>;
@@ -34,6 +34,9 @@ const isOn = (value: string | undefined): boolean => Boolean(value) && !OFF.test
 /** The parameters of a URL. `URL` cannot parse one with several hosts. */
 export const parametersOf = (url: string): URLSearchParams => new URLSearchParams(/\?.*/s.exec(url)?.[0]);
 
+const plainParametersOf = (url: string): Parameters =>
+  Object.fromEntries([...parametersOf(url)].map(([name, value]) => [plain(name), value]));
+
 /** Removes parameters from a URL, and leaves the others as they were written. */
 export function withoutParameters(url: string, isRemoved: (name: string) => boolean): string {
   return url.replace(/\?(.*)/s, (_, query: string) => {
@@ -43,19 +46,21 @@ export function withoutParameters(url: string, isRemoved: (name: string) => bool
 }
 
 /**
- * Reads the TLS parameters of a SQL URL as the databases' own clients do. Each driver would read them differently.
+ * Reads the TLS parameters of a SQL URL in the spellings of all common clients. The result is never weaker than what the
+ * packages `postgres` and `mysql2` would do by themselves. `pg` is stricter, which `createPgPool` handles.
  *
  * @param tls - overrides the URL's mode: the certificate and its name are verified
  * @throws QuorateError with code `invalid-option` if a file cannot be read
  */
 export function readUrlTls(given: string, tls: EngineTls | null): SecuredUrl {
-  const all: Parameters = Object.fromEntries([...parametersOf(given)].map(([name, value]) => [plain(name), value]));
+  const all = plainParametersOf(given);
   const url = withoutParameters(given, (name) => OF_TLS.test(plain(name)));
-  const mode = tls === null ? modeOf(all, given.startsWith('postgres')) : 'verifyfull';
+  const isPostgres = given.startsWith('postgres');
+  const mode = tls !== null || forcesVerification(given) ? 'verifyfull' : modeOf(all, isPostgres);
   if (mode === undefined) return { url, ssl: undefined };
-  if (OFF.test(mode)) return { url, ssl: false };
+  if (OFF.test(mode) || (!isPostgres && OPTIONAL.test(mode))) return { url, ssl: false };
   const files = { ...filesOf(all), ...tls };
-  if (OPTIONAL.test(mode) && Object.keys(files).length === 0) return { url, ssl: 'prefer' };
+  if (OPTIONAL.test(mode) && Object.keys(files).length === 0) return { url, ssl: mode === 'allow' ? mode : 'prefer' };
   const hasCa = files.ca !== undefined;
   const rejectUnauthorized = ENCRYPTED.test(mode) ? hasCa : !/^(no|skip)verify$/.test(mode);
   // Anyone can get a certificate from a public authority, so only a private one makes the name unnecessary.
@@ -64,21 +69,42 @@ export function readUrlTls(given: string, tls: EngineTls | null): SecuredUrl {
   return { url, ssl: { ...files, rejectUnauthorized, verifyIdentity, ...(!verifyIdentity && anyName) } };
 }
 
-/** An unknown mode is returned as it is, and gets the strictest checks. */
+/** Whether a URL has a parameter that overrides its mode, so that the certificate and its name are verified. */
+export function forcesVerification(url: string): boolean {
+  const { sslmode, ssl, tls, sslaccept, sslrootcert, cafile, certfile, keyfile } = plainParametersOf(url);
+  const isStrict = sslaccept === 'strict' && isOn([sslmode, ssl, tls, 'true'].find(Boolean));
+  return isStrict || tls === 'true' || sslrootcert === 'system' || [cafile, certfile, keyfile].some(isOn);
+}
+
+/** An unknown mode gets the strictest checks. */
 function modeOf(all: Parameters, isPostgres: boolean): string | undefined {
-  const { sslmode, ssl, tls, sslaccept, sslrootcert } = all;
   const hasAny = (...names: string[]): boolean => names.some((name) => isOn(all[name]));
-  if (tls === 'true' || sslrootcert === 'system' || hasAny('cafile', 'certfile', 'keyfile')) return 'verifyfull';
-  const mode = [sslmode, ssl, tls].find(Boolean);
-  if (sslaccept === 'strict' && (mode === undefined || isOn(mode))) return 'verifyfull';
-  if (mode !== undefined) return plain(mode);
-  if (sslaccept !== undefined) return isPostgres ? 'prefer' : 'noverify';
-  if (all['sslnegotiation'] === 'direct') return 'verifyfull';
-  const isImplied =
-    all['channelbinding'] === 'require' || hasAny('usessl', 'requiressl', 'sslrootcert', 'sslca', 'sslcert');
-  if (!isImplied) return undefined;
-  const inherited = plain(globalThis.process.env['PGSSLMODE'] ?? '');
-  return isPostgres && inherited.startsWith('verify') ? inherited : 'require';
+  const mode = [all['sslmode'], all['ssl'], all['tls']].find(Boolean);
+  if (mode !== undefined) return isPostgres ? postgresMode(mode, all) : plain(mode);
+  if (all['sslaccept'] !== undefined) return isPostgres ? 'prefer' : 'noverify';
+  const isDirect = all['sslnegotiation'] === 'direct';
+  const isRequired = isDirect || all['channelbinding'] === 'require' || hasAny('usessl', 'requiressl');
+  if (!isRequired && !hasAny('sslrootcert', 'sslca', 'sslcert', 'sslkey')) return undefined;
+  const { PGSSLMODE, PGSSL } = globalThis.process.env;
+  const inherited = isPostgres ? [PGSSLMODE, PGSSL].find(Boolean) : undefined;
+  if (inherited === undefined) return isDirect ? 'verifyfull' : 'require';
+  return isRequired && /^(disable|false|allow|prefer)$/.test(inherited) ? 'require' : postgresMode(inherited, all);
+}
+
+/** The package `postgres` verifies with any mode that it does not know, even `no-verify`, unless it has only a client certificate. */
+function postgresMode(mode: string, { sslrootcert, sslcert }: Parameters): string {
+  if (/^(disable|false|allow|prefer|require|true|verify.?full)$/.test(mode)) return plain(mode);
+  return sslcert && !sslrootcert ? 'require' : 'verifyca';
+}
+
+/** What to write in a PostgreSQL URL if connecting failed because of TLS. It works with both drivers. */
+export function tlsRemedyFor(error: unknown): string | undefined {
+  const reason = reasonOf(error);
+  const replace = 'replace the TLS parameters of the URL with';
+  if (/not support SSL/.test(reason)) return `turn on TLS on the server, or ${replace} sslmode=disable`;
+  if (!/self.signed cert|unable to (verify|get) .*certificate|match certificate/.test(reason)) return undefined;
+  const verified = "sslmode=verify-full&sslrootcert=FILE (your provider's CA file) and use the certificate's host name";
+  return `${replace} ${verified}, or with sslmode=require&uselibpqcompat=true to encrypt without verifying`;
 }
 
 function filesOf({ cafile, certfile, keyfile, sslrootcert, sslca, sslcert, sslkey, sslaccept }: Parameters): EngineTls {

@@ -56,6 +56,9 @@ export interface App<State extends AnyState = AnyState> extends AsyncDisposable 
   /**
    * The database of an app on SQL: the one that you passed, or else the app's own pool, which closes with the app. Use it
    * for your transactions, for exactly-once consumers and for a `BranchFence`. Other engines have none.
+   *
+   * On the app's own pool, a transaction fails with `database-unavailable` if the server does not answer its BEGIN within
+   * `timeoutMs`. Your statements and COMMIT have no timeout, so they keep waiting if the server goes silent later.
    */
   readonly database?: Database;
   /** This process's member, if it is one: for its status, watches of the state, and changes of the cluster. */

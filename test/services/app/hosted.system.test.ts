@@ -57,10 +57,11 @@ describe.runIf(isInstalled('postgres') && isInstalled('pgbouncer'))('hosted Post
     beforeAll(() => bundleWith(driver));
 
     it.each([
-      'sslmode=require&supa=base-pooler.x&keepalives_idle=5',
+      'sslmode=require&sslrootcert=CA&supa=base-pooler.x&keepalives_idle=5',
       'sslmode=require&uselibpqcompat=true&channel_binding=prefer',
-      'sslmode=no-verify',
-      'sslmode=prefer',
+      ...(driver === 'pg'
+        ? ['sslmode=no-verify', 'ssl=no-verify']
+        : ['sslmode=require', 'sslmode=prefer', 'sslmode=allow']),
       'sslmode=require&ca-file=CA',
       'sslmode=verify-full&sslrootcert=CA',
     ])('encrypts with %s', async (query) => {
@@ -72,8 +73,36 @@ describe.runIf(isInstalled('postgres') && isInstalled('pgbouncer'))('hosted Post
       (query) => expect(program.openApp(urlWith(query), { timeoutMs: 600_000 })).rejects.toThrow('certificate'),
     );
 
+    it.each(driver === 'pg' ? ['require', 'prefer', 'allow'] : ['no-verify', 'required'])(
+      'verifies with sslmode=%s as the driver does, and names the remedy',
+      (mode) =>
+        expect(program.openApp(urlWith(`sslmode=${mode}`))).rejects.toThrow('sslmode=require&uselibpqcompat=true'),
+    );
+
+    it.runIf(driver === 'pg').each(['require', 'verify-ca'])('checks the host name with sslmode=%s', async (mode) => {
+      const url = urlWith(`sslmode=${mode}&sslrootcert=CA`).replace('127.0.0.1', 'localhost');
+      await expect(firstRow(url)).rejects.toThrow('does not match');
+      await firstRow(`${url}&uselibpqcompat=true`);
+    });
+
+    it('times out the BEGIN of a silent connection, but not a long statement', async () => {
+      const app = await program.openApp(postgresUrl(server.port), { timeoutMs: 3000 });
+      onTestFinished(() => app.close());
+      const long = app.database!.transaction((query) => query('SELECT pg_sleep(3.5)'));
+      await app.database!.transaction(() => {});
+      const others = "usename = 'postgres' AND state = 'idle'";
+      const idle = await firstRow(urlWith(''), `SELECT json_agg(pid) AS pids FROM pg_stat_activity WHERE ${others}`);
+      for (const pid of idle!['pids'] as number[]) {
+        process.kill(pid, 'SIGSTOP');
+        onTestFinished(() => void process.kill(pid, 'SIGCONT'));
+      }
+      await expect(app.database!.transaction(() => {})).rejects.toThrow('BEGIN had no answer');
+      await long;
+    });
+
     it('connects without TLS only if the URL allows it', async () => {
-      await firstRow(urlWith('sslmode=prefer', pooler));
+      const preferring = firstRow(urlWith('sslmode=prefer', pooler));
+      await (driver === 'pg' ? expect(preferring).rejects.toThrow('sslmode=disable') : preferring);
       await expect(firstRow(urlWith('sslmode=require', pooler))).rejects.toThrow(/SSL|TLS/);
     });
 

@@ -82,13 +82,7 @@ const postgresDrivers: Drivers = {
   }),
   pg: withSearchPath(async (url, settings) => {
     const config = { max: settings.maxConnections, connectionTimeoutMillis: CONNECT_MS };
-    // Compatibility: given only files, this driver verifies the certificate and its name.
-    const hasOnlyFiles = /[?&]ssl(root)?cert=/.test(url) && !/[?&](ssl(mode|accept)?|uselibpqcompat)=/.test(url);
-    const pool = createPgPool(
-      await loadPg(),
-      readUrlTls(hasOnlyFiles ? `${url}&sslmode=verify-full` : url, checkEngineTls(settings.tls)),
-      config,
-    );
+    const pool = createPgPool(await loadPg(), url, checkEngineTls(settings.tls), config);
     return { ...borrowed(postgresDatabase(pool, pickOptions(settings, 'clock'))), close: () => pool.end() };
   }),
 };

@@ -1,15 +1,29 @@
 import type Pg from 'pg';
 import { reasonOf } from '../../../base/core/reason.js';
+import type { EngineTls } from '../../../io/client/tls.js';
 import { isRefusedLogin } from '../../../io/sql/errors.js';
 import { splitHosts } from '../../../io/sql/postgres-url.js';
-import type { SecuredUrl } from '../../../io/sql/url-tls.js';
+import { forcesVerification, parametersOf, readUrlTls } from '../../../io/sql/url-tls.js';
 
-/** Creates a pool of `pg`, with two things that this driver lacks: several hosts, and `sslmode=prefer`. */
-export function createPgPool(pg: typeof Pg, { url, ssl }: SecuredUrl, config: Pg.PoolConfig): Pg.Pool {
+/** Whether `pg` finds TLS settings by itself. It verifies in more modes than libpq, and programs rely on that. */
+function hasDriverTls(url: string): boolean {
+  const { ssl, sslmode, sslrootcert, sslcert, sslkey, sslnegotiation } = Object.fromEntries(parametersOf(url));
+  if ([sslmode, sslrootcert, sslcert, sslkey].some(Boolean)) return true;
+  if (ssl !== undefined) return /^(true|1|0|no-verify)$/.test(ssl); // it cannot connect with other values
+  return (
+    sslnegotiation === 'direct' || /^(prefer|require|verify-(ca|full)|no-verify)$/.test(process.env['PGSSLMODE'] ?? '')
+  );
+}
+
+/** Creates a pool of `pg`, with two things that this driver lacks: several hosts, and other clients' TLS parameters. */
+export function createPgPool(pg: typeof Pg, given: string, tls: EngineTls | null, config: Pg.PoolConfig): Pg.Pool {
+  const isForDriver = tls === null && !forcesVerification(given) && hasDriverTls(given);
+  const { url, ssl } = isForDriver ? { url: given, ssl: undefined } : readUrlTls(given, tls);
+  const isOptional = typeof ssl === 'string';
   const { before, hosts, after } = splitHosts(url);
   const urls = hosts.map((host) => `${before}${host}${after}`);
-  const options = { ...config, connectionString: urls[0], ssl: ssl === 'prefer' ? { rejectUnauthorized: false } : ssl };
-  if (urls.length === 1 && ssl !== 'prefer') return new pg.Pool(options);
+  const options = { ...config, connectionString: urls[0], ssl: isOptional ? { rejectUnauthorized: false } : ssl };
+  if (urls.length === 1 && !isOptional) return new pg.Pool(options);
 
   /** New connections, including those that listen, are made from `this.options`. */
   class FailoverPool extends pg.Pool {
@@ -21,7 +35,7 @@ export function createPgPool(pg: typeof Pg, { url, ssl }: SecuredUrl, config: Pg
           if (urls.length > 1) await requirePrimary(client);
           return client;
         } catch (error) {
-          const lacksTls = ssl === 'prefer' && reasonOf(error).includes('does not support SSL');
+          const lacksTls = isOptional && reasonOf(error).includes('does not support SSL');
           this.options.ssl = lacksTls ? false : options.ssl;
           if (lacksTls) continue;
           this.options.connectionString = urls[(at + 1) % urls.length];

@@ -39,6 +39,7 @@ export async function openSql(place: ServerPlace, options: AppOptions): Promise<
     const naming = namingOf(place);
     forUser.qualifier = qualifierIn(database.dialect, naming.schema);
     const parts = await openParts(pool, naming, options);
+    if (database.dialect !== 'sqlite') forUser.beginTimeoutMs = options.timeoutMs ?? 30_000;
     return { ...parts, database: forUser, close: closerOf(parts, close) };
   } catch (error) {
     await close();
