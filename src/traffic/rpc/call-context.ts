@@ -61,6 +61,8 @@ export interface ArrivedCall {
   readonly endedWith?: QuorateError | undefined;
   /** How the call is encoded, unless its transport encodes it. @internal */
   readonly codecs?: MethodCodecs | undefined;
+  /** Set while HTTP or gRPC writes a large response, which the server's `close` does not wait for. @internal */
+  readonly writing?: Promise<void> | undefined;
   /** Reserves memory for the answer. @internal */
   roomFor?(bytes: number): Promise<void> | undefined;
 }

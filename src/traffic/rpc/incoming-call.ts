@@ -51,7 +51,7 @@ export abstract class IncomingCall implements ArrivedCall, ServedStreams {
   /** Whether the status was sent, or can no longer be. */
   protected isOver = false;
   /** Defined while a large message is being written. */
-  protected writing: Promise<void> | undefined;
+  writing: Promise<void> | undefined;
   /** A copy of the headers that a stream has sent. */
   protected sentHeaders: Metadata | undefined;
   readonly #serving: Serving;

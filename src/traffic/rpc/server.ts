@@ -1,6 +1,6 @@
 import { tell } from '../../base/core/call-listener.js';
 import type { Clock } from '../../base/core/clock.js';
-import { ClosedError, MalformedError, type QuorateError } from '../../base/core/errors.js';
+import { ClosedError, isQuorateError, MalformedError, type QuorateError } from '../../base/core/errors.js';
 import type { NodeId } from '../../base/core/node-id.js';
 import { checkList, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
 import {
@@ -87,7 +87,8 @@ const NOTICE_ROUNDS = 3;
 interface Notice {
   readonly endpoint: Endpoint;
   readonly id: NodeId;
-  readonly hasAnswered: boolean;
+  /** The peer answered, or the notice did not fit into the send queue. */
+  readonly mayRepeat: boolean;
 }
 
 /** Above this many callers those that are gone are forgotten. */
@@ -290,7 +291,7 @@ export class RpcServer implements AsyncDisposable {
       return this.#fail(context, error, error as QuorateError);
     }
     if (isPromise(delivered)) {
-      this.#stopCounting(context); // a large answer may be read only after `close`, or never
+      if (call.writing !== undefined) this.#stopCounting(context); // it may be read only after `close`, or never
       return delivered.then(
         () => this.#end(context, 'ok', undefined),
         (error: unknown) => this.#handlerFailed(context, error),
@@ -325,8 +326,9 @@ export class RpcServer implements AsyncDisposable {
   }
 
   /**
-   * Shuts down gracefully: tells all clients to use other servers, and waits for running calls. After `timeoutMs` it
-   * aborts the signals of the remaining calls. Close the transports afterwards. Safe to call twice.
+   * Shuts down gracefully: tells all clients to use other servers, and waits for running calls, including those whose
+   * responses wait for a transport's send queue. After `timeoutMs` it aborts the signals of the remaining calls. Close
+   * the transports afterwards. Safe to call twice.
    */
   close(options: CloseOptions = {}): Promise<void> {
     checkOptionKeys('close', options, 'timeoutMs', this.warnOnce);
@@ -343,8 +345,8 @@ export class RpcServer implements AsyncDisposable {
     this.#stopping.abort(new ClosedError('the RPC server', { outcome: 'unknown' }));
     if (this.#running > 0) await waitAtMost({ clock: this.clock, timeoutMs }, this.#idle.promise);
     this.#signals.close((call) => call.abort(new ClosedError('the RPC server', { outcome: 'unknown' })));
-    for (const { endpoint, id, hasAnswered } of first) {
-      if (hasAnswered && this.#callers.get(endpoint)!.has(id)) this.#told.get(endpoint)!.delete(id);
+    for (const { endpoint, id, mayRepeat } of first) {
+      if (mayRepeat && this.#callers.get(endpoint)!.has(id)) this.#told.get(endpoint)!.delete(id);
     }
     for (let round = 0; round < NOTICE_ROUNDS; round++) await Promise.all(this.#tellOthers());
   }
@@ -362,8 +364,9 @@ export class RpcServer implements AsyncDisposable {
       return others.map(async (id) => {
         told.add(id);
         const timeoutMs = callers.has(id) ? NOTICE_MS : STRANGER_NOTICE_MS;
-        const [{ status }] = await Promise.allSettled([endpoint.requests.request(id, LEAVING, { timeoutMs })]);
-        return { endpoint, id, hasAnswered: status === 'fulfilled' };
+        const [result] = await Promise.allSettled([endpoint.requests.request(id, LEAVING, { timeoutMs })]);
+        const mayRepeat = result.status === 'fulfilled' || isQuorateError(result.reason, 'overloaded');
+        return { endpoint, id, mayRepeat };
       });
     });
   }

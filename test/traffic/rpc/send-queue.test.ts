@@ -18,8 +18,9 @@ async function setUp(scene: Scene) {
   const trySend = channel.trySend!.bind(channel);
   const queue = { isFull: false };
   channel.trySend = (...message) => (queue.isFull ? 'queue-full' : trySend(...message));
-  (await scene.server('other', handlers)).listen(transport);
-  return { queue, transport, client: (await scene.client(['server'])).service(counter) };
+  const server = await scene.server('other', handlers);
+  server.listen(transport);
+  return { queue, server, transport, client: (await scene.client(['server'])).service(counter) };
 }
 
 it('responses wait for a full send queue until their deadlines, and keep their values', async () => {
@@ -35,6 +36,22 @@ it('responses wait for a full send queue until their deadlines, and keep their v
     { value: { count: 2 } },
     { value: { count: 3 } },
   ]);
+});
+
+it.each([
+  [5000, { value: { count: 1 } }],
+  [500, { reason: { code: 'connection-lost' } }],
+])('close waits up to %i ms for a response behind a full send queue', async (timeoutMs, result) => {
+  const scene = new Scene();
+  const { queue, server, transport, client } = await setUp(scene);
+  queue.isFull = true;
+  const calls = Promise.allSettled([client.next()]);
+  await scene.clock.run(10);
+  void server.close({ timeoutMs }).then(() => transport.close());
+  await scene.clock.run(2000);
+  queue.isFull = false;
+  await scene.clock.run(5000);
+  expect(await calls).toMatchObject([result]);
 });
 
 it('streams leave half of the send queue free', async () => {
