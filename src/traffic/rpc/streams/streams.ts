@@ -21,12 +21,17 @@ const CHANNEL = 'rpc/streams';
 const QUEUED_BYTES = 4 << 20;
 
 /** Keeps items to their part of the send queues. `status()` lists all peers, so it is not read for every item. */
-function itemLimit(transport: Transport, clock: Clock): NonNullable<LinkOptions['admits']> {
+function itemLimit(
+  transport: Transport,
+  clock: Clock,
+  links: ReadonlyMap<number, Link>,
+): NonNullable<LinkOptions['admits']> {
   let full: readonly PeerStatus[] = [];
   let readAt = 0;
   let addedBytes = 0;
   const isFull = (peer: NodeId): boolean => full.some(({ id }) => id === peer);
   return (peer, bytes) => {
+    if (links.size * (WINDOW + bytes) <= QUEUED_BYTES) return true; // flow control already limits so few streams
     if (isFull(peer) ? clock.now() >= readAt + FULL_MS : (addedBytes += bytes) > QUEUED_BYTES / 4) {
       full = transport.status().peers.filter(({ queuedBytes }) => queuedBytes >= QUEUED_BYTES);
       [readAt, addedBytes] = [clock.now(), 0];
@@ -48,7 +53,7 @@ export class Streams {
     if (!channel.supports.ordered) {
       throw new QuorateError('not-supported', 'streams need a transport that keeps the order of messages, such as TCP');
     }
-    this.#options = { channel, clock, codec: messagePack, admits: itemLimit(transport, clock) };
+    this.#options = { channel, clock, codec: messagePack, admits: itemLimit(transport, clock, this.#links) };
     this.stop = channel.listen({
       message: (from, message) => this.#receive(from, Object(message) as Record<string, unknown>),
     });
