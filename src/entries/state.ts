@@ -50,4 +50,5 @@ export type {
 export type { OnRequest } from '../replication/state/service.js';
 export type { ArgumentsOf, QueryWatch, WatchOptions, WatchQuery } from '../replication/state/watches/watches.js';
 export type { ClusterCalls } from '../replication/state/cluster/calls.js';
+export type { Capacity } from '../replication/state/capacity.js';
 export type { ClusterStatus } from '../replication/state/cluster/status.js';

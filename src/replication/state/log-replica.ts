@@ -12,6 +12,7 @@ import { LeaderNews } from '../sessions/leader-news.js';
 import { LeaderRoute, type AskOptions } from '../sessions/leader-route.js';
 import { valueOf, type CallResult } from './call-result.js';
 import { Caller, type CallSettings } from './caller.js';
+import type { CapacityAccount } from './capacity.js';
 import { partsOn, type CheckedSettings, type WithParts } from './client.js';
 import { clusterCalls, type ClusterCalls } from './cluster/calls.js';
 import { announceGroup } from './cluster/groups.js';
@@ -31,6 +32,7 @@ import { Watches, type WatchQuery } from './watches/watches.js';
 export interface ReplicaParts<Node> extends Pick<Replica, 'transport' | 'journal'> {
   readonly node: Node;
   readonly machine: CollectionMachine;
+  readonly capacity: CapacityAccount;
   /** Told when commands were applied. */
   readonly listeners: Set<() => void>;
   /** On the transport of the node, to ask the other members and to serve clients. */
@@ -69,6 +71,8 @@ export class LogReplica<State extends AnyState, Node extends ReplicaNode> implem
   readonly news: () => AbortSignal;
   /** See `WithRoom`. */
   readonly roomBytes: number;
+  /** See `capacityOf`. */
+  readonly capacity: CapacityAccount;
   readonly #settings: CheckedSettings;
   readonly #parts: ReplicaParts<Node>;
   readonly #upkeep: Upkeep;
@@ -84,9 +88,7 @@ export class LogReplica<State extends AnyState, Node extends ReplicaNode> implem
     const { clock, state: definition } = (this.#settings = settings);
     const { node, machine, requests, transport } = (this.#parts = parts);
     const { id } = transport;
-    this.node = node;
-    this.transport = transport;
-    this.journal = parts.journal;
+    ({ node: this.node, transport: this.transport, journal: this.journal, capacity: this.capacity } = parts);
     const propose = (command: Uint8Array): Promise<unknown> => route.propose(command);
     // The session of a member tells the log how time passes, so that those of clients end that are gone.
     const upkeep = (this.#upkeep = new Upkeep(settings, parts, {
@@ -109,7 +111,7 @@ export class LogReplica<State extends AnyState, Node extends ReplicaNode> implem
       versions,
       peers,
       hub,
-      cluster: { node, status: () => this.status(), serveBackup: parts.serveBackup },
+      cluster: { node, peers, status: () => this.status(), serveBackup: parts.serveBackup },
       leaderNews,
       onRequest,
     }));
@@ -161,7 +163,7 @@ export class LogReplica<State extends AnyState, Node extends ReplicaNode> implem
     const { group, state, clock } = this.#settings;
     this.#serve(requests, true);
     if (!isGuest) requests.onClose.add(announceGroup(this.transport, { group, part: state.part ?? 'state' }, clock));
-    listeners.add(() => this.#upkeep.applied());
+    listeners.add(() => this.#upkeep.applied()).add(() => this.capacity.checkSoon());
     node.on('members', () => this.#clusterChanged());
     node.on('leader', () => (this.#clusterChanged(), leaderNews.leaderChanged()));
     this.#clusterChanged();
@@ -253,7 +255,7 @@ export class LogReplica<State extends AnyState, Node extends ReplicaNode> implem
       dataVersion: versions.data,
       watches: this.#hub.size,
     };
-    return Object.assign(status, { sessions: machine.sessions(), state });
+    return Object.assign(status, { sessions: machine.sessions(), state, capacity: this.capacity.read() });
   }
 
   async ready(options: ReadyOptions = {}): Promise<void> {

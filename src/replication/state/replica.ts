@@ -14,10 +14,12 @@ import { RaftNode } from '../raft/node.js';
 import type { SessionAnswer } from '../sessions/answer.js';
 import type { AskOptions } from '../sessions/leader-route.js';
 import type { SessionMachineStatus } from '../sessions/with-sessions.js';
-import type { CallResult } from './call-result.js';
+import { valueOf, type CallResult } from './call-result.js';
 import type { CallSettings } from './caller.js';
+import { CapacityAccount, type Capacity, type Usage } from './capacity.js';
 import { checkClientSettings, CLIENT_KEYS, type ClientSettings } from './client.js';
 import type { ClusterCalls } from './cluster/calls.js';
+import { prefixOfPart } from './combine.js';
 import type { AnyState, Calls, LocalQueries } from './define.js';
 import { LogReplica, type ReplicaParts } from './log-replica.js';
 import { CollectionMachine } from './machine.js';
@@ -144,9 +146,13 @@ export interface Replica<
   ask(body: unknown, options?: AskOptions): Promise<unknown>;
   /**
    * The status of the node and of client sessions. `problems` also lists members whose clocks, versions or states
-   * differ.
+   * differ. `capacity` shows how full this member's quotas, heap and disk are.
    */
-  status(): ReturnType<Node['status']> & { readonly sessions: SessionMachineStatus; readonly state: StateStatus };
+  status(): ReturnType<Node['status']> & {
+    readonly sessions: SessionMachineStatus;
+    readonly state: StateStatus;
+    readonly capacity: readonly Capacity[];
+  };
   /**
    * Resolves when this member is part of a working cluster, and any migration triggered by its start has finished.
    *
@@ -243,16 +249,27 @@ export async function openLogReplica<State extends AnyState, Node extends Replic
   const machine = new CollectionMachine(settings.state, { clock, log: reporting.log, onApplied, onWarning });
   const wantsCalls = checkReplicate(options, machine.contents.store.canRedo);
   const revertTo = checkRevertTo(options);
+  const capacity = new CapacityAccount(transport.id, clock, reporting);
+  for (const name of usageQueries(settings.state))
+    capacity.add(() => valueOf(machine.query({ name, args: [] })) as Usage);
   // Before the node is open clients are told to ask another member.
   const requests = openStateRequests(transport, group, { clock, ...reporting });
   try {
     const node = await openNode({ transport, journal, clock, group, stateMachine: machine, ...reporting });
-    const parts = { node, machine, listeners, requests, transport, journal, ...owned, wantsCalls, revertTo };
+    const parts = { node, machine, capacity, listeners, requests, transport, journal, ...owned, wantsCalls, revertTo };
     return new LogReplica<State, Node>(settings, parts, options);
   } catch (error) {
     await requests.close();
     throw error;
   }
+}
+
+/** A part of this package that has a quota reports it through its query `usage`. */
+function usageQueries({ part, parts = {} }: AnyState): string[] {
+  if (part === 'jobs') return ['usage'];
+  return Object.entries(parts).flatMap(([name, { queries }]) =>
+    'usage' in queries ? `${prefixOfPart(name)}usage` : [],
+  );
 }
 
 /** Whether the log must hold calls. @throws InvalidOptionError */

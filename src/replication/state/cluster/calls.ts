@@ -52,12 +52,12 @@ const BACK_OFF = { backoffMs: 20, maxBackoffMs: 500 };
 
 /** The calls of operators. */
 export function clusterCalls(operator: OperatorRoute): ClusterCalls {
-  const status = (signal: AbortSignal | undefined): Promise<ClusterStatus> =>
-    askLeader(operator, { $cluster: 'status' }, signal) as Promise<ClusterStatus>;
+  const status = (signal: AbortSignal | undefined, withCapacity = false): Promise<ClusterStatus> =>
+    askLeader(operator, { $cluster: 'status', withCapacity }, signal) as Promise<ClusterStatus>;
   return {
     async clusterStatus(options) {
       checkCallOptions('clusterStatus', options);
-      return status(options?.signal);
+      return status(options?.signal, true);
     },
     async changeMembers(change, options = {}) {
       checkCallOptions('changeMembers', options, 'signal force');

@@ -2,12 +2,16 @@ import { MalformedError, QuorateError } from '../../../base/core/errors.js';
 import { checkNodeId, type NodeId } from '../../../base/core/node-id.js';
 import { NotLeaderError } from '../../log/log-errors.js';
 import type { MembershipChange, MembershipRequest } from '../../log/replicated-log.js';
+import { parseCapacity, type Capacity } from '../capacity.js';
+import type { Peers } from '../peers.js';
 import type { ReplicaNode } from '../replica.js';
-import { clusterStatusOf, type LeaderStatus } from './status.js';
+import { clusterStatusOf, type ClusterStatus, type LeaderStatus } from './status.js';
 
 /** What operators ask the leader for. */
 export type ClusterRequest =
-  | { readonly $cluster: 'status' }
+  | { readonly $cluster: 'status'; readonly withCapacity?: boolean }
+  /** The leader asks this of the other members. */
+  | { readonly $cluster: 'capacity' }
   | { readonly $cluster: 'change'; readonly change: MembershipRequest; readonly force: boolean }
   /** Without `to`, any leader but `from` will do: so the request may be repeated. */
   | { readonly $cluster: 'transfer'; readonly from: NodeId; readonly to: NodeId | null }
@@ -21,6 +25,7 @@ export type ServeBackup = (step: unknown, node: ReplicaNode, signal: AbortSignal
 /** What a leader answers operators with. */
 export interface ClusterParts {
   readonly node: ReplicaNode;
+  readonly peers: Peers;
   /** That of the node, with the problems of the state. */
   readonly status: () => LeaderStatus;
   /** Only a member with a journal in files has it. */
@@ -34,16 +39,17 @@ export function isClusterRequest(body: unknown): body is ClusterRequest {
 
 /** Answers an operator. @throws NotLeaderError */
 export async function answerOperator(
-  { node, status, serveBackup }: ClusterParts,
+  { node, peers, status, serveBackup }: ClusterParts,
   request: ClusterRequest,
   signal: AbortSignal | undefined,
 ): Promise<unknown> {
   if (request.$cluster === 'promote') return promote(node, request.force, signal);
+  if (request.$cluster === 'capacity') return status().capacity;
   const { id, leader } = node.status();
   if (leader !== id) throw new NotLeaderError(leader);
   switch (request.$cluster) {
     case 'status':
-      return clusterStatusOf(status());
+      return request.withCapacity === true ? statusWithCapacity(status(), peers) : clusterStatusOf(status());
     case 'change':
       await node.changeMembers(request.change as MembershipChange, { force: request.force, signal });
       return null;
@@ -62,6 +68,19 @@ export async function answerOperator(
     default:
       throw new MalformedError('unknown request; the client may have a newer version: upgrade the members');
   }
+}
+
+/** How long the leader waits for a member's capacity. */
+const CAPACITY_MS = 500;
+
+/** Leaves out the capacity of members that are down, or whose version has none. */
+async function statusWithCapacity(own: LeaderStatus, peers: Peers): Promise<ClusterStatus> {
+  const status = clusterStatusOf(own);
+  if (!own.capacity?.length) return status;
+  const ask = (member: NodeId): Promise<Capacity[]> =>
+    peers.ask(member, { $cluster: 'capacity' }, { timeoutMs: CAPACITY_MS }).then(parseCapacity, () => []);
+  const others = await Promise.all(peers.reachable(peers.others).map(ask));
+  return { ...status, capacity: [own.capacity, ...others].flat() };
 }
 
 /** Only a node of primary and backups can take over without an election. */

@@ -1,6 +1,7 @@
 import type { NodeId } from '../../../base/core/node-id.js';
 import type { MemberProblem } from '../../log/problems.js';
 import type { ReplicatedLogStatus } from '../../log/replicated-log.js';
+import type { Capacity } from '../capacity.js';
 
 /** The status of a cluster, as its leader sees it. */
 export interface ClusterStatus {
@@ -8,6 +9,8 @@ export interface ClusterStatus {
   readonly members: readonly MemberStatus[];
   /** Problems that keep members from working; empty when there are none. */
   readonly problems: readonly MemberProblem[];
+  /** The quotas, heap and disk of each member that answers. @defaultValue missing if none reports any */
+  readonly capacity?: readonly Capacity[];
 }
 
 /** The status of a member, as the leader sees it. */
@@ -24,6 +27,7 @@ export interface MemberStatus {
 /** The status of a leader. Some logs know how the other members are. */
 export type LeaderStatus = ReplicatedLogStatus & {
   readonly peers?: readonly Pick<MemberStatus, 'id' | 'lag' | 'silentMs'>[];
+  readonly capacity?: readonly Capacity[];
 };
 
 /** What the status of a leader says of its cluster. */

@@ -1,10 +1,17 @@
 import { QuorateError } from '../../../base/core/errors.js';
 import { checkOptionKeys } from '../../../base/core/options.js';
 import { sha256 } from '../../../base/core/system.js';
+import type { Usage } from '../../../replication/state/capacity.js';
 import { counter } from '../../../replication/state/collections/counter.js';
 import { map } from '../../../replication/state/collections/map.js';
 import { orderedMap } from '../../../replication/state/collections/ordered-map.js';
-import { defineState, type Calls, type CommandState, type StateDefinition } from '../../../replication/state/define.js';
+import {
+  defineState,
+  type Calls,
+  type CommandState,
+  type QueryState,
+  type StateDefinition,
+} from '../../../replication/state/define.js';
 import { debtAfter, escaped, prefixOf, type Charge } from '../../../traffic/resilience/fleet/limit-store.js';
 import {
   SHARED_KEYS,
@@ -40,17 +47,24 @@ const BATCH_SIZE = 250;
 
 /** Defines the state. A command that would exceed `maxBytes` is refused, so the limiter follows `whenAway`. */
 export function limitsState(maxBytes: number): LimitsState {
-  return defineState(collections, {
+  const remedy = 'use fewer keys or shorter windows, or raise maxBytes';
+  const usage = ({ bytes }: QueryState<typeof collections>): Usage => ({
+    resource: 'rate-limits',
+    used: bytes.value,
+    limit: maxBytes,
+    remedy,
+  });
+  const commands = {
     charge(state, charges: readonly Charge[], capacity: number): number[] {
       const now = state.context.time * 1000;
       const held = state.bytes.value;
       forgetFull(state, now);
       const debts = charges.map((charge) => chargeKey(state, charge, capacity, now));
       if (state.bytes.value <= Math.max(maxBytes, held)) return debts;
-      const remedy = 'use fewer keys or shorter windows, or raise maxBytes';
       throw new QuorateError('store-full', `the keys of rate limits exceed their ${maxBytes} bytes; ${remedy}`);
     },
-  });
+  };
+  return { ...defineState(collections, commands, { usage }), narrowQueries: new Map([['usage', ['bytes']]]) };
 }
 
 /** Returns the debt before the charge. */

@@ -1,0 +1,103 @@
+import type { Clock } from '../../base/core/clock.js';
+import type { NodeId } from '../../base/core/node-id.js';
+import { warn, type LogOptions } from '../../base/core/report.js';
+
+/** How much of one limited resource a member uses. Plain data. */
+export interface Capacity {
+  readonly member: NodeId;
+  /** `heap`, `disk`, `stream-keys`, or the quota of a part: `jobs`, `sagas`, `store`, `consumer-groups`, `rate-limits`. */
+  readonly resource: string;
+  readonly unit: 'bytes' | 'keys';
+  /** The amount in use, without history that is dropped to make space for new work. */
+  readonly used: number;
+  readonly limit: number;
+  /** Whether an operator should act: usually from 80 % of the limit. */
+  readonly isNearlyFull: boolean;
+  /** How to free some of it, or raise the limit. */
+  readonly remedy: string;
+}
+
+/** What a part reports of a resource. The unit defaults to bytes. */
+export type Usage = Pick<Capacity, 'resource' | 'used' | 'limit' | 'remedy'> &
+  Partial<Pick<Capacity, 'unit' | 'isNearlyFull'>>;
+
+/** From this fraction of its limit, a resource is nearly full. */
+export const NEARLY_FULL = 0.8;
+
+const CHECK_EVERY_MS = 100;
+const WARN_EVERY_MS = 3_600_000;
+
+/** The limited resources of one member. Its status, warnings and metrics all read from here. */
+export class CapacityAccount {
+  readonly #member: NodeId;
+  readonly #clock: Clock;
+  readonly #logging: LogOptions;
+  readonly #gauges: (() => Usage | null)[] = [];
+  readonly #warnedAt = new Map<string, number>();
+  #checkedAt = -Infinity;
+
+  constructor(member: NodeId, clock: Clock, logging: LogOptions) {
+    this.#member = member;
+    this.#clock = clock;
+    this.#logging = logging;
+  }
+
+  /** @param gauge - must be cheap; returns `null` until it has a measurement */
+  add(gauge: () => Usage | null): void {
+    this.#gauges.push(gauge);
+  }
+
+  read(): Capacity[] {
+    return this.#gauges
+      .flatMap((gauge) => gauge() ?? [])
+      .map(({ resource, unit = 'bytes', used, limit, isNearlyFull = used >= NEARLY_FULL * limit, remedy }) => {
+        return { member: this.#member, resource, unit, used, limit, isNearlyFull, remedy };
+      });
+  }
+
+  /** Call it after each write. It needs no timer, so an idle member stays idle. */
+  checkSoon(): void {
+    const now = this.#clock.now();
+    if (this.#gauges.length === 0 || now - this.#checkedAt < CHECK_EVERY_MS) return;
+    this.#checkedAt = now;
+    queueMicrotask(() => this.check());
+  }
+
+  /** Warns of each resource that is nearly full, at most once an hour. */
+  check(): void {
+    const now = this.#clock.now();
+    for (const capacity of this.read()) {
+      const { resource, isNearlyFull } = capacity;
+      if (!isNearlyFull || now - (this.#warnedAt.get(resource) ?? -Infinity) < WARN_EVERY_MS) continue;
+      this.#warnedAt.set(resource, now);
+      warn(this.#logging, 'store-full', describeCapacity(capacity));
+    }
+  }
+}
+
+/** The account of a replica that this package has opened. */
+export function capacityOf(replica: object): CapacityAccount {
+  return (replica as { readonly capacity: CapacityAccount }).capacity;
+}
+
+/** How full a resource is, as a whole percentage. */
+export function percentOf({ used, limit }: Capacity): number {
+  return Math.floor((100 * used) / limit);
+}
+
+/** Says how full a resource is, and what to do. */
+export function describeCapacity(capacity: Capacity): string {
+  const { member, resource, remedy } = capacity;
+  return `${member} has used ${percentOf(capacity)} % of its ${resource} capacity; ${remedy}`;
+}
+
+/** The valid entries in a list that another member sent. */
+export function parseCapacity(list: unknown): Capacity[] {
+  if (!Array.isArray(list)) return [];
+  return list.filter((entry): entry is Capacity => {
+    const { member, resource, unit, remedy, used, limit } = Object(entry) as Capacity;
+    return (
+      [member, resource, unit, remedy].every((text) => typeof text === 'string') && [used, limit].every(Number.isFinite)
+    );
+  });
+}
