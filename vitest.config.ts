@@ -3,7 +3,7 @@ import { fileURLToPath } from 'node:url';
 import { defineConfig, type UserWorkspaceConfig } from 'vitest/config';
 import { entries } from './scripts/entries.js';
 import { budget } from './test/budget.js';
-import { isOfGuide, suiteOfFile, suitesOf, testFiles, type Suite } from './test/suites.js';
+import { groupOf, suiteOfFile, suitesOf, testFiles, type Suite } from './test/suites.js';
 
 const suites = suitesOf(process.env['TEST_SUITE']);
 // Node.js loads the modules itself, by test/loader. Vite takes much longer to load them, and turns each use of an import into a
@@ -13,14 +13,6 @@ const needsVite = !process.argv.includes('run') || process.argv.some((argument) 
 const lateOptimizing = process.version.startsWith('v20.') ? ['--interrupt-budget=1000000'] : [];
 // Node.js reads these certificates at each start. Tests start many processes, and bring their own certificates.
 if (!suites.includes('long')) delete process.env['NODE_EXTRA_CA_CERTS'];
-
-/** Each group has its own worker processes, away from the timers that other files leave running. */
-function groupOf(file: string): string {
-  // `openTestApp` takes over periodic timers. They keep it from skipping idle time, and a test of a second takes a minute.
-  if (file.startsWith('test/tools/testing/app/')) return ', test apps';
-  // These fail on any warning, even one from another file's client that still retries a stopped server.
-  return isOfGuide(file) ? ', guides' : '';
-}
 
 const groups = [...new Set(testFiles().map(groupOf))];
 

@@ -32,3 +32,11 @@ export function testFiles(folder = 'test'): string[] {
 export function isOfGuide(file: string): boolean {
   return /^test\/examples\/|guide|getting-started|tutorial|-recipe|carriers\/recipes/.test(file);
 }
+
+/** Each group has its own worker processes, away from the timers that other files leave running. */
+export function groupOf(file: string): string {
+  // `openTestApp` takes over periodic timers. They keep it from skipping idle time, and a test of a second takes a minute.
+  if (file.startsWith('test/tools/testing/app/')) return ', test apps';
+  // These fail on any warning, even one from another file's client that still retries a stopped server.
+  return isOfGuide(file) ? ', guides' : '';
+}

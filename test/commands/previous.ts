@@ -3,13 +3,11 @@ import { mkdtempSync, readdirSync, realpathSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { Command } from 'commander';
-import { readReport } from '../../scripts/test-report.js';
+import { readReport, type Report } from '../../scripts/test-report.js';
 import { ACCEPTED, RELEASE } from '../previous/accepted.js';
 import { checkOut, wasEdited } from '../previous/checkout.js';
 import { verdictOn } from '../previous/verdict.js';
-import { suiteOfFile } from '../suites.js';
-
-const REPORT = resolve('.reports/previous.json');
+import { groupOf, suiteOfFile } from '../suites.js';
 
 const program = new Command('npm run test:previous --')
   .description("Runs the last release's tests, unedited, against today's source.")
@@ -37,16 +35,24 @@ const files = readdirSync(join(folder, 'test'), { recursive: true, encoding: 'ut
   .filter(isWanted);
 if (files.length === 0) program.error('error: no test file matches; check the paths, or pass --all');
 
-console.log(`Running ${files.length} test files of ${RELEASE}.`);
-rmSync(REPORT, { force: true });
-const vitest = ['node_modules/vitest/vitest.mjs', 'run', '--reporter=json', `--outputFile=${REPORT}`];
-spawnSync(process.execPath, [...vitest, ...files], {
-  cwd: folder,
-  stdio: ['ignore', 'ignore', 'inherit'],
-  env: { ...process.env, TEST_SUITE: 'gate', TEST_BUDGET: undefined, TEST_SEED: undefined },
-});
+function run(group: string, at: number): Report {
+  const output = resolve(`.reports/previous-${at}.json`);
+  rmSync(output, { force: true });
+  const vitest = ['node_modules/vitest/vitest.mjs', 'run', '--reporter=json', `--outputFile=${output}`];
+  spawnSync(process.execPath, [...vitest, ...files.filter((file) => groupOf(file) === group)], {
+    cwd: folder,
+    stdio: ['ignore', 'ignore', 'inherit'],
+    env: { ...process.env, TEST_SUITE: 'gate', TEST_BUDGET: undefined, TEST_SEED: undefined },
+  });
+  return readReport(output);
+}
 
-const report = readReport(REPORT);
+console.log(`Running ${files.length} test files of ${RELEASE}.`);
+const report = [...new Set(files.map(groupOf))].map(run).reduce((all, one) => ({
+  numPassedTests: all.numPassedTests + one.numPassedTests,
+  numFailedTests: all.numFailedTests + one.numFailedTests,
+  testResults: [...all.testResults, ...one.testResults],
+}));
 const { accepted, broken, stale } = verdictOn(report, join(folder, 'test'), ACCEPTED);
 const finished = report.testResults.filter((file) => file.assertionResults.every(({ status }) => status !== 'pending'));
 const unfinished = files.filter((file) => !finished.some(({ name }) => name === join(folder, file)));

@@ -43,9 +43,6 @@ export const ACCEPTED: readonly Accepted[] = [
     reason: 'internal or wording',
     change: 'The code that began retirements of CRDT runs is gone.',
     tests: {
-      'replication/merge/forgetting.test.ts': [
-        'a run that is being forgotten is not taken in again from one that has not heard of that',
-      ],
       'replication/merge/guards.test.ts': ['(the file)'],
       'replication/merge/laws.test.ts': ['(the file)'],
       'replication/merge/retiring.test.ts': ['(the file)'],
