@@ -152,19 +152,22 @@ export function openMemberOn<State extends AnyState, Node extends ReplicaNode>(
   return openMemberBy('openMemberOn', options, openNode);
 }
 
+/** What a member closes when it ends, in the order of opening. */
+type Opened = { close(): Promise<void> }[];
+type OpenNode<Node> = (parts: NodeParts & Pick<ReplicaOptions, 'members'>) => Promise<Node>;
+
 async function openMemberBy<State extends AnyState, Node extends ReplicaNode>(
   call: string,
   given: MemberOptions<State> | InStatefulSet<MemberOptions<State>>,
-  openNode: (parts: NodeParts & Pick<ReplicaOptions, 'members'>) => Promise<Node>,
+  openNode: OpenNode<Node>,
 ): Promise<MemberOn<State, Node>> {
   checkProtectedKeys(call, checkOptions('options', given), `${MEMBER_KEYS} ${STATE_KEYS}`);
   const { options, set } = await placed(given);
   const { clock, group, reporting } = checkClientSettings(options);
   const { members, cluster, listen } = checkMemberOptions(options);
   const { id, directory, rejoin = false, encryption } = options;
-  const join = rejoin || options.join === true;
   const openFile = (): Promise<FileJournal> => openFileJournal({ directory, cluster, node: id });
-  const opened: { close(): Promise<void> }[] = [];
+  const opened: Opened = [];
   const closeAll = async (): Promise<void> => {
     for (const part of opened.splice(0).reverse()) await part.close();
   };
@@ -188,17 +191,7 @@ async function openMemberBy<State extends AnyState, Node extends ReplicaNode>(
     const unstored = new Map(Object.entries(members));
     if (set === null)
       setRedirect(transport, options.moved === true ? toGiven(unstored) : apartFromOriginal(options, transport));
-    const { members: _, ...tuning } = pickOptions(options, RAFT_TUNING_KEYS);
-    const open = async (parts: NodeParts): Promise<Node> => {
-      if (set === null) return openNode({ ...tuning, ...(!join && { members }), ...parts });
-      const { electionTimeoutMs = ELECTION_TIMEOUT_MS } = options;
-      const volume = { store: volumeFile(directory, cluster), newVolumeId: systemLabel().slice(0, VOLUME_ID_LENGTH) };
-      const pod = await openPod({ ...parts, ...volume, set, electionTimeoutMs }, (gate) =>
-        openNode({ ...tuning, ...parts, transport: gate }),
-      );
-      opened.push(pod);
-      return pod.node;
-    };
+    const open = nodeOpener({ ...options, cluster }, { set, openNode, opened });
     const settings = { ...options, transport, journal, ...(onWarning && { onWarning }) };
     const replica = await openLogReplica(settings, open, { closeOthers: closeAll, serveBackup: backups.serve });
     if (returning !== null) {
@@ -219,6 +212,25 @@ async function openMemberBy<State extends AnyState, Node extends ReplicaNode>(
     await closeAll();
     throw error;
   }
+}
+
+/** Opens the node as an initial member, as one that joins, or as a pod of a StatefulSet. */
+function nodeOpener<Node extends ReplicaNode>(
+  options: MemberOptions & { readonly cluster: string },
+  { set, openNode, opened }: { set: PodSet | null; openNode: OpenNode<Node>; opened: Opened },
+): (parts: NodeParts) => Promise<Node> {
+  const { members, directory, cluster, electionTimeoutMs = ELECTION_TIMEOUT_MS } = options;
+  const { members: _, ...tuning } = pickOptions(options, RAFT_TUNING_KEYS);
+  const join = options.rejoin || options.join === true;
+  return async (parts) => {
+    if (set === null) return openNode({ ...tuning, ...(!join && { members }), ...parts });
+    const volume = { store: volumeFile(directory, cluster), newVolumeId: systemLabel().slice(0, VOLUME_ID_LENGTH) };
+    const pod = await openPod({ ...parts, ...volume, set, electionTimeoutMs }, (gate) =>
+      openNode({ ...tuning, ...parts, transport: gate }),
+    );
+    opened.push(pod);
+    return pod.node;
+  };
 }
 
 /** The options of a member with its id and addresses, which a pod has from its name. @throws InvalidOptionError */
