@@ -1,4 +1,5 @@
 import { QuorateError } from '../../../base/core/errors.js';
+import type { Usage } from '../../../replication/state/capacity.js';
 import { MAX_CALL_BYTES, type Claim, type Settlement } from '../engine.js';
 import type { Outcome } from '../values.js';
 import { firstRow, named, within, type Readable, type Row, type Tally } from './rows.js';
@@ -9,6 +10,13 @@ const SMALL_OUTCOME = 1024;
 
 /** Finding the oldest done job reads all queues. To spread that cost, at least one job is removed per this many queues. */
 const QUEUES_PER_REMOVAL = 16;
+
+const REMEDY = 'add workers, retry or remove dead jobs, lower keep.done, or raise maxBytes and the heap of the members';
+
+/** How much of the quota is in use. */
+export function usageOf(state: Readable, maxBytes: number): Usage {
+  return { resource: 'jobs', used: state.bytes.value, limit: maxBytes, remedy: REMEDY };
+}
 
 /**
  * Removes done jobs until the state is within `maxBytes`, or no larger than before the command. So the work
@@ -23,9 +31,7 @@ export function requireRoom(write: Write, maxBytes: number): void {
   if (!fits()) removeDone(write, fits);
   if (fits()) return;
   const found = `all queues hold ${held} bytes, and ${growth} more exceed the limit of ${maxBytes}`;
-  const remedy =
-    'add workers, retry or remove dead jobs, lower keep.done, or raise maxBytes and the heap of the members';
-  throw new QuorateError('queue-full', `${found}; ${remedy}`);
+  throw new QuorateError('queue-full', `${found}; ${REMEDY}`);
 }
 
 /** Evicts done jobs of all queues, oldest first, until that is enough or none may be evicted. */

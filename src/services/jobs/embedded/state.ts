@@ -15,7 +15,7 @@ import type {
 import { claimJobs, nextInMs, stallsOf, type Terms } from './claim.js';
 import { pageOf, pageOfKey } from './lists.js';
 import { bytesOf, countsOf, outcomesOf, outdated, sentJob, type SentJob, type SweepRule } from './read.js';
-import { changesRetention, fitted, requireRoom } from './room.js';
+import { changesRetention, fitted, requireRoom, usageOf } from './room.js';
 import {
   collections,
   firstRow,
@@ -111,11 +111,16 @@ export function jobsState({ maxBytes = MAX_BYTES, ledForMs = () => Infinity }: S
     },
     {
       ...queries,
+      usage: (state) => usageOf(state, maxBytes),
       nextInMs: (state, queue: string, limits: JobLimits, keepDone?: Claim['keepDone']) =>
         changesRetention(state, queue, keepDone) ? 0 : nextInMs(state, termsOf(state, queue, limits)),
     },
   );
-  return { ...definition, narrowQueries: new Map([['news', ['queues', 'forgotten']]]) } as typeof definition;
+  const narrowQueries = new Map([
+    ['news', ['queues', 'forgotten']],
+    ['usage', ['bytes']],
+  ]);
+  return { ...definition, narrowQueries } as typeof definition;
 }
 
 function writing<Args extends unknown[], Result>(command: (write: Write, ...args: Args) => Result) {
