@@ -104,7 +104,7 @@ export function draftOf(
 ): JobDraft {
   const { id, key, priority = 0, delayMs = 0 } = options;
   const children = options.children === undefined ? [] : checkChildren(options.children);
-  if (id !== undefined && key !== undefined) meta = { ...meta, hasOwnId: true };
+  if (id !== undefined) meta = { ...meta, hasOwnId: true };
   const job: NewJob = {
     queue: rules.name,
     id: id === undefined ? link.newId() : checkLabel('id', id),

@@ -94,7 +94,7 @@ export interface StoredJob extends JobFields {
   /** The number of claims that count as attempts. */
   readonly attempts: number;
   /**
-   * The number of all claims of the job, including those that do not count as attempts. With the capability
+   * 0 at first, and higher after each claim of the job, including those that do not count as attempts. With the capability
    * `keyTokens`, each claim of a job that has a key gives it any safe integer above all earlier tokens of that key.
    */
   readonly token: number;

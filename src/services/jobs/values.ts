@@ -52,7 +52,7 @@ export interface Outcome {
 export interface Meta {
   /** The slot of the schedule that added the job. */
   readonly slot?: number;
-  /** Set if the job has a key and an explicit id, which protects it from `ifWaiting`. */
+  /** Set if the job has an explicit id, which protects it from `ifWaiting`, and which a later job may reuse. */
   readonly hasOwnId?: true;
   readonly traceparent?: string;
   /** The `delayMs` of a debounce that has no `maxDelayMs`. */

@@ -21,7 +21,7 @@ type Step = typeof step extends fc.Arbitrary<infer Value> ? Value : never;
 const timeless = (jobs: readonly StoredJob[]) =>
   jobs
     .map((job) => ({ ...job, addedAt: 0, runAt: job.runAt && 1, finishedAt: job.finishedAt && 1 }))
-    .map((job) => (job.key === null ? job : { ...job, token: Math.sign(job.token) }))
+    .map((job) => ({ ...job, token: Math.sign(job.token) }))
     .sort((a, b) => a.id.localeCompare(b.id));
 
 /** The most started jobs of any key. Under a lower limit, the clock decides which of them restarts. */

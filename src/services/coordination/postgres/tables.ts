@@ -1,5 +1,6 @@
 import { QuorateError } from '../../../base/core/errors.js';
 import { warn } from '../../../base/core/report.js';
+import { MICROS } from '../../../io/sql/time.js';
 import { createUnlessOtherStore } from '../other-store.js';
 import { isUnprepared } from '../../../io/sql/postgres-errors.js';
 import { creation, FORMAT, upgrade } from './schema.js';
@@ -22,6 +23,14 @@ const RISKS = `SELECT current_setting('fsync') = 'off' AS skips_disk,
     SELECT FROM pg_stat_replication JOIN pg_stat_activity USING (pid) WHERE datid IS NULL
   ) AS skips_standby`;
 
+/**
+ * A restore takes the revision back, so the first write of a process raises it to the clock. Compatibility: a store that
+ * began counting at 1 is left alone, since its tokens may be kept in 32-bit columns.
+ */
+const raisingToClock = (schema: string, lockTimeoutMs: number, condition: string): string => `WITH raised AS (
+  UPDATE "${schema}".store SET revision = ${MICROS.postgres} WHERE revision BETWEEN ${2 ** 32} AND ${MICROS.postgres} AND ${condition}
+    AND set_config('lock_timeout', '${lockTimeoutMs}', true) IS NOT NULL RETURNING 1)`;
+
 /** The tables of a store, and what is known of their server. A statement runs only on that server: another one is examined first. */
 export class Tables {
   /** The id that the tables got when they were created or upgraded. */
@@ -31,6 +40,8 @@ export class Tables {
   /** Changes when the server restarts, when another one takes over, and when the tables are made again. */
   readonly #incarnationSql: string;
   #incarnation: string | undefined;
+  /** The incarnation whose revision this process has raised to the clock. */
+  #raised: string | undefined;
   #highest = 0n;
   #preparing: Promise<void> | null = null;
 
@@ -52,18 +63,25 @@ export class Tables {
     values: readonly PostgresValue[],
     signal?: AbortSignal,
   ): Promise<readonly PostgresRow[]> {
+    const isKnown = `${this.#incarnationSql} = $${values.length + 1}`;
     // `OFFSET 0` keeps the planner from merging the parts: the first must have run before the second begins.
     // Only a warning says that the wait for a standby was cancelled. Some drivers read all bytes as hex.
-    const text = `SELECT server.incarnation, result.* FROM (
+    const textOf = (
+      raises: boolean,
+    ): string => `${raises ? raisingToClock(this.#settings.schema, this.#statements.lockTimeoutMs, isKnown) : ''} SELECT server.incarnation, result.* FROM (
         SELECT ${this.#incarnationSql} AS incarnation, set_config('lock_timeout', '${this.#statements.lockTimeoutMs}', true),
           set_config('client_min_messages', 'warning', true), set_config('bytea_output', 'hex', true),
           CASE WHEN current_setting('synchronous_commit') IN ('off', 'local') THEN set_config('synchronous_commit', 'on', true) END
+          ${raises ? 'FROM (SELECT count(*) FROM raised) AS done' : ''}
         OFFSET 0
       ) AS server LEFT JOIN LATERAL (${select} WHERE server.incarnation = $${values.length + 1} OFFSET 0) AS result ON true`;
     const attempt = async (send: Send): Promise<readonly PostgresRow[] | null> => {
       const known = this.#incarnation;
-      const rows = await send(text, [...values, known ?? null]);
-      return rows[0]!['incarnation'] === known ? rows : null;
+      const raises = kind === 'write' && this.#raised !== known;
+      const rows = await send(textOf(raises), [...values, known ?? null]);
+      if (rows[0]!['incarnation'] !== known) return null;
+      if (raises) this.#raised = known;
+      return rows;
     };
     return this.#statements.run(kind, signal, async (send) => {
       const first = await attempt(send).catch((error: unknown) => (isUnprepared(error) ? null : Promise.reject(error)));

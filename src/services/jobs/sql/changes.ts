@@ -7,6 +7,7 @@ import { entering, resize } from './add.js';
 import { IS_MARKED, type Entry } from './rows.js';
 import type { JobChange, Session } from './session.js';
 import { DEAD, DONE, HELD, LATER, movementOf, placeOf, READY, RUNNING, STAGES, STARTED, within } from './tables.js';
+import { leaveTombstones } from './tokens.js';
 
 /** The answer for each job, and the queues whose parents may be due now. */
 export interface Changed<Answer = boolean> {
@@ -90,7 +91,9 @@ async function end(session: Session, queue: string, ended: readonly Ended[]): Pr
       : { ...columns, seq, stage: STAGES[state], tier: 0, moment: ++micros, finished_at: now, line: null },
   );
   await session.update(changes);
-  await session.erase(ended.filter(({ state }) => state === 'removed').map(({ entry }) => entry));
+  const removed = ended.filter(({ state }) => state === 'removed').map(({ entry }) => entry);
+  await leaveTombstones(session, removed);
+  await session.erase(removed);
   const unfinished = ended.filter(({ entry }) => entry.stage <= RUNNING);
   return leave(session, queue, unfinished, now);
 }

@@ -30,7 +30,6 @@ const RECEIPT_MS = 86_400_000;
 const MAX_ROUNDS = 8;
 
 const ONE_MORE_ATTEMPT = raw('attempts + 1');
-const NEXT_TOKEN = raw('token + 1');
 
 /** Whether claims must take turns. */
 export function hasLimits({ concurrency, rate, keyConcurrency = 1, keyRate }: JobLimits): boolean {
@@ -291,6 +290,7 @@ class Turn {
     const { id: claim, ttlMs } = this.#claim;
     const entries = this.#starts.splice(0);
     for (const [seq, number] of await drawNumbers(this.#session, this.#queue, entries)) this.#drawn.set(seq, number);
+    const keylessToken = nextToken(this.#session);
     const starts = entries.map(({ seq, line }) => ({
       seq,
       stage: RUNNING,
@@ -299,7 +299,7 @@ class Turn {
       standing: STARTED,
       claim,
       attempts: ONE_MORE_ATTEMPT,
-      token: line === null ? NEXT_TOKEN : nextToken(this.#session, this.#drawn.get(seq)!),
+      token: line === null ? keylessToken : nextToken(this.#session, this.#drawn.get(seq)!),
     }));
     await this.#session.update([...this.#changes.splice(0), ...starts]);
   }

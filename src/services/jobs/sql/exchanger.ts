@@ -11,7 +11,7 @@ import { Recent } from './recent.js';
 import { JOB } from './rows.js';
 import type { Session } from './session.js';
 import { within } from './tables.js';
-import { claimedJobOf } from './tokens.js';
+import { claimedJobOf, skipToClock } from './tokens.js';
 
 /** Runs a transaction that may end jobs, and then frees their parents. */
 export type Change = <Answer>(
@@ -32,6 +32,7 @@ export class Exchanger {
   readonly #hints = new Recent<Hints>();
   /** The `seq` of the jobs that were claimed here, by their paths. Only for MySQL. */
   readonly #seqs = new Recent<number>();
+  #hasSkipped = false;
 
   constructor(access: Access<Session>, change: Change) {
     this.#access = access;
@@ -115,6 +116,7 @@ export class Exchanger {
   ): ReturnType<typeof claimInPostgres> {
     const hints = this.#hintsOf(queue);
     const withKeys = hints.hasKeys;
+    if (withKeys) await this.#skipLostTokens(signal);
     // A role may lack the right to see other sessions. The claim itself reports any other failure.
     const takeSurvey = () => this.#access.read(signal, (session) => survey(session, queue)).catch(() => undefined);
     const floor = await hints.nextFloor(takeSurvey);
@@ -126,8 +128,16 @@ export class Exchanger {
     return { settled, served: { ...served, claimed: { jobs, nextInMs: Math.min(nextInMs ?? Infinity, FLOOR_MS) } } };
   }
 
+  /** The database may have been restored before this process started. */
+  async #skipLostTokens(signal: AbortSignal | undefined): Promise<void> {
+    if (this.#hasSkipped) return;
+    await this.#access.transaction(signal, skipToClock);
+    this.#hasSkipped = true;
+  }
+
   async #claimInTransaction({ queue, signal }: Call, claim: Claim): Promise<Served> {
     const access = this.#access;
+    await this.#skipLostTokens(signal);
     const started = await access.transaction(signal, (session) => startOnce(session, queue, claim));
     const { entries, lost, drawn, nextInMs } = started;
     if (entries.length === 0) return { claimed: { jobs: [], nextInMs }, leavesWork: false };

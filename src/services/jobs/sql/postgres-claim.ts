@@ -181,7 +181,7 @@ function starting(session: Session, request: ClaimRequest): Sql {
     placed AS (
       UPDATE ${jobs} job SET standing = ${NEXT}, (stage, tier, moment) = (SELECT stage, tier, moment FROM freed WHERE seq = job.seq)
       WHERE ctid = ANY (ARRAY(SELECT address FROM freed EXCEPT SELECT address FROM chosen)) RETURNING stage),`;
-  const token = withKeys ? nextToken(session, raw('(SELECT max(seq) FROM drawn)')) : raw('token + 1');
+  const token = nextToken(session, withKeys ? raw('(SELECT max(seq) FROM drawn)') : undefined);
   return sql`picked AS MATERIALIZED (
       SELECT *, sum(bytes) OVER (ORDER BY tier, moment, seq) - bytes AS bytes_before, CASE WHEN ${need} END AS need
       FROM (${withKeys ? readyOrFreed : ready}) job),

@@ -1,9 +1,13 @@
 /**
- * Tokens that grow along a key. Each start of a job with a key inserts a note, and the token comes from the serial
- * number of that note. So it needs no lock, and no row that outlives the key.
+ * Fencing tokens of jobs. Both kinds follow the server's clock, so that they grow across a restore.
+ *
+ * Each start of a job with a key inserts a note, and the token comes from the serial number of that note. So it needs
+ * no lock, and no row that outlives the key. The token of any other job is at least the number of seconds since
+ * {@link EPOCH_MS}. That fits the column `token`, from which workers of older versions continue to count.
  */
 import type { Row } from '../../../io/sql/query.js';
-import { raw, sql, type Sql } from '../../../io/sql/template.js';
+import { NOTHING } from '../../../io/sql/session.js';
+import { raw, sql, textOf, type Sql } from '../../../io/sql/template.js';
 import type { Claimed } from '../engine.js';
 import { jobOf, type Entry } from './rows.js';
 import type { Session } from './session.js';
@@ -13,6 +17,36 @@ const OFFSET = 1000;
 
 /** The column `token` has 32 bits. A larger token reaches its worker, but is not stored. */
 const MAX_STORED = 2_000_000_000;
+
+/** 2026-01-01. Seconds since then stay below {@link MAX_STORED} until 2089. */
+const EPOCH_MS = 1_767_225_600_000;
+
+/** When the clock passes a job's token. */
+const PASSED_AT = raw(`(token + ${EPOCH_MS / 1000 + 1}.0) * 1000`);
+
+/** A deleted job leaves a row in `rates` until that time, since its id may be added again. */
+const tombstoneOf = ({ dialect }: Session): Sql =>
+  raw(dialect === 'mysql' ? "CONCAT('token:', path)" : "'token:' || path");
+
+/** A query for the tombstones of jobs. @param jobs - a `FROM` clause with a `WHERE` */
+export function tombstones(session: Session, jobs: Sql): Sql {
+  return sql`SELECT ${tombstoneOf(session)} AS line, queue, ${PASSED_AT} AS full_at ${jobs}
+    AND job_key IS NULL AND token > 0 AND ${PASSED_AT} > ${session.now}`;
+}
+
+/** Call it before deleting jobs. */
+export async function leaveTombstones(session: Session, entries: readonly Entry[], condition = NOTHING): Promise<void> {
+  const rows = await session.each(
+    entries.map(({ seq }) => seq),
+    (part) => tombstones(session, sql`${session.from('jobs', 'seq', part)} ${condition}`),
+  );
+  const columnsOf = ({ line, queue, full_at }: Row) => ({
+    line: textOf(line),
+    queue: textOf(queue),
+    full_at: Number(full_at),
+  });
+  await session.upsert('rates', 'line', 'full_at', rows.map(columnsOf));
+}
 
 /** The column `token` for a job from another engine. A count that would not fit starts again. */
 export const movedToken = (token: number): number => (token < MAX_STORED / 2 ? token : 1);
@@ -37,19 +71,34 @@ export async function drawNumbers(
 /** Makes the serial numbers of later notes higher than `floor`. They never go back. */
 export async function skipNumbers(session: Session, floor: number): Promise<void> {
   if (session.dialect === 'postgres') {
-    await session.run`SELECT setval(name, ${floor}) FROM pg_get_serial_sequence('${session.table('notes')}', 'seq') name
-      WHERE nextval(name) < ${floor}`;
+    const name = sql`pg_get_serial_sequence('${session.table('notes')}', 'seq') name`;
+    await session.run`SELECT pg_advisory_xact_lock(hashtext(name))::text FROM ${name}`; // else the lower of two could be set last
+    await session.run`SELECT setval(name, ${floor}) FROM ${name} WHERE nextval(name) < ${floor}`;
     return;
   }
   await session.insert('notes', [{ seq: floor, queue: '', moment: 0 }]);
   await session.delete('notes', 'seq', [floor]);
 }
 
-/** The new value of the column `token` for a job that starts. */
-export function nextToken({ dialect }: Session, drawn: Sql | number): Sql {
-  const greatest = raw(dialect === 'sqlite' ? 'max' : 'greatest');
-  const least = raw(dialect === 'sqlite' ? 'min' : 'least');
-  return sql`${greatest}(token + 1, CASE WHEN line IS NULL THEN 0 ELSE ${least}(${drawn}, ${MAX_STORED - OFFSET}) + ${OFFSET} END)`;
+/** Moves the serial numbers up to the clock in microseconds, above any that a restore has lost, if the role may. */
+export async function skipToClock(session: Session): Promise<void> {
+  const isAllowed =
+    session.dialect === 'postgres'
+      ? sql`WHERE has_sequence_privilege(pg_get_serial_sequence('${session.table('notes')}', 'seq'), 'UPDATE')`
+      : NOTHING;
+  const [row] = await session.run`SELECT ${session.now} AS clock ${isAllowed}`;
+  if (row !== undefined) await skipNumbers(session, 1000 * Number(row['clock']));
+}
+
+/** The new value of the column `token` for a job that starts. @param drawn - needed if the job may have a key */
+export function nextToken(session: Session, drawn?: Sql | number): Sql {
+  const isSqlite = session.dialect === 'sqlite';
+  const [greatest, least] = isSqlite ? [raw('max'), raw('min')] : [raw('greatest'), raw('least')];
+  const passedAt = sql`SELECT full_at FROM ${session.table('rates')} tombstone WHERE tombstone.line = ${tombstoneOf(session)}`;
+  const seconds = sql`(${greatest}(${session.now}, coalesce((${passedAt}), 0)) - ${raw(String(EPOCH_MS))}) / 1000`;
+  const byClock = isSqlite ? sql`CAST(${seconds} AS integer)` : sql`floor(${seconds})`;
+  if (drawn === undefined) return sql`${greatest}(token + 1, ${byClock})`;
+  return sql`${greatest}(token + 1, CASE WHEN line IS NULL THEN ${byClock} ELSE ${least}(${drawn}, ${MAX_STORED - OFFSET}) + ${OFFSET} END)`;
 }
 
 /** A job that a claim has started, with its whole token. */

@@ -1,6 +1,7 @@
 /** Removes finished jobs, and the rows that adds, claims and settlements leave behind. */
 import type { Locking } from '../../../io/sql/session.js';
 import { raw, sql, type Sql } from '../../../io/sql/template.js';
+import { OWN_ID } from '../engine-parts.js';
 import { MAX_BATCH, type JobEngine } from '../engine.js';
 import { MAX_COUNT } from '../rules.js';
 import { fullBuckets, removeFullBuckets } from './buckets.js';
@@ -8,11 +9,15 @@ import { firstNotes, readNotes } from './notes.js';
 import { ENTRY } from './rows.js';
 import type { Session } from './session.js';
 import { STAGES } from './tables.js';
+import { leaveTombstones, tombstones } from './tokens.js';
 
 export type SweepRule = Parameters<JobEngine['sweep']>[1];
 
 /** A sweep tidies a queue that has so many sizes, notes and full buckets. */
 const MAX_LEFTOVERS = 100;
+
+/** Generated ids are not used again. */
+const HAS_OWN_ID = raw(`meta LIKE '%${OWN_ID}%'`);
 
 const sizesOf = (session: Session, queue: string): Sql =>
   sql`SELECT seq, amount FROM ${session.table('sizes', 'by_order')} WHERE queue = ${queue}`;
@@ -47,12 +52,17 @@ export async function sweep(session: Session, queue: string, { state }: SweepRul
     session.first(MAX_BATCH, session.inStage(columns, queue, STAGES[state], isOld), 'skip');
   if (session.dialect === 'postgres') {
     const [row] = await session.run`WITH swept AS (
-        DELETE FROM ${session.table('jobs')} WHERE ctid = ANY (ARRAY(${old(raw('ctid AS address'))})) RETURNING family),
+        DELETE FROM ${session.table('jobs')} WHERE ctid = ANY (ARRAY(${old(raw('ctid AS address'))}))
+        RETURNING family, queue, path, job_key, token, meta),
+      buried AS (
+        INSERT INTO ${session.table('rates')} (line, queue, full_at) ${tombstones(session, sql`FROM swept WHERE ${HAS_OWN_ID}`)}
+        ON CONFLICT (line) DO UPDATE SET full_at = excluded.full_at),
       outcomes AS (DELETE FROM ${session.table('children')} WHERE family = ANY (ARRAY(SELECT family FROM swept WHERE family IS NOT NULL)))
       SELECT count(*) AS number FROM swept`;
     return Number(row!['number']);
   }
   const entries = await session.entries(old(ENTRY));
+  await leaveTombstones(session, entries, sql`AND ${HAS_OWN_ID}`);
   await session.erase(entries);
   return entries.length;
 }

@@ -23,8 +23,10 @@ function order(test: JobTest): ConformanceCase[] {
         await b.add({ id, priority });
         await b.pass();
       }
-      fits('a claimed job', await b.next('high'), { state: 'running', attempts: 1, token: 1, wasLost: false });
-      await b.has('high', { state: 'running', attempts: 1, token: 1 });
+      const high = await b.next('high');
+      holds(high.token > 0, 'a token above 0', high.token);
+      fits('a claimed job', high, { state: 'running', attempts: 1, wasLost: false });
+      await b.has('high', { state: 'running', attempts: 1, token: high.token });
       for (const id of ['one', 'z', 'y', 'x', 'low']) await b.next(id);
     }),
     test('starts no job before its time, and says when to come back', async (b) => {
@@ -208,12 +210,12 @@ function leases(test: JobTest): ConformanceCase[] {
     test('answers a repeated claim with its jobs alone, renewed and counted once', async (b) => {
       const limits = { rate: { limit: 2, windowMs: HOUR } };
       await b.add('a');
-      const { claim } = await b.next('a', { ttlMs: 1, limits });
+      const { claim, token } = await b.next('a', { ttlMs: 1, limits });
       await b.add('b');
       await b.pass(2);
       const { jobs } = await b.claim({ id: claim, isRepeat: true, limits }, b.other);
       same('its jobs', idsOf(jobs), ['a']);
-      fits('its job', jobs[0]!, { attempts: 1, token: 1, state: 'running' });
+      fits('its job', jobs[0]!, { attempts: 1, token, state: 'running' });
       await b.next('b', { id: `${b.queue}-unheard`, isRepeat: true, limits });
       await b.none();
       await b.finish(jobs);
@@ -234,7 +236,8 @@ function settling(test: JobTest): ConformanceCase[] {
       const second = await b.next('a');
       holds((await b.now()) >= from + SHORT_MS, 'a retry to wait for its delay');
       const texts = { progress: '', checkpoint: 'c', outcome: 'failed' };
-      fits('the second attempt', second, { ...texts, attempts: 2, token: 2, wasLost: false });
+      fits('the second attempt', second, { ...texts, attempts: 2, wasLost: false });
+      holds(second.token > first.token, `a token above ${first.token}`, second.token);
       await b.finish([second], 'dead');
       const { finishedAt } = await b.has('a', { ...texts, state: 'dead', attempts: 2 });
       holds(finishedAt! > from && finishedAt! <= (await b.now()), 'the time of its end', finishedAt);
@@ -263,7 +266,8 @@ function settling(test: JobTest): ConformanceCase[] {
       let job = await b.next('a');
       for (const [at, [what, moveOn, attempts]] of ends.entries()) {
         await b.settle(job, { ...what, outcome: 'first' });
-        const stored = await b.has('a', { attempts, token: at + 1 });
+        const stored = await b.has('a', { attempts, token: job.token });
+        holds(job.token > at, `a token above ${at}`, job.token);
         await b.pass();
         same(`${what.type} again`, await b.settle(job, { ...what, outcome: 'second' }), true);
         same(`a renewal after ${what.type}`, await b.settle(job, { type: 'renew', ttlMs: 1, progress: 'p' }), false);

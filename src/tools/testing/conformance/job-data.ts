@@ -149,7 +149,7 @@ function texts(test: JobTest): ConformanceCase[] {
           held.filter(({ claim }) => claim === job.claim),
         );
       holds(
-        held.every(({ input, token }) => input === large && token === 1),
+        held.every(({ input, attempts }) => input === large && attempts === 1),
         'large inputs to come back from one claim each',
       );
       await b.settle(held[0]!, { type: 'done', progress: large, checkpoint: large, outcome: large });

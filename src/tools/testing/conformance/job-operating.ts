@@ -88,12 +88,13 @@ function changing(test: JobTest): ConformanceCase[] {
       await b.add(...numbers(3).map((id) => ({ id, key: 'k' })));
       const first = await b.next('0');
       await b.finish([first], 'dead');
+      const dead = await b.has('0', { state: 'dead' });
       same('answers', await b.engine.retry(b.queue, ['1', '0', 'nobody']), [false, true, false]);
       same('again', await b.engine.retry(b.queue, ['0']), [false]);
-      await b.has('0', { state: 'waiting', attempts: 0, token: first.token, finishedAt: null });
+      await b.has('0', { state: 'waiting', attempts: 0, token: dead.token, finishedAt: null });
       for (const id of ['1', '2', '0']) await b.finish(await b.only([id]));
       const { token } = await b.has('0', { attempts: 1 });
-      holds(token > first.token, `a token above ${first.token}`, token);
+      holds(token > dead.token, `a token above ${dead.token}`, token);
       same('a job that is done', await b.engine.retry(b.queue, ['0']), [false]);
       fits('counts', await b.engine.counts(b.queue), { waiting: 0, done: 3, dead: 0 });
     }),

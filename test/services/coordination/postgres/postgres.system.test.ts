@@ -42,6 +42,18 @@ describe.runIf(isInstalled('postgres'))('a store on PostgreSQL', () => {
       const store = await connectPostgres({ url: '${urlOf(port)}' });`,
   });
 
+  it.concurrent('gives higher revisions after a restore that no process has seen', async () => {
+    const schema = newSchema();
+    const write = async () => {
+      await using store = await open({ schema });
+      return await store.put('a', '');
+    };
+    const lost = await write();
+    const sql = admin();
+    await sql.unsafe(`UPDATE ${schema}.store SET revision = revision - 20`).finally(() => sql.end());
+    expect(await write()).toBeGreaterThan(lost);
+  });
+
   it.concurrent('creates its tables once when many processes start', async () => {
     const schema = newSchema();
     const stores = await Promise.all(Array.from({ length: 8 }, () => open({ schema })));

@@ -1,0 +1,37 @@
+import Sqlite from 'libsql';
+import { describe, expect, it } from 'vitest';
+import { sqliteDatabase, type Database } from '../../../../src/entries/sql.js';
+import { onEachServer } from '../../transaction/databases.js';
+import { benchOn } from './bench.js';
+
+function testTokens(here: { readonly database: Database }): void {
+  it.each(['removed', 'swept'])('grow when the id of a job that was %s is reused at once', async (how) => {
+    const bench = await benchOn(here.database);
+    const id = 'x'.repeat(200);
+    let last = 0;
+    for (let round = 0; round < 4; round++) {
+      await bench.add({ id, meta: '{"hasOwnId":true}' });
+      const job = await bench.next(id);
+      expect(job.token).toBeGreaterThan(last);
+      last = job.token;
+      await bench.finish([job]);
+      if (how === 'removed') await bench.engine.remove(bench.queue, [id]);
+      else await bench.engine.sweep(bench.queue, { state: 'done', maxAgeMs: 0, maxCount: 0 });
+    }
+  });
+
+  it.each(['k', null])('grow on tables that know of no earlier run, as after a restore (key: %s)', async (key) => {
+    const tokens: number[] = [];
+    for (const prefix of ['lost', 'restored']) {
+      const bench = await benchOn(here.database, here.database, `${prefix}_${key}`);
+      await bench.add({ id: 'a', key });
+      tokens.push((await bench.next('a')).token);
+      if (prefix === 'lost') await bench.pass(1000);
+    }
+    expect(tokens[1]).toBeGreaterThan(tokens[0]!);
+  });
+}
+
+onEachServer('the fencing tokens of jobs', testTokens);
+describe('the fencing tokens of jobs on SQLite', () =>
+  testTokens({ database: sqliteDatabase(new Sqlite(':memory:')) }));
