@@ -38,3 +38,4 @@ export { exportMetrics } from '../tools/metrics/opentelemetry/metrics.js';
 export { callSpans, type CallSpansOptions } from '../tools/metrics/opentelemetry/spans.js';
 export { registerMetrics, type PromClientRegistry } from '../tools/metrics/prom-client.js';
 export { renderMetrics, type RenderedMetrics } from '../tools/metrics/render.js';
+export { capacityMetrics } from '../tools/metrics/collectors/capacity.js';

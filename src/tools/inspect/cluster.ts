@@ -4,6 +4,7 @@ import { resilience } from '../../base/quorum/analysis/availability.js';
 import { isQuorum } from '../../base/quorum/decide.js';
 import { isSystem, makeSystem, type QuorumSystem } from '../../base/quorum/system.js';
 import type { MemberProblem } from '../../replication/log/problems.js';
+import { describeCapacity, NEARLY_FULL, type Capacity } from '../../replication/state/capacity.js';
 import type { MemberEvent } from './events.js';
 import type { Verdict } from './part.js';
 import type { Json } from './to-json.js';
@@ -95,6 +96,7 @@ export interface LogStatus {
   /** Since when it misses other members, in milliseconds since the Unix epoch. */
   readonly awaySince: ReadonlyMap<NodeId, number>;
   readonly store: StoreView | null;
+  readonly capacity?: readonly Capacity[];
   /** All parts of that member. */
   readonly parts: Json;
 }
@@ -240,9 +242,6 @@ interface Findings extends Pick<ClusterView, 'leader' | 'mayFail' | 'members'> {
   readonly well: readonly NodeId[];
 }
 
-/** From this share of its limit on, a store is worth a warning: as in the alert `QuorateStoreNearlyFull`. */
-const NEARLY_FULL = 0.8;
-
 function judge({ all, leader, seen, well, mayFail, members, store }: Findings): Verdict {
   const total = seen.voters.length;
   if (seen.inSync === undefined && !hasQuorum(seen, well)) {
@@ -268,6 +267,8 @@ function judge({ all, leader, seen, well, mayFail, members, store }: Findings): 
     const percent = Math.min(Math.floor(used * 100), 100);
     return { level: 'warning', verdict: `The store is ${percent} % full: delete keys, or raise its limit.` };
   }
+  const shortage = all.flatMap(({ capacity = [] }) => capacity).find(({ isNearlyFull }) => isNearlyFull);
+  if (shortage !== undefined) return { level: 'warning', verdict: `${describeCapacity(shortage)}.` };
   if (all.some(({ problems }) => problems.some(({ reason }) => reason === 'journal-corrupt')))
     return { level: 'warning', verdict: 'The cluster works, but some records are damaged.' };
   if (members.some(({ problem }) => problem !== null))

@@ -1,5 +1,6 @@
 import { isNodeId, type NodeId } from '../../base/core/node-id.js';
 import { isSystem } from '../../base/quorum/system.js';
+import { parseCapacity } from '../../replication/state/capacity.js';
 import type { LogStatus } from './cluster.js';
 import type { Json } from './to-json.js';
 
@@ -17,7 +18,7 @@ const idsOf = (value: unknown): NodeId[] => listOf(value).filter(isNodeId);
  */
 export function readLogStatus(parts: Json, part: string): LogStatus | null {
   const { status, version, awaySince, contents } = fieldsOf(fieldsOf(parts)[part]);
-  const { id, leader, members, learners, addresses, problems, joint, peers, inSync, mayFail, quorums } =
+  const { id, leader, members, learners, addresses, problems, joint, peers, inSync, mayFail, quorums, capacity } =
     fieldsOf(status);
   if (!isNodeId(id) || !Array.isArray(members)) return null;
   return {
@@ -35,6 +36,7 @@ export function readLogStatus(parts: Json, part: string): LogStatus | null {
     version: textOr(version, null),
     awaySince: new Map(Object.entries(fieldsOf(awaySince)).flatMap(readTime)),
     store: readStore(contents),
+    ...(capacity !== undefined && { capacity: parseCapacity(capacity) }),
     quorums: Object.values(fieldsOf(quorums)).filter(isSystem),
     isChanging: joint === true,
     ...(typeof mayFail === 'number' && { inSync: { members: idsOf(inSync), mayFail } }),

@@ -1,5 +1,6 @@
 import { pickOptions } from '../../../base/core/options.js';
 import { checkClock } from '../../../base/core/system.js';
+import { capacityOf } from '../../../replication/state/capacity.js';
 import { CLIENT_KEYS } from '../../../replication/state/client.js';
 import type { AnyState } from '../../../replication/state/define.js';
 import { LOG_REPLICA_KEYS, openLogReplica, tuningOf } from '../../../replication/state/replica.js';
@@ -154,6 +155,9 @@ class Replicas<State extends AnyState> {
     const ofStore = this.#guests.get(STORE_GROUP)!;
     const store = Object.assign(this.#storeOn(ofStore), member, { contents: () => ofStore.service.contents() });
     const ofStreams = this.#guests.get(STREAMS_GROUP)!;
+    capacityOf(host).add(() => ofStore.service.usage('store'));
+    capacityOf(host).add(() => ofStreams.service.usage('consumer-groups'));
+    for (const { replica } of [ofStore, ofStreams]) replica.onApplied(() => capacityOf(host).checkSoon());
     const groups = this.#storeOn(ofStreams);
     const streams = Object.assign(
       this.#records.streamsOn(ofStreams.replica, groups, () => groups.close()),

@@ -3,6 +3,7 @@ import { reporter, type ReportOptions } from '../../../base/core/report.js';
 import { checkClock } from '../../../base/core/system.js';
 import { withLimit } from '../../../base/waiting/index.js';
 import { NotLeaderError } from '../../../replication/log/log-errors.js';
+import { capacityOf } from '../../../replication/state/capacity.js';
 import { clusterCallsOf, type ClusterCalls } from '../../../replication/state/cluster/calls.js';
 import type { WithNews } from '../../../replication/state/client.js';
 import {
@@ -21,7 +22,7 @@ import { createEmbeddedStore, granting, type StoreAccess } from './access.js';
 import { skipToRevision } from './restored.js';
 import { leastBytesOf } from './results.js';
 import { checkMaxBytes, type StoreLimits } from './room.js';
-import { StoreService, type StoreContents, type StoreStatus } from './service.js';
+import { StoreService, type StoreContents, type StoreResource, type StoreStatus } from './service.js';
 import { shareOf, SizeLimit, type HeapRoom } from './size-limit.js';
 import { storeState } from './state.js';
 
@@ -120,8 +121,10 @@ export async function openMemberBy<Node extends ReplicaNode>(
   options: ServeOptions,
   open: (settings: StoreSettings) => Promise<StoreReplica<Node>>,
   heapRoom?: HeapRoom,
+  resource: StoreResource = 'store',
 ): Promise<StoreMember<Node>> {
   const { replica, service, access } = await serveStore(options, open, heapRoom);
+  capacityOf(replica).add(() => service.usage(resource));
   return Object.assign(createEmbeddedStore(access, options), {
     ...clusterCallsOf(replica),
     node: replica.node,

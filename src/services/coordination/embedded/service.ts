@@ -4,6 +4,7 @@ import type { Report } from '../../../base/core/report.js';
 import { unlessRefused } from '../../../io/client/errors.js';
 import { isRoutine } from '../../../io/driver/node-events.js';
 import { NotLeaderError } from '../../../replication/log/log-errors.js';
+import type { Usage } from '../../../replication/state/capacity.js';
 import { clusterStatusOf, type MemberStatus } from '../../../replication/state/cluster/status.js';
 import { onNodeFailure } from '../../../replication/log/node-failure.js';
 import type { LogReplica } from '../../../replication/state/log-replica.js';
@@ -62,6 +63,9 @@ export interface StoreContents extends Pick<StoreStatus, 'revision' | 'keys' | '
 export interface StoreServiceOptions extends Pick<LeaseKeeperOptions, 'clock' | 'random' | 'report'> {
   readonly limit: SizeLimit;
 }
+
+/** What a store is used for. */
+export type StoreResource = 'store' | 'consumer-groups';
 
 /** Larger answers to the watches of clients are encoded one in each turn of the event loop. */
 const LARGE_BYTES = 64 * 1024;
@@ -160,6 +164,12 @@ export class StoreService {
   #size(): Omit<StoreContents, 'leasedKeys' | 'watches'> {
     const size = this.#replica.local.size();
     return { ...size, maxBytes: this.#limit.maxBytes(size.bytes) };
+  }
+
+  usage(resource: StoreResource): Usage {
+    const { bytes } = this.#replica.local.size();
+    const remedy = `delete ${resource === 'store' ? 'keys' : 'unused groups'}, or raise maxBytes and the heap on all members`;
+    return { resource, used: bytes, limit: this.#limit.reachableBytes(bytes), remedy };
   }
 
   /** What this member has now. */

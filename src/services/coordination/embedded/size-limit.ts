@@ -47,6 +47,12 @@ export class SizeLimit {
     return this.#maxBytes;
   }
 
+  /** How far a store that holds `bytes` could grow. */
+  reachableBytes(bytes: number): number {
+    if (this.#heapRoom === undefined) return this.#maxBytes;
+    return Math.min(Math.max(this.#maxBytes, bytes + Math.floor(this.#heapRoom() / 4)), MAX_BYTES);
+  }
+
   /** Whether a store with so many leases may grant another. */
   allowsLease(leases: number): boolean {
     return leases < Math.floor(this.share / LEASE_BYTES) || (this.#heapRoom?.() ?? 0) > 0;

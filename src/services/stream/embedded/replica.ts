@@ -159,11 +159,16 @@ export async function openMemberStreams(
   let replica: Replica<typeof storeState, Node> | undefined;
   try {
     const storeOptions = { group: GROUP, ...pickOptions(options, 'clock random group onError log') };
-    const store = await openMemberBy(storeOptions, async (settings) => {
-      const onRequest = records.answering(settings.onRequest);
-      const state = { ...settings.state, part: 'streams' } as const;
-      return (replica = await open({ ...settings, state, onRequest }, (parts) => records.openNode(parts)));
-    });
+    const store = await openMemberBy(
+      storeOptions,
+      async (settings) => {
+        const onRequest = records.answering(settings.onRequest);
+        const state = { ...settings.state, part: 'streams' } as const;
+        return (replica = await open({ ...settings, state, onRequest }, (parts) => records.openNode(parts)));
+      },
+      undefined,
+      'consumer-groups',
+    );
     const streams = records.streamsOn(replica!, store, () => store.close().finally(() => records.close()));
     return Object.assign(streams, { member: operated(replica!) });
   } catch (error) {

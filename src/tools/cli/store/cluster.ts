@@ -1,6 +1,7 @@
 import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import { systemClock } from '../../../base/core/system.js';
 import { seePage } from '../../../replication/log/log-errors.js';
+import { describeCapacity, percentOf, type Capacity } from '../../../replication/state/capacity.js';
 import type { ClusterStatus, MemberStatus } from '../../../replication/state/cluster/status.js';
 import { every } from '../../../replication/state/every.js';
 import { storeStatus } from '../../../services/coordination/embedded/access.js';
@@ -60,7 +61,7 @@ async function operateOn(
     progress: (text) => streams.error(`quorate: ${asText(text)}\n`),
   };
   if (operation.type === 'status') {
-    const status = isStore ? await statusOfStore(cluster) : inWords(await cluster.clusterStatus());
+    const status = withShortages(isStore ? await statusOfStore(cluster) : inWords(await cluster.clusterStatus()));
     operator.tell(status, statusText(status) + differences(connection.members, status.members));
     return status.problems.length === 0 ? 0 : 1;
   }
@@ -76,22 +77,36 @@ async function operateOn(
   return 0;
 }
 
-async function statusOfStore(store: ConnectedStore): Promise<StoreStatus> {
-  await store.clusterStatus().catch((error: unknown) => {
+async function statusOfStore(store: ConnectedStore): Promise<Status> {
+  const cluster = await store.clusterStatus().catch((error: unknown) => {
     if (!isQuorateError(error, 'malformed')) throw error; // it says why no leader answers; members of version 0.1 do not know it
   });
-  return storeStatus(store);
+  return { ...(await storeStatus(store)), ...(cluster?.capacity && { capacity: cluster.capacity }) };
 }
 
 /** What the status of a state and of a store have in common. */
-type Status = Pick<StoreStatus, 'leader' | 'members' | 'problems'> & Partial<StoreStatus>;
+type Status = Pick<StoreStatus, 'leader' | 'members' | 'problems'> &
+  Partial<StoreStatus> &
+  Pick<ClusterStatus, 'capacity'>;
+
+/** Each resource once, on the member where it is fullest. */
+function fullest({ capacity = [] }: Status): Capacity[] {
+  const sorted = [...capacity].sort((a, b) => +b.isNearlyFull - +a.isNearlyFull || b.used / b.limit - a.used / a.limit);
+  return sorted.filter((one) => one === sorted.find(({ resource }) => resource === one.resource));
+}
+
+function withShortages(status: Status): Status {
+  const shortages = fullest(status).filter(({ isNearlyFull }) => isNearlyFull);
+  return { ...status, problems: [...status.problems, ...shortages.map(describeCapacity)] };
+}
 
 function inWords({ problems, ...status }: ClusterStatus): Status {
   return { ...status, problems: problems.map(({ member, message, remedy }) => `${member}: ${message}; ${remedy}`) };
 }
 
 /** How a cluster is, for people. */
-function statusText({ leader, members, problems, revision, keys, leases, bytes, maxBytes }: Status): string {
+function statusText(status: Status): string {
+  const { leader, members, problems, revision, keys, leases, bytes, maxBytes } = status;
   const rows = members.map(({ id, address, voter, lag, silentMs }) => {
     const role = id === leader ? 'leads' : voter ? 'follows' : 'learns';
     return [id, role, address ?? '', id === leader ? '' : `${lag} entries behind, last seen ${silentMs} ms ago`];
@@ -99,7 +114,11 @@ function statusText({ leader, members, problems, revision, keys, leases, bytes, 
   const limit = maxBytes === undefined ? '' : ` of at most ${maxBytes}`;
   const sizes =
     revision === undefined ? [] : [`revision ${revision}, ${keys} keys, ${leases} leases, ${bytes} bytes${limit}`];
-  return table(rows) + [...sizes, ...problems.map((problem) => `PROBLEM ${asText(problem)}`), ''].join('\n');
+  const usage = fullest(status).map((one) => `${asText(one.resource)} ${percentOf(one)} %`);
+  const capacity = usage.length === 0 ? [] : [`capacity used: ${usage.join(', ')}`];
+  return (
+    table(rows) + [...capacity, ...sizes, ...problems.map((problem) => `PROBLEM ${asText(problem)}`), ''].join('\n')
+  );
 }
 
 /** Where the given members differ from the cluster's. No problem for certain: a list may be old, or lead through a tunnel. */

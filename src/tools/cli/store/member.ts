@@ -16,6 +16,7 @@ import { openJobs } from '../../../services/jobs/node/member.js';
 import { GROUP as STREAMS, type MemberStreams } from '../../../services/stream/embedded/replica.js';
 import { openStreams } from '../../../services/stream/node/member.js';
 import { openInspection, type OpenInspection, type OpenInspectionOptions } from '../../inspect/node/open.js';
+import { capacityMetrics } from '../../metrics/collectors/capacity.js';
 import { jobMetrics } from '../../metrics/collectors/jobs.js';
 import { raftMetrics, sessionMetrics, storeMetrics } from '../../metrics/collectors/raft.js';
 import { streamMetrics } from '../../metrics/collectors/streams.js';
@@ -107,6 +108,7 @@ function openPage(kept: Kept, options: OpenInspectionOptions, tell: Tell): Promi
   else if ('queue' in kept) metrics.add(jobMetrics(kept, quiet));
   else metrics.add(streamMetrics(kept, quiet));
   metrics.add(sessionMetrics(memberOf(kept)));
+  metrics.add(capacityMetrics(memberOf(kept)));
   const name = 'member' in kept ? ('queue' in kept ? JOBS : STREAMS) : 'store';
   return openInspection({ [name]: kept }, { ...options, metrics, onCommand });
 }

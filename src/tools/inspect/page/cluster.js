@@ -58,6 +58,25 @@ export function storeOf({ store }) {
 }
 
 /**
+ * The leader's quotas that are in use. The heap and the disk are in the rows of the members.
+ *
+ * @param {ClusterView} cluster
+ */
+export function quotasOf({ part, members, leader, store }) {
+  const parts = /** @type {Record<string, any>} */ (members.find(({ id }) => id === leader)?.parts ?? {});
+  /** @type {readonly import('../../../replication/state/capacity.js').Capacity[]} */
+  const capacity = parts[part]?.status?.capacity ?? [];
+  const elsewhere = ['heap', 'disk', store && 'store'];
+  return capacity
+    .filter(({ resource, used }) => used > 0 && !elsewhere.includes(resource))
+    .map(({ resource, unit, used, limit }) => {
+      const amount = unit === 'bytes' ? bytes : round;
+      const text = `${resource}: ${amount(used)} of ${amount(limit)}`;
+      return element('p', { class: 'store' }, meter(used, limit, `of the quota for ${resource} is used`), text);
+    });
+}
+
+/**
  * The members, one in each row.
  *
  * @param {ClusterView} cluster

@@ -1,4 +1,4 @@
-import { membersOf, storeOf, votersOf } from './cluster.js';
+import { membersOf, quotasOf, storeOf, votersOf } from './cluster.js';
 import { element, show } from './dom.js';
 import { joined, KEPT, remember } from './events.js';
 import { follow, read, setToken, takeToken, Unauthorized } from './source.js';
@@ -100,6 +100,7 @@ function clusterOf(cluster) {
     { class: 'cluster', 'aria-label': cluster.part },
     votersOf(cluster),
     storeOf(cluster),
+    quotasOf(cluster),
     membersOf(cluster),
   );
 }

@@ -6,6 +6,7 @@ import { partsOf, type AppParts } from '../../../services/app/create-app.js';
 import type { StoreMember } from '../../../services/coordination/embedded/replica.js';
 import type { Metric, MetricRow } from '../metric.js';
 import { collector, type Collector } from '../metrics.js';
+import { capacityMetrics } from './capacity.js';
 import { COUNTING_KEYS, type CountingOptions } from './counting.js';
 import { jobMetrics, workerMetrics } from './jobs.js';
 import { limitMetrics } from './policies.js';
@@ -30,7 +31,9 @@ export function appMetrics(app: Pick<App, 'store' | 'jobs' | 'streams'>, options
   const limits = (): Measured[] =>
     Array.from(limiters.values(), ({ name, limiter }) => ({ part: limiter, labels: [name] }));
   return combined([
-    ...(member ? [raftMetrics(member), sessionMetrics(member), storeMetrics(store as StoreMember)] : []),
+    ...(member
+      ? [raftMetrics(member), sessionMetrics(member), capacityMetrics(member), storeMetrics(store as StoreMember)]
+      : []),
     ...(engine.transactions ? [sagaMetrics(parts)] : []),
     jobMetrics(jobs, counting),
     streamMetrics(streams, counting),

@@ -1,0 +1,63 @@
+import { getHeapSpaceStatistics, getHeapStatistics } from 'node:v8';
+import { resourceLimits } from 'node:worker_threads';
+import type { CapacityAccount } from '../capacity.js';
+
+const MIB = 1024 ** 2;
+
+/** The limit of the heap includes the space for new objects, which holds no data: 48 MiB in Node.js 20, and up to 192 later. */
+const YOUNG_BYTES = 192 * MIB;
+
+/** What says how large the heap of a process is. */
+export interface Heap {
+  /** `heap_size_limit` of V8. */
+  readonly limitBytes: number;
+  /** The options of Node.js; of two the later one holds. */
+  readonly flags: string;
+  /** `maxOldGenerationSizeMb` of a worker thread. */
+  readonly workerMb: number | undefined;
+}
+
+/** The heap of this process. */
+export function ownHeap(): Heap {
+  return {
+    limitBytes: getHeapStatistics().heap_size_limit,
+    flags: `${process.env['NODE_OPTIONS'] ?? ''} ${process.execArgv.join(' ')}`,
+    workerMb: resourceLimits.maxOldGenerationSizeMb,
+  };
+}
+
+/** The part of the heap that can hold data. */
+export function oldSpaceOf({ limitBytes, flags, workerMb }: Heap): number {
+  const flag = [...flags.matchAll(/--max[-_]old[-_]space[-_]size=([1-9]\d*)/g)].at(-1)?.[1];
+  const givenMb = flag === undefined ? workerMb : Number(flag);
+  // Where V8 chooses the sizes, a small heap has a small space for new objects.
+  const oldBytes = givenMb === undefined ? limitBytes - Math.min(YOUNG_BYTES, limitBytes / 4) : givenMb * MIB;
+  return Math.min(oldBytes, limitBytes);
+}
+
+/** Three quarters of the heap. The garbage collector needs the rest. */
+export function usableHeapBytes(): number {
+  return Math.floor(0.75 * oldSpaceOf(ownHeap()));
+}
+
+/** Adds the heap to a member's capacity. It is measured after full garbage collections, so that garbage does not count. */
+export function watchHeap(account: CapacityAccount): { close(): Promise<void> } {
+  const limit = usableHeapBytes();
+  const remedy = 'delete data from your state, or raise --max-old-space-size on all members';
+  let used = usedOldBytes();
+  let isCollected = false;
+  account.add(() => ({ resource: 'heap', used, limit, remedy, ...(!isCollected && { isNearlyFull: false }) }));
+  // V8 finalizes objects only in a full collection.
+  const collections = new FinalizationRegistry(() => {
+    [used, isCollected] = [usedOldBytes(), true];
+    collections.register({}, null, account);
+    account.check();
+  });
+  collections.register({}, null, account);
+  return { close: async () => void collections.unregister(account) };
+}
+
+function usedOldBytes(): number {
+  const spaces = getHeapSpaceStatistics().filter(({ space_name }) => !space_name.startsWith('new_'));
+  return spaces.reduce((sum, { space_used_size }) => sum + space_used_size, 0);
+}

@@ -1,0 +1,30 @@
+import type { Capacity } from '../../../replication/state/capacity.js';
+import type { Metric, MetricRow } from '../metric.js';
+import { collector, type Collector } from '../metrics.js';
+
+function byResource(
+  name: string,
+  help: string,
+  field: 'used' | 'limit' | 'isNearlyFull',
+  unit?: Capacity['unit'],
+): Metric<readonly Capacity[]> {
+  const read = (all: readonly Capacity[]): MetricRow[] =>
+    all.filter((one) => unit === undefined || one.unit === unit).map((one) => [one.resource, Number(one[field])]);
+  return { name, help, type: 'gauge', labels: ['resource'], read };
+}
+
+/** Collects how full the quotas, heap and disk of a member are. `appMetrics` includes it. */
+export function capacityMetrics(member: {
+  status(): { readonly capacity: readonly Capacity[] };
+}): Collector<readonly Capacity[]> {
+  return collector(
+    () => member.status().capacity,
+    [
+      byResource('quorate_capacity_bytes', 'Bytes in use, without history that gives way.', 'used', 'bytes'),
+      byResource('quorate_capacity_max_bytes', 'The limit of quorate_capacity_bytes.', 'limit', 'bytes'),
+      byResource('quorate_capacity_keys', 'Keys in use.', 'used', 'keys'),
+      byResource('quorate_capacity_max_keys', 'The limit of quorate_capacity_keys.', 'limit', 'keys'),
+      byResource('quorate_capacity_nearly_full', 'Whether an operator should act.', 'isNearlyFull'),
+    ],
+  );
+}
