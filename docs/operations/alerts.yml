@@ -102,8 +102,17 @@ groups:
           summary: '{{ $labels.instance }} of {{ $labels.job }} cannot take snapshots, so its log grows.'
           description: Its status().snapshotFailure says why.
 
+      - alert: QuorateNearlyFull
+        expr: max by (job, resource) (quorate_capacity_nearly_full) == 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.job }} is running out of {{ $labels.resource }} capacity.'
+          description: Delete data or raise the limit before work is refused. quorate cluster status names the member and the remedy.
+
       - alert: QuorateStoreNearlyFull
-        expr: max by (job) (quorate_store_bytes / quorate_store_max_bytes) >= 0.8
+        expr: max by (job) (quorate_store_bytes / quorate_store_max_bytes) >= 0.8 unless on (job) quorate_capacity_nearly_full == 1
         for: 5m
         labels:
           severity: warning

@@ -24,7 +24,7 @@ const CLUSTER = `  quorate cluster start --id ID --directory DIRECTORY --member 
       --token-file FILE       a token that the page and clients of etcd need; the page takes commands only with it
       --allow-host NAME       a DNS name that clients may use for these ports; repeated
   quorate cluster status
-      Shows the leader, the lag of each member, and any problems. Exits with 1 if there is a problem.
+      Shows the leader, each member's lag, and the capacity used. Exits with 1 if there is a problem, or something is nearly full.
   quorate cluster add ID=HOST:PORT [--learner] [--force]
       Adds a member that was started with --join, and waits until it votes. For an existing member, changes its address or role.
   quorate cluster remove ID [--force]

@@ -144,6 +144,21 @@ tests:
         eval_time: 21m
         exp_samples: [{ labels: '{alertname="QuorateStoreNearlyFull"}', value: 1 }]
 
+  - name: one member's disk fills
+    interval: 1m
+    input_series:
+      - { series: 'quorate_capacity_nearly_full{job="shop", instance="a", resource="disk"}', values: '0x19' }
+      - { series: 'quorate_capacity_nearly_full{job="shop", instance="b", resource="disk"}', values: '0x9 1x9' }
+    alert_rule_test:
+      - { alertname: QuorateNearlyFull, eval_time: 14m }
+      - alertname: QuorateNearlyFull
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: { job: shop, resource: disk, severity: warning }
+            exp_annotations:
+              summary: shop is running out of disk capacity.
+              description: Delete data or raise the limit before work is refused. quorate cluster status names the member and the remedy.
+
   - name: rates
     interval: 1m
     input_series:

@@ -128,16 +128,19 @@ describe('a claim in PostgreSQL', () => {
 
   it.each([
     [[null], 0],
-    [['transaction'], 1],
-    [['keys', null], 0],
-    [['keys', 'transaction'], 1],
-  ])('whose statements need %j takes %i transactions', async (needs, count) => {
-    const left = [...needs];
-    const { engine, transaction, sent } = open('postgres', [/AS answer/, () => answerOf({ need: left.shift() })]);
-    expect(await engine.claim('q', claimOf('c'))).toEqual({ jobs: [], nextInMs: null });
-    expect(transaction).toHaveBeenCalledTimes(count);
-    expect(sent(/freed AS/)).toHaveLength(needs.length - 1);
-  });
+    [['transaction'], 2],
+    [['keys', null], 1],
+    [['keys', 'transaction'], 2],
+  ])(
+    'whose statements need %j takes %i transactions, with the one that first raises the tokens',
+    async (needs, count) => {
+      const left = [...needs];
+      const { engine, transaction, sent } = open('postgres', [/AS answer/, () => answerOf({ need: left.shift() })]);
+      expect(await engine.claim('q', claimOf('c'))).toEqual({ jobs: [], nextInMs: null });
+      expect(transaction).toHaveBeenCalledTimes(count);
+      expect(sent(/freed AS/)).toHaveLength(needs.length - 1);
+    },
+  );
 
   it.each([
     ['done', {}, 1, 0],
