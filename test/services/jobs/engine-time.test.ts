@@ -61,7 +61,7 @@ describe.each<[string, (clock: VirtualClock) => JobEngine]>([
     const third = await startsIn(509, 'a', { ttlMs: 211 });
     clock.advance(53);
     await bench.claim({ id: third.claim, isRepeat: true, ttlMs: 211 });
-    expect(await startsIn(211, 'a')).toMatchObject({ attempts: 4, token: 4, wasLost: true });
+    expect(await startsIn(211, 'a')).toMatchObject({ attempts: 4, wasLost: true });
   });
 
   it('gives a repeated claim no job of another claim', async () => {

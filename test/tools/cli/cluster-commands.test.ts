@@ -56,6 +56,16 @@ it.each([
   expect(error.includes('--group streams')).toBe(suggests);
 });
 
+it('cluster status fails on a resource that is nearly full, and names the fullest member', async () => {
+  const disk = { resource: 'disk', limit: 100, isNearlyFull: true, remedy: 'trim' };
+  const capacity = [
+    { ...disk, member: 'a', used: 81 },
+    { ...disk, member: 'b', used: 90 },
+  ];
+  const { code, out } = await cluster('status --group jobs', { ...STATUS, capacity });
+  expect([code, out.match(/PROBLEM.*/g)]).toEqual([1, ['PROBLEM b has used 90 % of its disk capacity; trim']]);
+});
+
 it('cluster status shows roles and lag, and fails on a problem', async () => {
   const problems = [{ member: 'b', message: 'it is silent', remedy: 'start it' }];
   const { code, out } = await cluster('status --group jobs', { ...STATUS, problems });

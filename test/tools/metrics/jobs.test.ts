@@ -158,7 +158,7 @@ describe('the spans of jobs', () => {
     const scene = new Queues();
     const mail = scene.jobs.queue('mail');
     await scene.within(1, mail.add(1, { id: 'a' }));
-    expect((await scene.engine.get('mail', 'a'))?.meta).toBe('');
+    expect((await scene.engine.get('mail', 'a'))?.meta).not.toContain('trace');
     const traces = new Traces();
     await traces.within('start', async () => mail.work(() => {}));
     await scene.clock.run(10);

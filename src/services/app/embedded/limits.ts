@@ -55,7 +55,7 @@ export function limitsState(maxBytes: number): LimitsState {
     remedy,
   });
   const commands = {
-    charge(state, charges: readonly Charge[], capacity: number): number[] {
+    charge(state: Buckets, charges: readonly Charge[], capacity: number): number[] {
       const now = state.context.time * 1000;
       const held = state.bytes.value;
       forgetFull(state, now);

@@ -4,6 +4,7 @@ import { seePage } from '../../../replication/log/log-errors.js';
 import { describeCapacity, percentOf, type Capacity } from '../../../replication/state/capacity.js';
 import type { ClusterStatus, MemberStatus } from '../../../replication/state/cluster/status.js';
 import { every } from '../../../replication/state/every.js';
+import { GROUP as APP } from '../../../services/app/embedded/state.js';
 import { storeStatus } from '../../../services/coordination/embedded/access.js';
 import type { StoreStatus } from '../../../services/coordination/embedded/service.js';
 import {
@@ -62,7 +63,8 @@ async function operateOn(
   };
   if (operation.type === 'status') {
     const status = withShortages(isStore ? await statusOfStore(cluster) : inWords(await cluster.clusterStatus()));
-    operator.tell(status, statusText(status) + differences(connection.members, status.members));
+    const usage = connection.group === APP ? capacityText(status) : '';
+    operator.tell(status, statusText(status) + usage + differences(connection.members, status.members));
     return status.problems.length === 0 ? 0 : 1;
   }
   if (operation.type === 'transfer') {
@@ -105,8 +107,7 @@ function inWords({ problems, ...status }: ClusterStatus): Status {
 }
 
 /** How a cluster is, for people. */
-function statusText(status: Status): string {
-  const { leader, members, problems, revision, keys, leases, bytes, maxBytes } = status;
+function statusText({ leader, members, problems, revision, keys, leases, bytes, maxBytes }: Status): string {
   const rows = members.map(({ id, address, voter, lag, silentMs }) => {
     const role = id === leader ? 'leads' : voter ? 'follows' : 'learns';
     return [id, role, address ?? '', id === leader ? '' : `${lag} entries behind, last seen ${silentMs} ms ago`];
@@ -116,9 +117,12 @@ function statusText(status: Status): string {
     revision === undefined ? [] : [`revision ${revision}, ${keys} keys, ${leases} leases, ${bytes} bytes${limit}`];
   const usage = fullest(status).map((one) => `${asText(one.resource)} ${percentOf(one)} %`);
   const capacity = usage.length === 0 ? [] : [`capacity used: ${usage.join(', ')}`];
-  return (
-    table(rows) + [...capacity, ...sizes, ...problems.map((problem) => `PROBLEM ${asText(problem)}`), ''].join('\n')
-  );
+  return table(rows) + [...sizes, ...problems.map((problem) => `PROBLEM ${asText(problem)}`), ''].join('\n');
+}
+
+function capacityText(status: Status): string {
+  const usage = fullest(status).map((one) => `${asText(one.resource)} ${percentOf(one)} %`);
+  return usage.length === 0 ? '' : `capacity used: ${usage.join(', ')}\n`;
 }
 
 /** Where the given members differ from the cluster's. No problem for certain: a list may be old, or lead through a tunnel. */

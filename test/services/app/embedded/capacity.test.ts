@@ -1,0 +1,42 @@
+import { expect, it, vi } from 'vitest';
+import { capacityMetrics, Metrics } from '../../../../src/entries/metrics.js';
+import type { AppMember } from '../../../../src/services/app/embedded/member.js';
+import { viewOf } from '../../../../src/tools/inspect/cluster.js';
+import { readLogStatus } from '../../../../src/tools/inspect/log-status.js';
+import { toJson } from '../../../../src/tools/inspect/to-json.js';
+import { inCluster } from './cluster.js';
+
+const input = 'x'.repeat(400);
+const writes: Record<string, (app: AppMember, id: string) => Promise<unknown>> = {
+  store: (app, id) => app.store.put(id, input),
+  jobs: (app) => app.jobs.queue('mails').add(input),
+  sagas: (app, id) => app.transactions.create({ id, name: 'order', input, dueInMs: 0 }),
+  'rate-limits': (app, id) => app.rateLimiter('daily', { limit: 1, windowMs: 86_400_000 }).consume(id),
+};
+
+it.each(Object.keys(writes))(
+  'the log, status, metrics and page all show that %s is filling before a write fails',
+  (resource) =>
+    inCluster('ab', async (cluster) => {
+      const warn = vi.fn();
+      const app = await cluster.startAll({ maxBytes: 64_000, log: (level, text) => level === 'warn' && warn(text) });
+      for (let n = 0; n < 100 && warn.mock.calls.length === 0; n++) {
+        await writes[resource]!(app, String(n));
+        await cluster.pass(200);
+      }
+      const shortage = new RegExp(`has used 8. % of its ${resource} capacity; .*maxBytes`);
+      expect(warn.mock.calls[0]![0]).toMatch(shortage);
+
+      const { capacity } = await cluster.client().cluster.clusterStatus();
+      expect(capacity!.filter(({ isNearlyFull }) => isNearlyFull)).toMatchObject([
+        { member: 'a', resource },
+        { member: 'b', resource },
+      ]);
+      const metrics = new Metrics();
+      metrics.add(capacityMetrics(app.member));
+      expect(metrics.render().body).toContain(`quorate_capacity_nearly_full{resource="${resource}"} 1`);
+      const status = readLogStatus(toJson({ app: { status: app.member.status() } }), 'app')!;
+      expect(viewOf('app', status, []).verdict).toMatch(shortage);
+      expect(cluster.errors).toEqual([]);
+    })(),
+);
