@@ -679,4 +679,26 @@ export const ACCEPTED: readonly Accepted[] = [
       ],
     },
   },
+  {
+    reason: 'corrected wrong result',
+    change: 'SQL job tokens repeated, and now follow the clock: see services/jobs/sql/tokens.system.test.ts.',
+    tests: {
+      'services/jobs/sql/conformance.system.test.ts': [
+        'the engine of jobs on postgres answers random calls as the model does',
+        'the engine of jobs on mariadb answers random calls as the model does',
+      ],
+      'services/jobs/sql/conformance.test.ts': ['the engine of jobs on sqlite answers random calls as the model does'],
+      'services/jobs/engine-time.test.ts': [
+        'SQLite, to the millisecond, counts a lease from the claim, from a renewal and from a repeat of the claim',
+      ],
+      'tools/metrics/jobs.test.ts': [
+        'the spans of jobs store nothing while nobody listens; such a job begins a trace of its own',
+      ],
+      'services/jobs/sql/dialects.test.ts': [
+        'a claim in PostgreSQL whose statements need ["transaction"] takes 1 transactions',
+        'a claim in PostgreSQL whose statements need ["keys",null] takes 0 transactions',
+        'a claim in PostgreSQL whose statements need ["keys","transaction"] takes 1 transactions',
+      ],
+    },
+  },
 ];

@@ -14,6 +14,7 @@ import { openTcpTransportIn, type TcpTransport } from '../../../io/transport/tcp
 import { ELECTION_TIMEOUT_MS } from '../../log/log-options.js';
 import { RAFT_TUNING_KEYS } from '../../raft/node-options.js';
 import { RaftNode } from '../../raft/node.js';
+import { capacityOf } from '../capacity.js';
 import { checkClientSettings } from '../client.js';
 import type { AnyState } from '../define.js';
 import {
@@ -29,6 +30,7 @@ import type { PodSet } from '../stateful-set/set.js';
 import { VOLUME_ID_LENGTH } from '../stateful-set/volume.js';
 import { BackupServer } from './backup-server.js';
 import { CLUSTER, connect, CONNECT_KEYS, TRANSPORT_KEYS, type ConnectionOptions } from './connect.js';
+import { watchHeap } from './heap.js';
 import { apartFromOriginal, moveTo, toGiven } from './moved.js';
 import { claimDirectory } from './own-directory.js';
 import { checkName, forgetFormerRun, hasHistory, readyAsVoter, regainVote, type Returning } from './rejoin.js';
@@ -194,6 +196,7 @@ async function openMemberBy<State extends AnyState, Node extends ReplicaNode>(
     const open = nodeOpener({ ...options, cluster }, { set, openNode, opened });
     const settings = { ...options, transport, journal, ...(onWarning && { onWarning }) };
     const replica = await openLogReplica(settings, open, { closeOthers: closeAll, serveBackup: backups.serve });
+    opened.push(watchHeap(capacityOf(replica)));
     if (returning !== null) {
       const vote = regainVote(returning, isNew, reporter(options, `${id} cannot rejoin yet`));
       opened.push(vote);
