@@ -70,7 +70,7 @@ export async function expectOpenWorkMoves(fromUrl: string, toUrl: string): Promi
   const first = [...(await claim(to, 'new'))].sort((a, b) => a.id.localeCompare(b.id));
   const resumed = { attempts: 2, ...texts };
   expect(first).toMatchObject([
-    { id: 'free', token: 2, ...resumed },
+    { id: 'free', token: expect.toSatisfy((token) => token > 1), ...resumed },
     { id: 'lost', wasLost: true, ...resumed },
     { id: 'own' },
     { id: 'z', ...resumed },

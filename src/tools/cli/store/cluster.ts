@@ -115,8 +115,6 @@ function statusText({ leader, members, problems, revision, keys, leases, bytes, 
   const limit = maxBytes === undefined ? '' : ` of at most ${maxBytes}`;
   const sizes =
     revision === undefined ? [] : [`revision ${revision}, ${keys} keys, ${leases} leases, ${bytes} bytes${limit}`];
-  const usage = fullest(status).map((one) => `${asText(one.resource)} ${percentOf(one)} %`);
-  const capacity = usage.length === 0 ? [] : [`capacity used: ${usage.join(', ')}`];
   return table(rows) + [...sizes, ...problems.map((problem) => `PROBLEM ${asText(problem)}`), ''].join('\n');
 }
 
