@@ -8,7 +8,11 @@ import { pemText } from '../../base/core/pem.js';
  * bytes. The server's certificate is always checked.
  */
 export interface EngineTlsOptions {
-  /** The certificate authorities to trust. @defaultValue the authorities that the platform trusts */
+  /**
+   * The certificate authorities to trust. An intermediate one needs its root only on MySQL, and before Node.js 20.18 or 22.9.
+   *
+   * @defaultValue the authorities that the platform trusts
+   */
   readonly ca?: string | Uint8Array;
   /** The certificate of this client, for servers that ask for one. @defaultValue none */
   readonly cert?: string | Uint8Array;
@@ -19,7 +23,9 @@ export interface EngineTlsOptions {
 }
 
 /** {@link EngineTlsOptions}, checked, as `tls.connect` of Node.js takes them. */
-export type EngineTls = { readonly [Name in keyof EngineTlsOptions]: string };
+export type EngineTls = { readonly [Name in keyof EngineTlsOptions]: string } & {
+  readonly allowPartialTrustChain?: true;
+};
 
 /** `null` without TLS. @throws InvalidOptionError, which never shows a key */
 export function checkEngineTls(tls: boolean | EngineTlsOptions = false): EngineTls | null {
@@ -30,7 +36,7 @@ export function checkEngineTls(tls: boolean | EngineTlsOptions = false): EngineT
     throw new InvalidOptionError('tls.servername', servername, 'the name in the certificate of the server');
   const hasIdentity = cert !== undefined || key !== undefined;
   return {
-    ...(ca !== undefined && { ca: checkPem('tls.ca', ca, 'CERTIFICATE') }),
+    ...(ca !== undefined && { ca: checkPem('tls.ca', ca, 'CERTIFICATE'), allowPartialTrustChain: true }),
     ...(hasIdentity && { cert: checkPem('tls.cert', cert, 'CERTIFICATE') }),
     ...(hasIdentity && { key: checkPem('tls.key', key, 'PRIVATE KEY') }),
     ...(servername !== undefined && { servername }),

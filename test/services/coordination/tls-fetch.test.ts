@@ -13,8 +13,8 @@ const authority = await Authority.create('engines');
 const tls = { ...(await authority.identity('client')), servername: 'engine' };
 
 /** A server that demands a certificate. */
-async function serve(answer: RequestListener) {
-  const server = createServer({ ...(await authority.identity('engine')), requestCert: true }, answer);
+async function serve(answer: RequestListener, issuer = authority) {
+  const server = createServer({ ...(await issuer.identity('engine')), ca: tls.ca, requestCert: true }, answer);
   const sockets: Socket[] = [];
   server.on('secureConnection', (socket) => sockets.push(socket));
   await once(server.listen(0, '127.0.0.1'), 'listening');
@@ -34,6 +34,15 @@ describe.each([
     for (let read = 0; read < 4; read++) expect(await store.get('a')).toBeNull();
     expect(sockets.length).toBeLessThan(3);
     await Promise.all([...sockets.map((socket) => once(socket, 'close')), store.close()]);
+  });
+
+  it('trusts an intermediate authority without its root', async () => {
+    const issuer = await authority.intermediate('servers');
+    await using store = await connect({
+      endpoints: (await serve(answer, issuer)).address,
+      tls: { ...tls, ca: issuer.pem },
+    });
+    expect(await store.get('a')).toBeNull();
   });
 
   it('sends nothing to a server with another name', async () => {
