@@ -62,6 +62,8 @@ export interface LeaderRouteOptions {
    * @defaultValue none
    */
   readonly leader?: () => NodeId | null;
+  /** A route to the same log on another channel. Both share the members, their addresses and the leader. @internal */
+  readonly sibling?: LeaderRoute | undefined;
 }
 
 /**
@@ -129,6 +131,8 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
   readonly #options: LeaderRouteOptions;
   /** Former members stay: one that is cut off may know nobody but itself. */
   readonly #members: Set<NodeId>;
+  /** The routes that share one view of the cluster, including this one. */
+  readonly #siblings: Set<LeaderRoute>;
   #leader: NodeId;
   #isLeaderKnown = false;
   /** Whether it has shown that it leads. A refusal may name a former leader. */
@@ -149,15 +153,16 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
 
   /** @throws InvalidOptionError */
   constructor(options: LeaderRouteOptions) {
-    checkOptionKeys('LeaderRoute', options, 'transport requests members self leader');
+    checkOptionKeys('LeaderRoute', options, 'transport requests members self leader sibling');
     const members = checkList('members', options.members, 'ids').map((id) => checkNodeId('members', id));
     if (members.length === 0) throw new InvalidOptionError('members', 'empty', 'a list with at least one member');
     this.#options = options;
-    this.#members = new Set(members);
     this.#leader = members[0]!;
-    const { transport, requests } = options;
-    this.#addresses = new RouteAddresses(transport, clockOf(requests));
-    this.cluster = new ClientCluster(this.#members, clockOf(requests));
+    const { transport, requests, sibling } = options;
+    this.#siblings = sibling ? sibling.#siblings.add(this) : new Set([this]);
+    this.#members = sibling ? sibling.#members : new Set(members);
+    this.#addresses = sibling ? sibling.#addresses : new RouteAddresses(transport, clockOf(requests));
+    this.cluster = sibling?.cluster ?? new ClientCluster(this.#members, clockOf(requests));
     if (!(requests instanceof ChannelRequests)) return;
     requests.calledCluster = this.cluster;
     requests.onPeerUp.add((id) => this.#members.has(id) && this.#connected(id));
@@ -350,6 +355,7 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
     this.#ownTurns = 0;
     this.#foundLeader();
     this.#tellNews();
+    for (const route of this.#siblings) if (route.#leader !== this.#leader) route.follow(this.#leader);
   }
 
   #untilReplaced(id: NodeId): AbortSignal {

@@ -155,10 +155,15 @@ export function openClient<State extends AnyState>(options: ClientOptions<State>
   return openClientWith(options, () => ({}));
 }
 
-/** As {@link openClient}, with further calls for operators. */
+/**
+ * As {@link openClient}, with further calls for operators.
+ *
+ * @param sibling - the route of another client of the same log, whose view of the cluster this one shares
+ */
 export function openClientWith<State extends AnyState, More extends object>(
   options: ClientOptions<State>,
-  more: (operator: OperatorRoute) => More,
+  more: (operator: OperatorRoute & { readonly route: LeaderRoute }) => More,
+  sibling?: LeaderRoute,
 ): StateClient<State> & More {
   const settings = checkClientSettings(options);
   const { clock, random, group, state: definition, reporting } = settings;
@@ -166,7 +171,7 @@ export function openClientWith<State extends AnyState, More extends object>(
   const requests = openStateRequests(transport, group, { clock, random, ...reporting });
   let route: LeaderRoute<CallResult>;
   try {
-    route = new LeaderRoute({ transport, requests, members });
+    route = new LeaderRoute({ transport, requests, members, sibling });
   } catch (error) {
     void requests.close();
     throw error;
@@ -184,10 +189,12 @@ export function openClientWith<State extends AnyState, More extends object>(
     news: route.news,
     repeated: (name, ask, signal) => caller.repeated(name, ask, signal),
   });
-  const stopLearning = every(clock, LEARN_EVERY_MS, () => requests.inBackground(() => route.learnMembers()));
+  const stopLearning = sibling
+    ? null
+    : every(clock, LEARN_EVERY_MS, () => requests.inBackground(() => route.learnMembers()));
   const close = (): Promise<void> =>
     afterOtherWork(null, async () => {
-      stopLearning();
+      stopLearning?.();
       watches.close();
       await caller.close();
       await requests.close();

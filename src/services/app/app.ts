@@ -90,6 +90,8 @@ export interface AppEngine<State extends AnyState = AnyState> extends Pick<
   App<State>,
   'rateLimiter' | 'store' | 'jobs' | 'streams' | 'database' | 'member' | 'cluster'
 > {
+  /** Why a client cannot reach members, with remedies. */
+  readonly connectionProblems?: () => readonly string[];
   readonly state?: App<State>['state'] | undefined;
   /** Missing on Redis. */
   readonly transactions?: TransactionStore;

@@ -59,7 +59,7 @@ export function createApp<State extends AnyState>(engine: AppEngine<State>, sett
       return (parts.coordinator ??= startSagas());
     },
     rateLimiter: (name, rule) => limiterOf(parts, settings, name, rule),
-    ready: (options) => engine.member?.ready(options) ?? untilAnswer(engine.store, settings, options),
+    ready: (options) => engine.member?.ready(options) ?? untilAnswer(engine, settings, options),
     close: () => {
       holders.exemptCaller();
       return (closing ??= close(parts, holders));

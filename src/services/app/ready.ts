@@ -5,13 +5,12 @@ import { reasonOf } from '../../base/core/reason.js';
 import { checkClock } from '../../base/core/system.js';
 import { checkSignal, retryTemporary, withLimit } from '../../base/waiting/index.js';
 import { READY_TIMEOUT_MS, type ReadyOptions } from '../../replication/log/ready.js';
-import type { CoordinationStore } from '../coordination/store.js';
 import { BACK_OFF } from '../engine-client/link.js';
-import type { AppSettings } from './app.js';
+import type { AppEngine, AppSettings } from './app.js';
 
 /** `ready` of an app that is not a member: reads a key until the engine answers. */
 export async function untilAnswer(
-  store: CoordinationStore,
+  { store, connectionProblems }: Pick<AppEngine, 'store' | 'connectionProblems'>,
   settings: AppSettings,
   options: ReadyOptions = {},
 ): Promise<void> {
@@ -40,7 +39,8 @@ export async function untilAnswer(
     if (given?.aborted === true || !isQuorateError(error, 'timeout')) throw error;
     const found = `the app is not ready after ${timeoutMs} ms: ${reasonOf(cause ?? error)}`;
     const asClient = '. This process is only a client, because the option id is undefined; set it to start a member';
-    const remedy = `check that the servers of its URL are running${store.engine === 'quorate' ? asClient : ''}`;
+    const check = connectionProblems?.().join('. ') || 'check that the servers of its URL are running';
+    const remedy = `${check}${store.engine === 'quorate' ? asClient : ''}`;
     throw new QuorateError('not-ready', `${found}; ${remedy}`, { cause });
   }
 }

@@ -1,7 +1,7 @@
 import { pickOptions } from '../../../base/core/options.js';
+import type { LeaderRoute } from '../../../replication/sessions/leader-route.js';
 import {
   CLIENT_KEYS,
-  openClient,
   openClientWith,
   type ClientOptions,
   type StateClient,
@@ -23,6 +23,7 @@ export interface AppClient<State extends AnyState = AnyState, More = object> ext
   readonly streams: ClientStreams;
   /** The client of the user's state, which also operates the cluster. */
   readonly cluster: StateClient<State> & More;
+  readonly connectionProblems: () => readonly string[];
 }
 
 /**
@@ -36,13 +37,17 @@ export function openAppClient<State extends AnyState, More extends object = obje
   more: (operator: OperatorRoute) => More = () => ({}) as More,
 ): AppClient<State, More> {
   const known = { ...pickOptions(options, `${CLIENT_KEYS} transport`), members: [...options.members] };
-  const cluster = openClientWith({ ...known, group: GROUP, state: appState<State>(options) }, more);
+  let route: LeaderRoute;
+  const cluster = openClientWith({ ...known, group: GROUP, state: appState<State>(options) }, (operator) => {
+    route = operator.route;
+    return more(operator);
+  });
   try {
     const operator = clusterCallsOf(cluster);
     const parts = partsOfState<State>(cluster, options);
     const jobs = Object.assign(parts.jobs, { cluster: operator });
     const clientOf = (group: string): StateClient<typeof storeState> =>
-      openClient({ ...known, group, state: storeState });
+      openClientWith({ ...known, group, state: storeState }, () => ({}), route);
     const store = Object.assign(storeOf(clientOf(STORE_GROUP), options), operator);
     const streams = clientStreams(clientOf(STREAMS_GROUP), operator, options);
     return {
@@ -51,6 +56,7 @@ export function openAppClient<State extends AnyState, More extends object = obje
       jobs,
       streams,
       cluster,
+      connectionProblems: () => route.problems,
       close: closerOf({ jobs, streams, store }, () => cluster.close()),
     };
   } catch (error) {
