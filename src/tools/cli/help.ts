@@ -75,7 +75,7 @@ const STORE = `${APP}  --member ID=HOST:PORT       a member of the store; repeat
                                 credentials-file=FILE, nkey-file=FILE     for NATS
                                 replicas=NUMBER                           for NATS
                                 tls=true, ca-file=FILE, cert-file=FILE, key-file=FILE, servername=NAME    each turns TLS on
-  --secret-file FILE          the secret that members and clients share
+  --secret-file FILE          the secret that members and clients share; repeat it during a rotation
 `;
 
 const TRANSACTIONS = `  quorate transactions [--stuck] [--limit NUMBER]
@@ -103,7 +103,7 @@ ${APP}  --database URL              postgres://USER:PASSWORD@HOST/DATABASE, mysq
   --node ID=HOST:PORT         a node of atomic commitment (CommitNode); repeated
   --cluster NAME              the cluster of these members, or of the transports of these nodes
   --group NAME                their group; members are asked for it, and nodes default to two-phase-commit
-  --secret-file FILE          the secret that members, or nodes, and clients share
+  --secret-file FILE          the secret that members, or nodes, and clients share; repeat it during a rotation
 `;
 
 /** How a call names an engine of jobs or streams. */
@@ -114,7 +114,7 @@ const engineHelp = (
 ): string => `${APP}  --member ID=HOST:PORT       a member of the embedded engine; repeated. Or QUORATE_MEMBERS. To run one: cluster start --group ${group}
   --cluster NAME              the name of their cluster; default quorate. Or QUORATE_CLUSTER
   --group NAME                their group; needed only if they run several that fit
-  --secret-file FILE          the secret that members and clients share
+  --secret-file FILE          the secret that members and clients share; repeat it during a rotation
   --database URL              postgres://USER:PASSWORD@HOST/DATABASE, mysql://USER:PASSWORD@HOST/DATABASE or sqlite:FILE. Or
                               QUORATE_DATABASE
   --prefix TEXT               the prefix of its table names; default ${prefix}

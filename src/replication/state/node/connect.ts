@@ -5,6 +5,7 @@ import type { TcpTransportOptions } from '../../../io/transport/tcp/options.js';
 import { CLIENT_KEYS, openClientWith, type ClientSettings, type StateClient } from '../client.js';
 import type { AnyState } from '../define.js';
 import { fetchBackup, type BackupCall } from './backup.js';
+import { reloadingTls } from './tls-files.js';
 
 /** The cluster that members and clients belong to when they do not say which. */
 export const CLUSTER = 'quorate';
@@ -64,7 +65,8 @@ export async function connect<State extends AnyState>(options: ConnectOptions<St
 }
 
 /** Opens a transport that connects to the members and does not listen. */
-export function openClientTransport(options: Omit<ConnectOptions, 'state'>): Promise<TcpTransport> {
+export async function openClientTransport(options: Omit<ConnectOptions, 'state'>): Promise<TcpTransport> {
   const { members, cluster = CLUSTER } = options;
-  return openTcpTransport({ ...pickOptions(options, TRANSPORT_KEYS), cluster, listen: null, addresses: members });
+  const connection = { ...pickOptions(options, TRANSPORT_KEYS), cluster, listen: null, addresses: members };
+  return reloadingTls(await openTcpTransport(connection), options);
 }

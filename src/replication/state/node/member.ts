@@ -1,8 +1,9 @@
 import { parseAddress, type HostPort } from '../../../base/core/address.js';
 import { InvalidOptionError, type QuorateError } from '../../../base/core/errors.js';
+import type { Journal } from '../../../base/core/journal.js';
 import { checkNodeId, type NodeId } from '../../../base/core/node-id.js';
 import { checkOptions, checkProtectedKeys, checkRecord, pickOptions } from '../../../base/core/options.js';
-import { reporter, warn, type LogOptions } from '../../../base/core/report.js';
+import { reporter, warn, type LogOptions, type Report } from '../../../base/core/report.js';
 import { checkClock, systemLabel } from '../../../base/core/system.js';
 import { stopOnSignals } from '../../../base/waiting/shutdown.js';
 import { setRedirect } from '../../../io/driver/member-addresses.js';
@@ -30,16 +31,26 @@ import type { PodSet } from '../stateful-set/set.js';
 import { VOLUME_ID_LENGTH } from '../stateful-set/volume.js';
 import { BackupServer } from './backup-server.js';
 import { CLUSTER, connect, CONNECT_KEYS, TRANSPORT_KEYS, type ConnectionOptions } from './connect.js';
+import { isOfForgottenJoin } from './forgotten-join.js';
 import { watchHeap } from './heap.js';
 import { apartFromOriginal, moveTo, toGiven } from './moved.js';
 import { claimDirectory } from './own-directory.js';
-import { checkName, forgetFormerRun, hasHistory, readyAsVoter, regainVote, type Returning } from './rejoin.js';
+import {
+  checkName,
+  discardJournal,
+  forgetFormerRun,
+  hasHistory,
+  readyAsVoter,
+  regainVote,
+  type Returning,
+} from './rejoin.js';
 import { checkBesideStatefulSet, findPod, type InStatefulSet } from './stateful-set.js';
+import { reloadingTls } from './tls-files.js';
 import { volumeFile } from './volume-file.js';
 
 /** The options of `openMember`, without `STATE_KEYS`. */
 export const MEMBER_KEYS =
-  `${CONNECT_KEYS} ${RAFT_TUNING_KEYS} id listen directory encryption join rejoin moved statefulSet stopOnSignals` as const;
+  `${CONNECT_KEYS} ${RAFT_TUNING_KEYS} id listen directory encryption join rejoin moved statefulSet stopOnSignals exitOnFailure` as const;
 
 /** Those of some options that are for `openMember`. The type leaves out that `statefulSet` may stand for `id` and `members`. */
 export function pickMemberOptions(options: object): Omit<MemberOptions, 'state'> {
@@ -81,7 +92,9 @@ export interface MemberOptions<State extends AnyState = AnyState>
    */
   readonly listen?: HostPort;
   /**
-   * Whether this member waits for a running cluster to add it, by `changeMembers` of any member or client.
+   * Whether this member waits for a running cluster to add it, by `changeMembers` of any member or client. If you
+   * forgot the option at first, and the member only waited for the others in `members`, restart it with the option
+   * while the cluster runs. With Multi-Paxos, empty its directory first.
    *
    * @defaultValue `false`
    */
@@ -108,6 +121,15 @@ export interface MemberOptions<State extends AnyState = AnyState>
    * @defaultValue `false`: the program handles signals
    */
   readonly stopOnSignals?: boolean;
+  /**
+   * Whether the process exits with code 1 when this member fails permanently, as after a disk error, so that a service
+   * manager restarts it. `onError` or `log` gets the error first. Running handlers are not awaited, because the member
+   * can no longer renew their leases or store their results.
+   *
+   * @defaultValue `false`: with `onError` or a `failed` listener, the process keeps running with a dead member; without
+   * them, the failure is an uncaught exception
+   */
+  readonly exitOnFailure?: boolean;
 }
 
 /** A member of a cluster that replicates a state. Made by {@link openMember}. */
@@ -169,6 +191,8 @@ async function openMemberBy<State extends AnyState, Node extends ReplicaNode>(
   const { members, cluster, listen } = checkMemberOptions(options);
   const { id, directory, rejoin = false, encryption } = options;
   const openFile = (): Promise<FileJournal> => openFileJournal({ directory, cluster, node: id });
+  const withKeys = (file: Journal): Journal =>
+    encryption === undefined ? file : new EncryptedJournal(file, encryption);
   const opened: Opened = [];
   const closeAll = async (): Promise<void> => {
     for (const part of opened.splice(0).reverse()) await part.close();
@@ -183,13 +207,16 @@ async function openMemberBy<State extends AnyState, Node extends ReplicaNode>(
     await claimDirectory(file, { part: options.state.part ?? 'state', group });
     const isNew = returning !== null && !(await hasHistory(file, group));
     if (isNew) file = await forgetFormerRun(returning, file).then(openFile);
+    const mayDiscard = options.join === true && file.groupsWithData().length === 0;
+    if (mayDiscard && (await isOfForgottenJoin(withKeys(file), { ...options, group })))
+      file = await discardJournal(file).then(openFile);
     const backups = new BackupServer(file, clock, options.maxFrameBytes);
     opened.push(backups);
-    const journal = encryption === undefined ? file : new EncryptedJournal(file, encryption);
+    const journal = withKeys(file);
     // Last, since what comes before the replica is there gets no answer: clients would wait until their time is up.
     const connection = pickOptions(options, TRANSPORT_KEYS);
     const transport = await openTcpTransportIn(set?.domain, { ...connection, id, cluster, listen, addresses: members });
-    opened.push(transport);
+    opened.push(reloadingTls(transport, options));
     const unstored = new Map(Object.entries(members));
     if (set === null)
       setRedirect(transport, options.moved === true ? toGiven(unstored) : apartFromOriginal(options, transport));
@@ -197,6 +224,8 @@ async function openMemberBy<State extends AnyState, Node extends ReplicaNode>(
     const settings = { ...options, transport, journal, ...(onWarning && { onWarning }) };
     const replica = await openLogReplica(settings, open, { closeOthers: closeAll, serveBackup: backups.serve });
     opened.push(watchHeap(capacityOf(replica)));
+    if (options.exitOnFailure === true)
+      exitOnFailure(replica.node, reporter(options, `${id} failed, so its process exits`));
     if (returning !== null) {
       const vote = regainVote(returning, isNew, reporter(options, `${id} cannot rejoin yet`));
       opened.push(vote);
@@ -234,6 +263,16 @@ function nodeOpener<Node extends ReplicaNode>(
     opened.push(pod);
     return pod.node;
   };
+}
+
+function exitOnFailure(node: ReplicaNode, report: Report): void {
+  const exit = (error: unknown): void => {
+    setImmediate(() => process.exit(1)); // after other listeners have run, and warnings were printed
+    report(error);
+  };
+  const { failed } = node.status();
+  if (failed) exit(failed);
+  else (node as unknown as Pick<RaftNode, 'on'>).on('failed', exit);
 }
 
 /** The options of a member with its id and addresses, which a pod has from its name. @throws InvalidOptionError */

@@ -59,6 +59,12 @@ export async function forgetFormerRun(member: Returning, journal: FileJournal): 
       'empty when rejoin is set, but it holds the log of another group',
     );
   if (await isListedAsGone(member)) await member.cluster.changeMembers({ type: 'remove', member: member.id });
+  await discardJournal(journal);
+}
+
+/** Closes a journal and deletes its files. */
+export async function discardJournal(journal: FileJournal): Promise<void> {
+  const { directory } = journal;
   await journal.close();
   // The file that says whose journal it is goes last: without it the others could not be opened.
   const names = (await nodeFileLayer.list(directory)).filter(isOfJournal);

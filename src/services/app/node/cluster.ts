@@ -3,6 +3,7 @@ import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
 import { pickOptions } from '../../../base/core/options.js';
 import { MemoryJournal } from '../../../io/storage/memory.js';
 import { MemoryNetwork } from '../../../io/transport/memory.js';
+import { fromFiles } from '../../../replication/state/node/tls-files.js';
 import { LINK_KEYS } from '../../engine-client/link.js';
 import { memorySegmentFiles } from '../../stream/embedded/files.js';
 import type { AppEngine } from '../app.js';
@@ -52,9 +53,9 @@ export function openMemoryMember(options: AppOptions): Promise<AppEngine> {
   });
 }
 
-export function tlsOf({ tls }: MembersPlace): AppOptions['tls'] {
+export function tlsOf({ tls, tlsFiles }: MembersPlace): AppOptions['tls'] {
   if (tls === undefined) return undefined;
-  if (tls.ca !== undefined) return { ...tls, ca: tls.ca };
+  if (tls.ca !== undefined) return fromFiles({ ...tls, ca: tls.ca }, tlsFiles);
   throw new QuorateError(
     'invalid-option',
     'the URL asks for TLS without authorities; add ca-file, cert-file and key-file',

@@ -26,7 +26,7 @@ export interface AppOptions<State extends AnyState = AnyState>
   /**
    * The secret of all members and clients, of at least 16 bytes. Off loopback, they need this or `tls`.
    *
-   * @defaultValue that of `?secret-file=` or `?secret=` in the URL
+   * @defaultValue that of `?secret-file=` or `?secret=` in the URL; repeat `secret-file` to give a list
    */
   readonly secret?: MemberOptions['secret'] | undefined;
   /** Makes this process a member in a StatefulSet, in place of `id` and the members of the URL. @defaultValue none */
@@ -63,4 +63,4 @@ export const APP_KEYS = `state sagas coordinator poolSize maxBytes maxKeys segme
   maxApplyBytes maxPendingReads logMemoryBytes trailingEntries maxTrailingEntries stalledWriteMs seed
   maxAppendBytes maxInflightAppends maxInflightBytes maxUncommittedBytes snapshotChunkBytes preVote
   checkQuorum electionPriority failback id listen directory encryption join rejoin moved statefulSet
-  stopOnSignals`;
+  stopOnSignals exitOnFailure`;

@@ -10,8 +10,9 @@ export interface MembersPlace {
   readonly engine: 'embedded';
   readonly members: Readonly<Record<string, string>>;
   readonly cluster: string | undefined;
-  readonly secret: string | undefined;
+  readonly secret: string | readonly string[] | undefined;
   readonly tls: EngineTlsOptions | undefined;
+  readonly tlsFiles: StoreUrl['tlsFiles'];
 }
 
 /** A database, or Redis. */
@@ -101,8 +102,9 @@ function membersOf(url: StoreUrl, { name, error }: UrlSource): MembersPlace {
     throw error(`${name} has & before its first parameter; write ? there`);
   if (url.path.length > 1) throw error(`${name} has a path; to name the cluster, write ?cluster=NAME`);
   const [unknown] = url.others;
-  const known = 'cluster, secret, secret-file, ca-file, cert-file and key-file';
-  if (unknown !== undefined) throw error(`${name} takes ${known}, each once; found ${unknown.split('=')[0]}`);
+  const known = 'cluster, secret, ca-file, cert-file and key-file';
+  if (unknown !== undefined)
+    throw error(`${name} takes ${known}, each once, and secret-file; found ${unknown.split('=')[0]}`);
   const members = new Map<string, string>();
   for (const [at, host] of url.hosts.entries()) {
     const [, id, address] = /^([^=]+)=([^=]+)$/.exec(host.trim()) ?? [];
@@ -113,6 +115,9 @@ function membersOf(url: StoreUrl, { name, error }: UrlSource): MembersPlace {
       throw error(`${name} repeats the id or the address of ${host}; give each member its own`);
     members.set(id, address);
   }
-  const { cluster, secret } = url.parameters;
-  return { engine: 'embedded', members: Object.fromEntries(members), cluster, secret, tls: url.tls };
+  const { parameters, secrets, tls, tlsFiles } = url;
+  if (parameters['secret'] !== undefined && secrets.length > 0)
+    throw error(`${name} has both secret and secret-file; to give several secrets, repeat secret-file`);
+  const { cluster, secret = secrets.length > 1 ? secrets : secrets[0] } = parameters;
+  return { engine: 'embedded', members: Object.fromEntries(members), cluster, secret, tls, tlsFiles };
 }

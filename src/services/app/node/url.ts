@@ -1,7 +1,9 @@
+import { resolve } from 'node:path';
 import { readTextFile } from '../../../base/config/node/text-file.js';
 import { QuorateError } from '../../../base/core/errors.js';
 import { reasonOf } from '../../../base/core/reason.js';
 import type { EngineTlsOptions } from '../../../io/client/tls.js';
+import type { TlsFiles } from '../../../replication/state/node/tls-files.js';
 
 /** Where a URL was given, for error messages. */
 export interface UrlSource {
@@ -23,6 +25,10 @@ export interface StoreUrl {
   readonly username: string | undefined;
   readonly password: string | undefined;
   readonly tls: EngineTlsOptions | undefined;
+  /** The absolute paths of the files that `tls` was read from. */
+  readonly tlsFiles: TlsFiles;
+  /** The contents of each `secret-file`, if the engine takes `secret`. */
+  readonly secrets: readonly string[];
   /** Those that the engine was said to take, each also from its `NAME-file`. */
   readonly parameters: Readonly<Record<string, string | undefined>>;
   /** The parameters that are left, as they were written. */
@@ -45,11 +51,14 @@ export async function readStoreUrl(url: string, known: readonly string[], source
     );
   const given = new Parameters(query, source);
   const parameters: Record<string, string | undefined> = {};
+  const secrets = known.includes('secret') ? await given.takeFiles('secret') : [];
   for (const name of known) parameters[name] = given.take(name) ?? (await given.takeFile(name));
   const password = (await given.takeFile('password')) ?? (secret && decoded(secret, source));
   const tls = await tlsOf(given, source);
   const username = user === undefined || user === '' ? undefined : decoded(user, source);
-  return { scheme, hosts: hosts!.split(','), path, username, password, tls, parameters, others: given.left };
+  const { ca, cert, key } = given.paths;
+  const security = { username, password, secrets, tls, tlsFiles: { ca, cert, key } };
+  return { scheme, hosts: hosts!.split(','), path, ...security, parameters, others: given.left };
 }
 
 /** The address for a driver that reads it itself, without the parameters that were taken. */
@@ -76,6 +85,8 @@ async function tlsOf(given: Parameters, source: UrlSource): Promise<EngineTlsOpt
 class Parameters {
   /** Those that nobody has taken, as `name=value`. */
   readonly left: string[];
+  /** The absolute paths of the files that were read, by name. */
+  readonly paths: Record<string, string> = {};
   readonly #source: UrlSource;
 
   constructor(query: string, source: UrlSource) {
@@ -95,7 +106,14 @@ class Parameters {
     const text = await readTextFile(path).catch((error: unknown) => {
       throw this.#source.error(`${name}-file in ${this.#source.name} cannot be read: ${reasonOf(error)}`);
     });
+    this.paths[name] = resolve(path);
     return text.replace(/[\r\n]+$/, '');
+  }
+
+  /** As `takeFile`, for a parameter that may repeat. */
+  async takeFiles(name: string): Promise<string[]> {
+    const first = await this.takeFile(name);
+    return first === undefined ? [] : [first, ...(await this.takeFiles(name))];
   }
 }
 

@@ -8,7 +8,7 @@ export const STORE_OPTIONS = {
   member: { type: 'string', multiple: true },
   cluster: { type: 'string' },
   group: { type: 'string' },
-  'secret-file': { type: 'string' },
+  'secret-file': { type: 'string', multiple: true },
   json: { type: 'boolean' },
   help: { type: 'boolean', short: 'h' },
 } as const;
@@ -31,15 +31,18 @@ export interface StoreChoice {
   readonly cluster?: string | undefined;
   /** Their group, if the call names one. */
   readonly group?: string | undefined;
-  readonly secretFile: string | null;
+  readonly secretFile: SecretFile;
 }
 
-type StoreValues = ReturnType<typeof parseOptions<typeof STORE_OPTIONS>>['values'];
+/** The path of the secret, or several paths while it is rotated. */
+export type SecretFile = string | readonly string[] | null;
+
+export type StoreValues = ReturnType<typeof parseOptions<typeof STORE_OPTIONS>>['values'];
 
 /** Where the store is. Options come before the environment. @throws UsageError */
 export function storeChoice(values: StoreValues, environment: NodeJS.ProcessEnv): StoreChoice {
   const { store, member = [] } = values;
-  const secretFile = values['secret-file'] ?? null;
+  const secretFile = secretFileOf(values);
   if (store !== undefined && member.length > 0) throw wrong('--store and --member name two stores; give one of them');
   const { QUORATE_STORE, QUORATE_MEMBERS = '' } = environment;
   const texts = member.length > 0 ? member : QUORATE_MEMBERS.split(',').filter((text) => text !== '');
@@ -59,6 +62,10 @@ export function storeChoice(values: StoreValues, environment: NodeJS.ProcessEnv)
   if (values.group !== undefined) throw wrong('--group works only with --member');
   if (store === undefined) warnOfIgnoredUrl('QUORATE_STORE', environment);
   return { url, members: {}, secretFile };
+}
+
+export function secretFileOf({ 'secret-file': paths = [] }: Pick<StoreValues, 'secret-file'>): SecretFile {
+  return paths.length > 1 ? paths : (paths[0] ?? null);
 }
 
 export function appUrlOf({ QUORATE_URL: url }: NodeJS.ProcessEnv): AppUrl | undefined {

@@ -121,13 +121,22 @@ export function given<Options extends object>(
   return Object.fromEntries(Object.entries(options).filter(([, value]) => value !== undefined)) as object;
 }
 
+/** The secret that members and clients share, or several while it is rotated. */
+export async function secretOf({
+  secretFile,
+}: Pick<StoreChoice, 'secretFile'>): Promise<Pick<ConnectStoreOptions, 'secret'>> {
+  if (secretFile === null) return {};
+  return {
+    secret: await (typeof secretFile === 'object' ? Promise.all(secretFile.map(readSecret)) : readSecret(secretFile)),
+  };
+}
+
 /**
- * The secret that members and clients share. Its file may hold random bytes, and all members must get the same secret of
+ * The file may hold random bytes, and all members must get the same secret of
  * them: so only a file with the byte-order mark of UTF-16 is read as a text that a person saved.
  */
-export async function secretOf({ secretFile }: Pick<StoreChoice, 'secretFile'>): Promise<{ readonly secret?: string }> {
-  if (secretFile === null) return {};
-  const bytes = await readFile(secretFile);
+async function readSecret(path: string): Promise<string> {
+  const bytes = await readFile(path);
   const isUtf16 = ['fffe', 'feff'].includes(bytes.toString('hex', 0, 2));
-  return { secret: (isUtf16 ? readText(bytes) : bytes.toString()).trim() };
+  return (isUtf16 ? readText(bytes) : bytes.toString()).trim();
 }

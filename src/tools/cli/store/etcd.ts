@@ -1,4 +1,5 @@
 import { readTextFile } from '../../../base/config/node/text-file.js';
+import { TlsReloader } from '../../../replication/state/node/tls-files.js';
 import type { StoreMember } from '../../../services/coordination/embedded/replica.js';
 import type { GatewayOptions } from '../../../services/coordination/etcd-gateway/guard.js';
 import { openEtcdServer, type EtcdServer } from '../../../services/coordination/etcd-server/server.js';
@@ -13,11 +14,11 @@ export async function serveEtcd(
   port: number,
   { etcd: { host, advertiseUrl, tls: files }, store: { cluster } }: Pick<StartCommand, 'etcd' | 'store'>,
   { hosts = [], token }: GatewayOptions,
-): Promise<EtcdServer> {
+): Promise<Pick<EtcdServer, 'close'>> {
   const ca = files?.ca === undefined ? undefined : await readTextFile(files.ca);
   const tls =
     files === null ? undefined : { cert: await readTextFile(files.cert), key: await readTextFile(files.key), ca };
-  return openEtcdServer(member, {
+  const server = await openEtcdServer(member, {
     listen: { host, port },
     advertiseUrl,
     hosts,
@@ -25,4 +26,7 @@ export async function serveEtcd(
     tls,
     cluster,
   });
+  if (files === null) return server;
+  const { stop } = new TlsReloader(files, (contents) => server.setTls({ ...tls, ...contents }));
+  return { close: () => server.close().finally(stop) };
 }

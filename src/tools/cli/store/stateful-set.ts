@@ -1,12 +1,13 @@
 import { findPod, MAX_FOUNDERS } from '../../../replication/state/node/stateful-set.js';
 import { numberOf, shown, wrong } from '../shell.js';
-import { appUrlOf, clusterOf } from './choice.js';
+import { appUrlOf, clusterOf, secretFileOf, type StoreValues } from './choice.js';
 import type { StartCommand } from './cluster-arguments.js';
 
 /** The options of `cluster start` for a pod. */
 export const POD_OPTIONS = { 'stateful-set': { type: 'string' }, founders: { type: 'string' } } as const;
 
-type Values = Readonly<Partial<Record<keyof typeof POD_OPTIONS | 'cluster' | 'secret-file', string>>>;
+type Values = Readonly<Partial<Record<keyof typeof POD_OPTIONS, string>>> &
+  Pick<StoreValues, 'cluster' | 'secret-file'>;
 
 const REPLACED = ['id', 'member', 'store', 'join', 'rejoin', 'moved'];
 
@@ -30,7 +31,7 @@ export function podOf(
     ...(port !== undefined && { port: numberOf('the port of --stateful-set', port, 65_535, 1) }),
     ...(founders !== undefined && { founders: numberOf('--founders', founders, MAX_FOUNDERS, 1) }),
   };
-  const secretFile = values['secret-file'] ?? null;
+  const secretFile = secretFileOf(values);
   const app = appUrlOf(environment);
   return {
     id: '',

@@ -19,7 +19,7 @@ export interface FleetChoice {
   readonly members?: Readonly<Record<string, string>>;
   /** The name of the cluster of these members, where it is not the usual one. */
   readonly cluster?: string;
-  readonly secretFile?: string;
+  readonly secretFile?: string | readonly string[];
 }
 
 /** A fleet with its store, which is to be closed. */

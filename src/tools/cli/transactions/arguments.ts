@@ -1,6 +1,14 @@
 import type { CommitDecision } from '../../../services/transaction/commit/participant.js';
 import { parseOptions, shown, wrong } from '../shell.js';
-import { appUrlOf, clusterOf, memberOf, warnOfIgnoredUrl, type AppUrl } from '../store/choice.js';
+import {
+  appUrlOf,
+  clusterOf,
+  memberOf,
+  warnOfIgnoredUrl,
+  type AppUrl,
+  secretFileOf,
+  type SecretFile,
+} from '../store/choice.js';
 
 export const TRANSACTION_OPTIONS = {
   database: { type: 'string' },
@@ -9,7 +17,7 @@ export const TRANSACTION_OPTIONS = {
   node: { type: 'string', multiple: true },
   cluster: { type: 'string' },
   group: { type: 'string' },
-  'secret-file': { type: 'string' },
+  'secret-file': { type: 'string', multiple: true },
   stuck: { type: 'boolean' },
   limit: { type: 'string' },
   reason: { type: 'string' },
@@ -30,7 +38,7 @@ export interface PlaceChoice {
   readonly cluster?: string | undefined;
   /** Their group, if the call names one. */
   readonly group?: string | undefined;
-  readonly secretFile: string | null;
+  readonly secretFile: SecretFile;
 }
 
 /** Nodes of atomic commitment. */
@@ -39,7 +47,7 @@ export interface NodeChoice {
   readonly nodes: Readonly<Record<string, string>>;
   readonly cluster: string;
   readonly group: string;
-  readonly secretFile: string | null;
+  readonly secretFile: SecretFile;
 }
 
 /** What is asked of nodes of atomic commitment. */
@@ -97,7 +105,8 @@ export function parseTransactionCommand(args: readonly string[], environment: No
 type Values = ReturnType<typeof parseOptions<typeof TRANSACTION_OPTIONS>>['values'];
 
 function nodeCommand(verb: string, ids: readonly string[], values: Values, nodes: readonly string[]): NodeCommand {
-  const { cluster, group = 'two-phase-commit', reason, json = false, 'secret-file': secretFile = null } = values;
+  const { cluster, group = 'two-phase-commit', reason, json = false } = values;
+  const secretFile = secretFileOf(values);
   if ((values.database ?? values.table ?? values.member) !== undefined)
     throw wrong('--node cannot be combined with --database, --table or --member');
   if (cluster === undefined) throw wrong('--node needs --cluster, with the cluster name that the nodes use');
@@ -111,7 +120,8 @@ function nodeCommand(verb: string, ids: readonly string[], values: Values, nodes
 
 /** Options come before the environment. */
 function placeChoice(values: Values, environment: NodeJS.ProcessEnv): PlaceChoice {
-  const { database, table, group, member = [], 'secret-file': secretFile = null } = values;
+  const { database, table, group, member = [] } = values;
+  const secretFile = secretFileOf(values);
   const members = Object.fromEntries(member.map((text) => memberOf(text)));
   if (member.length > 0) {
     if ((database ?? table) !== undefined) throw wrong('--member cannot be combined with --database or --table');

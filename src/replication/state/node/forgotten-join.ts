@@ -1,0 +1,43 @@
+import type { Journal } from '../../../base/core/journal.js';
+import type { NodeId } from '../../../base/core/node-id.js';
+import { pickOptions } from '../../../base/core/options.js';
+import { decodeRecord } from '../../consensus/leader-log/record-codec.js';
+import { connect, CONNECT_KEYS, type ConnectOptions } from './connect.js';
+
+/** How long a start waits for the cluster's answer: enough for an election. */
+const ANSWER_MS = 5000;
+
+/**
+ * Whether a journal without history is left over from a start without `join`: its member never voted or stored a
+ * leader's entry, and a running cluster confirms that it is no voter. A voter that lost its disk must stay refused.
+ */
+export async function isOfForgottenJoin(
+  journal: Journal,
+  options: ConnectOptions & { readonly id: NodeId; readonly group: string },
+): Promise<boolean> {
+  const { id, group, state } = options;
+  try {
+    const initial = await awaitedMembers(journal, group);
+    if (initial === null) return false;
+    const { [id]: _, ...members } = { ...initial, ...options.members };
+    const cluster = await connect({ ...pickOptions(options, CONNECT_KEYS), members, state, callTimeoutMs: ANSWER_MS });
+    const status = await cluster.clusterStatus().finally(() => cluster.close());
+    return !status.members.some((member) => member.id === id && member.voter);
+  } catch {
+    return false; // no leader answers, or the journal is not one of Raft or Zab
+  }
+}
+
+/** The addresses of the initial members, if the journal's member still waits for them to admit it. */
+async function awaitedMembers(journal: Journal, group: string): Promise<Record<NodeId, string> | null> {
+  const addresses: Record<NodeId, string> = {};
+  let isWaiting = false;
+  for await (const item of journal.replay({ group })) {
+    if (item.type !== 'record') return null;
+    const record = decodeRecord(item.record);
+    if (record.type === 'identity') isWaiting = !record.admitted;
+    if (record.type !== 'configuration') continue;
+    for (const { id, address } of record.data.voters) if (address) addresses[id] = address;
+  }
+  return isWaiting ? addresses : null;
+}

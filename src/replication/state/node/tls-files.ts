@@ -1,0 +1,107 @@
+import { X509Certificate } from 'node:crypto';
+import { stat } from 'node:fs/promises';
+import { isDeepStrictEqual } from 'node:util';
+import { readTextFile } from '../../../base/config/node/text-file.js';
+import type { Cancel, Clock } from '../../../base/core/clock.js';
+import { QuorateError } from '../../../base/core/errors.js';
+import { pemText } from '../../../base/core/pem.js';
+import { reasonOf } from '../../../base/core/reason.js';
+import { reporter, type Report, type ReportOptions } from '../../../base/core/report.js';
+import { checkClock } from '../../../base/core/system.js';
+import type { TcpTransport } from '../../../io/transport/tcp.js';
+import type { TlsOptions } from '../../../io/transport/tcp/tls-options.js';
+import { every } from '../every.js';
+
+/** The paths of PEM files, by the TLS option that each holds. */
+export type TlsFiles = { readonly [Name in 'ca' | 'cert' | 'key']?: string | undefined };
+type Contents = Partial<Record<keyof TlsFiles, string>>;
+type Options = ReportOptions & { readonly clock?: Clock };
+
+/** Polled, because `fs.watch` misses swapped symbolic links, as in Kubernetes, and changes on network volumes. */
+const POLL_MS = 1000;
+
+/** A renewal replaces one file after the other, so a few failed polls are normal. */
+const REPORT_AFTER_FAILURES = 10;
+
+/** Applies renewed certificate files. While they are incomplete or invalid, the previous certificates stay in use. */
+export class TlsReloader {
+  readonly #files: TlsFiles;
+  readonly #apply: (contents: Contents) => void;
+  readonly #report: Report;
+  #seen: Contents | undefined;
+  #applied: Contents | undefined;
+  #failures = 0;
+  #isReading = false;
+  readonly stop: Cancel;
+
+  /** @param apply - throws if the contents are unusable, such as a certificate with another one's key */
+  constructor(files: TlsFiles, apply: (contents: Contents) => void, options: Options = {}) {
+    this.#files = files;
+    this.#apply = apply;
+    this.#report = reporter(options, 'certificates were not renewed');
+    this.stop = every(checkClock(options.clock), POLL_MS, () => this.poll());
+  }
+
+  /** Applies contents that two polls in a row have found: a chain may be written one certificate at a time. */
+  async poll(): Promise<void> {
+    if (this.#isReading) return;
+    this.#isReading = true;
+    try {
+      const previous = this.#seen;
+      const contents = (this.#seen = await readFiles(this.#files));
+      if (isDeepStrictEqual(contents, previous) && !isDeepStrictEqual(contents, this.#applied)) {
+        checkContents(contents);
+        this.#apply(contents);
+        this.#applied = contents;
+      }
+      this.#failures = 0;
+    } catch (cause) {
+      if (++this.#failures !== REPORT_AFTER_FAILURES) return;
+      const paths = Object.values(this.#files).filter(Boolean).join(', ');
+      const message = `${reasonOf(cause)}; check ${paths}. The previous certificates stay in use`;
+      this.#report(new QuorateError('invalid-option', message, { cause }));
+    } finally {
+      this.#isReading = false;
+    }
+  }
+}
+
+/** Skips pipes, which can be read only once. */
+async function readFiles(files: TlsFiles): Promise<Contents> {
+  const contents: Contents = {};
+  for (const name of ['ca', 'cert', 'key'] as const) {
+    const path = files[name];
+    if (path !== undefined && (await stat(path)).isFile()) contents[name] = pemText(await readTextFile(path));
+  }
+  return contents;
+}
+
+/** Finds what would load, but fail in handshakes. */
+function checkContents(contents: Contents): void {
+  for (const [name, text] of Object.entries(contents)) {
+    const rest = text.replace(/-----BEGIN ([A-Z0-9 ]+)-----[^-]+-----END \1-----/g, '');
+    if (/^-----B|^-{1,5}$/m.test(rest)) throw new Error(`the ${name} file has an incomplete PEM block`);
+  }
+  if (contents.cert === undefined) return;
+  const { validFrom, validTo } = new X509Certificate(contents.cert);
+  if (Date.now() < Date.parse(validFrom) || Date.now() > Date.parse(validTo))
+    throw new Error(`the certificate is valid only from ${validFrom} to ${validTo}`);
+}
+
+const origins = new WeakMap<TlsOptions, TlsFiles>();
+
+/** Records the files that TLS options were read from, for {@link reloadingTls}. */
+export function fromFiles(tls: TlsOptions, files: TlsFiles): TlsOptions {
+  origins.set(tls, files);
+  return tls;
+}
+
+/** Renews the transport's certificates until it closes, if they came from files. */
+export function reloadingTls(transport: TcpTransport, options: Options & { readonly tls?: TlsOptions }): TcpTransport {
+  const { tls } = options;
+  const files = tls && origins.get(tls);
+  if (tls === undefined || files === undefined) return transport;
+  const { stop } = new TlsReloader(files, (contents) => transport.renewTls({ ...tls, ...contents }), options);
+  const close = transport.close.bind(transport);
+  return Object.assign(transport, { close: () => close().finally(stop) });
+}

@@ -1,0 +1,33 @@
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, expect, it, vi } from 'vitest';
+import { checkIdentity } from '../../../src/io/transport/tcp/tls-options.js';
+import { TlsReloader } from '../../../src/replication/state/node/tls-files.js';
+import { authority } from '../../io/transport/tls-setup.js';
+
+const folder = mkdtempSync(join(tmpdir(), 'quorate-tls-'));
+afterAll(() => rmSync(folder, { recursive: true }));
+const files = { ca: join(folder, 'ca'), cert: join(folder, 'cert'), key: join(folder, 'key') };
+const next = await authority.issue('a');
+
+it.each([
+  ['the old key', { key: (await authority.issue('a')).key }],
+  ['an empty certificate', { cert: '' }],
+  ['half a chain', { cert: `${next.cert}\n${next.ca.slice(0, 99)}` }],
+  ['half a bundle of authorities', { ca: `${next.ca}\n---` }],
+  ['a certificate that is not valid yet', await authority.issue('a', { notYetValid: true })],
+])('a renewal with %s is reported once if it lasts, and applied once when it is complete', async (_, broken) => {
+  const [apply, onError] = [vi.fn(checkIdentity), vi.fn()];
+  const reloader = new TlsReloader(files, apply, { onError });
+  reloader.stop();
+  const afterPolls = async (polls: number, contents: typeof next) => {
+    for (const name of ['ca', 'cert', 'key'] as const) writeFileSync(files[name], contents[name]);
+    for (let n = 0; n < polls; n++) await reloader.poll();
+    return [apply.mock.results.filter(({ type }) => type === 'return').length, onError.mock.calls.length];
+  };
+  expect(await afterPolls(5, { ...next, ...broken })).toEqual([0, 0]);
+  expect(await afterPolls(20, { ...next, ...broken })).toEqual([0, 1]);
+  expect(await afterPolls(1, next)).toEqual([0, 1]);
+  expect(await afterPolls(3, next)).toEqual([1, 1]);
+});
