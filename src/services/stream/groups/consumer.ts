@@ -150,8 +150,10 @@ export class Consumer implements AsyncDisposable {
   /**
    * Passes the group's dead letters to this handler again, and resolves when all of them have been tried. Records that
    * fail again become dead letters again. Replay is out of order: later records of the same keys were already handled.
+   * With `database`, a record that a seek has delivered again is applied once, by the consumer or by the replay.
    *
    * @returns the number of dead letters that were replayed
+   * @throws QuorateError with code `conflict` if a group with `database` is paused after a seek to before a dead letter
    */
   async replayDead(options?: CallOptions): Promise<number> {
     const signals = [signalOf('replayDead', options, this.#parts.appender.log.link.reporting), this.#draining.signal];

@@ -45,6 +45,19 @@ export async function progressOf(
   return { isRunning: localOf(log, group) !== undefined || members.length > 0, handled };
 }
 
+/** The offsets that were set for a group, and that no consumer has confirmed by a commit yet. */
+export async function pendingSeeks(
+  log: Log,
+  group: string,
+  signal: AbortSignal,
+): Promise<{ readonly isPaused: boolean; readonly offsets: Offsets }> {
+  const { isPaused, partitions, copies } = await storedOf(log, group, signal);
+  const offsets = new Map<number, number>();
+  for (const [partition, { offset }] of partitions.entries())
+    if (offset !== null && copies !== undefined && copies[partition] === undefined) offsets.set(partition, offset);
+  return { isPaused, offsets };
+}
+
 /** A group, with the table of its positions if the caller has named one. */
 export interface Watched {
   readonly log: Log;

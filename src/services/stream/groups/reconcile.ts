@@ -5,11 +5,11 @@ import { pauseInBackground, waitAtMost } from '../../../base/waiting/index.js';
 import type { StreamInfo } from '../engine.js';
 import type { Log } from '../log.js';
 import type { Offsets } from '../position.js';
-import { deadRange } from './group.js';
+import { deadRange, untilFound } from './group.js';
 import type { Handling } from './handling.js';
 import type { PartitionRun } from './partition-run.js';
 import { rowName, type Claim, type PositionTable, type StoredOffset } from './position-table.js';
-import { hasGoneBack } from './progress.js';
+import { hasGoneBack, pendingSeeks } from './progress.js';
 import { Repeats } from './repeats.js';
 import { newSeekOf, type Resumption } from './resume.js';
 
@@ -36,9 +36,10 @@ export async function reconcile(table: PositionTable, run: PartitionRun): Promis
 
   const repeats = new Repeats(table, source.origin, parts.group);
   if (source.until === Infinity) {
-    if (isBehind) await repeats.add(parts.dead.log, new Map([[partition, offset]]), releasing);
+    const seek = newSeekOf(assignment, handover.note);
+    if (isBehind || seek !== null) await repeats.add(parts.dead.log, new Map([[partition, offset]]), releasing);
     await repeats.load(partition);
-    const anewFrom = assignment.offset === null ? offset : newSeekOf(assignment, handover.note)?.offset;
+    const anewFrom = assignment.offset === null ? offset : seek?.offset;
     if (anewFrom !== undefined) await repeats.reset(anewFrom);
   } else await repeats.load(); // a replay has dead letters of all partitions
 
@@ -87,9 +88,25 @@ export class RestoreWatch {
   /** Notes the repeats of partitions that have not been reconciled yet, as in a paused group. */
   async beforeReplay(log: Log, info: StreamInfo, signal: AbortSignal): Promise<void> {
     const [table, { link, group, dead }] = [this.#table, this.#parts];
+    await this.#untilSought(log, info, signal);
     if (!(await hasGoneBack({ log, group, table }, signal))) return;
     const applied = await link.call(signal, () => table.read(info, group));
     await new Repeats(table, info, group).add(dead.log, withDefault(info, applied, 0), signal);
+  }
+
+  /** A seek applies all later records anew, so it must reach the database before any of their letters does. */
+  async #untilSought(log: Log, info: StreamInfo, given: AbortSignal): Promise<void> {
+    const { group, dead } = this.#parts;
+    const { offsets } = await pendingSeeks(log, group, given);
+    if (offsets.size === 0) return;
+    const partitions = [...(await new Repeats(this.#table, info, group).add(dead.log, offsets, given))];
+    await untilFound(log, given, async (signal) => {
+      const pending = await pendingSeeks(log, group, signal);
+      if (!partitions.some((partition) => pending.offsets.has(partition))) return true;
+      if (!pending.isPaused) return undefined;
+      const what = `the paused group ${group} was moved back before its dead letters, so a replay would apply them twice`;
+      throw new QuorateError('conflict', `${what}; resume it first`);
+    });
   }
 
   /** Reads the positions. A partition whose position has gone back is restarted, and so reconciled. */

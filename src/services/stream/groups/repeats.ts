@@ -14,8 +14,8 @@ import { rowName, type PositionTable } from './position-table.js';
 const NAME_WIDTH = 128;
 
 /**
- * The records that can reach a restored database twice: from the stream, and from a dead letter that is newer than the
- * backup. Each gets a row in the table of positions. The first transaction that applies it sets `seek` of that row.
+ * The records that can reach a database twice after a restore or a seek: from the stream, and from a dead
+ * letter. Each gets a row in the table of positions. The first transaction that applies it sets `seek` of that row.
  */
 export class Repeats {
   readonly #table: PositionTable;
@@ -30,10 +30,11 @@ export class Repeats {
     this.#group = group;
   }
 
-  /** Adds a row for each dead letter whose record the database has yet to reach. */
-  async add(dead: Log, positions: Offsets, signal: AbortSignal): Promise<void> {
+  /** Adds a row for each dead letter whose record the database has yet to reach. Returns their partitions. */
+  async add(dead: Log, positions: Offsets, signal: AbortSignal): Promise<Set<number>> {
+    const partitions = new Set<number>();
     const range = await deadLogOf(dead, this.#group, signal);
-    if (range === undefined) return;
+    if (range === undefined) return partitions;
     await this.#table.prepare(rowName(this.#stream, this.#group, 0));
     for (let { from } = range; from < range.until;) {
       const page = await dead.call(signal, (info, signal) => dead.read(info, 0, from, signal));
@@ -41,11 +42,13 @@ export class Repeats {
         signal.throwIfAborted();
         const { offset } = letter.record;
         if (offset < (positions.get(letter.partition) ?? Infinity)) continue;
+        partitions.add(letter.partition);
         const row = { name: this.#nameOf(letter), owner: '' };
         await writeAlone(this.#table.database, (query) => this.#table.insert(query, row, offset));
       }
       from = page.next > from ? page.next : range.until;
     }
+    return partitions;
   }
 
   /** Reads the rows of one partition, or of all. */

@@ -54,6 +54,22 @@ export function exactlyOnceCases(here: DatabasesHere): void {
     expect(await done()).toBe('aabbccd');
   });
 
+  it.each(['finished', 'pending', 'paused'])('applies a dead letter once if a seek before it is %s', async (seek) => {
+    const { stream, write, done } = await setUp();
+    const options = { database: here.database, maxAttempts: 1, onError: () => {} };
+    const broken = stream.consume('g', () => Promise.reject(new Error('a bug')), options);
+    expect(await done()).toBe('');
+    await broken.close();
+    if (seek === 'paused') await broken.group.pause();
+    await broken.group.seek('start');
+    const fixed = stream.consume('g', write, options);
+    if (seek === 'finished') await done();
+    if (seek === 'paused') await expect(fixed.replayDead()).rejects.toMatchObject({ code: 'conflict' });
+    await fixed.group.resume();
+    await fixed.replayDead();
+    expect(await done()).toBe('abc');
+  });
+
   it('stops at a position that has not gone back with the records', async () => {
     const { stream, write, done } = await setUp();
     const { id } = await stream.status();
