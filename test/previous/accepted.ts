@@ -68,6 +68,11 @@ export const ACCEPTED: readonly Accepted[] = [
   },
   {
     reason: 'accepts more',
+    change: 'The list of the verbs of quorate stream includes trim.',
+    tests: { 'tools/cli/stream.test.ts': ['quorate stream head is a wrong call'] },
+  },
+  {
+    reason: 'accepts more',
     change: 'RPC calls do not wait for predicted sizes, and a reader may pause for a minute.',
     tests: {
       'traffic/rpc/http-backpressure.test.ts': [

@@ -213,6 +213,7 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
       snapshotIndex: () => machine.state().log.snapshotIndex,
       isOver: () => this.driver.over !== null,
       run: (job) => this.log.run(job),
+      isDiskLow: () => internalsOf(this.#options.events).diskGuard?.isLow() === true,
       hasBacklog: () => this.log.hasBacklog,
       submit: (index) => this.driver.command({ type: 'snapshot', index }),
       failed: (error) => tell(() => events.emit('snapshotFailed', error) || this.unheard(error)),

@@ -21,6 +21,8 @@ export interface SnapshotTakingOptions extends LogOptions {
   readonly snapshotEveryEntries: number;
   /** After how many bytes of applied commands a snapshot is due; 0 for never. */
   readonly snapshotEveryBytes: number;
+  /** Whether disk space is so low that a snapshot keeps no entries. @internal */
+  readonly isDiskLow?: () => boolean;
   /** The last index that the state machine has applied. */
   appliedIndex(): number;
   /** The index of the last snapshot that the machine knows of. */
@@ -196,6 +198,7 @@ export class SnapshotTaking {
    * of entries at most, so that large entries do not fill the disk, and none that the journal wants dropped.
    */
   firstToKeep(index: number, firstIndex: number): number {
+    if (this.#options.isDiskLow?.() === true) return index + 1;
     const { snapshotEveryBytes } = this.#options;
     const first = Math.max(firstIndex, Math.min(this.#keepFrom, index + 1));
     if (snapshotEveryBytes === 0 || this.#bytesEach === 0) return first;

@@ -166,6 +166,8 @@ const STREAM = `  quorate stream [list [STREAM]]
       Pauses or resumes a group. While it is paused, no new record is handled. Running handlers will finish.
   quorate stream dead STREAM GROUP [--limit NUMBER | --drop]
       Lists the oldest dead letters of a group, by default 100, or deletes them all.
+  quorate stream trim STREAM PLACE
+      Deletes the records before a place, even unread ones. A member that is short of disk space frees their files in 10 s.
 
   PLACE                       start, end, a day in UTC, a time such as 2030-01-31T12:00Z, or a position that tail --json prints
   --create                    accepts a group that has had no consumer yet

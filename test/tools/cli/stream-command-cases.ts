@@ -47,4 +47,7 @@ export async function showAndSteer([streams, flags]: Place): Promise<void> {
   await expect.poll(() => printed.out).toMatch(/^.*\t3\n.*\t4\n$/);
   closed.abort();
   expect(await code).toBe(0);
+
+  expect(await lines('trim orders 2000-01-01')).toMatchObject([{ removed: 0 }]);
+  expect(await lines('trim orders end')).toEqual([{ ok: true, stream: 'orders', removed: 4 }]);
 }

@@ -14,7 +14,7 @@ async function quorate(call: string): Promise<[code: number, text: string]> {
 const actionOf = (call: string): unknown => parseStreamCommand(call.split(' '), { QUORATE_STORE: 'redis://x' })!.action;
 
 it.each([
-  ['stream head', 'stream needs one of list, tail, groups, seek, pause, resume, dead, found head'],
+  ['stream head', 'stream needs one of list, tail, groups, seek, pause, resume, dead, trim, found head'],
   ['stream seek a b', 'stream seek takes STREAM, GROUP and PLACE, found a b'],
   ['stream seek a b 5', 'PLACE is "5"; it must be start, end, a time such as'],
   ['stream seek a b 2030-01-31T25:00Z', 'PLACE is "2030-01-31T25:00Z"'],

@@ -32,6 +32,7 @@ import { VOLUME_ID_LENGTH } from '../stateful-set/volume.js';
 import { BackupServer } from './backup-server.js';
 import { CLUSTER, connect, CONNECT_KEYS, TRANSPORT_KEYS, type ConnectionOptions } from './connect.js';
 import { isOfForgottenJoin } from './forgotten-join.js';
+import { addDiskGauge } from './disk-gauge.js';
 import { watchHeap } from './heap.js';
 import { apartFromOriginal, moveTo, toGiven } from './moved.js';
 import { claimDirectory } from './own-directory.js';
@@ -224,6 +225,7 @@ async function openMemberBy<State extends AnyState, Node extends ReplicaNode>(
     const settings = { ...options, transport, journal, ...(onWarning && { onWarning }) };
     const replica = await openLogReplica(settings, open, { closeOthers: closeAll, serveBackup: backups.serve });
     opened.push(watchHeap(capacityOf(replica)));
+    addDiskGauge(replica, directory);
     if (options.exitOnFailure === true)
       exitOnFailure(replica.node, reporter(options, `${id} failed, so its process exits`));
     if (returning !== null) {

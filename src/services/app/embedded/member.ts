@@ -107,6 +107,7 @@ class Replicas<State extends AnyState> {
     const host = (this.#host = await openHost(settings, (parts) => this.#openNode(parts)));
     ledSince = clock.now();
     host.node.on('leader', () => (ledSince = clock.now()));
+    this.#records.watchCapacity(host);
     return this.#partsOn(host);
   }
 

@@ -24,6 +24,10 @@ export class StreamsMachine<Answer> implements StateMachine<Answer> {
   state: StreamsState;
   /** Told when commands for the records were applied, or a snapshot. */
   onApplied: () => void = () => {};
+  /** Told before any commands are applied, including those of other parts. */
+  onLogGrown: () => void = () => {};
+  /** In bytes: the last snapshot, the commands since it, and those of them that can enlarge the next one. */
+  readonly sizes = { snapshot: 0, log: 0, growth: 0 };
   readonly #store: StateMachine<Answer>;
   readonly #disk: Disk;
   readonly #sources: Sources;
@@ -118,6 +122,11 @@ export class StreamsMachine<Answer> implements StateMachine<Answer> {
 
   #apply(entries: readonly CommittedCommand[]): readonly Answer[] | Promise<readonly Answer[]> {
     const { state } = this;
+    for (const { data } of entries) {
+      this.sizes.log += data.length;
+      if (!isCommand(data)) this.sizes.growth += data.length;
+    }
+    this.onLogGrown();
     const own = entries.filter(({ data }) => isCommand(data));
     if (own.length === 0) return this.#store.apply(entries);
     const answers = own.map(({ data, index }) => state.apply(decodeStored(data) as Command, index)) as Answer[];
@@ -147,7 +156,22 @@ export class StreamsMachine<Answer> implements StateMachine<Answer> {
   snapshot(): AsyncIterable<Uint8Array> {
     this.#unneeded = this.state.dropped.length;
     this.state.needsSnapshot = false;
-    return this.#chunks(this.state.save(), this.state.segments().values(), this.#store.snapshot());
+    this.state.droppedBytes = 0;
+    return this.#measured(this.#chunks(this.state.save(), this.state.segments().values(), this.#store.snapshot()));
+  }
+
+  /** Passes a snapshot through, and updates the sizes at its end. */
+  async *#measured(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+    const { sizes } = this;
+    const { growth } = sizes;
+    let bytes = 0;
+    sizes.log = 0;
+    for await (const chunk of chunks) {
+      bytes += chunk.length;
+      yield chunk;
+    }
+    sizes.snapshot = bytes;
+    sizes.growth = Math.max(0, sizes.growth - growth);
   }
 
   /** The head behind its length, the number of tables, each table behind its length, and then the store. */
@@ -179,7 +203,7 @@ export class StreamsMachine<Answer> implements StateMachine<Answer> {
   }
 
   async restore(chunks: AsyncIterable<Uint8Array>): Promise<void> {
-    const reader = new SnapshotReader(chunks);
+    const reader = new SnapshotReader(this.#measured(chunks));
     const state = new StreamsState(this.#disk, await readSaved(reader), this.#cryptography);
     if (this.#isRunning) await this.#install(state);
     else await this.#recover(state);

@@ -71,6 +71,8 @@ export class Partition {
   /** The position at which each file begins. */
   readonly #segments: number[];
   #lastName: string;
+  /** The time of the first record in the last file. A snapshot does not have it, so no command may depend on it. */
+  #lastBegunAt = -Infinity;
 
   constructor(disk: Disk, origin: Origin, number: number, saved?: SavedPartition, keys?: Uint32Array) {
     const [marks, segments, erasedBytes, changedAt] = saved ?? [Array<number>(8).fill(0), [], 0, 0];
@@ -101,6 +103,11 @@ export class Partition {
     return this.#segments.map((_, number) => this.#segment(number));
   }
 
+  /** The size of the last file if it may have been begun before a time; otherwise `Infinity`. */
+  lastBytesIfOlder(time: number): number {
+    return this.#lastBegunAt < time ? this.end.position - (this.#segments.at(-1) ?? -Infinity) : Infinity;
+  }
+
   save(): SavedPartition {
     const marks: number[] = [];
     for (const { offset, position, counted, time } of [...this.#marks, this.end])
@@ -112,8 +119,10 @@ export class Partition {
   append(sent: Uint8Array, record: SentRecord, time: number, links: Links | null, segmentBytes: number): void {
     const { end } = this;
     end.time = time;
-    if (end.position - (this.#segments.at(-1) ?? -Infinity) >= segmentBytes)
+    if (end.position - (this.#segments.at(-1) ?? -Infinity) >= segmentBytes) {
       this.#lastName = this.#segment(this.#segments.push(end.position) - 1).name;
+      this.#lastBegunAt = time;
+    }
     if (end.position - this.#marks.at(-1)!.position >= STRIDE_BYTES) this.#marks.push({ ...end });
     const bytes = headBytes(this.#isVersioned) + record.end - record.body;
     this.#disk
@@ -124,8 +133,8 @@ export class Partition {
     end.counted += record.counted;
   }
 
-  /** Makes a mark the start, and returns the names of the files before it. */
-  trim(start: Mark): string[] {
+  /** Makes a mark the start, and returns the files before it. */
+  trim(start: Mark): RecordFile[] {
     if (start.offset <= this.start.offset) return [];
     this.#marks.splice(
       0,
@@ -134,7 +143,7 @@ export class Partition {
     );
     const dropped = this.segments.filter(({ to }) => to <= start.position);
     this.#segments.splice(0, dropped.length);
-    return dropped.map(({ name }) => name);
+    return dropped;
   }
 
   /**

@@ -52,6 +52,11 @@ export interface Stamp {
 
 export type AppendChange = Extract<Change, { $stream: 'append' }>;
 
+/** How many records an append has. */
+export function countOf({ appends }: AppendChange): number {
+  return appends.reduce((sum, number, at) => (at % 3 === 2 ? sum + number : sum), 0);
+}
+
 /** The commands of format 2. Release 0.2.0 stops at them, so the leader uses them only where format 1 cannot serve. */
 export type NewerChange =
   | { readonly $stream: 'addKey'; readonly madeFor: string; readonly key: Uint8Array }

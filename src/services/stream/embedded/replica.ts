@@ -9,11 +9,12 @@ import { NotLeaderError } from '../../../replication/log/log-errors.js';
 import { onNodeFailure } from '../../../replication/log/node-failure.js';
 import { internalsOf } from '../../../replication/log/node-internals.js';
 import { RaftNode } from '../../../replication/raft/node.js';
+import { capacityOf } from '../../../replication/state/capacity.js';
 import { CLIENT_KEYS, openClient } from '../../../replication/state/client.js';
 import type { ClientOptions, StateClient, WithNews, WithRoom } from '../../../replication/state/client.js';
 import { clusterCallsOf, type ClusterCalls } from '../../../replication/state/cluster/calls.js';
 import type { CollectionMachine } from '../../../replication/state/machine.js';
-import { membersLacking } from '../../../replication/state/peers.js';
+import { membersLacking, type Peers } from '../../../replication/state/peers.js';
 import { LOG_REPLICA_KEYS, openReplicaOn, REPLICA_KEYS, tuningOf } from '../../../replication/state/replica.js';
 import type { NodeParts, Replica, ReplicaOptions } from '../../../replication/state/replica.js';
 import type { OnRequest } from '../../../replication/state/service.js';
@@ -25,6 +26,7 @@ import { operated } from '../../engine-client/member.js';
 import { Streams, type StreamsOptions } from '../streams.js';
 import type { Sources } from './catch-up.js';
 import type { Cryptography } from './data-keys.js';
+import { DiskGuard } from './disk-guard.js';
 import { EmbeddedEngine, type StreamsAccess } from './engine.js';
 import type { SegmentFiles } from './files.js';
 import { StreamsMachine } from './machine.js';
@@ -169,6 +171,7 @@ export async function openMemberStreams(
       undefined,
       'consumer-groups',
     );
+    records.watchCapacity(replica!);
     const streams = records.streamsOn(replica!, store, () => store.close().finally(() => records.close()));
     return Object.assign(streams, { member: operated(replica!) });
   } catch (error) {
@@ -185,6 +188,7 @@ export class Records {
   readonly #limits: Required<StreamsLimits>;
   readonly #opened: { close(): unknown }[] = [];
   #service: StreamsService | undefined;
+  #guard: DiskGuard | undefined;
   #upkeep: Omit<UpkeepParts, 'askLeader'> | undefined;
   #closing: Promise<unknown> | undefined;
 
@@ -245,7 +249,11 @@ export class Records {
       return keyId === undefined || machine.state.dataKeys.has(madeFor) ? undefined : madeFor;
     };
     const outdated = (): string[] => membersLacking(NEWER_FEATURE, Object.keys(node.status().addresses), transport);
-    const service = (this.#service = new StreamsService({ node, machine, clock, report, stamp, keyWanted, outdated }));
+    const measure = () => internalsOf(node).measureDisk?.() ?? null;
+    const guard = (this.#guard = new DiskGuard({ id: transport.id, clock, machine, measure }));
+    internalsOf(node).diskGuard = guard;
+    const service = new StreamsService({ node, machine, clock, report, stamp, keyWanted, outdated, guard });
+    this.#service = service;
     const over = new AbortController();
     this.#opened.push(service, { close: () => over.abort() });
     const isLeader = (): boolean => node.status().leader === transport.id;
@@ -255,6 +263,16 @@ export class Records {
     node.on('snapshot', () => service.snapshotStored());
     onNodeFailure(node, () => void this.close());
     return node;
+  }
+
+  /** Reports the keys, and guards the disks of the members. @param host - the replica that owns the node */
+  watchCapacity(host: { readonly node: Node; readonly peers?: Peers }): void {
+    const [capacity, { machine }] = [capacityOf(host), this.#upkeep!];
+    const remedy = 'raise maxKeys, or --max-keys, on all members, or delete a versioned stream';
+    const keys = { resource: 'stream-keys', unit: 'keys', limit: this.#limits.maxKeys, remedy } as const;
+    capacity.add(() => ({ ...keys, used: machine.state.keyCount }));
+    this.service.onApplied(() => capacity.checkSoon());
+    if (internalsOf(host.node).measureDisk !== undefined) this.#guard!.peers = host.peers;
   }
 
   /** Makes the streams, and starts their upkeep. Call it once the node is open. @param store - keeps the groups */

@@ -8,9 +8,10 @@ import { MAX_STREAMS, type StreamDefinition, type StreamInfo } from '../engine.j
 import { streamFull } from '../errors.js';
 import { hasRoomFor } from '../stream-count.js';
 import type { Round } from './catch-up.js';
+import type { DiskGuard } from './disk-guard.js';
 import type { StreamsMachine } from './machine.js';
 import { DamageError, type Mark, type Partition } from './partition.js';
-import { encodeStored, WATCH_MS } from './protocol.js';
+import { countOf, encodeStored, WATCH_MS } from './protocol.js';
 import type {
   AppendChange,
   Change,
@@ -38,12 +39,22 @@ export interface ServiceParts {
   readonly keyWanted: () => string | undefined;
   /** The connected members that cannot read format 2. */
   readonly outdated: () => readonly string[];
+  readonly guard?: DiskGuard;
 }
 
 type Query = Exclude<Request, { $stream: 'append' | 'erase' | 'delete' | 'rekey' | 'watch' }>;
 
 /** How long dropped files wait for a snapshot that is due anyway, in milliseconds. */
 export const RECLAIM_MS = 10_000;
+
+/** How long they wait at most while a snapshot would write more than it frees. */
+const MAX_RECLAIM_MS = 3_600_000;
+
+/** A snapshot of this size is worth taking for any file. */
+const SMALL_SNAPSHOT_BYTES = 256 * 1024;
+
+/** With `maxAgeMs`, a file takes records for this fraction of it, and at least for `RECLAIM_MS`. */
+const FILE_AGE = 1 / 8;
 
 /** What a member does for the engines of members and clients. */
 export class StreamsService {
@@ -61,14 +72,18 @@ export class StreamsService {
       for (const listener of this.#listeners) listener();
       this.#reclaimSoon();
     };
+    parts.machine.onLogGrown = () => {
+      if (parts.guard?.shouldCompact() === true) queueMicrotask(() => this.#snapshot());
+    };
   }
 
   /** @throws NotLeaderError, and what the calls of an engine throw */
   async answer(request: Request, signal: AbortSignal | undefined): Promise<unknown> {
-    const { node, machine } = this.#parts;
+    const { node, machine, guard } = this.#parts;
     const { id, leader } = node.status();
     if (leader !== id) throw new NotLeaderError(leader);
-    if (request.$stream === 'append') return this.#append(request);
+    if (request.$stream === 'append')
+      return guard?.peers === undefined ? this.#append(request) : guard.admit(request, () => this.#append(request));
     if (request.$stream === 'rekey') return this.#addKey(request.madeFor);
     if (request.$stream === 'erase' || request.$stream === 'delete') return this.#propose(request);
     if (request.$stream === 'watch') return this.#news(request, signal);
@@ -89,9 +104,30 @@ export class StreamsService {
     if (madeFor !== undefined) this.#ownKey ??= this.#addKey(madeFor).finally(() => (this.#ownKey = undefined));
     if (this.#ownKey !== undefined) await this.#ownKey;
     const { cipher } = this.#parts.machine.state.dataKeys;
-    if (cipher === undefined) return this.#propose(request);
-    const count = request.appends.reduce((sum, number, at) => (at % 3 === 2 ? sum + number : sum), 0);
-    return this.#propose({ ...request, $stream: 'appendEncrypted', nonces: cipher.reserve(count) }, 2);
+    const stamp = this.#stampFor(request);
+    if (cipher === undefined) return this.#propose(request, 1, stamp);
+    return this.#propose(
+      { ...request, $stream: 'appendEncrypted', nonces: cipher.reserve(countOf(request)) },
+      2,
+      stamp,
+    );
+  }
+
+  /**
+   * Ends old files of a stream with `maxAgeMs`, since retention deletes only whole files. It lowers `segmentBytes` for
+   * this command, which members of all versions obey alike.
+   */
+  #stampFor(request: AppendChange): Stamp {
+    const stamp = this.#parts.stamp();
+    const stream = this.#parts.machine.state.streams.get(request.name);
+    if (stream === undefined || stream.info.maxAgeMs === null) return stamp;
+    const { appends, records } = request;
+    const oldest = stamp.time - Math.max(stream.info.maxAgeMs * FILE_AGE, RECLAIM_MS);
+    const touched = new Set(appends.filter((_, at) => at % 3 === 0));
+    const sizes = Array.from(touched, (number) => stream.partitions[number]?.lastBytesIfOlder(oldest) ?? Infinity);
+    // The limit holds for the whole batch, which must not get a file for each record.
+    const least = countOf(request) > 4 * touched.size ? Math.ceil(records.length / touched.size / 4) : 1;
+    return { ...stamp, segmentBytes: Math.min(stamp.segmentBytes, Math.max(Math.min(...sizes), least)) };
   }
 
   async #addKey(madeFor: string): Promise<unknown> {
@@ -216,10 +252,15 @@ export class StreamsService {
     return null;
   }
 
-  async #propose(change: Change | Cut | NewerChange, format?: Format): Promise<unknown> {
-    const answer = await this.#parts.node.propose(encodeStored({ ...change, ...this.#parts.stamp() }, format));
+  async #propose(change: Change | Cut | NewerChange, format?: Format, stamp = this.#parts.stamp()): Promise<unknown> {
+    const answer = await this.#parts.node.propose(encodeStored({ ...change, ...stamp }, format));
     if (answer instanceof QuorateError) throw answer;
     return answer;
+  }
+
+  /** Calls a function whenever commands for the records were applied. */
+  onApplied(listener: () => void): void {
+    this.#listeners.add(listener);
   }
 
   /** Tells of the changes of a stream that this member applies. */
@@ -267,13 +308,22 @@ export class StreamsService {
     this.#reclaimSoon();
   }
 
-  #reclaimSoon(): void {
-    const { node, machine, clock, report } = this.#parts;
+  /** A snapshot writes all parts of an app, so it waits until it frees as much as it writes, unless space is low. */
+  #reclaimSoon(waitedMs = RECLAIM_MS): void {
+    const { machine, clock, guard } = this.#parts;
     if (machine.state.dropped.length === 0 && !machine.state.needsSnapshot) return;
     this.#cancelReclaim ??= clock.after(RECLAIM_MS, () => {
       this.#cancelReclaim = undefined;
-      node.snapshot().catch((error: unknown) => isQuorateError(error, 'closed') || report(error));
+      const { state, sizes } = machine;
+      const isWorthIt = sizes.snapshot + sizes.growth <= Math.max(state.droppedBytes, SMALL_SNAPSHOT_BYTES);
+      if (isWorthIt || state.needsSnapshot || waitedMs >= MAX_RECLAIM_MS || guard?.isLow() === true) this.#snapshot();
+      else this.#reclaimSoon(waitedMs + RECLAIM_MS);
     });
+  }
+
+  #snapshot(): void {
+    const { node, report } = this.#parts;
+    node.snapshot().catch((error: unknown) => isQuorateError(error, 'closed') || report(error));
   }
 
   close(): void {

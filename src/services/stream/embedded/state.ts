@@ -55,6 +55,9 @@ interface Part {
 /** Files of a stream with a small `maxBytes` are smaller than `segmentBytes`, down to this. */
 const SMALL_SEGMENT_BYTES = 64 * 1024;
 
+/** The least disk space that a file takes. */
+const BLOCK_BYTES = 4096;
+
 /** What all members know of the streams. Commands change it, and write to the files, which they never read. */
 export class StreamsState {
   /** Of the last command. */
@@ -63,6 +66,8 @@ export class StreamsState {
   readonly streams = new Map<string, StoredStream>();
   /** Files that the last snapshot may still need, and this state does not. */
   readonly dropped: string[] = [];
+  /** The disk space of the files that were dropped since a snapshot was begun. */
+  droppedBytes = 0;
   readonly erasures: Erasure[] = [];
   readonly dataKeys: DataKeys;
   /** Whether an `openMore` came after the last snapshot. Release 0.2.0 cannot replay it, but reads its snapshot. */
@@ -82,6 +87,11 @@ export class StreamsState {
       const nextKeys = (): Uint32Array | undefined => (info.versioned ? tables.pop() : undefined);
       this.#create(info, index, partitions, nextKeys, saved.head.encrypted?.plainEnds[at]);
     }
+  }
+
+  /** How many keys all versioned streams have. */
+  get keyCount(): number {
+    return this.#keys;
   }
 
   save(): SavedState {
@@ -163,15 +173,18 @@ export class StreamsState {
         return null;
       case 'delete':
         for (const { segments, keys } of stream.partitions) {
-          this.#drop(segments.map(({ name }) => name));
+          this.#drop(segments);
           this.#keys -= keys.size;
         }
         return this.streams.delete(command.name);
     }
   }
 
-  #drop(names: readonly string[]): void {
-    for (const name of names) this.dropped.push(name);
+  #drop(files: readonly RecordFile[]): void {
+    for (const { name, from, to } of files) {
+      this.dropped.push(name);
+      this.droppedBytes += Math.max(to - from, BLOCK_BYTES);
+    }
   }
 
   #open(definition: Command & { $stream: 'open' | 'openMore' }): Seam.StreamInfo {

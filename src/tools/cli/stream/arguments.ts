@@ -37,6 +37,7 @@ type Action =
   | { readonly type: 'list'; readonly stream: string | undefined }
   | { readonly type: 'groups'; readonly stream: string | undefined }
   | TailAction
+  | { readonly type: 'trim'; readonly stream: string; readonly before: From }
   | GroupAction;
 
 /** What `quorate stream` was asked for. */
@@ -47,7 +48,7 @@ export interface StreamCommand {
 }
 
 type Values = ReturnType<typeof parseOptions<typeof STREAM_OPTIONS>>['values'];
-type Verb = 'list' | 'tail' | 'groups' | 'seek' | 'pause' | 'resume' | 'dead';
+type Verb = 'list' | 'tail' | 'groups' | 'seek' | 'pause' | 'resume' | 'dead' | 'trim';
 
 const GRAMMAR: Grammar<Verb> = {
   command: 'stream',
@@ -59,6 +60,7 @@ const GRAMMAR: Grammar<Verb> = {
     pause: ['STREAM and GROUP', 2, 2],
     resume: ['STREAM and GROUP', 2, 2],
     dead: ['STREAM and GROUP', 2, 2],
+    trim: ['STREAM and PLACE', 2, 2],
   },
   takenBy: {
     ...{ last: ['tail'], from: ['tail'], follow: ['tail'], partition: ['tail'] },
@@ -91,6 +93,8 @@ function actionOf(type: Verb, [stream, group, place]: readonly string[], values:
         partition: partition === undefined ? undefined : countOf('--partition', partition, MAX_PARTITIONS - 1),
       };
     }
+    case 'trim':
+      return { type, stream: stream!, before: parseFrom('PLACE', group!) };
     case 'seek':
       return { type, ...names, to: parseFrom('PLACE', place!) };
     case 'dead':

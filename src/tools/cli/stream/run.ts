@@ -2,6 +2,8 @@ import { isTemporary } from '../../../base/core/error-meaning.js';
 import { systemClock } from '../../../base/core/system.js';
 import { retryTemporary, withLimit } from '../../../base/waiting/index.js';
 import { BACK_OFF } from '../../../services/engine-client/link.js';
+import { countBetween } from '../../../services/stream/count.js';
+import type { From } from '../../../services/stream/log.js';
 import { countStreams, knownGroup, knownStream } from '../../../services/stream/operate.js';
 import type { Streams } from '../../../services/stream/streams.js';
 import { withEngine } from '../engines.js';
@@ -25,6 +27,7 @@ export async function runStreamCommand(command: StreamCommand | null, shell: She
   const tell = teller(json, shell);
   await withEngine(at, STREAM_ENGINES, (streams) => {
     if (action.type === 'list' || action.type === 'groups') return overview(streams, action.type, action.stream, tell);
+    if (action.type === 'trim') return trim(streams, action.stream, action.before, tell);
     return action.type === 'tail' ? print(streams, action, tell, shell) : act(streams, action, tell, shell);
   });
   return 0;
@@ -59,6 +62,17 @@ async function print(streams: Streams, action: TailAction, tell: Tell, { closed 
   } catch (error) {
     if (signal?.aborted !== true) throw error;
   }
+}
+
+async function trim(streams: Streams, name: string, before: From, tell: Tell): Promise<void> {
+  const stream = await knownStream(streams, name);
+  const old = await stream.status();
+  await stream.trim(before);
+  const { bounds } = await stream.status();
+  const counts = old.bounds.map(({ start }, at) => countBetween(streams.engine, old, at, start, bounds[at]!.start));
+  const removed = counts.reduce((sum, count) => sum + count, 0);
+  const text = `removed ${removed} ${removed === 1 ? 'record' : 'records'} from ${name}\n`;
+  tell([{ ok: true, stream: name, removed }], text);
 }
 
 async function act(streams: Streams, action: GroupAction, tell: Tell, { error }: Shell): Promise<void> {

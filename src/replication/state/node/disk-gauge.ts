@@ -1,0 +1,32 @@
+import { statfsSync } from 'node:fs';
+import { seePage } from '../../log/log-errors.js';
+import { internalsOf, type DiskUsage } from '../../log/node-internals.js';
+import { capacityOf, NEARLY_FULL } from '../capacity.js';
+
+/** With this much free space, a disk is not nearly full by its percentage alone. */
+const AMPLE_BYTES = 5 * 1024 ** 3;
+
+/** Adds the volume of a member's directory to its capacity account. */
+export function addDiskGauge(replica: { readonly node: object }, directory: string): void {
+  const internals = internalsOf(replica.node);
+  const remedy = `enlarge the volume or free space on it, for example with quorate stream trim ${seePage('full-disk')}`;
+  internals.measureDisk = () => measure(directory);
+  capacityOf(replica).add(() => {
+    const disk = measure(directory);
+    if (disk === null) return null;
+    const reserve = internals.diskGuard?.reserveOf(disk) ?? 0;
+    const wanted = Math.max(Math.min((1 - NEARLY_FULL) * disk.limit, AMPLE_BYTES), 2 * reserve);
+    return { resource: 'disk', ...disk, isNearlyFull: disk.limit - disk.used < wanted, remedy };
+  });
+}
+
+/** As in `df`, blocks that are reserved for root count as neither used nor free. */
+function measure(directory: string): DiskUsage | null {
+  try {
+    const { bsize, blocks, bfree, bavail } = statfsSync(directory);
+    const used = (blocks - bfree) * bsize;
+    return blocks > 0 ? { used, limit: used + bavail * bsize } : null;
+  } catch {
+    return null; // some file systems have no figures, and the journal reports a broken one
+  }
+}

@@ -1,0 +1,132 @@
+import type { Clock } from '../../../base/core/clock.js';
+import { isQuorateError } from '../../../base/core/errors.js';
+import type { NodeId } from '../../../base/core/node-id.js';
+import { seePage } from '../../../replication/log/log-errors.js';
+import type { DiskUsage } from '../../../replication/log/node-internals.js';
+import { parseCapacity } from '../../../replication/state/capacity.js';
+import type { Peers } from '../../../replication/state/peers.js';
+import { streamFull } from '../errors.js';
+import type { StreamsMachine } from './machine.js';
+import { countOf, type AppendChange } from './protocol.js';
+
+/** The margin for the writes of other parts is a tenth of the disk, up to this. */
+const MAX_MARGIN_BYTES = 256 * 1024 ** 2;
+
+/** Upper bounds for what a record's frame and a command's log entry add to the data. */
+const [FRAME_BYTES, ENTRY_BYTES] = [100, 300];
+
+/** Measurements are renewed in the background after the first time, and are not trusted after the second. */
+const [RENEW_MS, STALE_MS] = [500, 2000];
+
+/** How long the leader waits for a member's measurement. */
+const ASK_MS = 250;
+
+/** A member checks its own disk each time its log has grown by this much. */
+const CHECK_BYTES = 64 * 1024;
+
+interface GuardParts {
+  readonly id: NodeId;
+  readonly clock: Clock;
+  readonly machine: Pick<StreamsMachine<unknown>, 'sizes'>;
+  readonly measure: () => DiskUsage | null;
+}
+
+/**
+ * Keeps enough free space on each member for the snapshot that must precede the deletion of any file. The leader
+ * refuses an append before it enters the log, so members of all versions apply the same commands.
+ */
+export class DiskGuard {
+  /** Set once the member is open, if it has a disk. */
+  peers: Pick<Peers, 'others' | 'reachable' | 'ask'> | undefined;
+  readonly #parts: GuardParts;
+  /** By member: the value of `#admitted` at which its disk reaches the reserve. */
+  #ceilings = new Map<NodeId, number>();
+  /** The disk space of all appends that were admitted, and of those that have ended. */
+  #admitted = 0;
+  #ended = 0;
+  #measuredAt = -Infinity;
+  #measuring: Promise<void> | undefined;
+  /** Appends share this wait, so that they keep their order. */
+  #waiting: Promise<void> | undefined;
+  #checkedAtBytes = 0;
+
+  constructor(parts: GuardParts) {
+    this.#parts = parts;
+  }
+
+  /** How many bytes appends must leave free. */
+  reserveOf(disk: DiskUsage): number {
+    const { snapshot, growth } = this.#parts.machine.sizes;
+    return 2 * snapshot + growth + marginOf(disk);
+  }
+
+  /** Whether this member's disk is close to its reserve, so that it frees what it can without delay. */
+  isLow(disk = this.#parts.measure()): boolean {
+    return disk !== null && this.#spareOf(disk) < marginOf(disk);
+  }
+
+  /** Whether space is low, and a snapshot would fit and would free a useful amount of the log. */
+  shouldCompact(): boolean {
+    const { snapshot, log } = this.#parts.machine.sizes;
+    if (Math.abs(log - this.#checkedAtBytes) < CHECK_BYTES) return false;
+    this.#checkedAtBytes = log;
+    const disk = this.#parts.measure();
+    if (disk === null || !this.isLow(disk)) return false;
+    return log > (snapshot + marginOf(disk)) / 4 && disk.limit - disk.used > snapshot;
+  }
+
+  /** Runs an append if all reachable members have space for it. @throws QuorateError with code `stream-full` */
+  async admit(request: AppendChange, append: () => Promise<unknown>): Promise<unknown> {
+    // A record is written twice: to the log, and to its file.
+    const bytes = 2 * request.records.length + FRAME_BYTES * countOf(request) + ENTRY_BYTES;
+    const age = this.#parts.clock.now() - this.#measuredAt;
+    if (age > STALE_MS || this.#lacking(bytes) !== undefined) this.#waiting = this.#measure();
+    else if (age > RENEW_MS) void this.#measure();
+    if (this.#waiting !== undefined) await this.#waiting;
+    this.#waiting = undefined;
+    const member = this.#lacking(bytes);
+    if (member !== undefined) {
+      const remedy = `enlarge it, or remove records with quorate stream trim ${seePage('full-disk')}`;
+      throw streamFull(request, `the disk of the member ${member} is nearly full; ${remedy}`);
+    }
+    this.#admitted += bytes;
+    return append().finally(() => (this.#ended += bytes));
+  }
+
+  #lacking(bytes: number): NodeId | undefined {
+    for (const [member, ceiling] of this.#ceilings) if (this.#admitted + bytes > ceiling) return member;
+    return undefined;
+  }
+
+  #spareOf(disk: DiskUsage): number {
+    return disk.limit - disk.used - this.reserveOf(disk);
+  }
+
+  #measure(): Promise<void> {
+    return (this.#measuring ??= this.#measureAll().finally(() => (this.#measuring = undefined)));
+  }
+
+  /** A member that is down stops no append. One that is connected but slow keeps its last measurement. */
+  async #measureAll(): Promise<void> {
+    const { id, clock, measure } = this.#parts;
+    const [peers, ended] = [this.peers!, this.#ended];
+    const ceilingOf = async (member: NodeId): Promise<[NodeId, number]> => {
+      const disk = member === id ? measure() : await this.#ask(member);
+      return [member, disk ? ended + this.#spareOf(disk) : (this.#ceilings.get(member) ?? Infinity)];
+    };
+    this.#ceilings = new Map(await Promise.all([id, ...peers.reachable(peers.others)].map(ceilingOf)));
+    this.#measuredAt = clock.now();
+  }
+
+  async #ask(member: NodeId): Promise<DiskUsage | undefined> {
+    const answer = await this.peers!.ask(member, { $cluster: 'capacity' }, { timeoutMs: ASK_MS }).catch(
+      // Release 0.3.0 refuses the request, so a member that was rolled back loses its last measurement.
+      (error: unknown) => isQuorateError(error, 'timeout') || this.#ceilings.delete(member),
+    );
+    return parseCapacity(answer).find(({ resource }) => resource === 'disk');
+  }
+}
+
+function marginOf({ limit }: DiskUsage): number {
+  return Math.min(limit / 10, MAX_MARGIN_BYTES);
+}

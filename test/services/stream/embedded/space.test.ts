@@ -1,0 +1,57 @@
+import { expect, it, vi } from 'vitest';
+import { VirtualClock } from '../../../../src/entries/testing.js';
+import { DiskGuard } from '../../../../src/services/stream/embedded/disk-guard.js';
+import { RECLAIM_MS } from '../../../../src/services/stream/embedded/service.js';
+import { bareMember } from './bare-member.js';
+
+const MB = 1e6;
+
+/** Disks of 100 MB with a reserve of 20 MB, and appends that take 2 MB. */
+function guarded(usedMb: Record<string, number>) {
+  const diskOf = (member: string) => ({ member, used: usedMb[member]! * MB, limit: 100 * MB });
+  const machine = { sizes: { snapshot: 5 * MB, log: 0, growth: 0 } };
+  const guard = new DiskGuard({ id: 'a', clock: new VirtualClock(), machine, measure: () => diskOf('a') });
+  guard.peers = {
+    others: ['b', 'c'],
+    reachable: (members) => members.filter((member) => member in usedMb),
+    ask: async (member) => [{ ...diskOf(member), resource: 'disk', unit: 'bytes', remedy: '' }],
+  };
+  const request = { $stream: 'append', name: 's', id: 'i', appends: [0, -1, 1], records: new Uint8Array(MB) } as const;
+  const propose = vi.fn(async () => {});
+  return { propose, append: () => guard.admit(request, propose) };
+}
+
+it.each(['a', 'c'])('refuses appends until the disk of %s has space again', async (member) => {
+  const used = { a: 0, b: 0, c: 0, [member]: 79 };
+  const { append, propose } = guarded(used);
+  await expect(append()).rejects.toThrow(`the disk of the member ${member} is nearly full`);
+  used[member] = 77;
+  await append();
+  expect(propose).toHaveBeenCalledOnce();
+});
+
+it('counts appends that have not reached the disks yet', async () => {
+  const { append, propose } = guarded({ a: 0, b: 73 });
+  await Promise.allSettled(Array.from({ length: 9 }, append));
+  expect(propose).toHaveBeenCalledTimes(3);
+});
+
+it('begins a new file after an eighth of maxAgeMs', async () => {
+  const { append, stamp, machine } = await bareMember({ maxAgeMs: 800_000 });
+  for (; stamp.time < 360_000; stamp.time += 40_000) await append(1);
+  expect(machine.state.segments().size).toBe(3);
+});
+
+it.each([
+  [200_000, 3_600_000],
+  [400_000, RECLAIM_MS],
+])('with a snapshot of 300 kB, frees %i dropped bytes after %i ms', async (bytes, delayMs) => {
+  const { append, engine, info, machine, clock, node } = await bareMember();
+  machine.sizes.snapshot = 300_000;
+  await append(1, 'k', '1'.repeat(bytes));
+  await engine.trim(info, 1, 1);
+  await clock.run(delayMs - 1);
+  expect(node.snapshot).not.toHaveBeenCalled();
+  await clock.run(1);
+  expect(node.snapshot).toHaveBeenCalledOnce();
+});
