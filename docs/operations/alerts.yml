@@ -142,7 +142,7 @@ groups:
   - name: quorate-jobs
     rules:
       - alert: QuorateJobsDead
-        expr: max by (job, queue) (quorate_jobs{state="dead"}) > 0
+        expr: (max by (job, queue) (quorate_jobs_failed) or max by (job, queue) (quorate_jobs{state="dead"})) > 0
         for: 5m
         labels:
           severity: warning

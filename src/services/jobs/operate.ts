@@ -1,12 +1,12 @@
 import { QuorateError } from '../../base/core/errors.js';
 import type { CallOptions } from '../../io/requests/call-options.js';
 import { notListed } from '../engine-client/operate.js';
-import { MAX_BATCH, type JobPage, type JobState } from './engine.js';
+import { CANCELLED_OUTCOME, MAX_BATCH, type JobPage, type JobState } from './engine.js';
 import type { WaitReason } from './health.js';
 import type { Jobs } from './jobs.js';
 import type { Queue } from './queue.js';
 import type { ScheduleInfo } from './schedules/record.js';
-import type { JobInfo } from './values.js';
+import { outcomeOf, type JobInfo } from './values.js';
 
 /** The states, in the order in which operators see them. */
 export const LISTED_STATES: readonly JobState[] = ['dead', 'running', 'waiting', 'done'];
@@ -117,14 +117,20 @@ export function missingJob(queue: Queue, id: string): QuorateError {
   );
 }
 
-/** Retries the jobs that are dead now, in the order in which they died. Says how many. */
+/** Retries the jobs that are dead now, except cancelled ones, in the order in which they died. Returns their number. */
 export async function retryDead(queue: Queue, options?: CallOptions): Promise<number> {
   const ids: string[] = [];
   let after: string | null = null;
   do {
-    const page: JobPage<{ readonly id: string }> = await queue.list('dead', { ...options, after, limit: MAX_BATCH });
-    ids.push(...page.jobs.map(({ id }) => id));
+    const page: JobPage<JobInfo> = await queue.list('dead', { ...options, after, limit: MAX_BATCH });
+    ids.push(...page.jobs.filter((job) => !wasCancelled(job)).map(({ id }) => id));
     after = page.next;
   } while (after !== null);
   return queue.retry(ids.reverse(), options);
+}
+
+/** A handler may also fail with the code `cancelled`, so the message counts too. */
+function wasCancelled({ error }: JobInfo): boolean {
+  const { code, message } = outcomeOf({ outcome: CANCELLED_OUTCOME }).error!;
+  return error?.message === message && error.code === code;
 }

@@ -1,5 +1,5 @@
 import { InvalidOptionError } from '../../base/core/errors.js';
-import { BEGIN } from './records.js';
+import { BEGIN, isFailure } from './records.js';
 import type { TransactionHistory, TransactionState } from './store/store.js';
 
 /**
@@ -27,7 +27,7 @@ export async function decisionOf(store: DecisionStore, transaction: string, bran
   const recordOf = (name: string): string | undefined =>
     Array.isArray(steps) ? (steps as TransactionHistory['steps']).find((step) => step.name === name)?.value : undefined;
   const outcome = recordOf(branch);
-  if (outcome !== undefined) return outcome.startsWith('{"error":') ? 'abort' : 'commit';
+  if (outcome !== undefined) return isFailure(outcome) ? 'abort' : 'commit';
   return found.state === 'committing' && recordOf(BEGIN + branch) !== undefined ? 'open' : 'commit'; // it may still fail
 }
 

@@ -36,3 +36,8 @@ export function parseStoredName(stored: string): { readonly name: string; readon
 export function finishedMark(operation: 'confirm' | 'cancel', step: string): string {
   return `${MARK}${operation} ${step}`;
 }
+
+/** Whether a record is the outcome of a step that failed. */
+export function isFailure(value: string): boolean {
+  return value.startsWith('{"error":');
+}

@@ -207,6 +207,8 @@ tests:
     input_series:
       - { series: 'quorate_jobs{job="shop", instance="a", queue="mail", state="dead"}', values: '0x9 2x50' }
       - { series: 'quorate_jobs{job="shop", instance="b", queue="mail", state="dead"}', values: '0x9 2x50' }
+      - { series: 'quorate_jobs{job="shop", instance="b", queue="reminders", state="dead"}', values: '0x9 2x50' }
+      - { series: 'quorate_jobs_failed{job="shop", instance="b", queue="reminders"}', values: '0x60' }
       - { series: 'quorate_jobs{job="shop", instance="a", queue="images", state="waiting"}', values: '9x60' }
       - { series: 'quorate_jobs_oldest_seconds{job="shop", instance="a", queue="mail"}', values: '0+60x60' }
       - { series: 'quorate_jobs_paused{job="shop", instance="a", queue="mail"}', values: '0x60' }

@@ -1,23 +1,170 @@
+/*
+ * A compacted saga stays in `rows` and `ended`, and `sagaBytes` counts it like any other. So a leader of version 0.3
+ * still finds its id and deletes it on time. That leader does not update the other collections here, so they may
+ * have stale entries, and may lack some.
+ */
 import { QuorateError } from '../../../base/core/errors.js';
+import type { Usage } from '../../../replication/state/capacity.js';
 import { counter } from '../../../replication/state/collections/counter.js';
-import { defineState, type AnyState } from '../../../replication/state/define.js';
-import { transactionState } from '../../transaction/store/state.js';
-import type { NewTransaction } from '../../transaction/store/store.js';
+import { orderedMap } from '../../../replication/state/collections/ordered-map.js';
+import { defineState, type AnyState, type CommandState, type QueryState } from '../../../replication/state/define.js';
+import { fitsReserve } from '../../engine-client/reserve.js';
+import { checksumOf } from '../../transaction/checksum.js';
+import { EVENT, isFailure, parseStoredName, RUN } from '../../transaction/records.js';
+import { countBytes, placeOf, ROW_BYTES, stepBytes, stepsOf, transactionState } from '../../transaction/store/state.js';
+import { hasEnded, type NewTransaction, type TransactionChange } from '../../transaction/store/store.js';
 
-/** The state of sagas. It refuses new ones once it holds `maxBytes`; those that have begun can always finish. */
+const quotaCollections = {
+  sagaBytes: /* @__PURE__ */ counter(),
+  bytesByName: /* @__PURE__ */ orderedMap<string, number>(),
+  /** The bytes that each compaction would free, by its stage and the saga's key in `ended`. */
+  compactable: /* @__PURE__ */ orderedMap<[stage: number, place: string], number>(),
+  /** The sum of `compactable`. */
+  compactableBytes: /* @__PURE__ */ counter(),
+  /** The sagas that ended before this time have been added to `compactable`. */
+  indexedUntil: /* @__PURE__ */ counter(),
+};
+
+type Collections = typeof transactionState.collections & typeof quotaCollections;
+type Sagas = CommandState<Collections>;
+
+/** Inputs go last, because a coordinator of version 0.3 needs them to recognize a repeated call. */
+const [STEPS, INPUT] = [0, 1];
+
+/** A checksum would save nothing on an input up to this length. */
+const SHORT_INPUT = 48;
+
+/** What a finished saga counts in place of `ROW_BYTES`. It is less than its heap, so that a week of ids fits. */
+const ENDED_ROW_BYTES = 160;
+
+/** How many index entries one command adds or drops while it catches up. */
+const BATCH_SIZE = 250;
+
+const REMEDY = 'lower keepMs of the option coordinator, use smaller inputs and results, or raise maxBytes';
+
+/**
+ * The state of sagas. At `maxBytes` it compacts finished sagas, and refuses new ones if that is not enough. Those that
+ * have begun can always finish.
+ */
 export function sagasState(maxBytes: number): AnyState {
   const { collections, commands, queries } = transactionState;
-  return defineState(
-    { ...collections, sagaBytes: counter() },
+  const definition = defineState(
+    { ...collections, ...quotaCollections },
     {
       ...commands,
       create(state, transaction: NewTransaction): boolean {
-        if (state.sagaBytes.value < maxBytes || state.rows.has(transaction.id))
-          return commands.create(state, transaction);
-        const remedy = 'lower keepMs of the option coordinator, use smaller inputs, or raise maxBytes';
-        throw new QuorateError('store-full', `open and finished sagas fill their ${maxBytes} bytes; ${remedy}`);
+        if (!state.rows.has(transaction.id)) requireRoom(state, transaction, maxBytes);
+        return commands.create(state, transaction);
+      },
+      update(state, id: string, token: number, change: TransactionChange): boolean {
+        if (!commands.update(state, id, token, change)) return false;
+        if (change.state === undefined || !hasEnded(change.state)) return true;
+        index(state, placeOf(state.context.time, id), id);
+        catchUp(state);
+        return true;
+      },
+      clean(state, olderThanMs: number, limit: number): number {
+        const count = commands.clean(state, olderThanMs, limit);
+        unindexDeleted(state, count + BATCH_SIZE);
+        return count;
       },
     },
-    queries,
+    {
+      ...queries,
+      usage(state): Usage {
+        const used = Math.max(heldBytes(state) - state.compactableBytes.value, 0);
+        return { resource: 'sagas', used, limit: maxBytes, remedy: REMEDY };
+      },
+    },
   );
+  return { ...definition, narrowQueries: new Map([['usage', ['sagaBytes', 'ended', 'compactableBytes']]]) };
+}
+
+function heldBytes({ sagaBytes, ended }: QueryState<Collections>): number {
+  return sagaBytes.value - ended.size * (ROW_BYTES - ENDED_ROW_BYTES);
+}
+
+/** Compacts the oldest finished sagas until there is space. @throws QuorateError with code `store-full` */
+function requireRoom(state: Sagas, { name, input }: NewTransaction, maxBytes: number): void {
+  if (heldBytes(state) < maxBytes) return;
+  catchUp(state);
+  const bytes = ROW_BYTES + input.length;
+  // Far beyond the limit, the work is spread over several commands.
+  const target = Math.max(maxBytes, heldBytes(state) - BATCH_SIZE * bytes);
+  for (const key of state.compactable.keys()) {
+    const id = state.ended.get(key[1]);
+    if (id !== undefined) (key[0] === STEPS ? dropSteps : dropInput)(state, id);
+    unindex(state, key);
+    if (heldBytes(state) < target) return;
+  }
+  const own = state.bytesByName.get(parseStoredName(name).name) ?? 0;
+  if (fitsReserve(maxBytes, heldBytes(state) + bytes, own + bytes)) return;
+  throw new QuorateError('store-full', `open and finished sagas fill their ${maxBytes} bytes; ${REMEDY}`);
+}
+
+/** Indexes the sagas that ended under a leader of version 0.3. */
+function catchUp(state: Sagas): void {
+  const { ended, rows, indexedUntil, context } = state;
+  let until = context.time;
+  let left = BATCH_SIZE;
+  if (until <= indexedUntil.value) return;
+  for (const [place, id] of ended.entries({ from: placeOf(indexedUntil.value, ''), to: placeOf(until, '') })) {
+    if (left-- <= 0 && rows.get(id)!.at > indexedUntil.value) {
+      until = rows.get(id)!.at;
+      break;
+    }
+    if (!state.compactable.has([STEPS, place])) index(state, place, id);
+  }
+  indexedUntil.add(Math.floor(until) - indexedUntil.value);
+}
+
+function index(state: Sagas, place: string, id: string): void {
+  const add = (stage: number, bytes: number): void => {
+    if (bytes === 0 || state.compactable.has([stage, place])) return;
+    state.compactable.set([stage, place], bytes);
+    state.compactableBytes.add(bytes);
+  };
+  const { input } = state.rows.get(id)!;
+  add(STEPS, bytesOf(droppableSteps(state, id)));
+  if (input.length > SHORT_INPUT) add(INPUT, input.length);
+}
+
+function unindex({ compactable, compactableBytes }: Sagas, key: readonly [number, string]): void {
+  compactableBytes.add(-compactable.get([...key])!);
+  compactable.delete([...key]);
+}
+
+function unindexDeleted(state: Sagas, limit: number): void {
+  for (const stage of [STEPS, INPUT]) {
+    let left = limit;
+    for (const key of state.compactable.keys({ prefix: [stage] })) {
+      if (left-- === 0 || state.ended.has(key[1])) break;
+      unindex(state, key);
+    }
+  }
+}
+
+/** `send` needs the events to recognize a redelivery, and `decisionOf` the failed branches of a committed saga. */
+function droppableSteps({ rows, steps }: Sagas, id: string): (readonly [key: string, value: string])[] {
+  const isCommitted = rows.get(id)!.state === 'committed';
+  return [...steps.entries(stepsOf(id))].filter(([key, value]) => {
+    const name = key.slice(id.length + 1);
+    return !(name.startsWith(EVENT) || name === RUN || (isCommitted && isFailure(value)));
+  });
+}
+
+function bytesOf(steps: ReturnType<typeof droppableSteps>): number {
+  return steps.reduce((sum, [key, value]) => sum + stepBytes(key, value), 0);
+}
+
+function dropSteps(state: Sagas, id: string): void {
+  const steps = droppableSteps(state, id);
+  for (const [key] of steps) state.steps.delete(key);
+  countBytes(state, state.rows.get(id)!.name, -bytesOf(steps));
+}
+
+function dropInput(state: Sagas, id: string): void {
+  const row = state.rows.get(id)!;
+  state.rows.set(id, { ...row, input: '', inputChecksum: checksumOf(row.input) });
+  countBytes(state, row.name, -row.input.length);
 }

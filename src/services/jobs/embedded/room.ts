@@ -1,9 +1,11 @@
 import { QuorateError } from '../../../base/core/errors.js';
 import type { Usage } from '../../../replication/state/capacity.js';
+import { fitsReserve } from '../../engine-client/reserve.js';
 import { MAX_CALL_BYTES, type Claim, type Settlement } from '../engine.js';
 import type { Outcome } from '../values.js';
-import { firstRow, named, within, type Readable, type Row, type Tally } from './rows.js';
-import { ENTRY_BYTES, type Write } from './write.js';
+import { evictableBytes, oldestCancelled } from './history.js';
+import { firstRow, named, rowAt, within, type Readable, type Row, type Tally } from './rows.js';
+import { ENTRY_BYTES, jobBytes, type Write } from './write.js';
 
 /** A result of this length is kept however full the state is. */
 const SMALL_OUTCOME = 1024;
@@ -13,13 +15,18 @@ const QUEUES_PER_REMOVAL = 16;
 
 const REMEDY = 'add workers, retry or remove dead jobs, lower keep.done, or raise maxBytes and the heap of the members';
 
-/** How much of the quota is in use. */
+/** The size of a queue is estimated from this many jobs. */
+const SAMPLE_SIZE = 32;
+
+/** How much of the quota holds jobs that cannot be evicted. */
 export function usageOf(state: Readable, maxBytes: number): Usage {
-  return { resource: 'jobs', used: state.bytes.value, limit: maxBytes, remedy: REMEDY };
+  let used = state.bytes.value;
+  for (const [queue, tally] of state.queues) used -= evictableBytes(state, queue, tally);
+  return { resource: 'jobs', used: Math.max(used, 0), limit: maxBytes, remedy: REMEDY };
 }
 
 /**
- * Removes done jobs until the state is within `maxBytes`, or no larger than before the command. So the work
+ * Evicts done and cancelled jobs until the state is within `maxBytes`, or no larger than before the command. So the work
  * stays in proportion to the command, even if results have filled the state far beyond the limit.
  *
  * @throws QuorateError with code `queue-full` if that is not possible. The removals are undone with the command.
@@ -28,17 +35,36 @@ export function requireRoom(write: Write, maxBytes: number): void {
   const { growth, state } = write;
   const held = state.bytes.value + state.buckets.size * ENTRY_BYTES;
   const fits = (): boolean => write.growth <= 0 || held + write.growth <= maxBytes;
-  if (!fits()) removeDone(write, fits);
   if (fits()) return;
+  const own = (): number => Math.max(growth, ...Array.from(write.addedTo, (queue) => estimateBytes(write, queue)));
+  // Otherwise a large queue would take over the reserve, by evicting the jobs that small ones finish there.
+  const mark = maxBytes + maxBytes / 32;
+  const isConfined = held > mark && usageOf(state, maxBytes).used > mark && !fitsReserve(maxBytes, 0, own());
+  evict(
+    write,
+    [...state.queues].filter(([queue]) => !isConfined || write.addedTo.has(queue)),
+    fits,
+  );
+  if (fits() || fitsReserve(maxBytes, held + write.growth, own())) return;
   const found = `all queues hold ${held} bytes, and ${growth} more exceed the limit of ${maxBytes}`;
   throw new QuorateError('queue-full', `${found}; ${REMEDY}`);
 }
 
-/** Evicts done jobs of all queues, oldest first, until that is enough or none may be evicted. */
-function removeDone(write: Write, isEnough: () => boolean): void {
-  const { queues } = write.state;
-  const heads = [...queues].flatMap(([queue, tally]) => oldestEvictable(write, queue, tally));
-  let least = Math.floor(queues.size / QUEUES_PER_REMOVAL);
+function estimateBytes(write: Write, queue: string): number {
+  const { state } = write;
+  const { waiting, running, done, dead } = write.tally(queue);
+  let [bytes, count] = [0, 0];
+  for (const number of state.numbers.values(within(queue))) {
+    bytes += jobBytes(state, rowAt(state, number));
+    if (++count === SAMPLE_SIZE) break;
+  }
+  return (bytes / count) * (waiting + running + done + dead);
+}
+
+/** Evicts jobs of these queues, oldest first, until that is enough or none may be evicted. */
+function evict(write: Write, queues: readonly (readonly [string, Readonly<Tally>])[], isEnough: () => boolean): void {
+  const heads = queues.flatMap(([queue, tally]) => oldestEvictable(write, queue, { ...tally }));
+  let least = Math.floor(queues.length / QUEUES_PER_REMOVAL);
   while (heads.length > 0 && (least-- > 0 || !isEnough())) {
     const oldest = heads.reduce((a, b) => (a.order < b.order ? a : b));
     write.remove(oldest);
@@ -46,11 +72,16 @@ function removeDone(write: Write, isEnough: () => boolean): void {
   }
 }
 
-function oldestEvictable({ state, now }: Write, queue: string, { done, keepDone }: Readonly<Tally>): [Row] | [] {
-  if (done === 0) return [];
-  const row = firstRow(state, state.finished, within(named(queue, 'done')))!;
-  const isKept = keepDone !== undefined && done <= keepDone.maxCount && now - row.at! < keepDone.maxAgeMs;
-  return isKept ? [] : [row];
+/** An explicit `keep.done` also protects cancelled jobs, since their ids drop duplicates too. */
+function oldestEvictable({ state, now }: Write, queue: string, tally: Tally): Row[] {
+  const { done, dead, keepDone } = tally;
+  const unlessKept = (row: Row | undefined, count: number): Row[] =>
+    row === undefined || (keepDone !== undefined && count <= keepDone.maxCount && now - row.at! < keepDone.maxAgeMs)
+      ? []
+      : [row];
+  const oldestDone = done === 0 ? undefined : firstRow(state, state.finished, within(named(queue, 'done')));
+  const rows = [...unlessKept(oldestDone, done), ...unlessKept(oldestCancelled(state, queue, tally), dead)];
+  return rows.sort((a, b) => a.order - b.order).slice(0, 1);
 }
 
 /** Whether a claim must store its retention. A queue without jobs stores nothing. */

@@ -69,6 +69,19 @@ export interface Tally extends Record<JobState, number>, Partial<Record<Topic, n
   windowMs?: number | undefined;
   /** The retention of the last claim. */
   keepDone?: Claim['keepDone'];
+  history?: History;
+  /** No dead job up to this place in `finished` is a cancelled one. */
+  failedUntil?: string;
+}
+
+/** The size of a queue's done and cancelled jobs. */
+export interface History {
+  /** Only jobs with a higher order are counted in the bytes. */
+  readonly since: number;
+  /** The number of all finished jobs at the last update. */
+  jobs: number;
+  doneBytes: number;
+  cancelledBytes: number;
 }
 
 const UNUSED: Readonly<Tally> = {

@@ -35,8 +35,9 @@ import { Write } from './write.js';
 export interface JobsLimits {
   /**
    * The limit on the total size of all jobs, including finished ones, in bytes; at most 2 GiB. A job counts as the
-   * length of its strings plus about 300 bytes. At the limit, the oldest done jobs are evicted, except those that
-   * an explicit `keep.done` covers. If none is left, `add` rejects with `queue-full`, but workers keep running.
+   * length of its strings plus about 300 bytes. At the limit, the oldest done and cancelled jobs are evicted, except
+   * those that an explicit `keep.done` covers. If none is left, `add` rejects with `queue-full`, but workers keep
+   * running. Queues that hold less than a sixteenth of the limit share a reserve of another eighth.
    *
    * The leader's limit applies, so give all members the same value. Allow a heap of four times this size: a member
    * has a second copy of the data while it receives a snapshot.
@@ -118,7 +119,7 @@ export function jobsState({ maxBytes = MAX_BYTES, ledForMs = () => Infinity }: S
   );
   const narrowQueries = new Map([
     ['news', ['queues', 'forgotten']],
-    ['usage', ['bytes']],
+    ['usage', ['bytes', 'queues', 'finished', 'outcome', 'rows']],
   ]);
   return { ...definition, narrowQueries } as typeof definition;
 }

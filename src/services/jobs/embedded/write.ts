@@ -2,6 +2,7 @@ import { RESTORED_FROM } from '../../../replication/log/restored-index.js';
 import { dueAtOf, markIn, MARKS } from '../engine-parts.js';
 import { CANCELLED_OUTCOME, MAX_BATCH, queueFull } from '../engine.js';
 import type { CancelMode, ChildOutcome, NewJob, Settlement } from '../engine.js';
+import { historyOf, isCancelled, oldestCancelled } from './history.js';
 import {
   digits,
   firstRow,
@@ -13,6 +14,7 @@ import {
   tallyOf,
   TEXTS,
   within,
+  type Readable,
   type Row,
   type Tally,
   type Topic,
@@ -28,6 +30,8 @@ export class Write {
   readonly now: number;
   /** How many bytes it has added; below 0 if it has freed some. */
   growth = 0;
+  /** The queues in which it has added or replaced jobs. */
+  readonly addedTo = new Set<string>();
   readonly #tallies = new Map<string, Tally>();
   /** The value of the counter `sequence`, which is stored once, at the end. */
   #sequence: number;
@@ -41,7 +45,9 @@ export class Write {
   /** The tally of a queue, to be changed in place. */
   tally(queue: string): Tally {
     let tally = this.#tallies.get(queue);
-    if (tally === undefined) this.#tallies.set(queue, (tally = { ...tallyOf(this.state, queue) }));
+    if (tally !== undefined) return tally;
+    this.#tallies.set(queue, (tally = { ...tallyOf(this.state, queue) }));
+    tally.history = { since: this.#sequence, jobs: 0, doneBytes: 0, cancelledBytes: 0, ...historyOf(tally) };
     return tally;
   }
 
@@ -56,6 +62,8 @@ export class Write {
     for (const [queue, tally] of this.#tallies) {
       if (tally.delayed > 0) this.#forgetDelays(queue, tally);
       const { waiting, running, done, dead, delayed, schedules, isPaused } = tally;
+      tally.history!.jobs = done + dead;
+      oldestCancelled(this.state, queue, tally); // a refused add could not store how far it has searched
       // Workers may be waiting for room under the queue's `concurrency`.
       if (waiting > 0 && running < tallyOf(this.state, queue).running) this.wake(queue, 'ready');
       if (waiting + running + done + dead + delayed + schedules > 0 || isPaused) queues.set(queue, tally);
@@ -84,8 +92,9 @@ export class Write {
     children.forEach((child, index) => this.add(child, [number, index]));
     const tally = this.tally(queue);
     if (++tally.waiting + tally.running > maxJobs) throw queueFull(queue, maxJobs);
+    this.addedTo.add(queue);
     state.numbers.set(named(queue, id), number);
-    this.growth += ENTRY_BYTES + id.length + 2 * (key?.length ?? 0);
+    this.growth += rowBytes(job);
     this.#setText('input', number, job.input);
     if (job.meta !== '') this.#setText('meta', number, job.meta);
     this.#enqueue({
@@ -112,6 +121,7 @@ export class Write {
   /** Gives an unstarted job the contents and the due time of another. It keeps its id and its place in its key. */
   replace(row: Row, job: NewJob): void {
     const { input, meta, priority } = job;
+    this.addedTo.add(row.queue);
     this.#leaveIndex(row);
     this.#setText('input', row.number, input);
     this.#setText('meta', row.number, meta);
@@ -163,6 +173,7 @@ export class Write {
     if (at === null) return;
     this.#indexOf(row).set(placeInIndex(row), row.number);
     this.#countDelay(row, 1);
+    this.#countHistory(row, 1);
   }
 
   /** Puts off a ready job, so that no claim meets it until the rate of its key has room. */
@@ -176,6 +187,15 @@ export class Write {
     if (row.state === 'waiting' && row.key !== null) this.state.throttled.delete(placeInTime(row));
     this.#indexOf(row).delete(placeInIndex(row));
     this.#countDelay(row, -1);
+    this.#countHistory(row, -1);
+  }
+
+  #countHistory(row: Row, sign: number): void {
+    if (isOpen(row)) return;
+    const history = this.tally(row.queue).history!;
+    if (row.order <= history.since) return;
+    if (row.state === 'done') history.doneBytes += sign * jobBytes(this.state, row);
+    else if (isCancelled(this.state, row.number)) history.cancelledBytes += sign * jobBytes(this.state, row);
   }
 
   #indexOf({ state }: Row): Writable['ready'] {
@@ -324,13 +344,13 @@ export class Write {
   }
 
   remove(row: Row): void {
-    const { queue, id, key, number } = row;
+    const { queue, id, number } = row;
     const { state } = this;
     this.#leaveIndex(row);
     this.tally(queue)[row.state]--;
     state.numbers.delete(named(queue, id));
     state.rows.delete(number);
-    this.growth -= ENTRY_BYTES + id.length + 2 * (key?.length ?? 0);
+    this.growth -= rowBytes(row);
     for (const name of TEXTS) this.#deleteText(name, number);
     for (const [place, child] of row.children === 0 ? [] : state.children.entries({ prefix: [number] })) {
       state.children.delete(place);
@@ -352,6 +372,15 @@ export class Write {
     this.growth -= text.length;
     this.state[name].delete(number);
   }
+}
+
+function rowBytes({ id, key }: Pick<Row, 'id' | 'key'>): number {
+  return ENTRY_BYTES + id.length + 2 * (key?.length ?? 0);
+}
+
+/** What a job counts for `maxBytes`, without the outcomes of its children. */
+export function jobBytes(state: Readable, row: Row): number {
+  return TEXTS.reduce((sum, name) => sum + (state[name].get(row.number)?.length ?? 0), rowBytes(row));
 }
 
 function isOpen({ state }: Row): boolean {

@@ -4,6 +4,7 @@ import { reasonOf } from '../../../base/core/reason.js';
 import { backOffMs, checkSignal, holdProcess, waitAtMost, WakeablePause } from '../../../base/waiting/index.js';
 import { addWork, afterOtherWork, drainBackground } from '../../../base/waiting/work.js';
 import { checkName } from '../../../io/sql/table.js';
+import { checksumOf } from '../checksum.js';
 import { parseStoredName, storedName } from '../records.js';
 import {
   isLocal,
@@ -468,6 +469,7 @@ function historyOf(transaction: Begun & Pick<TransactionRecord, 'owner' | 'dueIn
 /** @throws QuorateError with code `id-reused` */
 function requireSame(existing: TransactionRecord | null, { id, name, input }: Begun): void {
   if (existing === null) return;
-  if (parseStoredName(existing.name).name === parseStoredName(name).name && existing.input === input) return;
+  const hasSameInput = existing.input === input || existing.inputChecksum === checksumOf(input);
+  if (parseStoredName(existing.name).name === parseStoredName(name).name && hasSameInput) return;
   throw new QuorateError('id-reused', `there is a transaction ${id} with another name or input; choose a new id`);
 }

@@ -2,10 +2,9 @@
  * The events of one name form a queue of records in numbered slots. A record is an event, or a marker that a wait timed
  * out first. Records never change, and each writer takes the first empty slot, so the store decides every race.
  */
-import { crc32 } from '../../../base/core/crc32.js';
 import { OverloadedError } from '../../../base/core/errors.js';
 import { warn } from '../../../base/core/report.js';
-import { encoder } from '../../../base/core/utf8.js';
+import { checksumOf } from '../checksum.js';
 import { EVENT, MARK } from '../records.js';
 import type { StepRecord, TransactionChange, TransactionHistory } from '../store/store.js';
 import { History, type StoredEvent } from './history.js';
@@ -47,7 +46,7 @@ export function inSlot(slot: number, event: StoredEvent): StoredEvent {
 /** What an event has in common with its redeliveries: its id, or else its value. */
 export function keyOf(name: string, { id, result = '' }: Partial<Sent>): string {
   if (id !== undefined) return `${name} ${MARK}id ${id}`;
-  const value = result.length <= MAX_KEY_LENGTH ? result : `${result.length}:${crc32(encoder.encode(result))}`;
+  const value = result.length <= MAX_KEY_LENGTH ? result : checksumOf(result);
   return `${name} ${MARK}value ${value}`;
 }
 

@@ -1,6 +1,7 @@
 import { map } from '../../../replication/state/collections/map.js';
 import { orderedMap } from '../../../replication/state/collections/ordered-map.js';
 import { defineState, type CommandState, type QueryState } from '../../../replication/state/define.js';
+import { parseStoredName } from '../records.js';
 import {
   Counts,
   hasEnded,
@@ -34,7 +35,14 @@ const collections = {
 };
 
 /** Only an app counts the memory of its sagas. */
-type Writable = CommandState<typeof collections> & { readonly sagaBytes?: { add(bytes: number): unknown } };
+type Writable = CommandState<typeof collections> & {
+  readonly sagaBytes?: { add(bytes: number): unknown };
+  readonly bytesByName?: {
+    get(name: string): number | undefined;
+    set(name: string, bytes: number): unknown;
+    delete(name: string): unknown;
+  };
+};
 type Readable = QueryState<typeof collections>;
 
 /** Results of commands are kept only if they are small: more ids than this might be too much. */
@@ -47,7 +55,7 @@ const PAGE_LENGTH = 250_000;
 const OVERHEAD = 150;
 
 /** What a transaction takes in memory besides its texts, roughly. */
-const ROW_BYTES = 500;
+export const ROW_BYTES = 500;
 
 // These are left out of the state's public type, so that programs which implement all its calls still compile.
 const untypedCommands = {
@@ -187,12 +195,14 @@ function update(state: Writable, id: string, token: number, change: TransactionC
   if (row?.token !== token) return false;
   const next = changes.state;
   if (next === undefined ? hasEnded(row.state) : !statesBefore[next].includes(row.state)) return false;
+  let grown = 0;
   for (const { name, value } of steps) {
     const key = `${id}\0${name}`;
     if (state.steps.has(key)) continue;
     state.steps.set(key, value);
-    state.sagaBytes?.add(stepBytes(key, value));
+    grown += stepBytes(key, value);
   }
+  countBytes(state, row.name, grown);
   const now = state.context.time;
   const changed = { ...row, ...changes };
   if (hasEnded(changed.state)) put(state, id, { ...changed, owner: null, at: now });
@@ -219,42 +229,55 @@ function upTo(at: number): { readonly to: string } {
 }
 
 /** Keys in the order of time: it has 13 digits until the year 2286. */
-function placeOf(at: number, id: string): string {
+export function placeOf(at: number, id: string): string {
   return `${String(Math.max(Math.ceil(at), 0)).padStart(16, '0')} ${id}`;
 }
 
-function stepsOf(id: string, fromStep = ''): { readonly from: string; readonly to: string } {
+export function stepsOf(id: string, fromStep = ''): { readonly from: string; readonly to: string } {
   return { from: `${id}\0${fromStep}`, to: `${id}\x01` };
 }
 
 /** Stores a row, and its place by time. */
-function put({ rows, due, ended, sagaBytes }: Writable, id: string, row: StoredTransaction): void {
+function put(state: Writable, id: string, row: StoredTransaction): void {
+  const { rows, due, ended } = state;
   const before = rows.get(id);
   if (before !== undefined) (hasEnded(before.state) ? ended : due).delete(placeOf(before.at, id));
   rows.set(id, row);
-  const grown = rowBytes(id, row) - rowBytes(id, before);
-  if (grown !== 0) sagaBytes?.add(grown);
+  countBytes(state, row.name, rowBytes(id, row) - rowBytes(id, before));
   (hasEnded(row.state) ? ended : due).set(placeOf(row.at, id), id);
 }
 
 function remove(state: Writable, id: string): void {
-  state.sagaBytes?.add(-rowBytes(id, state.rows.get(id)));
-  state.rows.delete(id);
+  const row = state.rows.get(id)!;
+  countBytes(state, row.name, -rowBytes(id, row));
   removeSteps(state, id);
+  state.rows.delete(id);
 }
 
-function removeSteps({ steps, sagaBytes }: Writable, id: string): void {
-  for (const [key, value] of steps.entries(stepsOf(id))) {
-    sagaBytes?.add(-stepBytes(key, value));
-    steps.delete(key);
+function removeSteps(state: Writable, id: string): void {
+  let freed = 0;
+  for (const [key, value] of state.steps.entries(stepsOf(id))) {
+    freed += stepBytes(key, value);
+    state.steps.delete(key);
   }
+  countBytes(state, state.rows.get(id)!.name, -freed);
+}
+
+/** Adds to the total, and to the bytes of a saga. Its versions count together. */
+export function countBytes({ sagaBytes, bytesByName }: Writable, storedName: string, bytes: number): void {
+  if (bytes === 0 || sagaBytes === undefined) return;
+  sagaBytes.add(bytes);
+  const { name } = parseStoredName(storedName);
+  const sum = (bytesByName?.get(name) ?? 0) + bytes;
+  if (sum > 0) bytesByName?.set(name, sum);
+  else bytesByName?.delete(name);
 }
 
 function rowBytes(id: string, row: StoredTransaction | undefined): number {
   return row === undefined ? 0 : ROW_BYTES + 2 * id.length + row.input.length + (row.output?.length ?? 0);
 }
 
-function stepBytes(key: string, value: string): number {
+export function stepBytes(key: string, value: string): number {
   return OVERHEAD + key.length + value.length;
 }
 

@@ -24,6 +24,8 @@ export interface TransactionRecord {
    */
   readonly owner: string | null;
   readonly input: string;
+  /** Present if a full app has dropped the input of this finished transaction. `input` is then empty. @internal */
+  readonly inputChecksum?: string;
   /** The transaction's result, or the error that aborted it. */
   readonly output: string | null;
   /** The number of failed attempts in a row. */

@@ -196,7 +196,7 @@ function commandsOf(jobs: Jobs, changed: () => void): Readonly<Record<string, Pa
     ),
     resume: command('Lets workers start jobs of the queue again.', {}, (queue, options) => queue.resume(options)),
     retry: change('retry', 'Lets a dead job run again, with all its attempts.'),
-    'retry-all': command('Lets all dead jobs of the queue run again.', {}, async (queue, options) => ({
+    'retry-all': command('Retries all dead jobs of the queue, except cancelled ones.', {}, async (queue, options) => ({
       retried: await retryDead(queue, options),
     })),
     remove: change('remove', 'Deletes a job for good. If it runs, it is aborted.'),

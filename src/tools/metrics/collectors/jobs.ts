@@ -1,4 +1,6 @@
 import { checkOptions } from '../../../base/core/options.js';
+import { inRounds } from '../../../services/engine-client/operate.js';
+import { FailureCounter } from '../../../services/jobs/failures.js';
 import type { Jobs } from '../../../services/jobs/jobs.js';
 import { examineQueues, type QueueCounts } from '../../../services/jobs/problems.js';
 import type { Worker, WorkerDurations, WorkerStatus } from '../../../services/jobs/worker.js';
@@ -7,7 +9,10 @@ import { collector, type Collector } from '../metrics.js';
 import { countingMetrics, keepCounting, type CountingOptions } from './counting.js';
 
 /** The last counts of all queues; `null` if there is no recent count. */
-export type JobsReading = { readonly queues: readonly QueueCounts[]; readonly ageMs: number } | null;
+export type JobsReading = {
+  readonly queues: readonly (QueueCounts & { readonly failed?: number | undefined })[];
+  readonly ageMs: number;
+} | null;
 
 const STATES = ['waiting', 'running', 'done', 'dead'] as const;
 
@@ -20,7 +25,17 @@ const STATES = ['waiting', 'running', 'done', 'dead'] as const;
  */
 export function jobMetrics(jobs: Pick<Jobs, 'engine'>, options: CountingOptions = {}): Collector<JobsReading> {
   const engine = checkOptions('jobs.engine', checkOptions('jobs', jobs, 'a Jobs').engine, 'the engine of a Jobs');
-  const count = async (signal: AbortSignal) => ({ queues: await examineQueues(engine, signal) });
+  let counters = new Map<string, FailureCounter>();
+  const count = async (signal: AbortSignal) => {
+    const queues = await examineQueues(engine, signal);
+    const withDead = queues.filter(({ dead }) => dead > 0);
+    counters = new Map(withDead.map(({ name }) => [name, counters.get(name) ?? new FailureCounter(engine, name)]));
+    const withFailed = async (queue: QueueCounts) => {
+      const failed = await counters.get(queue.name)?.count(signal);
+      return failed === undefined ? queue : { ...queue, failed };
+    };
+    return { queues: await inRounds(queues, signal, withFailed) };
+  };
   const read = keepCounting({ call: 'jobMetrics', what: 'jobs', engine: engine.name, count }, options);
   return collector<JobsReading>(read, queueMetrics());
 }
@@ -36,6 +51,14 @@ function queueMetrics(): Metric<JobsReading>[] {
       ['queue', 'state'],
       (reading) =>
         reading?.queues.flatMap((queue) => STATES.map((state): MetricRow => [queue.name, state, queue[state]])) ?? [],
+    ),
+    gauge(
+      'quorate_jobs_failed',
+      'If some dead jobs were cancelled: the rest, up to 1000.',
+      ['queue'],
+      (reading) =>
+        reading?.queues.flatMap(({ name, failed }): MetricRow[] => (failed === undefined ? [] : [[name, failed]])) ??
+        [],
     ),
     gauge(
       'quorate_jobs_delayed',

@@ -1,0 +1,52 @@
+import { CANCELLED_OUTCOME, MAX_BATCH, type JobEngine } from './engine.js';
+
+/** The most pages that one count reads. The next count continues. */
+const MAX_PAGES = 10;
+
+/** In a database, a job may become visible after others that finished later. */
+const OVERLAP_MS = 5000;
+
+/** Counts the dead jobs of a queue that were not cancelled. Engines list both together, so it remembers what it has read. */
+export class FailureCounter {
+  readonly #engine: JobEngine;
+  readonly #queue: string;
+  readonly #failed = new Set<string>();
+  /** The unread parts of the list, newest last. Each reaches from a cursor back to a time. */
+  readonly #unread: { readonly after: string; readonly since: number }[] = [];
+  #newest = -Infinity;
+  #hasCancelled = false;
+
+  constructor(engine: JobEngine, queue: string) {
+    this.#engine = engine;
+    this.#queue = queue;
+  }
+
+  /** Counts up to 1,000. Returns `undefined` if it has seen no cancelled job. */
+  async count(signal: AbortSignal): Promise<number | undefined> {
+    const failed = this.#failed;
+    const ids = [...failed].slice(0, MAX_BATCH);
+    const states = ids.length === 0 ? [] : await this.#engine.states(this.#queue, ids, { signal });
+    for (const [at, id] of ids.entries()) if (states[at] !== 'dead') failed.delete(id);
+    for (let page = 0; page < MAX_PAGES && failed.size < MAX_BATCH; page++) {
+      const part = page === 0 ? { after: null, since: this.#newest - OVERLAP_MS } : this.#unread.at(-1);
+      if (part === undefined) break;
+      await this.#read(part.after, part.since, signal);
+    }
+    return this.#hasCancelled ? Math.min(failed.size, MAX_BATCH) : undefined;
+  }
+
+  async #read(after: string | null, since: number, signal: AbortSignal): Promise<void> {
+    const limit = after === null ? 100 : MAX_BATCH;
+    const { jobs, next } = await this.#engine.list(this.#queue, { state: 'dead', after, limit }, { signal });
+    const before = this.#newest;
+    for (const { id, outcome, finishedAt } of jobs) {
+      this.#newest = Math.max(this.#newest, finishedAt!);
+      this.#hasCancelled ||= outcome === CANCELLED_OUTCOME;
+      if (outcome === CANCELLED_OUTCOME) this.#failed.delete(id);
+      else this.#failed.add(id);
+    }
+    if (after !== null) this.#unread.pop();
+    else if (this.#newest === before) return;
+    if (next !== null && (jobs.at(-1)?.finishedAt ?? since) >= since) this.#unread.push({ after: next, since });
+  }
+}
