@@ -1,5 +1,5 @@
 /**
- * Whether a queue or a saga name may exceed a full quota. Those that hold at most a sixteenth of it share a reserve of
+ * Whether a queue, saga or limiter may exceed a full quota. Those that hold at most a sixteenth of it share a reserve of
  * another eighth, so the one that has filled the quota does not stop the others.
  *
  * @param total - the bytes of all users of the quota, with the new work

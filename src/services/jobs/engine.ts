@@ -128,6 +128,8 @@ export interface Claim {
   readonly limits: JobLimits;
   /** The queue's `keep.done`, if the user has set it. A full engine must not evict the jobs that it covers. */
   readonly keepDone?: { readonly maxAgeMs: number; readonly maxCount: number };
+  /** Whether the user has set `keep.dead`. A full engine then evicts no cancelled jobs. @internal */
+  readonly keepsDead?: true;
 }
 
 /** The engine's answer to a claim. */
@@ -411,7 +413,10 @@ export interface JobEngine {
   sweep(
     queue: string,
     rule: { readonly state: 'done' | 'dead'; readonly maxAgeMs: number; readonly maxCount: number },
-    options?: CallOptions,
+    options?: CallOptions & {
+      /** Receives how many of the removed jobs were cancelled ones. @internal */
+      readonly onCancelled?: (count: number) => void;
+    },
   ): Promise<number>;
   /**
    * Returns the engine's time and the schedule with this name, or all schedules if the name is `null`. A queue has up

@@ -57,7 +57,7 @@ export interface QueueOptions<Schema extends StandardSchema = StandardSchema> {
   readonly maxJobs?: number;
   /**
    * How long finished jobs are kept. Workers remove the jobs beyond these limits. When Redis or an embedded engine is
-   * full, it evicts done jobs sooner, unless you set `keep.done`. An embedded engine treats cancelled jobs the same way.
+   * full, it evicts done and cancelled jobs sooner, unless you set `keep.done`. `keep.dead` also protects cancelled ones.
    *
    * @defaultValue up to 10,000 done jobs for a day, and all dead jobs for 30 days
    */
@@ -71,6 +71,8 @@ export interface QueueRules extends Required<Omit<QueueOptions, 'input' | 'keep'
   readonly keep: Readonly<Record<'done' | 'dead', Required<Retention>>>;
   /** Whether the user has set `keep.done`. */
   readonly keepsDone: boolean;
+  /** Whether the user has set `keep.dead`. */
+  readonly keepsDead: boolean;
   /** How many crashes in a row make a job dead. `Infinity` if `maxAttempts` alone decides. */
   readonly maxCrashes: number;
 }
@@ -114,6 +116,7 @@ export function rulesOf(name: string, options: QueueOptions, defaultAttempts = 5
       dead: retentionOf('keep.dead', keep.dead, 30 * DAY_MS, Infinity),
     },
     keepsDone: (keep.done?.maxAgeMs ?? keep.done?.maxCount) !== undefined,
+    keepsDead: (keep.dead?.maxAgeMs ?? keep.dead?.maxCount) !== undefined,
   };
 }
 

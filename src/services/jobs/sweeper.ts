@@ -25,7 +25,7 @@ export async function freeIds(
   if (states.includes('done')) await link.call(given, (signal) => sweepAll(link, rules, 'done', signal));
 }
 
-/** Removes the jobs that `keep` does not cover, and returns their number. */
+/** Removes the jobs that `keep` does not cover, and returns how many of them were not cancelled. */
 async function sweepAll(
   link: Link,
   { name, keep }: QueueRules,
@@ -34,8 +34,10 @@ async function sweepAll(
 ): Promise<number> {
   const { maxAgeMs, maxCount } = keep[state];
   const rule = { state, maxAgeMs, maxCount: maxAgeMs === 0 ? 0 : maxCount }; // also jobs of this millisecond
-  for (let all = 0; ;) {
-    const count = await link.attempt(given, (signal) => link.engine.sweep(name, rule, { signal }));
+  let all = 0;
+  const onCancelled = (count: number): void => void (all -= count);
+  for (;;) {
+    const count = await link.attempt(given, (signal) => link.engine.sweep(name, rule, { signal, onCancelled }));
     all += count;
     if (count < MAX_BATCH) return all;
   }
@@ -83,7 +85,7 @@ export class Sweeper {
     const count = await sweepAll(link, this.#rules, 'dead', this.#signal);
     // Without a limit on their count, a busy queue has no more dead jobs to remove than an idle one.
     if (maxCount === MAX_COUNT) this.#deadDueAt = link.clock.now() + Math.min(IDLE_MS, maxAgeMs);
-    if (count === 0) return;
+    if (count <= 0) return;
     const message = `${count} dead jobs were removed, since they exceeded the age or count in keep.dead; handle dead jobs sooner, or raise keep.dead`;
     this.#report(new QuorateError('job-failed', message));
   }

@@ -269,7 +269,8 @@ export class Worker implements AsyncDisposable {
   async #claim(): Promise<number> {
     const link = this.#link;
     const { clock, random, engine } = link;
-    const { name, maxAttempts, keep, keepsDone } = this.#rules;
+    const { name, maxAttempts, keep, keepsDone, keepsDead } = this.#rules;
+    const retention = { ...(keepsDone && { keepDone: keep.done }), ...(keepsDead && { keepsDead }) };
     const id = link.newId();
     const ttlMs = this.#ttlMs;
     let maxJobs = 0;
@@ -282,7 +283,7 @@ export class Worker implements AsyncDisposable {
         maxJobs = Math.max(1, this.#room());
         this.#pause = new WakeablePause(clock); // this claim answers all earlier wake-ups
       }
-      return { id, isRepeat, maxJobs, ttlMs, limits: this.#limits(), ...(keepsDone && { keepDone: keep.done }) };
+      return { id, isRepeat, maxJobs, ttlMs, limits: this.#limits(), ...retention };
     };
     const ask = async (): Promise<Claimed> => {
       await this.#leases.renewLapsed();

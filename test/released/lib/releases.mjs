@@ -24,7 +24,7 @@ export const RELEASES = {
     programs: 'b0a24604',
     hasExamples: true,
     parts: 'data-b0a24604',
-    mixed: ['logs', 'app', 'servers', 'services'],
+    mixed: ['logs', 'app', 'quota', 'servers', 'services'],
     mixedIfThorough: ['state', 'store', 'jobs', 'streams'], // `app` runs the same clients
   },
 };

@@ -1,4 +1,4 @@
-import { beforeEach, describe, expect, it } from 'vitest';
+import { beforeEach, describe, expect, it, vi } from 'vitest';
 import type { Claim, JobEngine } from '../../../src/entries/jobs.js';
 import { memoryJobs } from '../../../src/entries/jobs/embedded.js';
 import { sqlJobs } from '../../../src/entries/jobs/sql.js';
@@ -11,7 +11,7 @@ describe.each<[string, (clock: VirtualClock) => JobEngine]>([
   ['the model', (clock) => new ModelEngine(clock)],
   ['the embedded engine', (clock) => memoryJobs({ clock }).engine],
   ['SQLite', (clock) => sqlJobs({ database: sqliteAt(clock) }).engine],
-])('%s, to the millisecond,', (_, open) => {
+])('%s, to the millisecond,', (name, open) => {
   let clock: VirtualClock;
   let bench: JobBench;
   beforeEach(() => {
@@ -93,6 +93,16 @@ describe.each<[string, (clock: VirtualClock) => JobEngine]>([
         expect(await startsIn(98, 'a', claim)).toMatchObject({ attempts });
       }
     });
+  });
+
+  it('says how many swept jobs were cancelled', async () => {
+    const onCancelled = vi.fn();
+    await bench.add('a');
+    await bench.finish(await bench.only(['a']), 'dead');
+    await bench.add('b');
+    await bench.engine.cancel?.('q', ['b'], 'dead');
+    await bench.engine.sweep('q', { state: 'dead', maxAgeMs: 0, maxCount: 0 }, { onCancelled });
+    expect(onCancelled.mock.calls).toEqual(name === 'the model' ? [] : [[1]]);
   });
 
   it.each(['done', 'dead'] as const)('sweeps %s jobs by the time since they ended', async (state) => {

@@ -2,7 +2,10 @@ import * as api from '@opentelemetry/api';
 import { describe, expect, it } from 'vitest';
 import { pause } from '../../../src/base/waiting/index.js';
 import { QuorateError } from '../../../src/entries/core.js';
+import { memoryJobs } from '../../../src/entries/jobs/embedded.js';
 import { jobMetrics, Metrics, workerMetrics, type CountingOptions } from '../../../src/entries/metrics.js';
+import { retryDead } from '../../../src/services/jobs/operate.js';
+import { claimOf } from '../../services/jobs/embedded/drafts.js';
 import { Queues } from '../queues.js';
 import { Traces } from './real-opentelemetry.js';
 
@@ -43,6 +46,25 @@ describe('jobMetrics', () => {
     expect(scene.reads).toBe(1);
     await scene.clock.run(10_000);
     expect(linesOf(metrics)).toContain('quorate_jobs_paused{queue="mail"} 1');
+  });
+
+  it('counts the failed jobs among many cancelled ones, until they are retried', async () => {
+    const scene = new Queues();
+    await using jobs = memoryJobs();
+    const mail = jobs.queue('mail');
+    const ids = Array.from({ length: 200 }, (_, at) => `${at}`);
+    await mail.addMany(ids.map((id) => ({ id, input: 1 })));
+    await jobs.engine.claim('mail', claimOf('c'));
+    await jobs.engine.settle('mail', [{ id: '0', claim: 'c', type: 'dead' }]);
+    await mail.cancel(ids);
+    const metrics = new Metrics();
+    metrics.add(jobMetrics(jobs, { clock: scene.clock }));
+    await expect
+      .poll(() => scene.clock.run(0).then(() => linesOf(metrics)))
+      .toContain('quorate_jobs_failed{queue="mail"} 1');
+    expect(await retryDead(mail)).toBe(1);
+    await scene.clock.run(10_000);
+    await expect.poll(() => linesOf(metrics)).toContain('quorate_jobs_failed{queue="mail"} 0');
   });
 
   it.each([

@@ -18,6 +18,7 @@ import {
   SharedRateLimiter,
   type SharedRateLimiterOptions,
 } from '../../../traffic/resilience/fleet/shared-rate-limiter.js';
+import { fitsReserve } from '../../engine-client/reserve.js';
 
 const collections = {
   /** When the bucket of each key is full again, in microseconds. */
@@ -25,6 +26,8 @@ const collections = {
   /** The keys by that time. Charges delete the old ones: an expiry would make an idle member write. */
   byTime: /* @__PURE__ */ orderedMap<[fullAt: number, key: string], true>(),
   bytes: /* @__PURE__ */ counter(),
+  /** The bytes of each limiter. A leader of version 0.3 does not update them. */
+  bytesByName: /* @__PURE__ */ orderedMap<string, number>(),
 };
 
 type Buckets = CommandState<typeof collections>;
@@ -57,10 +60,13 @@ export function limitsState(maxBytes: number): LimitsState {
   const commands = {
     charge(state: Buckets, charges: readonly Charge[], capacity: number): number[] {
       const now = state.context.time * 1000;
-      const held = state.bytes.value;
+      const names = [...new Set(charges.map(({ key }) => nameOf(key)))];
+      const own = (): number => names.reduce((sum, name) => sum + (state.bytesByName.get(name) ?? 0), 0);
+      const held = own();
       forgetFull(state, now);
       const debts = charges.map((charge) => chargeKey(state, charge, capacity, now));
-      if (state.bytes.value <= Math.max(maxBytes, held)) return debts;
+      if (state.bytes.value <= maxBytes || own() <= held || fitsReserve(maxBytes, state.bytes.value, own()))
+        return debts;
       throw new QuorateError('store-full', `the keys of rate limits exceed their ${maxBytes} bytes; ${remedy}`);
     },
   };
@@ -76,7 +82,7 @@ function chargeKey(state: Buckets, charge: Charge, capacity: number, now: number
   forget(state, key);
   state.fullAt.set(key, now + after);
   state.byTime.set([now + after, key], true);
-  state.bytes.add(KEY_BYTES + key.length);
+  count(state, key, 1);
   return debt;
 }
 
@@ -88,12 +94,26 @@ function forgetFull(state: Buckets, now: number): void {
   }
 }
 
-function forget({ fullAt, byTime, bytes }: Buckets, key: string): void {
+function forget(state: Buckets, key: string): void {
+  const { fullAt, byTime } = state;
   const time = fullAt.get(key);
   if (time === undefined) return;
   fullAt.delete(key);
   byTime.delete([time, key]);
-  bytes.add(-KEY_BYTES - key.length);
+  count(state, key, -1);
+}
+
+function count({ bytes, bytesByName }: Buckets, key: string, sign: number): void {
+  const [name, change] = [nameOf(key), sign * (KEY_BYTES + key.length)];
+  bytes.add(change);
+  const sum = (bytesByName.get(name) ?? 0) + change;
+  if (sum > 0) bytesByName.set(name, sum);
+  else bytesByName.delete(name);
+}
+
+/** The limiter that a stored key belongs to. Hashed keys count as one limiter. */
+function nameOf(key: string): string {
+  return key.slice(0, key.indexOf('/') + 1);
 }
 
 async function withStoredKeys(prefix: string, charges: readonly Charge[]): Promise<Charge[]> {

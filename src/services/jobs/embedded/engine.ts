@@ -71,8 +71,10 @@ export class EmbeddedEngine implements Seam.JobEngine {
   claim(queue: string, claim: Seam.Claim, options?: CallOptions): Promise<Seam.Claimed> {
     return this.#call(options, async (state) => {
       if (!this.#promising.delete(queue) && !claim.isRepeat) {
-        const { limits, keepDone } = claim;
-        const nextInMs = await (keepDone ? state.nextInMs(queue, limits, keepDone) : state.nextInMs(queue, limits));
+        const { limits, keepDone, keepsDead } = claim;
+        const nextInMs = await (keepDone || keepsDead
+          ? state.nextInMs(queue, limits, claim)
+          : state.nextInMs(queue, limits));
         if (nextInMs !== 0) return { jobs: [], nextInMs };
       }
       return this.#received(state, queue, claim, await state.claim(queue, claim));
@@ -174,10 +176,13 @@ export class EmbeddedEngine implements Seam.JobEngine {
     return this.#call(options, (state) => state.remove(queue, ids));
   }
 
-  sweep(queue: string, rule: SweepRule, options?: CallOptions): Answer<'sweep'> {
-    return this.#call(options, async (state) =>
-      (await state.hasOutdated(queue, rule)) ? state.sweep(queue, rule) : 0,
-    );
+  sweep(queue: string, rule: SweepRule, options?: Parameters<Seam.JobEngine['sweep']>[2]): Answer<'sweep'> {
+    return this.#call(options, async (state) => {
+      const swept = (await state.hasOutdated(queue, rule)) ? await state.sweep(queue, rule, true) : 0;
+      if (typeof swept === 'number') return swept; // also the answer of version 0.3
+      options?.onCancelled?.(swept.cancelled);
+      return swept.removed;
+    });
   }
 
   schedules(queue: string, name: string | null, options?: CallOptions): Answer<'schedules'> {

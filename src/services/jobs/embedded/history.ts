@@ -25,8 +25,10 @@ export function oldestCancelled(state: Readable, queue: string, tally: Tally): R
 
 /** The bytes that eviction can free in a queue. */
 export function evictableBytes(state: Readable, queue: string, tally: Readonly<Tally>): number {
-  const { doneBytes = 0, cancelledBytes = 0 } = historyOf(tally) ?? {};
-  if (tally.keepDone === undefined) return doneBytes + cancelledBytes;
+  const history = historyOf(tally);
+  if (history === undefined) return 0;
+  const cancelledBytes = tally.keepsDead ? 0 : history.cancelledBytes;
+  if (tally.keepDone === undefined) return history.doneBytes + cancelledBytes;
   const oldest = cancelledBytes > 0 ? oldestCancelled(state, queue, { ...tally }) : undefined;
   if (oldest === undefined) return 0;
   // An estimate, for cancellations at a steady rate.

@@ -80,14 +80,19 @@ function oldestEvictable({ state, now }: Write, queue: string, tally: Tally): Ro
       ? []
       : [row];
   const oldestDone = done === 0 ? undefined : firstRow(state, state.finished, within(named(queue, 'done')));
-  const rows = [...unlessKept(oldestDone, done), ...unlessKept(oldestCancelled(state, queue, tally), dead)];
+  const cancelled = tally.keepsDead ? undefined : oldestCancelled(state, queue, tally);
+  const rows = [...unlessKept(oldestDone, done), ...unlessKept(cancelled, dead)];
   return rows.sort((a, b) => a.order - b.order).slice(0, 1);
 }
 
 /** Whether a claim must store its retention. A queue without jobs stores nothing. */
-export function changesRetention({ queues }: Readable, queue: string, given: Claim['keepDone']): boolean {
-  const stored = queues.get(queue)?.keepDone;
-  return queues.has(queue) && (stored?.maxAgeMs !== given?.maxAgeMs || stored?.maxCount !== given?.maxCount);
+export function changesRetention({ queues }: Readable, queue: string, claim: Claim | undefined): boolean {
+  const tally = queues.get(queue);
+  if (tally === undefined) return false;
+  const [stored, given] = [tally.keepDone, claim?.keepDone];
+  return (
+    stored?.maxAgeMs !== given?.maxAgeMs || stored?.maxCount !== given?.maxCount || tally.keepsDead !== claim?.keepsDead
+  );
 }
 
 /** Workers go on beyond `maxBytes`, but their results must not fill the heap: the member could then not even restart. */

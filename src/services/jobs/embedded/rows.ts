@@ -69,6 +69,7 @@ export interface Tally extends Record<JobState, number>, Partial<Record<Topic, n
   windowMs?: number | undefined;
   /** The retention of the last claim. */
   keepDone?: Claim['keepDone'];
+  keepsDead?: Claim['keepsDead'];
   history?: History;
   /** No dead job up to this place in `finished` is a cancelled one. */
   failedUntil?: string;

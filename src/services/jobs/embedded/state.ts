@@ -13,6 +13,7 @@ import type {
   UpsertedJob,
 } from '../engine.js';
 import { claimJobs, nextInMs, stallsOf, type Terms } from './claim.js';
+import { isCancelled } from './history.js';
 import { pageOf, pageOfKey } from './lists.js';
 import { bytesOf, countsOf, outcomesOf, outdated, sentJob, type SentJob, type SweepRule } from './read.js';
 import { changesRetention, fitted, requireRoom, usageOf } from './room.js';
@@ -36,7 +37,7 @@ export interface JobsLimits {
   /**
    * The limit on the total size of all jobs, including finished ones, in bytes; at most 2 GiB. A job counts as the
    * length of its strings plus about 300 bytes. At the limit, the oldest done and cancelled jobs are evicted, except
-   * those that an explicit `keep.done` covers. If none is left, `add` rejects with `queue-full`, but workers keep
+   * those that an explicit `keep` covers. If none is left, `add` rejects with `queue-full`, but workers keep
    * running. Queues that hold less than a sixteenth of the limit share a reserve of another eighth.
    *
    * The leader's limit applies, so give all members the same value. Allow a heap of four times this size: a member
@@ -113,8 +114,8 @@ export function jobsState({ maxBytes = MAX_BYTES, ledForMs = () => Infinity }: S
     {
       ...queries,
       usage: (state) => usageOf(state, maxBytes),
-      nextInMs: (state, queue: string, limits: JobLimits, keepDone?: Claim['keepDone']) =>
-        changesRetention(state, queue, keepDone) ? 0 : nextInMs(state, termsOf(state, queue, limits)),
+      nextInMs: (state, queue: string, limits: JobLimits, claim?: Claim) =>
+        changesRetention(state, queue, claim) ? 0 : nextInMs(state, termsOf(state, queue, limits)),
     },
   );
   const narrowQueries = new Map([
@@ -153,7 +154,8 @@ function upsertJob(write: Write, job: UpsertedJob): Row | null {
 }
 
 function claimAndCommit(write: Write, terms: Terms, claim: Claim, roomBytes: number): ClaimResult {
-  if (changesRetention(write.state, terms.queue, claim.keepDone)) write.tally(terms.queue).keepDone = claim.keepDone;
+  if (changesRetention(write.state, terms.queue, claim))
+    Object.assign(write.tally(terms.queue), { keepDone: claim.keepDone, keepsDead: claim.keepsDead });
   const { jobs, bytes } = claimJobs(write, terms, claim);
   write.commit();
   const given = bytes <= roomBytes ? { jobs } : { numbers: jobs.map(([number]) => number) };
@@ -196,10 +198,11 @@ const commands = {
       return row !== undefined && (write.remove(row), write.wake(queue, 'finished'), true);
     }),
   ),
-  sweep: writing((write, queue: string, rule: SweepRule) => {
+  sweep: writing((write, queue: string, rule: SweepRule, withCancelled?: true) => {
     const rows = outdated(write.state, queue, rule, MAX_BATCH);
+    const cancelled = rows.filter(({ number }) => isCancelled(write.state, number)).length;
     for (const row of rows) write.remove(row);
-    return rows.length;
+    return withCancelled ? { removed: rows.length, cancelled } : rows.length;
   }),
 };
 

@@ -192,8 +192,17 @@ export class RedisJobEngine implements Seam.JobEngine {
     return this.#flags(options, ['remove', queue, ...ids]);
   }
 
-  sweep(queue: string, rule: Parameters<Seam.JobEngine['sweep']>[1], options?: CallOptions): Promise<number> {
-    return this.#run(options, ['sweep', queue, rule.state, rule.maxAgeMs, rule.maxCount]);
+  async sweep(...[queue, rule, options]: Parameters<Seam.JobEngine['sweep']>): Promise<number> {
+    const swept = await this.#run<number | [number, number]>(options, [
+      'sweep',
+      queue,
+      rule.state,
+      rule.maxAgeMs,
+      rule.maxCount,
+    ]);
+    if (!Array.isArray(swept)) return swept;
+    options?.onCancelled?.(swept[1]);
+    return swept[0];
   }
 
   async schedules(queue: string, only: Text, options?: CallOptions): Answer<'schedules'> {
@@ -294,10 +303,11 @@ function argumentsOfSettlement(settlement: Seam.Settlement): ScriptArgument[] {
   return [id, claim, type, ms, Number(isUncounted), progress, checkpoint, outcome];
 }
 
-function argumentsOfClaim({ id, maxJobs, ttlMs, limits, keepDone }: Seam.Claim): ScriptArgument[] {
+function argumentsOfClaim({ id, maxJobs, ttlMs, limits, keepDone, keepsDead }: Seam.Claim): ScriptArgument[] {
   const { concurrency, rate, keyConcurrency = 1, keyRate } = limits;
   const ofKeys = [keyConcurrency, keyRate?.limit, keyRate?.windowMs];
-  const retention = keepDone ? [`${keepDone.maxAgeMs} ${keepDone.maxCount}`] : [];
+  const ofDone = `${keepDone?.maxAgeMs ?? 0} ${keepDone?.maxCount ?? 0}`;
+  const retention = keepsDead ? [`${ofDone} dead`] : keepDone ? [ofDone] : [];
   return [id, maxJobs, ttlMs, concurrency, rate?.limit, rate?.windowMs, ...ofKeys, ...retention];
 }
 

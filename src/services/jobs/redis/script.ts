@@ -150,7 +150,7 @@ function operations.upsert()
   return ids
 end
 
--- The age and count of an explicit keep.done, or nil. An empty queue stores nothing.
+-- The age and count of an explicit keep.done, then 'dead' if keep.dead is set; or nil. An empty queue stores nothing.
 local function store_retention(queue, retention)
   if retention and count(STATES, within(queue, '')) == 0 then retention = nil end
   local field = within(queue, 'keep')
@@ -266,7 +266,24 @@ local function outdated(prefix, max_age, max_count, limit)
   return range(STATES, prefix, math.min(limit, math.max(too_old, count(STATES, prefix) - max_count)))
 end
 
--- Evicts the oldest done jobs of all queues, except those that an explicit retention covers.
+-- Looks only at the oldest MAX_BATCH dead jobs of each queue, since cancelled jobs have no index.
+local function evict_cancelled(limit)
+  local evicted = 0
+  for _, queue in ipairs(operations.queues()) do
+    local max_age, max_count, keeps_dead = string.match(get(VALUES, within(queue, 'keep')) or '0 0', '(%d+) (%d+)(.*)')
+    for _, member in ipairs(keeps_dead == '' and outdated(within(queue, 'dead'), max_age, max_count, MAX_BATCH) or {}) do
+      local id = id_after_state(member)
+      if text_of(read_job(queue, id), 'outcome') == CANCELLED then
+        remove(load_job(queue, id))
+        evicted = evicted + 1
+        if evicted == limit then return true end
+      end
+    end
+  end
+  return evicted > 0
+end
+
+-- Evicts the oldest done jobs of all queues, or else cancelled ones, except those that an explicit retention covers.
 function operations.make_room()
   local limit, done = number(), {}
   for _, queue in ipairs(operations.queues()) do
@@ -278,7 +295,7 @@ function operations.make_room()
   end
   table.sort(done, function(a, b) return a.order < b.order end)
   for at = 1, math.min(limit, #done) do remove(load_job(done[at].queue, done[at].id)) end
-  return #done > 0
+  return #done > 0 or evict_cancelled(limit)
 end
 
 function operations.sweep()
@@ -286,9 +303,14 @@ function operations.sweep()
   local old = outdated(within(queue, text()), number(), number(), MAX_BATCH)
   for at, member in ipairs(old) do old[at] = id_after_state(member) end
   read_jobs_ahead(queue, old)
-  for _, id in ipairs(old) do delete_job(load_job(queue, id)) end
+  local cancelled = 0
+  for _, id in ipairs(old) do
+    local job = load_job(queue, id)
+    if job.state == 'dead' and text_of(job, 'outcome') == CANCELLED then cancelled = cancelled + 1 end
+    delete_job(job)
+  end
   if #old > 0 then announce('finished', queue) end
-  return #old
+  return cancelled > 0 and { #old, cancelled } or #old
 end
 
 function operations.raise_tokens()

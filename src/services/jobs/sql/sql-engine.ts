@@ -181,13 +181,19 @@ export class SqlEngine implements Seam.JobEngine {
     return answers;
   };
 
-  async sweep(queue: string, rule: SweepRule, { signal }: CallOptions = {}): Answer<'sweep'> {
+  async sweep(
+    queue: string,
+    rule: SweepRule,
+    { signal, onCancelled }: Parameters<Seam.JobEngine['sweep']>[2] = {},
+  ): Answer<'sweep'> {
     const { isUntidy, isOld } = await this.access.read(signal, (session) => planSweep(session, queue, rule));
     if (isUntidy) await this.#tidy(queue, 'wait', signal);
     if (isOld === undefined) return 0;
-    return this.access[this.#isPostgres ? 'alone' : 'transaction'](signal, (session) =>
+    const { removed, cancelled } = await this.access[this.#isPostgres ? 'alone' : 'transaction'](signal, (session) =>
       sweep(session, queue, rule, isOld),
     );
+    onCancelled?.(cancelled);
+    return removed;
   }
 
   async #tidy(queue: string, locking: Locking, signal?: AbortSignal): Promise<void> {

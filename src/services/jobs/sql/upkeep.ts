@@ -2,7 +2,7 @@
 import type { Locking } from '../../../io/sql/session.js';
 import { raw, sql, type Sql } from '../../../io/sql/template.js';
 import { OWN_ID } from '../engine-parts.js';
-import { MAX_BATCH, type JobEngine } from '../engine.js';
+import { CANCELLED_OUTCOME, MAX_BATCH, type JobEngine } from '../engine.js';
 import { MAX_COUNT } from '../rules.js';
 import { fullBuckets, removeFullBuckets } from './buckets.js';
 import { firstNotes, readNotes } from './notes.js';
@@ -47,24 +47,31 @@ export async function planSweep(
 }
 
 /** Removes a batch of finished jobs, and gives their number. It is one statement in PostgreSQL. */
-export async function sweep(session: Session, queue: string, { state }: SweepRule, isOld: Sql): Promise<number> {
+export async function sweep(
+  session: Session,
+  queue: string,
+  { state }: SweepRule,
+  isOld: Sql,
+): Promise<{ readonly removed: number; readonly cancelled: number }> {
+  const isCancelled = raw(`CASE WHEN outcome = '${CANCELLED_OUTCOME}' THEN 1 ELSE 0 END AS cancelled`);
   const old = (columns: Sql): Sql =>
     session.first(MAX_BATCH, session.inStage(columns, queue, STAGES[state], isOld), 'skip');
   if (session.dialect === 'postgres') {
     const [row] = await session.run`WITH swept AS (
         DELETE FROM ${session.table('jobs')} WHERE ctid = ANY (ARRAY(${old(raw('ctid AS address'))}))
-        RETURNING family, queue, path, job_key, token, meta),
+        RETURNING family, queue, path, job_key, token, meta, ${isCancelled}),
       buried AS (
         INSERT INTO ${session.table('rates')} (line, queue, full_at) ${tombstones(session, sql`FROM swept WHERE ${HAS_OWN_ID}`)}
         ON CONFLICT (line) DO UPDATE SET full_at = excluded.full_at),
       outcomes AS (DELETE FROM ${session.table('children')} WHERE family = ANY (ARRAY(SELECT family FROM swept WHERE family IS NOT NULL)))
-      SELECT count(*) AS number FROM swept`;
-    return Number(row!['number']);
+      SELECT count(*) AS number, sum(cancelled) AS cancelled FROM swept`;
+    return { removed: Number(row!['number']), cancelled: Number(row!['cancelled']) };
   }
   const entries = await session.entries(old(ENTRY));
   await leaveTombstones(session, entries, sql`AND ${HAS_OWN_ID}`);
+  const flags = state === 'dead' ? await session.run`${old(isCancelled)}` : [];
   await session.erase(entries);
-  return entries.length;
+  return { removed: entries.length, cancelled: flags.filter((row) => Number(row['cancelled']) === 1).length };
 }
 
 /**

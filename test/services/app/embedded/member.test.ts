@@ -123,20 +123,13 @@ describe('a member of an application', () => {
   );
 
   it(
-    'refuses new sagas beyond their share, until finished ones are deleted',
+    'serves a small rate limiter when another has filled the quota',
     inCluster('a', async (cluster) => {
-      const { transactions } = await cluster.startAll({ maxBytes: 16_000 });
-      const text = 'x'.repeat(1200);
-      const create = (id: string) =>
-        transactions.create({ id, name: 'order', input: text, dueInMs: 0, state: 'committing' });
-      for (const id of ['a', 'b', 'c']) {
-        await create(id);
-        await transactions.update(id, 1, { state: 'committed', output: text, steps: [{ name: 'pay', value: text }] });
-        await expect(create('new')).rejects.toMatchObject({ code: 'store-full' });
-        expect(await create(id)).toMatchObject({ id });
-        await transactions.clean(0);
-      }
-      for (const id of ['d', 'e', 'f']) await create(id);
+      const a = await cluster.startAll({ maxBytes: 64_000, log() {} });
+      const limiter = (name: string) => a.rateLimiter(name, { limit: 1, windowMs: 1e9, whenAway: 'refuse' });
+      const large = limiter('large');
+      for (let key = 0; await large.allow(`${key}`).catch(() => false); key++) expect(key).toBeLessThan(20);
+      expect(await limiter('small').allow('ann')).toBe(true);
     }),
   );
 

@@ -78,6 +78,33 @@ describe('maxBytes', () => {
     expect(await keptWhenFull(jobs, { keep })).toBe(count);
   });
 
+  it('evicts a cancelled job behind many failed ones', async () => {
+    const { engine } = open(1003 * 304);
+    for (let id = 1000; id < 2002; id++) await finish(engine, 'q', `${id}`, 'dead');
+    await engine.add([newJob('a')]);
+    await engine.cancel('q', ['a'], 'dead');
+    await engine.add([newJob('b')]);
+    expect(await engine.states('q', ['1000', 'a'])).toEqual(['dead', null]);
+  });
+
+  it('spares cancelled jobs if keep.dead is set', async () => {
+    const { engine } = open(400);
+    await engine.add([newJob('a')]);
+    await engine.cancel('q', ['a'], 'dead');
+    await engine.claim('q', claimOf('c', { keepsDead: true }));
+    await expect(engine.add([newJob('b')])).rejects.toMatchObject(full);
+  });
+
+  it('keeps a reserve for small queues, which the full one cannot take over', async () => {
+    const { engine } = open(32_000);
+    await engine.add([newJob('a', { input: 'x'.repeat(31_600) })]);
+    for (let id = 0; id < 50; id++) {
+      await finish(engine, 'small', `${id}`);
+      await engine.add([newJob(`${id}`)]).catch(() => {});
+    }
+    await expect(engine.add([newJob('b')])).rejects.toMatchObject(full);
+  });
+
   it('follows a change of keep in an idle queue', async () => {
     const { engine } = open(301);
     await finish(engine, 'q', 'a');

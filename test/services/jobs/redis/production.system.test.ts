@@ -113,6 +113,19 @@ describe.runIf(isInstalled('redis'))('jobs on Redis', () => {
     expect(await queue.counts()).toMatchObject({ dead: 1 });
   });
 
+  it.each([
+    [{}, 0],
+    [{ keepsDead: true }, 1],
+  ] as const)('that are cancelled give way on a full server, unless kept: %j', async (keep, dead) => {
+    const { server, jobs, queue } = await start();
+    await queue.cancel((await queue.add(0)).id);
+    await jobs.engine.claim('q', { id: 'c', isRepeat: false, maxJobs: 1, ttlMs: 1000, limits: {}, ...keep });
+    await server.call('CONFIG', 'SET', 'maxmemory', '1');
+    await expect(queue.add(1)).rejects.toMatchObject({ code: 'queue-full' });
+    const onCancelled = (count: number) => expect(count).toBe(1);
+    expect(await jobs.engine.sweep('q', { state: 'dead', maxAgeMs: 0, maxCount: 0 }, { onCancelled })).toBe(dead);
+  });
+
   it.each(KEPT_WHEN_FULL)('that keep %j covers stay on a full server', async (keep, count) => {
     const { server, jobs } = await start();
     expect(await keptWhenFull(jobs, { keep }, () => server.call('CONFIG', 'SET', 'maxmemory', '1'))).toBe(count);

@@ -1,0 +1,72 @@
+import { expect, it, vi } from 'vitest';
+import { openCoordinator, saga, type TransactionStore } from '../../../../src/entries/transaction.js';
+import { capacityOf } from '../../../../src/replication/state/capacity.js';
+import { decisionOf } from '../../../../src/services/transaction/decision.js';
+import { inCluster } from './cluster.js';
+
+const options = { maxBytes: 64_000, log() {} };
+const create = (store: TransactionStore, name: string, id: string) =>
+  store.create({ id, name, input: '', dueInMs: 1e6 });
+
+async function fill(store: TransactionStore, name = 'filler'): Promise<void> {
+  await expect(async () => {
+    for (let count = 0; count < 100; count++) await create(store, name, `${name}${count}`);
+  }).rejects.toMatchObject({ code: 'store-full' });
+}
+
+it(
+  'a compacted saga keeps its result, and recognizes its input and its events',
+  inCluster('a', async (cluster) => {
+    const { transactions: store } = await cluster.startAll(options);
+    const [charge, input] = [vi.fn(() => 7), 'x'.repeat(500)];
+    const order = saga('order', async (step, _: string) => [await step('charge', charge), await step.event('paid')]);
+    await using sagas = openCoordinator({ store, transactions: [order], clock: cluster.clock });
+    await sagas.start(order, 'a', input);
+    await sagas.send('a', 'paid', 8);
+    await sagas.result('a');
+    await fill(store);
+    expect(await store.get('a')).toMatchObject({ input: '', steps: [{ name: '~event paid' }] });
+    expect(await sagas.run(order, 'a', input)).toEqual([7, 8]);
+    expect(await sagas.send('a', 'paid', 8)).toBe(true);
+    await expect(sagas.run(order, 'a', 'y'.repeat(500))).rejects.toMatchObject({ code: 'id-reused' });
+    expect(charge).toHaveBeenCalledOnce();
+  }),
+);
+
+it(
+  'a failed branch of a compacted saga is still aborted',
+  inCluster('a', async (cluster) => {
+    const { transactions: store } = await cluster.startAll(options);
+    await create(store, 'order', 'a');
+    await store.update('a', 1, { state: 'committed', steps: [{ name: 'gift', value: '{"error":{}}' }] });
+    await fill(store);
+    expect(await decisionOf(store, 'a', 'gift')).toBe('abort');
+  }),
+);
+
+it(
+  'a saga that fills the quota leaves a limited reserve for others',
+  inCluster('a', async (cluster) => {
+    const { transactions: store } = await cluster.startAll(options);
+    await fill(store);
+    expect(await create(store, 'order', 'a')).toBeNull();
+    await fill(store, 'order');
+  }),
+);
+
+it(
+  'usage leaves out what compaction would free',
+  inCluster('a', async (cluster) => {
+    const { transactions: store, member } = await cluster.startAll(options);
+    const used = () =>
+      capacityOf(member)
+        .read()
+        .find(({ resource }) => resource === 'sagas')!.used;
+    for (const id of 'ab') {
+      await create(store, 'order', id);
+      await store.update(id, 1, { state: 'committed', steps: [{ name: 'pay', value: 'x'.repeat(9000) }] });
+      expect(used()).toBe(162);
+      await store.clean(0);
+    }
+  }),
+);
