@@ -15,6 +15,15 @@ export interface Accepted {
 /** A failure that fits none of the reasons is a break: fix the source. */
 export const ACCEPTED: readonly Accepted[] = [
   {
+    reason: 'accepts more',
+    change: 'A full app compacts finished sagas to accept new ones.',
+    tests: {
+      'services/app/embedded/member.test.ts': [
+        'a member of an application refuses new sagas beyond their share, until finished ones are deleted',
+      ],
+    },
+  },
+  {
     reason: 'corrected wrong result',
     change: 'CRDT replicas retire no runs, which doubled counts after a long partition.',
     tests: {
