@@ -137,11 +137,16 @@ export class RequestError extends QuorateError {
     if (isCustom) Object.defineProperty(this, CUSTOM_CODE, { value: true });
     // Compatibility: a subclass with one of our codes must state its outcome, or callers would repeat the call.
     if (new.target === RequestError || options.outcome !== undefined || isCustom) brand(this, 'RequestError');
+    if (new.target !== RequestError && options.outcome === undefined)
+      Object.defineProperty(this, UNSTATED_OUTCOME, { value: true });
     if (options.outcome === undefined && UNCERTAIN.test(code)) warnOfOutcome(code);
     this.details = options.details;
     this.retryAfterMs = options.retryAfterMs;
   }
 }
+
+/** Marks an instance of a subclass of `RequestError` that was given no `outcome`. */
+export const UNSTATED_OUTCOME = /* @__PURE__ */ Symbol.for('quorate.unstated-outcome');
 
 /** Requests and answers over one channel, in both directions. Made by {@link openRequests}. */
 export interface Requests extends AsyncDisposable {

@@ -81,6 +81,9 @@ export type Signals = OpenCalls<ServedCall>;
 /** A deadline this near counts as reached: timers count whole milliseconds, and can fire a few too early. */
 const EARLY_MS = 5;
 
+/** A caller's timeout starts before the server's, so it can arrive as a cancellation this long before the deadline. */
+const MAX_LAG_MS = 250;
+
 type Called = Pick<ServedCall, 'service' | 'method' | 'stream'>;
 
 /** Where middleware sends its warnings: to the `log` of the server that serves the call. */
@@ -114,6 +117,7 @@ export class ServedCall implements CallContext, Observable {
   #observers: Ended[] | null = null;
   #isOver = false;
   #graceMs = 0;
+  #alwaysOutlasts = false;
   #cancelGrace: Cancel | null = null;
 
   constructor(
@@ -133,8 +137,9 @@ export class ServedCall implements CallContext, Observable {
     this.warnOnce = warnOnce;
   }
 
-  get isProtobuf(): boolean {
-    return this.#call.codecs?.path !== undefined;
+  /** An input in a form that stays the same when a deploy adds a field to its Protobuf message. */
+  withoutDefaults(input: unknown): unknown {
+    return this.#call.codecs?.withoutDefaults?.(input) ?? input;
   }
 
   /** An output as its caller gets it. Protobuf sends only the declared fields, and reads them through getters too. */
@@ -179,20 +184,30 @@ export class ServedCall implements CallContext, Observable {
   }
 
   get timeLeftMs(): number {
-    return Math.max(0, this.#callerLeftMs + this.#graceMs);
+    return Math.max(0, this.#callerLeftMs + (this.#alwaysOutlasts ? this.#graceMs : 0));
   }
 
   get #callerLeftMs(): number {
     return this.deadline - this.#signals.clock.now();
   }
 
-  /** Lets the handler continue for this long after its caller has left or timed out. */
-  outlastCaller(graceMs: number): void {
+  /** Lets the handler continue for this long after its caller has left. */
+  outlastCaller(graceMs: number, when: 'always' | 'after-timeout'): void {
     this.#graceMs = graceMs;
+    this.#alwaysOutlasts = when === 'always';
+    if (!this.#alwaysOutlasts && this.#controller === null) this.#makeController(); // to see when the caller leaves
+  }
+
+  /** The server accepts no more calls, so no retry can get a response that is only in its memory. */
+  serverCloses(): void {
+    if (this.#alwaysOutlasts) return;
+    this.#graceMs = 0;
+    if (this.#cancelGrace !== null) this.abort(this.#timeout());
   }
 
   #callerLeft(reason: unknown): void {
-    if (this.#graceMs === 0) this.abort(reason);
+    const hasTimedOut = this.hasExpired || this.#callerLeftMs < Math.min(MAX_LAG_MS, this.#call.timeoutMs / 4);
+    if (this.#graceMs === 0 || !(this.#alwaysOutlasts || hasTimedOut)) this.abort(reason);
     else this.#cancelGrace ??= after(this.#signals.clock, this.#graceMs, () => this.abort(reason));
   }
 

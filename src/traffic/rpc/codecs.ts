@@ -28,6 +28,8 @@ export interface MethodCodecs {
   readonly json?: MethodCodecs;
   /** The method in its `.proto` file, which reflection describes. @internal */
   readonly declared?: ServiceMethod;
+  /** Removes the fields of an input that decoding fills in. @internal */
+  readonly withoutDefaults?: (input: unknown) => unknown;
 }
 
 export const PROTOBUF_TYPE = 'application/protobuf';

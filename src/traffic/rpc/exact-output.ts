@@ -6,6 +6,14 @@ import { typeOf } from './json.js';
 
 type Fields = Record<string, unknown>;
 
+/** The copies from `recordReads` of objects whose keys were listed, as a spread does. Their reads prove nothing. */
+const listed = /* @__PURE__ */ new WeakSet<object>();
+
+/** Each trial parses the whole output. */
+const MAX_TRIALS = 500;
+
+const UNCLEAR = 'cannot tell which fields the output schema needs; convert the value in the handler, not in the schema';
+
 /**
  * Validates a handler's output, and returns it without the fields that are outside the schema. May return a promise.
  *
@@ -34,7 +42,47 @@ async function strip(schema: AnySchema, output: unknown, parsed: unknown): Promi
   const { proxy, read } = recordReads(output);
   readAll(valueOf(await validate(schema, proxy))); // what the schema passes on unread, as `z.unknown()` does
   const fewer = withKeysOf(parsed, read); // some libraries copy all fields, and then delete the unknown ones
-  return (await parsesTo(schema, fewer, parsed)) ? fewer : read;
+  return withoutUnneeded(schema, (await parsesTo(schema, fewer, parsed)) ? fewer : read, parsed);
+}
+
+/** A schema that copies an object reads all its fields, so we try which of them it can do without. */
+async function withoutUnneeded(schema: AnySchema, read: unknown, parsed: unknown): Promise<unknown> {
+  const doubtful = new Set<string>();
+  filterDoubtful(parsed, read, (field) => {
+    if (doubtful.add(field).size > MAX_TRIALS) throw new TypeError(UNCLEAR);
+    return true;
+  });
+  if (doubtful.size > 0 && !(await parsesTo(schema, read, parsed))) throw new TypeError(UNCLEAR);
+  const dropped = new Set<string>();
+  let least = read;
+  for (const field of doubtful) {
+    dropped.add(field);
+    const fewer = filterDoubtful(parsed, read, (one) => !dropped.has(one));
+    if (await parsesTo(schema, fewer, parsed)) least = fewer;
+    else dropped.delete(field);
+  }
+  return least;
+}
+
+/**
+ * Copies a value, and asks `keep` about each field of a listed object that the parsed `model` lacks. Rows of the same
+ * shape share the names that `keep` gets, so a longer list needs no more trials.
+ */
+function filterDoubtful(model: unknown, value: unknown, keep: (field: string) => boolean, path = ''): unknown {
+  const parsed = (model instanceof Map ? Object.fromEntries(model) : isContainer(model) ? model : {}) as Fields;
+  if (Array.isArray(value)) return value.map((item, i) => filterDoubtful(parsed[i], item, keep, path));
+  if (!hasFields(value)) return value;
+  const shape = Object.keys(parsed)
+    .filter((key) => parsed[key] !== undefined && parsed[key] !== null)
+    .join();
+  const fields = Object.entries(value).flatMap(([key, field]) => {
+    const isDoubtful = listed.has(value) && field !== undefined && parsed[key] === undefined;
+    if (isDoubtful && !keep(JSON.stringify([path, key, shape]))) return [];
+    const inner = key in parsed ? parsed[key] : Object.values(parsed).find((renamed) => isEqual(renamed, field));
+    const isRecordEntry = listed.has(value) && !isDoubtful;
+    return [[key, filterDoubtful(inner, field, keep, `${path}/${isRecordEntry ? '*' : key}`)] as const];
+  });
+  return Object.fromEntries(fields);
 }
 
 async function parsesTo(schema: AnySchema, value: unknown, expected: unknown): Promise<boolean> {
@@ -65,11 +113,15 @@ function recordReads(value: unknown): { readonly proxy: unknown; readonly read: 
     }
     return proxies.get(key);
   };
+  const ownKeys = (target: object): (string | symbol)[] => {
+    listed.add(read);
+    return Reflect.ownKeys(target);
+  };
   // The target is a copy, because a proxy cannot replace the fields of a frozen object.
   return {
     proxy: new Proxy(
       { ...value },
-      { get, has: (_, key) => key in value, getPrototypeOf: () => Reflect.getPrototypeOf(value) },
+      { get, ownKeys, has: (_, key) => key in value, getPrototypeOf: () => Reflect.getPrototypeOf(value) },
     ),
     read,
   };
@@ -85,7 +137,9 @@ function withKeysOf(model: unknown, value: unknown): unknown {
     return value.slice(0, model.length).map((item, i) => withKeysOf(model[i], item));
   if (!hasFields(model) || !hasFields(value)) return value;
   const keys = Object.keys(value).filter((key) => key in model);
-  return Object.fromEntries(keys.map((key) => [key, withKeysOf(model[key], value[key])]));
+  const fewer = Object.fromEntries(keys.map((key) => [key, withKeysOf(model[key], value[key])]));
+  if (listed.has(value)) listed.add(fewer);
+  return fewer;
 }
 
 /** Instances of classes are equal only if they are identical, since they may have private state. */

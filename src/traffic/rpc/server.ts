@@ -144,7 +144,7 @@ export class RpcServer implements AsyncDisposable {
 
   /**
    * A signal that aborts during `close`, once the server accepts no more calls. End long streams then, or `close` waits
-   * for them until its timeout.
+   * for them until its timeout. A gRPC server closes first, so its streams must watch `GrpcServer.signal`.
    */
   get signal(): AbortSignal {
     return this.#stopping.signal;
@@ -343,6 +343,7 @@ export class RpcServer implements AsyncDisposable {
     this.#state = 'closed';
     this.#idle = deferred();
     this.#stopping.abort(new ClosedError('the RPC server', { outcome: 'unknown' }));
+    for (const call of this.#signals) call.serverCloses();
     if (this.#running > 0) await waitAtMost({ clock: this.clock, timeoutMs }, this.#idle.promise);
     this.#signals.close((call) => call.abort(new ClosedError('the RPC server', { outcome: 'unknown' })));
     for (const { endpoint, id, mayRepeat } of first) {

@@ -87,6 +87,8 @@ describe('the response of an exact service', () => {
   const row = Object.freeze({ id, at, tags, secret: 'x' });
   const user = z.object({ id: z.number() });
 
+  const copying = (key: z.ZodType) => z.preprocess((one: typeof row) => ({ ...one, key: one.id }), z.object({ key }));
+
   it.each<[string, z.ZodType, unknown]>([
     ['only validates', user, { id }],
     ['has a default', user.extend({ role: z.string().default('guest') }), { id, role: 'guest' }],
@@ -95,9 +97,21 @@ describe('the response of an exact service', () => {
     ['renames an optional field', user.partial().transform((one) => ({ key: one.id })), { id }],
     ['makes a string, asynchronously', user.transform(async (one) => `#${one.id}`), { id }],
     ['adds a field with a private name', user.transform((one) => ({ secret: one.id })), { id }],
+    ['copies all fields first', copying(z.number()), { id }],
+    ['copies all fields and makes a string', copying(z.number()).transform(({ key }) => String(key)), { id }],
+    [
+      'makes a Map',
+      z.object({ tags: z.record(z.string(), z.unknown()).transform((all) => new Map(Object.entries(all))) }),
+      { tags },
+    ],
     ['is a union', z.union([z.object({ secret: z.number() }), z.object({ at: z.coerce.date() })]), { at }],
   ])('has only the fields of a schema that %s', async (_, schema, expected) => {
     expect(await sent(z.array(schema), () => [row, row])).toEqual([expected, expected]);
+  });
+
+  it('is an internal error if the fields that the schema needs cannot be found', async () => {
+    const schema = copying(z.number().transform((n) => () => n));
+    expect(await sent(schema, () => row)).toMatchObject({ code: 'internal' });
   });
 
   it('is empty for a method without an output', async () => {

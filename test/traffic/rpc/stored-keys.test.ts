@@ -22,6 +22,7 @@ import { Scene } from './scene.js';
 const bank = defineService('bank', { pay: method({ input: type<number>(), output: type<unknown>() }) });
 const users = authentication(({ metadata }) => JSON.parse(metadata['authorization']!) as { sub: string });
 const owner = (context: CallContext) => users.of(context).sub;
+class Subclass extends RequestError {}
 
 /** The input of `pay` is how long it takes. With a store, each call goes to the next of two servers. */
 async function scene(hasStore = true, inMemory: object = { owner }) {
@@ -78,6 +79,8 @@ describe.each([true, false])('a retry with a renewed token (with a store: %s)', 
 
   it.each([
     [new RequestError('declined', 'no'), ['declined', 2]],
+    [new Subclass('declined', 'no', { outcome: 'failed' }), ['declined', 2]],
+    [new Subclass('no-receipt', 'paid'), ['no-receipt', 'no-receipt']],
     [new Error('secret'), ['internal', 'internal']],
   ])('runs again only after a refusal (%s)', async (error, results) => {
     const { inTurn, charge } = await scene(hasStore);
@@ -88,6 +91,42 @@ describe.each([true, false])('a retry with a renewed token (with a store: %s)', 
 
 it("keys in memory without an owner are separate for each token, which may be another tenant's", async () => {
   expect(await (await scene(false, {})).inTurn([1], [1])).toEqual([1, 2]);
+});
+
+describe('a call with a key in memory', () => {
+  async function start() {
+    const [time, caller] = [new Scene(), new AbortController()];
+    const pay = vi.fn((ms: number, _: CallContext) => pause(time.clock, ms));
+    const middleware = [idempotencyKeys({ clock: time.clock, owner: () => 'ann' })];
+    const server = await time.server('a', implement(bank, { pay }), { middleware });
+    const options = { timeoutMs: 5000, signal: caller.signal, metadata: { 'idempotency-key': 'k' } };
+    (await time.client(['a']))
+      .service(bank)
+      .pay(9000, options)
+      .catch(() => {});
+    await time.clock.run(500);
+    return { time, caller, server, context: pay.mock.calls[0]![1] };
+  }
+
+  it('has the time that its caller has left', async () => {
+    const { time, context } = await start();
+    expect(context.timeLeftMs).toBeLessThan(5000);
+    await time.clock.run(9000);
+  });
+
+  it('is aborted when its caller cancels', async () => {
+    const { time, caller, context } = await start();
+    caller.abort();
+    await time.clock.run(9000);
+    expect(context.signal.aborted).toBe(true);
+  });
+
+  it.each([0, 6000])('does not outlast its timeout on a server that closes after %i ms', async (ms) => {
+    const { time, server, context } = await start();
+    await time.clock.run(ms);
+    await Promise.all([server.close(), time.clock.run(12_000)]);
+    expect(context.signal.aborted).toBe(true);
+  });
 });
 
 describe('a stored key', () => {
@@ -173,7 +212,10 @@ it('a Protobuf retry is recognized after a deploy has added a request field', as
   const time = new Scene();
   const options = { clock: time.clock, store: memoryStore({ clock: time.clock }), owner: () => 'ann' };
   const go = vi.fn(() => ({}));
-  for (const [id, added] of Object.entries({ a: '', b: 'string note = 2; repeated int32 tags = 3;' })) {
+  for (const [id, added] of Object.entries({
+    a: '',
+    b: 'string note = 2; repeated int32 tags = 3; enum E { NONE = 0; } E e = 4;',
+  })) {
     const text = `syntax="proto3"; message M { int32 total = 1; ${added} } service S { rpc Go(M) returns (M); }`;
     const service = protobufService(protobuf.parse(text).root, 'S');
     await time.server(id, implement(service, { go }), { middleware: [idempotencyKeys(options)] });
@@ -181,6 +223,24 @@ it('a Protobuf retry is recognized after a deploy has added a request field', as
     await Promise.all([client['go']!({ total: 1 }, { metadata: { 'idempotency-key': 'k' } }), time.clock.run(2000)]);
   }
   expect(go).toHaveBeenCalledOnce();
+});
+
+it.each([
+  [{ approve: {} }, { reject: {} }],
+  [{ stock: { tea: 0 } }, { stock: { jam: 0 } }],
+  [{ approve: {} }, { approve: { cents: 0 } }],
+])('the Protobuf requests %j and %j do not share a stored response', async (first, second) => {
+  const { root } = protobuf.parse(`syntax="proto3"; service S { rpc Go(M) returns (M); }
+    message M { oneof a { N approve = 1; N reject = 2; } map<string, int32> stock = 3; }
+    message N { optional int32 cents = 1; }`);
+  const [time, service] = [new Scene(), protobufService(root, 'S')];
+  const keys = idempotencyKeys({ store: memoryStore({ clock: time.clock }), owner: () => 'ann' });
+  await time.server('a', implement(service, { go: () => ({}) }), { middleware: [keys] });
+  const client = (await time.client(['a'])).service(service);
+  const call = async (input: typeof first | typeof second) =>
+    client['go']!(input, { metadata: { 'idempotency-key': 'k' } });
+  const both = Promise.all([call(first).then(() => call(second)), time.clock.run(2000)]);
+  await expect(both).rejects.toMatchObject({ code: 'key-reused' });
 });
 
 it('two nodes with one service account do not share keys in memory', async () => {

@@ -1,5 +1,4 @@
 import { messagePackCodec } from '../../../base/codec/messagepack.js';
-import { isBytes } from '../../../base/core/bytes.js';
 import type { Clock } from '../../../base/core/clock.js';
 import { crc32 } from '../../../base/core/crc32.js';
 import { InvalidOptionError } from '../../../base/core/errors.js';
@@ -76,20 +75,13 @@ function ordered(value: unknown): unknown {
   return Object.fromEntries(fields.map(([name, field]) => [name, ordered(field)]));
 }
 
-/** A Protobuf message without its empty fields, so that a field that a deploy adds does not make a retry differ. */
-function withoutDefaults(value: unknown): unknown {
-  if (Array.isArray(value)) return value.map(withoutDefaults);
-  if (typeof value !== 'object' || value === null || !isPlain(value)) return value;
-  const isEmpty = (field: unknown): boolean =>
-    !field || (typeof field === 'object' && (isBytes(field) ? field : Object.keys(field)).length === 0);
-  const fields = Object.entries(value).filter(([, field]) => !isEmpty(field));
-  return Object.fromEntries(fields.map(([name, field]) => [name, withoutDefaults(field)]));
-}
-
 /**
  * Middleware that lets a client retry a call without running it twice. Calls with the same metadata `idempotency-key`
- * share one response, even while the first is still running. That call continues for a minute after its caller has left.
- * A call that failed without an effect runs again. Reusing a key with another input fails with the code `key-reused`.
+ * share one response, even while the first is still running. A call that failed without an effect runs again; a subclass
+ * of `RequestError` must state `outcome: 'failed'` for that. Reusing a key with another input fails with `key-reused`.
+ *
+ * With a store, a call continues for a minute after its caller has left, and `timeLeftMs` includes that minute. Without
+ * one, only a call that timed out continues, for a minute or until the server closes, and `timeLeftMs` is the caller's.
  *
  * A retry fails with `result-not-kept` if the server died during the first call, or if the response is a stream or too
  * large for the store. The items of client streams are not compared.
@@ -112,14 +104,12 @@ export function idempotencyKeys(options: IdempotencyKeysOptions = {}): Middlewar
     const { 'idempotency-key': key, authorization = '' } = context.metadata;
     if (key === undefined || key === '') return next(input, context);
     const run = (): unknown => {
-      if (context.stream === 'none') context.outlastCaller(GRACE_MS);
+      if (context.stream === 'none') context.outlastCaller(GRACE_MS, store ? 'always' : 'after-timeout');
       return next(input, context);
     };
     const once = (who: unknown): Promise<unknown> => {
       const name = JSON.stringify([context.service, context.method, who, key]);
-      const inputSum = crc32(
-        codec.encode(ordered((store && context.isProtobuf ? withoutDefaults(input) : input) ?? null)),
-      );
+      const inputSum = crc32(codec.encode(ordered((store ? context.withoutDefaults(input) : input) ?? null)));
       return keys.once({ name, inputSum, context, run });
     };
     if (owner === undefined)

@@ -5,7 +5,7 @@ import type { WarnOnce } from '../../../base/core/report.js';
 import { warnerOf, type ServedCall } from '../call-context.js';
 import { streamsOutput } from '../contract.js';
 import { errorForCaller } from '../errors.js';
-import { FOR_STREAM, keyReused, notKept, type KeyedCall } from './stored-keys.js';
+import { FOR_STREAM, freesKey, keyReused, notKept, type KeyedCall } from './stored-keys.js';
 
 interface Kept {
   readonly name: string;
@@ -54,7 +54,7 @@ export class MemoryKeys {
         kept.isOver = true;
         kept.hasBegun = call.hasBegun ?? !isQuorateError(error);
         kept.error = call.causeOf?.(error) ?? error;
-        if (errorForCaller(error, kept.hasBegun).outcome === 'failed') this.#forget(kept);
+        if (freesKey(errorForCaller(error, kept.hasBegun), kept.hasBegun)) this.#forget(kept);
       },
     );
     return answer;

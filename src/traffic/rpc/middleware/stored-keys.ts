@@ -9,7 +9,7 @@ import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import { systemLabel } from '../../../base/core/system.js';
 import { hashKey128 } from '../../../base/hashing/key.js';
 import { backOffMs, pause, pauseInBackground, waitAtMost } from '../../../base/waiting/index.js';
-import { RequestError } from '../../../io/requests/request.js';
+import { RequestError, UNSTATED_OUTCOME } from '../../../io/requests/request.js';
 import type { ServedCall } from '../call-context.js';
 import { streamsOutput } from '../contract.js';
 import { errorForCaller } from '../errors.js';
@@ -73,6 +73,10 @@ export const keyReused = (): RequestError =>
 
 export const notKept = (why: string): RequestError =>
   new RequestError('result-not-kept', `this idempotency key was already used ${why}`, { outcome: 'unknown' });
+
+/** Compatibility: a handler may throw a subclass of `RequestError` after an effect, unless it states the outcome. */
+export const freesKey = (told: QuorateError, hasBegun: boolean): boolean =>
+  told.outcome === 'failed' && !(hasBegun && UNSTATED_OUTCOME in told);
 
 export const FOR_STREAM = 'for a stream, which cannot be replayed; use a new key';
 const CHECK_EFFECT = 'check its effect before you use a new key';
@@ -152,7 +156,7 @@ export class StoredKeys {
       return output;
     } catch (error) {
       const told = errorForCaller(context.causeOf(error), context.hasBegun);
-      if (context.hasBegun && told.outcome !== 'failed') bytes = this.#encode(record, () => storedError(told));
+      if (context.hasBegun && !freesKey(told, true)) bytes = this.#encode(record, () => storedError(told));
       throw error;
     } finally {
       ended.abort();

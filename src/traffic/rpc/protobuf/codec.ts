@@ -5,7 +5,7 @@ import { reasonOf } from '../../../base/core/reason.js';
 import { warn } from '../../../base/core/report.js';
 import { PROTOBUF_TYPE, type CallCodec, type MethodCodecs } from '../codecs.js';
 import { protoJsonCodec } from './json/codec.js';
-import { readMessage, type ValueForm, type Values } from './read.js';
+import { readMessage, withoutDefaults, type ValueForm, type Values } from './read.js';
 import {
   declaredIn,
   isService,
@@ -135,6 +135,11 @@ export function methodCodecs(method: ServiceMethod, form: ValueForm, onRead?: (v
     },
   });
   const path = `${nameOf(method.parent!)}/${method.name}`;
-  const json = { input: protoJsonCodec(input, binary(input)), output: protoJsonCodec(output, binary(output)), path };
-  return { input: binary(input), output: binary(output), path, json, declared: method };
+  const shared = { path, withoutDefaults: (value: unknown) => withoutDefaults(input, value, form) };
+  const json = {
+    input: protoJsonCodec(input, binary(input)),
+    output: protoJsonCodec(output, binary(output)),
+    ...shared,
+  };
+  return { input: binary(input), output: binary(output), ...shared, json, declared: method };
 }

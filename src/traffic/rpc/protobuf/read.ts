@@ -1,3 +1,5 @@
+import { isBytes } from '../../../base/core/bytes.js';
+import { isPlain } from '../../../base/core/is-plain.js';
 import { layoutOf, type Layout, type Slot } from './layout.js';
 import type { MessageType } from './reflected.js';
 import { DELIMITED, GROUP, malformed, WireReader } from './wire-reader.js';
@@ -51,6 +53,30 @@ function defaultsOf({ slots }: Layout, form: ValueForm): Values {
       values[slot.name] = defaultOf(slot, form);
   }
   return values;
+}
+
+/** Removes the fields that reading would fill in. A zero stays in a `oneof`, a map or a field with presence. */
+export function withoutDefaults(type: MessageType | undefined, value: unknown, form: ValueForm): unknown {
+  if (type === undefined || typeof value !== 'object' || value === null) return value;
+  if (Array.isArray(value)) return value.map((item) => withoutDefaults(type, item, form));
+  if (!isPlain(value)) return value;
+  const layout = layoutOf(type);
+  const defaults = defaultsOf(layout, form);
+  const fields = new Map<string, unknown>(Object.entries(value));
+  for (const { name, key, message } of layout.slots) {
+    const field = fields.get(name);
+    const inner = (one: unknown): unknown => withoutDefaults(message, one, form);
+    if (field === undefined || isDefault(field, defaults[name])) fields.delete(name);
+    else if (key === undefined) fields.set(name, inner(field));
+    else fields.set(name, Object.fromEntries(Object.entries(field ?? {}).map(([at, one]) => [at, inner(one)])));
+  }
+  return Object.fromEntries(fields);
+}
+
+function isDefault(value: unknown, initial: unknown): boolean {
+  if (typeof initial !== 'object' || typeof value !== 'object') return Object.is(value, initial);
+  if (!isBytes(initial)) return Object.keys(value ?? {}).length === 0;
+  return isBytes(value) && value.length === initial.length && value.every((byte, at) => byte === initial[at]);
 }
 
 function canBeFilled({ field, required, message }: Slot): boolean {
