@@ -14,6 +14,6 @@ export type { Deferred, Limit } from './limit.js';
 export { pause, pauseInBackground, WakeablePause } from './pause.js';
 export { forBackground, holdProcess, isOfBackground, whileHeld } from './process-hold.js';
 export { checkSignal, holdsBody, keepLinked, linkAbort, noteError, onAbort, withAnySignal } from './signals.js';
-export { expectWork, withLeaps } from './simulated.js';
+export { expectWork, observed, withLeaps } from './simulated.js';
 export { after, onDeadline, soon } from './timers.js';
 export { WaitingCalls } from './waiting-calls.js';

@@ -6,6 +6,7 @@ import type { Report, WarnOnce } from '../core/report.js';
 import { deferred, waitAtMost } from './limit.js';
 import { pauseInBackground } from './pause.js';
 import { keepLastError, onAbort, withAnySignal, type LastError } from './signals.js';
+import { observed } from './simulated.js';
 import { onDeadline, soon } from './timers.js';
 
 /** How long an aborted handler has to clean up. After that it is stuck. */
@@ -130,6 +131,8 @@ interface RunnerOptions {
 interface Terms {
   /** Names the work in messages, such as `the job 7`. */
   readonly what: string;
+  /** Names it in a simulation, beside the handler. @defaultValue `what` */
+  readonly item?: string;
   /** How long a stuck handler is awaited: `maxStuckMs` if it has a key, and 0 if no work depends on its end. */
   readonly holdMs: number;
   /** Aborts the attempt. */
@@ -189,7 +192,8 @@ export class Runner {
     try {
       const result = await new Promise((resolve, reject) => {
         attempt.onAbort = () => (endHold = this.#afterAbort(terms, attempt, reject));
-        Promise.resolve(call(attempt)).then(resolve, reject);
+        const activity = () => ({ code: name, item: terms.item ?? what });
+        Promise.resolve(observed(clock, activity, () => call(attempt))).then(resolve, reject);
       });
       if (timeout !== undefined) throw timeout;
       if (attempt.hasSignal) attempt.signal.throwIfAborted();

@@ -3,7 +3,7 @@ import type { Tables } from '../table.js';
 
 export default {
   'quorate/app/testing': {
-    plain: ``,
+    plain: `exploreFaults`,
     rows: {
       openTestApp: {
         make: (more) => openTestApp({ members: 1, ...more }),

@@ -2,7 +2,7 @@ import type { Cancel, Clock } from '../../../base/core/clock.js';
 import { ClosedError, isQuorateError } from '../../../base/core/errors.js';
 import type { Report } from '../../../base/core/report.js';
 import { checkHandler } from '../../../base/core/returned.js';
-import { holdProcess, linkAbort, unlessAborted, whileHeld } from '../../../base/waiting/index.js';
+import { holdProcess, linkAbort, observed, unlessAborted, whileHeld } from '../../../base/waiting/index.js';
 import { whenLasting } from '../../../io/client/errors.js';
 import { SessionLostError } from '../errors.js';
 import type { Session } from '../session.js';
@@ -204,7 +204,8 @@ export async function runUnder<Result>(
 ): Promise<Result> {
   const release = holdProcess(clock);
   try {
-    return await checkHandler('action', action)(grant);
+    const activity = () => ({ code: `the holder of ${grant.key.slice(0, grant.key.lastIndexOf('/'))}` });
+    return await observed(clock, activity, () => checkHandler('action', action)(grant));
   } finally {
     release();
     await grant.release();

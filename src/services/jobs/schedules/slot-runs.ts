@@ -180,7 +180,7 @@ export class SlotRuns {
   async #run({ definition }: ScheduleRecord, slot: number, attempt: number, grant: Grant): Promise<boolean> {
     const { input, overlap } = definition;
     const holdMs = overlap === 'allow' ? 0 : this.#maxStuckMs;
-    const terms = { what: `the handler of the schedule ${this.#name}`, holdMs };
+    const terms = { what: `the handler of the schedule ${this.#name}`, item: `the slot ${isoOf(slot)}`, holdMs };
     const run = new Attempt();
     const given = run.addSignalTo({ slot, input, attempt, token: grant.token });
     grant.requireHeld();

@@ -90,11 +90,12 @@ export class Handling {
     const plain = toRecord(copy, original.partition, positionHead(info, original.partition), this.parts.format);
     checkRounding(plain, stream, this.parts.warnOnce);
     const record = schema === undefined ? plain : await unlessAborted(parseRecord(schema, plain), hold.holdUntil);
-    const what = `the handler of the group ${group} for the record ${record.id}`;
+    const item = `the record ${record.id}`;
+    const what = `the handler of the group ${group} for ${item}`;
     // A rollback undoes the work of a stuck handler, and its open transaction would hold up the whole partition.
     const holdMs = delivery.query === undefined ? rules.maxStuckMs : 0;
     await trace(handlings, { stream, group, record, attempt: delivery.attempt }, () =>
-      runner.run({ what, holdMs, signal: delivery.signal, ...hold }, (attempt) =>
+      runner.run({ what, item, holdMs, signal: delivery.signal, ...hold }, (attempt) =>
         handler(record, rules.timeoutMs === Infinity ? delivery : { ...delivery, signal: attempt.signal }),
       ),
     );

@@ -1,5 +1,5 @@
 import { isQuorateError, QuorateError, TimeoutError } from '../../../base/core/errors.js';
-import { pauseInBackground, withAnySignal, withLimit } from '../../../base/waiting/index.js';
+import { observed, pauseInBackground, withAnySignal, withLimit } from '../../../base/waiting/index.js';
 import { fullReasonOf } from '../../../io/sql/errors.js';
 import type { Query } from '../../../io/sql/query.js';
 import { firstCalls, type JointWork } from '../branch.js';
@@ -214,7 +214,12 @@ export class Attempts {
         await this.#ledger.flush();
       }
     }
-    const run = async (): Promise<string> => this.#encode(step, await this.#runInTime(step, context));
+    const activity = () => ({
+      code: `the step ${step.label} of ${this.#definition.name}`,
+      item: `the saga ${context.transaction}`,
+    });
+    const run = async (): Promise<string> =>
+      this.#encode(step, await observed(this.#settings.clock, activity, () => this.#runInTime(step, context)));
     const value = await run().catch((error: unknown) => {
       // The first call may have committed, whatever the second one fails with.
       if (work === null || isFinal(error)) throw error;

@@ -1,4 +1,4 @@
-import { pauseInBackground } from '../../../base/waiting/index.js';
+import { observed, pauseInBackground } from '../../../base/waiting/index.js';
 import { FinalError } from '../../../base/waiting/verdict.js';
 import { fullReasonOf } from '../../../io/sql/errors.js';
 import { callsAfterRun, jointWorks, preparedBranches, type BranchContext } from '../branch.js';
@@ -53,11 +53,15 @@ export async function finishSteps(
     if (ledger.history.isFinished(operation, label)) return;
     const context = contextOf(ledger.id, label, operation, signal);
     if (step.effect === 'done' && jointWorks.has(branch)) callsAfterRun.add(context);
+    const activity = () => ({
+      code: `the ${operation === 'cancel' ? 'compensation' : 'confirmation'} of the step ${label}`,
+      item: `the saga ${ledger.id}`,
+    });
     // No other process can end a held branch, so it gets one attempt even during a shutdown.
     for (let attempt = 1; !signal.aborted || (attempt === 1 && isHeld(step)); attempt++) {
       try {
         if (branch[operation] === undefined) await requireNoEffect(step, context);
-        else checkResponse(await branch[operation](context), clock, settings);
+        else checkResponse(await observed(clock, activity, () => branch[operation]!(context)), clock, settings);
         done.push({ name: finishedMark(operation, label), value: '' });
         break;
       } catch (error) {

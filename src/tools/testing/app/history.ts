@@ -13,9 +13,14 @@ export class History {
   readonly #codec = messagePackCodec();
   readonly #lines: string[] = [];
   readonly #explained = new WeakSet<Error>();
+  readonly #conclusions: () => readonly string[];
+  #faults: string[] = [];
+  #final: string | undefined;
   #hash = 0;
 
-  constructor(seed: number, clock: Clock) {
+  /** @param conclusions - the lines of an error between its faults and its events */
+  constructor(seed: number, clock: Clock, conclusions: () => readonly string[]) {
+    this.#conclusions = conclusions;
     this.#seed = seed;
     this.#clock = clock;
   }
@@ -23,6 +28,21 @@ export class History {
   add(event: string): void {
     this.addMessage(event, null);
     if (this.#lines.push(`${(this.#clock.now() / 1000).toFixed(3)} s ${event}`) > MAX_KEPT) this.#lines.shift();
+  }
+
+  /** Adds a fault in the user's code. An error names the last three. */
+  addFault(event: string): void {
+    this.add(event);
+    this.#faults = [...this.#faults.slice(-2), `Fault: ${event}`];
+  }
+
+  /** Keeps the shutdown of the test app out of later errors. */
+  end(): void {
+    this.#final = this.#summary();
+  }
+
+  #summary(): string {
+    return [...this.#faults, ...this.#conclusions(), `in the simulation with ${this.format(MAX_SHOWN)}`].join('\n');
   }
 
   addMessage(route: string, message: unknown): void {
@@ -37,7 +57,7 @@ export class History {
   explain(error: unknown): unknown {
     if (!(error instanceof Error) || this.#explained.has(error)) return error;
     this.#explained.add(error);
-    const message = `${error.message}\nin the simulation with ${this.format(MAX_SHOWN)}`;
+    const message = `${error.message}\n${this.#final ?? this.#summary()}`;
     const stack = error.stack?.replace(error.message, () => message);
     for (const [name, value] of Object.entries({ message, stack }))
       Reflect.defineProperty(error, name, { value, writable: true, configurable: true });

@@ -18,6 +18,7 @@ import { tearingFiles, type TearingFiles } from './files.js';
 import { SimulatedProcess } from './process.js';
 import type { TestAppOptions, TestHost, TestProgram } from './test-app.js';
 import type { AppWorld } from './world.js';
+import { observeWrites } from './writes.js';
 
 /** The options of a test app that only members take. */
 export const MEMBER_KEYS = `${RAFT_TUNING_KEYS} maxBytes maxKeys segmentBytes onWarning` as const;
@@ -103,7 +104,7 @@ export class SimulatedMember implements Member {
     const inProcess = async (): Promise<Value> => {
       const result = await started.promise;
       await pauseInBackground(owner.clock, 1); // a frozen or dead process takes no request
-      return work(app!, result);
+      return this.#world.points.run(owner, { code: 'a request' }, () => work(app!, result));
     };
     return unlessAborted(owner.enter(inProcess), ended.signal);
   }
@@ -168,6 +169,7 @@ export class SimulatedMember implements Member {
     const { node } = engine.member;
     node.on('leader', () => void (node.status().leader === id && this.#world.note(`${id} leads`)));
     const app = (run.app = appOn(owner, engine, { ...settings, sagas: program.sagas ?? options.sagas }));
+    observeWrites(app, owner, state);
     this.#supervise(run, () => program.start(app, host)).catch((error: unknown) => this.#world.fail(id, error));
   }
 

@@ -1,11 +1,12 @@
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkFunction, checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.js';
 import { defineState, type AnyState } from '../../../replication/state/define.js';
-import { RandomFaults, type Fault } from '../state/faults.js';
 import { Members } from '../state/members.js';
 import { faultControls } from '../state/open-cluster.js';
 import { checkDefinition, checkSettings } from '../state/options.js';
 import { openTestClient, SHARED_KEYS } from './apps.js';
+import { EventFaults } from './event-faults.js';
+import { exploration } from './explore.js';
 import { simulateGlobals } from './globals.js';
 import { MEMBER_KEYS, SimulatedMember } from './member.js';
 import type { TestApp, TestAppOptions, TestHost, TestProgram } from './test-app.js';
@@ -14,18 +15,16 @@ import '../../../services/app/embedded/add-job-type.js';
 
 const KEYS = `${MEMBER_KEYS} ${SHARED_KEYS} wallMs onError state sagas program` as const;
 
-/** Longer than the default leases of locks, jobs, partitions and sagas. */
-const LONGEST_FAULT_MS = 25_000;
-const WORKLOAD_MS = 30 * 60_000;
-/** As on TCP, only cuts and crashes lose messages. */
-const DISTURBANCES = { maxDelayMs: 10, maxWriteMs: 10 };
-
 /**
  * Runs an application in several simulated processes, each with an embedded app. The same seed gives the same run.
  * Resolves once all programs have started.
  *
  * Until you close it, the global timers, clocks and random numbers are virtual. Real I/O in a simulated process fails
  * the test with code `not-deterministic`.
+ *
+ * An uncaught error in a process fails the test. If no call of the test app is open to throw it, you get a warning, the
+ * clients close, and the next call or `close()` throws it. Under faults, do not call a member's objects directly: a
+ * crashed process never answers. To save time, `heartbeatIntervalMs` defaults to a quarter of the election timeout.
  *
  * @param main - runs in each process, and again at each restart: see `start` of {@link TestProgram}
  * @throws InvalidOptionError
@@ -39,9 +38,12 @@ export async function openTestApp<State extends AnyState = AnyState, Result = un
   const settings = checkSettings('openTestApp', pickOptions(options, 'members seed wallMs electionTimeoutMs'));
   const state = checkDefinition<AnyState>(options.state ?? defineState({}, {}));
   const program = programOf(options, main) as unknown as (host: TestHost) => TestProgram;
-  const world = new AppWorld({ ...settings, options });
+  const explored = exploration.getStore();
+  const quiet = explored && options.log === undefined && { onError() {} }; // the trace has the reports
+  const world = new AppWorld({ ...settings, options: { ...quiet, ...options } }, explored?.replay);
   const members = new Members(world, (id) => new SimulatedMember(id, state, world, program));
   const testApp = testAppOf(world, members, state, simulateGlobals(world));
+  explored?.opened.push({ history: world.history, close: () => testApp.close() });
   try {
     await testApp.run(() => members.open());
   } catch (error) {
@@ -63,8 +65,10 @@ function programOf<State extends AnyState, Result>(
 
 function testAppOf(world: AppWorld, members: Members<SimulatedMember>, state: AnyState, restore: () => void): TestApp {
   const { driver } = world;
+  const faults = new EventFaults(world, members, exploration.getStore()?.plan);
   const run: TestApp['run'] = (work, options) => world.perform(() => driver.run(work, options));
   const closeAll = async (): Promise<void> => {
+    world.history.end();
     try {
       await driver.call(world.closeClients().finally(() => members.close()));
     } finally {
@@ -95,22 +99,8 @@ function testAppOf(world: AppWorld, members: Members<SimulatedMember>, state: An
     stop: (id) => run(() => members.stop(members.get(id))),
     freeze: (id, ms) => run(() => members.get(id).freeze(ms)),
     restart: (id, next) => run(() => members.restart(members.get(id), next ?? members.get(id).definition)),
-    withFaults: withFaultsOf(world, members),
+    withFaults: (workload, options) => faults.during(workload, options),
     close,
     [Symbol.asyncDispose]: close,
-  };
-}
-
-function withFaultsOf(world: AppWorld, members: Members): TestApp['withFaults'] {
-  const faults = new RandomFaults(world, members, LONGEST_FAULT_MS);
-  const onFault = ({ type, members: ids }: Fault): void => {
-    if (['partition', 'isolate', 'heal'].includes(type)) world.note([type, ...ids].join(' ')); // members note the others
-  };
-  return async (workload, options = {}) => {
-    checkFunction('workload', workload);
-    checkOptionKeys('withFaults', checkOptions('options', options), 'definitionFor disturbances timeoutMs');
-    const { disturbances = DISTURBANCES, timeoutMs = WORKLOAD_MS } = options;
-    const given = { ...pickOptions(options, 'definitionFor'), disturbances, onFault };
-    return world.perform(() => faults.during(() => world.driver.run(async () => workload(), { timeoutMs }), given));
   };
 }

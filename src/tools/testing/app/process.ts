@@ -8,6 +8,9 @@ import type { AppWorld } from './world.js';
 /** Says which simulated process the running code belongs to. */
 export const processes = new AsyncLocalStorage<SimulatedProcess>();
 
+/** An app is not idle while a job or saga is due within this time. */
+const SOON_MS = 60_000;
+
 /**
  * One run of a program. Its timers, messages and disk operations all end in {@link call}. So a crash means that no
  * callback comes again, and a freeze that all come later.
@@ -42,6 +45,11 @@ export class SimulatedProcess {
       after: (ms, callback) => this.#after(appClock, ms, callback),
       withLeaps: this.clock,
       hold: () => world.hold(),
+      observe: (activity, work) => world.points.run(this, activity, work),
+      expectWork(dueInMs, pollMs) {
+        appClock.expectWork!(dueInMs, pollMs);
+        if (dueInMs <= SOON_MS) world.expectWork(dueInMs + 1000);
+      },
     };
   }
 

@@ -82,7 +82,9 @@ export interface TestApp<State extends AnyState = AnyState, Result = unknown>
   /** Pauses a process for `ms` milliseconds, as a long garbage collection would. Resolves when it runs again. */
   freeze(id: NodeId, ms: number): Promise<void>;
   /**
-   * Runs a workload while seeded faults crash, stop, freeze and cut off members. Then repairs the cluster.
+   * Runs a workload while seeded faults crash, stop, freeze and cut off members. Crashes and freezes also strike inside
+   * handlers, steps and locks, and continue after the workload until the app is idle, for at most two minutes. Then it
+   * repairs the cluster. Within {@link exploreFaults}, it causes only the one fault of that run.
    *
    * @throws the first failure of the workload or of a process, with the seed and the last events in its message
    */

@@ -37,7 +37,7 @@ export class VirtualTimer {
     };
     this.#owner = owner;
     this.#ms = ms;
-    this.#fire = AsyncResource.bind(fire); // keeps the program's own AsyncLocalStorage
+    this.#fire = owner.world.points.timer(owner, AsyncResource.bind(fire)); // keeps the program's own AsyncLocalStorage
     this.refresh();
   }
 

@@ -6,17 +6,24 @@ import { deferred } from '../../../base/waiting/index.js';
 import type { App } from '../../../services/app/app.js';
 import type { Settings } from '../state/options.js';
 import { World } from '../state/world.js';
+import { FaultPoints } from './fault-points.js';
 import { History } from './history.js';
 import { processes, SimulatedProcess } from './process.js';
 
 /** How long the clock may move after the test has called into a member directly, in milliseconds. */
 const DIRECT_CALL_MS = 100;
 
+/** How many repeated jobs and steps an error names. */
+const MAX_REPEATS = 5;
+
 /** What the processes of a simulated app share. */
 export class AppWorld extends World {
   readonly history: History;
   /** The process of the test itself and of its clients. It never crashes. */
   readonly test: SimulatedProcess;
+  readonly points = new FaultPoints();
+  /** The app is not idle before this time. */
+  workExpectedAt = 0;
   readonly clients: App[] = [];
   /** The first failure that no caller awaited. */
   #failure: { readonly error: unknown; wasThrown: boolean } | undefined;
@@ -25,15 +32,23 @@ export class AppWorld extends World {
   #released = deferred();
   #hasWarned = false;
 
-  constructor(settings: Settings) {
+  /** @param replay - tells the reader of an error how to repeat the run */
+  constructor(settings: Settings, replay = `Replay: openTestApp({ seed: ${settings.seed} })`) {
     super(settings, true);
-    this.history = new History(settings.seed, this.timeline.clock);
+    this.history = new History(settings.seed, this.timeline.clock, () => [
+      ...this.points.repeats.slice(-MAX_REPEATS).map((text) => `Repeated: ${text}`),
+      replay,
+    ]);
     this.test = new SimulatedProcess('the test', this, this.random('test'));
   }
 
   override note(event: string): void {
     this.history.add(event);
     this.timeline.noteWork();
+  }
+
+  expectWork(inMs: number): void {
+    this.workExpectedAt = Math.max(this.workExpectedAt, this.timeline.clock.now() + inMs);
   }
 
   /** Runs a call of the test. Its error names the seed. */
@@ -104,6 +119,7 @@ export class AppWorld extends World {
   /** @throws a failure that no call of the test has thrown */
   close(): void {
     this.test.kill();
+    this.points.close();
     this.driver.close();
     if (this.#failure?.wasThrown === false) this.#throwFailure();
   }

@@ -40,6 +40,14 @@ export interface FaultOptions {
   readonly disturbances?: Disturbances;
 }
 
+/** How a test app adds its own faults. */
+interface Extension {
+  /** Whether faults strike at random times. */
+  readonly strikes: boolean;
+  /** Runs once those have ended, before the members catch up. */
+  readonly beforeRepair?: (hasFailed: boolean) => Promise<void>;
+}
+
 const DISTURBANCES: Disturbances = { loss: 0.01, duplication: 0.01, maxDelayMs: 20, maxWriteMs: 10 };
 
 /** The longest time before the first fault, of a fault, and between two, in election timeouts. */
@@ -66,7 +74,11 @@ export class RandomFaults {
   }
 
   /** Runs a workload under faults, and repairs the cluster afterwards. */
-  async during<Value>(workload: () => Value | PromiseLike<Value>, options: FaultOptions): Promise<Value> {
+  async during<Value>(
+    workload: () => Value | PromiseLike<Value>,
+    options: FaultOptions,
+    more: Extension = { strikes: true },
+  ): Promise<Value> {
     const disturbances = this.#check(workload, options);
     const { network, driver } = this.#world;
     const [over, before] = [new AbortController(), network.disturbances];
@@ -75,11 +87,18 @@ export class RandomFaults {
     // The first failure counts: a member that cannot restart is the reason why later calls time out.
     const failures: unknown[] = [];
     const failed = (error: unknown): undefined => void failures.push(error);
-    const striking = this.#strikeUntil(over.signal).catch(failed);
+    const striking = more.strikes ? this.#strikeUntil(over.signal).catch(failed) : Promise.resolve();
+    const repair = async (): Promise<void> => {
+      await striking;
+      await this.#undo();
+      await more.beforeRepair?.(failures.length > 0);
+      await this.#members.settleStart(this.#members.all);
+      await this.#members.catchUp();
+    };
     const value = await (async () => workload())().catch(failed);
     over.abort();
     network.disturbances = before;
-    if (!this.#members.isClosed) await driver.call(striking.then(() => this.#repair())).catch(failed);
+    if (!this.#members.isClosed) await driver.call(repair()).catch(failed);
     this.#options = null;
     if (failures.length > 0) throw failures[0];
     return value as Value;
@@ -150,18 +169,15 @@ export class RandomFaults {
     const { all } = this.#members;
     if (network.ids.some((a) => all.some(({ id }) => !network.links(a, id)))) this.#note('heal', []);
     network.reconnect();
-    for (const member of all) {
-      if (!member.isDown) continue;
-      const definition = this.#options?.definitionFor?.(member.id, this.#random) ?? member.definition;
-      this.#note('restart', [member]);
-      await this.#members.start(member, definition);
-    }
+    for (const member of all) await this.restart(member);
   }
 
-  async #repair(): Promise<void> {
-    await this.#undo();
-    await this.#members.settleStart(this.#members.all);
-    await this.#members.catchUp();
+  /** Starts a member if it is down. */
+  async restart(member: Member): Promise<void> {
+    if (!member.isDown) return;
+    const definition = this.#options?.definitionFor?.(member.id, this.#random) ?? member.definition;
+    this.#note('restart', [member]);
+    await this.#members.start(member, definition);
   }
 
   #note(type: Fault['type'], members: readonly Member[]): void {

@@ -1,0 +1,126 @@
+import { checkFunction, checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.js';
+import { pauseInBackground } from '../../../base/waiting/index.js';
+import { RandomFaults, type Fault } from '../state/faults.js';
+import type { Members } from '../state/members.js';
+import type { FaultPoint } from './fault-points.js';
+import type { SimulatedMember } from './member.js';
+import type { AppFaultOptions } from './test-app.js';
+import type { AppWorld } from './world.js';
+
+/** What can happen to a process at a fault point. */
+export type PointFault = 'crash' | 'freeze';
+
+/** Decides whether a fault strikes at a point. */
+export type FaultPlan = (point: FaultPoint) => PointFault | undefined;
+
+/** Longer than the default leases of locks, jobs, partitions and sagas. */
+const LONGEST_FAULT_MS = 25_000;
+const RESTART_MS = 1000;
+const WORKLOAD_MS = 30 * 60_000;
+
+/** An app is idle after this long without work. One that never rests, as with a frequent schedule, gets the second time. */
+const [QUIET_MS, MAX_IDLE_WAIT_MS] = [10_000, 120_000];
+
+/** At most so many random faults strike at points in so long. More could make a healthy job look like a poison job. */
+const [MAX_BURST, BURST_MS] = [2, 180_000];
+
+/** As on TCP, only cuts and crashes lose messages. */
+const DISTURBANCES = { maxDelayMs: 10, maxWriteMs: 10 };
+
+/** `withFaults` of a test app: faults at points in the user's code, until the app is idle. */
+export class EventFaults {
+  readonly #world: AppWorld;
+  readonly #members: Members<SimulatedMember>;
+  readonly #timed: RandomFaults;
+  readonly #random: () => number;
+  readonly #plan: FaultPlan | undefined;
+  /** The end of the last fault at a point; `undefined` once it is over. */
+  #ending: Promise<void> | undefined;
+  /** When other processes will have taken over the work that it has interrupted. */
+  #recoveredAt = 0;
+
+  /** @param plan - replaces all random faults */
+  constructor(world: AppWorld, members: Members<SimulatedMember>, plan: FaultPlan | undefined) {
+    this.#world = world;
+    this.#members = members;
+    this.#timed = new RandomFaults(world, members, LONGEST_FAULT_MS);
+    this.#random = world.random('fault points');
+    this.#plan = plan;
+  }
+
+  async during<Value>(workload: () => Value | PromiseLike<Value>, options: AppFaultOptions = {}): Promise<Value> {
+    checkFunction('workload', workload);
+    checkOptionKeys('withFaults', checkOptions('options', options), 'definitionFor disturbances timeoutMs');
+    const { disturbances = DISTURBANCES, timeoutMs = WORKLOAD_MS } = options;
+    const world = this.#world;
+    const onFault = ({ type, members: ids }: Fault): void => {
+      if (['partition', 'isolate', 'heal'].includes(type)) world.note([type, ...ids].join(' ')); // members note the others
+      world.expectWork(LONGEST_FAULT_MS);
+    };
+    const run = (): Promise<Value> => {
+      const plan = this.#plan ?? this.#randomPlan();
+      world.points.inject = (point) => this.#inject(point, plan);
+      return world.driver.run(async () => workload(), { timeoutMs });
+    };
+    const beforeRepair = async (hasFailed: boolean): Promise<void> => {
+      if (!hasFailed) await this.#untilIdle();
+      world.points.inject = undefined;
+      await this.#ending;
+    };
+    const given = { ...pickOptions(options, 'definitionFor'), disturbances, onFault };
+    return world.perform(() => this.#timed.during(run, given, { strikes: this.#plan === undefined, beforeRepair }));
+  }
+
+  /** Each seed has its own rate, so that some strike early in the work and others late. */
+  #randomPlan(): FaultPlan {
+    const rate = 0.03 + 0.4 * this.#random() ** 2;
+    const struckAt: number[] = [];
+    return () => {
+      const now = this.#world.timeline.clock.now();
+      if (now - (struckAt.at(-MAX_BURST) ?? -Infinity) < BURST_MS || this.#random() >= rate) return undefined;
+      struckAt.push(now);
+      const isHealthy = this.#members.all.every(({ isRunning, isFrozen }) => isRunning && !isFrozen);
+      return isHealthy && this.#random() < 0.3 ? 'freeze' : 'crash';
+    };
+  }
+
+  #inject(point: FaultPoint, plan: FaultPlan): boolean {
+    const { owner, moment, description } = point;
+    const world = this.#world;
+    const member = this.#members.running.find(({ id }) => id === owner.id);
+    if (member === undefined || !owner.isAlive || this.#members.isClosed) return false;
+    if (moment !== 'timer') world.expectWork(QUIET_MS); // a polling loop is not work
+    const fault = this.#ending === undefined ? plan(point) : undefined;
+    if (fault === undefined) return false;
+    world.history.addFault(
+      `${owner.id} ${fault === 'crash' ? 'crashed' : `froze for ${LONGEST_FAULT_MS / 1000} s`} ${description}`,
+    );
+    this.#ending = world.test
+      .enter(() => this.#strike(member, fault))
+      .catch((error: unknown) => void (this.#members.isClosed || world.fail(owner.id, error)))
+      .finally(() => (this.#ending = undefined));
+    return true;
+  }
+
+  async #strike(member: SimulatedMember, fault: PointFault): Promise<void> {
+    const { clock } = this.#world.timeline;
+    this.#recoveredAt = clock.now() + LONGEST_FAULT_MS + (fault === 'freeze' ? QUIET_MS : 0);
+    if (fault === 'freeze') return member.freeze(LONGEST_FAULT_MS);
+    await member.crash();
+    await pauseInBackground(clock, RESTART_MS);
+    await this.#timed.restart(member);
+  }
+
+  /** Injects no more faults after the longest wait, but gives the last one the time to have its effects. */
+  async #untilIdle(): Promise<void> {
+    const world = this.#world;
+    const { clock } = world.timeline;
+    const giveUpAt = clock.now() + MAX_IDLE_WAIT_MS;
+    const isBusy = (): boolean => world.points.isBusy || clock.now() < world.workExpectedAt;
+    world.expectWork(QUIET_MS);
+    while (clock.now() < this.#recoveredAt || (clock.now() < giveUpAt && isBusy())) {
+      if (clock.now() >= giveUpAt) world.points.inject = undefined;
+      await pauseInBackground(clock, 1000);
+    }
+  }
+}

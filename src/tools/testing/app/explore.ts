@@ -1,0 +1,136 @@
+import { AsyncLocalStorage } from 'node:async_hooks';
+import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
+import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import { checkSignal } from '../../../base/waiting/index.js';
+import type { FaultPlan, PointFault } from './event-faults.js';
+import type { Moment } from './fault-points.js';
+import type { History } from './history.js';
+
+/** Options of {@link exploreFaults}. */
+export interface ExploreFaultsOptions {
+  /** The most runs with a fault. Each point takes two: one with a crash, and one with a freeze. @defaultValue 60 */
+  readonly maxRuns?: number;
+  /** Runs only this fault. Copy it from the message of a failure. @defaultValue none: all are tried */
+  readonly replay?: string;
+  /** Stops before the next run. @defaultValue none */
+  readonly signal?: AbortSignal | undefined;
+}
+
+/** What {@link exploreFaults} has tried. */
+export interface FaultCoverage {
+  /** The distinct fault points that the scenario reaches. A handler's points count once, however many jobs it runs. */
+  readonly points: number;
+  /** How many of them got both a crash and a freeze. If it is lower than `points`, raise `maxRuns`. */
+  readonly covered: number;
+  /** The number of runs with a fault. */
+  readonly runs: number;
+}
+
+/** One time that a run has reached a point. */
+interface Visit {
+  readonly label: string;
+  readonly moment: Moment;
+  /** Counts the visits of the point, from 1. */
+  readonly pass: number;
+}
+
+/** What the test apps of one run share with the exploration. */
+interface Run {
+  readonly plan: FaultPlan;
+  readonly replay: string;
+  readonly opened: { readonly history: History; close(): Promise<void> }[];
+}
+
+/** Set in the code of a scenario. */
+export const exploration = new AsyncLocalStorage<Run>();
+
+const FAULTS = ['crash', 'freeze'] as const;
+
+/** Faults with a lower rank find more bugs, so they are tried first. */
+const RANKS: Readonly<Record<PointFault, Record<Moment, number>>> = {
+  crash: { end: 0, timer: 1, write: 1, committed: 3, start: 4 },
+  freeze: { timer: 2, write: 2, start: 4, committed: 5, end: 5 },
+};
+
+const nameOf = (fault: PointFault, { label, pass }: Visit): string => `${fault} at ${label} #${pass}`;
+
+/**
+ * Finds the bugs that one crash or freeze can cause. It runs a scenario without faults, records its fault points, and
+ * runs it again with a fault at each. The points are the start and the end of each handler, step, request and function
+ * under a lock, each timer, and both sides of each write to the app. Runs that are left go to later visits of the points.
+ *
+ * @param scenario - creates its fakes, calls `openTestApp`, does its work in `withFaults`, and throws if the result is wrong
+ * @throws the scenario's first error. Its message names the fault, the work that ran twice, and the option that replays it
+ * @throws InvalidOptionError; QuorateError with code `simulation-failed` if the scenario reaches no fault point
+ */
+export async function exploreFaults(
+  scenario: () => unknown,
+  options: ExploreFaultsOptions = {},
+): Promise<FaultCoverage> {
+  checkFunction('scenario', scenario);
+  const { replay } = checkOptionKeys('exploreFaults', checkOptions('options', options), 'maxRuns replay signal');
+  const maxRuns = checkNumber('maxRuns', options.maxRuns ?? 60, { min: 1 });
+  const signal = checkSignal(options.signal);
+  signal?.throwIfAborted();
+  const { visits, hasStruck } = await runWith(scenario, replay);
+  const points = visits.filter(({ pass }) => pass === 1);
+  if (replay !== undefined) {
+    if (hasStruck) return { points: points.length, covered: 0, runs: 1 };
+    throw new InvalidOptionError(
+      'replay',
+      replay,
+      'a fault at a point that the scenario reaches; leave it out to try all',
+    );
+  }
+  if (points.length === 0) {
+    const remedy = 'call openTestApp in it, and start the work of the members inside withFaults';
+    throw new QuorateError('simulation-failed', `the scenario reached no fault point; ${remedy}`);
+  }
+  const faults = inOrder(visits).slice(0, maxRuns);
+  const tried = new Set<string>();
+  for (const fault of faults) {
+    signal?.throwIfAborted();
+    if ((await runWith(scenario, fault)).hasStruck) tried.add(fault);
+  }
+  const covered = points.filter((point) => FAULTS.every((fault) => tried.has(nameOf(fault, point))));
+  return { points: points.length, covered: covered.length, runs: faults.length };
+}
+
+function inOrder(visits: readonly Visit[]): string[] {
+  return visits
+    .flatMap((visit) => FAULTS.map((fault) => ({ visit, fault, rank: RANKS[fault][visit.moment] })))
+    .sort((a, b) => a.visit.pass - b.visit.pass || a.rank - b.rank)
+    .map(({ visit, fault }) => nameOf(fault, visit));
+}
+
+/** Runs the scenario once, with the named fault or with none. */
+async function runWith(
+  scenario: () => unknown,
+  name: string | undefined,
+): Promise<{ visits: Visit[]; hasStruck: boolean }> {
+  const result = { visits: [] as Visit[], hasStruck: false };
+  const passes = new Map<string, number>();
+  const plan: FaultPlan = ({ label, moment }) => {
+    const visit = { label, moment, pass: (passes.get(label) ?? 0) + 1 };
+    passes.set(label, visit.pass);
+    result.visits.push(visit);
+    const fault = FAULTS.find((one) => nameOf(one, visit) === name);
+    result.hasStruck ||= fault !== undefined;
+    return fault;
+  };
+  const replay =
+    name === undefined
+      ? 'The scenario fails even without a fault.'
+      : `Replay: exploreFaults(scenario, { replay: ${JSON.stringify(name)} })`;
+  const run: Run = { plan, replay, opened: [] };
+  try {
+    await exploration.run(run, scenario);
+    for (const app of run.opened) await app.close();
+    return result;
+  } catch (error) {
+    for (const app of run.opened) await app.close().catch(() => {}); // the first error says more
+    throw run.opened.at(-1)?.history.explain(error) ?? error;
+  } finally {
+    exploration.disable();
+  }
+}

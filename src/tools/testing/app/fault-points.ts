@@ -1,0 +1,121 @@
+import { AsyncLocalStorage } from 'node:async_hooks';
+import { evictOldest } from '../../../base/collections/evict.js';
+import type { NodeId } from '../../../base/core/node-id.js';
+import type { Activity } from '../../../base/waiting/simulated.js';
+import type { SimulatedProcess } from './process.js';
+
+/** When a fault can strike the user's code. */
+export type Moment = 'start' | 'timer' | 'write' | 'committed' | 'end';
+
+/** A moment in the user's code that a process has reached. */
+export interface FaultPoint {
+  readonly owner: SimulatedProcess;
+  readonly moment: Moment;
+  /** The same each time that the same code gets this far, whichever job or process it runs for. */
+  readonly label: string;
+  /** Says where the process is, for people. */
+  readonly description: string;
+}
+
+interface Running extends Activity {
+  readonly owner: SimulatedProcess;
+  /** How many timers and writes it has begun. */
+  waits: number;
+}
+
+/** For how many jobs, steps and records the processes that ran them are remembered. */
+const MAX_REMEMBERED = 10_000;
+
+/** Follows the user's code in the members of a test app, and offers each of its fault points to an injector. */
+export class FaultPoints {
+  /** Returns whether it crashed or froze the process. */
+  inject: ((point: FaultPoint) => boolean) | undefined;
+  readonly #context = new AsyncLocalStorage<Running>();
+  readonly #running = new Set<Running>();
+  readonly #ranOn = new Map<string, NodeId[]>();
+
+  /** Whether a handler or step is running. A lock may be held forever, so it does not count. */
+  get isBusy(): boolean {
+    for (const running of this.#running) if (!running.owner.isAlive) this.#running.delete(running);
+    return [...this.#running].some(({ item }) => item !== undefined);
+  }
+
+  /** Describes the work that ran more than once. */
+  get repeats(): string[] {
+    return [...this.#ranOn]
+      .filter(([, ids]) => ids.length > 1)
+      .map(
+        ([name, ids]) =>
+          `${name} ran ${ids.length === 2 ? 'twice' : `${ids.length} times`}, on ${[...new Set(ids)].join(' and ')}`,
+      );
+  }
+
+  /** Runs a handler, a step, a request or a function under a lock. */
+  async run<Result>(owner: SimulatedProcess, activity: Activity, work: () => Result): Promise<Awaited<Result>> {
+    const running = { ...activity, owner, waits: 0 };
+    const { code, item } = activity;
+    const name = nameOf(activity);
+    const at = (moment: Moment, when: string): Promise<void> | undefined =>
+      this.#reach({ owner, moment, label: `${code}: ${moment}`, description: `in ${name}, ${when}` });
+    const struck = at('start', 'just before it began');
+    if (struck) await struck;
+    if (item !== undefined) this.#remember(name, owner.id);
+    this.#running.add(running);
+    try {
+      return await this.#context.run(running, work);
+    } finally {
+      this.#running.delete(running);
+      await at('end', `after it ended but before its result was ${item === undefined ? 'returned' : 'stored'}`);
+    }
+  }
+
+  /** Adds a fault point just before a timer's callback. */
+  timer(owner: SimulatedProcess, callback: () => void): () => void {
+    const pointAt = this.#beginWait(owner, 'timer');
+    return () => {
+      if (this.inject?.(pointAt('timer', 'while it waited for a timer')) === true) owner.call(callback);
+      else callback();
+    };
+  }
+
+  /** Adds fault points before a write to the app, and between its commit and its caller. */
+  write(owner: SimulatedProcess, call: string, send: () => Promise<unknown>): Promise<unknown> {
+    const pointAt = this.#beginWait(owner, call);
+    const sent = this.#reach(pointAt('write', `before ${call} was sent`))?.then(send) ?? send();
+    return sent.then(async (result) => {
+      await this.#reach(pointAt('committed', `after ${call} committed but before it returned`));
+      return result;
+    });
+  }
+
+  close(): void {
+    this.#context.disable();
+  }
+
+  /** Code outside all activities, such as a polling loop, has no beginning from which to count its waits. */
+  #beginWait(owner: SimulatedProcess, wait: string): (moment: Moment, when: string) => FaultPoint {
+    const running = this.#context.getStore();
+    const isInside = running?.owner === owner && this.#running.has(running);
+    const place = isInside ? `${running.code}: wait ${++running.waits}, ${wait}` : `the program: ${wait}`;
+    const name = isInside ? nameOf(running) : 'the program';
+    return (moment, when) => {
+      const label = moment === 'committed' ? `${place} committed` : place;
+      return { owner, moment, label, description: `in ${name}, ${when}` };
+    };
+  }
+
+  /** After a fault, returns a promise that resolves when the process thaws, and never if it has crashed. */
+  #reach(point: FaultPoint): Promise<void> | undefined {
+    return this.inject?.(point) === true ? new Promise((resolve) => point.owner.call(resolve)) : undefined;
+  }
+
+  #remember(name: string, id: NodeId): void {
+    if (this.inject === undefined) return;
+    this.#ranOn.set(name, [...(this.#ranOn.get(name) ?? []), id]);
+    evictOldest(this.#ranOn, MAX_REMEMBERED);
+  }
+}
+
+function nameOf({ code, item }: Activity): string {
+  return item === undefined ? code : `${code} (${item})`;
+}

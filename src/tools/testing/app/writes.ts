@@ -1,0 +1,37 @@
+import type { AnyState } from '../../../replication/state/define.js';
+import type { App } from '../../../services/app/app.js';
+import { processes, type SimulatedProcess } from './process.js';
+
+type Method = (...args: unknown[]) => Promise<unknown>;
+
+/** Makes the writes of a member's app fault points. Reads need none, since a fault at the next timer or write does the same. */
+export function observeWrites(app: App, owner: SimulatedProcess, state: AnyState): void {
+  const observed = new WeakSet<object>();
+  const observe = <Part extends object>(part: Part, name: string, methods: readonly string[]): Part => {
+    if (observed.has(part)) return part;
+    observed.add(part);
+    for (const method of methods) {
+      const real = (Reflect.get(part, method) as Method).bind(part);
+      const write: Method = (...args) =>
+        processes.getStore() === owner
+          ? owner.world.points.write(owner, `${name}.${method === 'write' ? 'append' : method}`, () => real(...args))
+          : real(...args);
+      Reflect.set(part, method, write);
+    }
+    return part;
+  };
+  const observeEach = (factory: object, kind: string, methods: readonly string[]): void => {
+    const make = (Reflect.get(factory, kind) as (...args: unknown[]) => object).bind(factory);
+    Reflect.set(factory, kind, (name: string, options: unknown) =>
+      observe(make(name, options), `${kind}(${name})`, methods),
+    );
+  };
+  observe(app.store, 'store', ['put', 'delete']);
+  observeEach(app.jobs, 'queue', ['add', 'addMany', 'cancel', 'remove', 'retry', 'schedule', 'unschedule']);
+  observeEach(app.streams, 'stream', ['write']); // behind `append`, and the commands of aggregates
+  const sagas = Object.getOwnPropertyDescriptor(app, 'sagas')!;
+  Object.defineProperties(app, {
+    state: { value: Object.freeze(observe({ ...app.state }, 'state', Object.keys(state.commands as object))) },
+    sagas: { get: () => observe(sagas.get!.call(app) as object, 'sagas', ['run', 'start', 'send']) },
+  });
+}
