@@ -1,10 +1,14 @@
 import { messagePackCodec } from '../../../base/codec/messagepack.js';
 import type { Clock } from '../../../base/core/clock.js';
 import { crc32 } from '../../../base/core/crc32.js';
+import type { FaultPoints } from './fault-points.js';
 
 /** How many events are kept, and how many of them an error shows. */
 const MAX_KEPT = 1000;
 const MAX_SHOWN = 30;
+
+/** How many repeated jobs and steps an error names. */
+const MAX_REPEATS = 5;
 
 /** What happened in a test: the last events for people, and a hash of all events and messages. */
 export class History {
@@ -13,14 +17,16 @@ export class History {
   readonly #codec = messagePackCodec();
   readonly #lines: string[] = [];
   readonly #explained = new WeakSet<Error>();
-  readonly #conclusions: () => readonly string[];
+  readonly #points: FaultPoints;
+  readonly #replay: string | undefined;
   #faults: string[] = [];
   #final: string | undefined;
   #hash = 0;
 
-  /** @param conclusions - the lines of an error between its faults and its events */
-  constructor(seed: number, clock: Clock, conclusions: () => readonly string[]) {
-    this.#conclusions = conclusions;
+  /** @param replay - how to repeat the run, if the seed is not enough */
+  constructor(seed: number, clock: Clock, points: FaultPoints, replay: string | undefined) {
+    this.#points = points;
+    this.#replay = replay;
     this.#seed = seed;
     this.#clock = clock;
   }
@@ -42,7 +48,11 @@ export class History {
   }
 
   #summary(): string {
-    return [...this.#faults, ...this.#conclusions(), `in the simulation with ${this.format(MAX_SHOWN)}`].join('\n');
+    const repeats = this.#points.repeats.slice(-MAX_REPEATS).map((text) => `Repeated: ${text}`);
+    const events = `in the simulation with ${this.format(MAX_SHOWN)}`;
+    const rest =
+      this.#replay === undefined ? [events, `Replay: openTestApp({ seed: ${this.#seed} })`] : [this.#replay, events];
+    return [...this.#faults, ...repeats, ...rest].join('\n');
   }
 
   addMessage(route: string, message: unknown): void {

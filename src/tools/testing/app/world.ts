@@ -13,9 +13,6 @@ import { processes, SimulatedProcess } from './process.js';
 /** How long the clock may move after the test has called into a member directly, in milliseconds. */
 const DIRECT_CALL_MS = 100;
 
-/** How many repeated jobs and steps an error names. */
-const MAX_REPEATS = 5;
-
 /** What the processes of a simulated app share. */
 export class AppWorld extends World {
   readonly history: History;
@@ -33,12 +30,9 @@ export class AppWorld extends World {
   #hasWarned = false;
 
   /** @param replay - tells the reader of an error how to repeat the run */
-  constructor(settings: Settings, replay = `Replay: openTestApp({ seed: ${settings.seed} })`) {
+  constructor(settings: Settings, replay?: string) {
     super(settings, true);
-    this.history = new History(settings.seed, this.timeline.clock, () => [
-      ...this.points.repeats.slice(-MAX_REPEATS).map((text) => `Repeated: ${text}`),
-      replay,
-    ]);
+    this.history = new History(settings.seed, this.timeline.clock, this.points, replay);
     this.test = new SimulatedProcess('the test', this, this.random('test'));
   }
 
