@@ -16,6 +16,13 @@ export interface Accepted {
 export const ACCEPTED: readonly Accepted[] = [
   {
     reason: 'accepts more',
+    change: 'A test app runs copied timer functions and asynchronous cryptography on its virtual clock.',
+    tests: {
+      'tools/testing/app/platform.test.ts': ['names real I/O: a real timer', 'names real I/O: the thread pool'],
+    },
+  },
+  {
+    reason: 'accepts more',
     change: 'A full app compacts finished sagas to accept new ones.',
     tests: {
       'services/app/embedded/member.test.ts': [

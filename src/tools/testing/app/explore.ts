@@ -5,6 +5,7 @@ import { checkSignal } from '../../../base/waiting/index.js';
 import type { FaultPlan, PointFault } from './event-faults.js';
 import type { Moment } from './fault-points.js';
 import type { History } from './history.js';
+import { onTestTimeout } from './test-timeout.js';
 
 /** Options of {@link exploreFaults}. */
 export interface ExploreFaultsOptions {
@@ -38,6 +39,8 @@ interface Visit {
 interface Run {
   readonly plan: FaultPlan;
   readonly replay: string;
+  /** Aborts when the test runner has given up on the test. */
+  readonly timedOut: AbortSignal;
   readonly opened: { readonly history: History; close(): Promise<void> }[];
 }
 
@@ -72,7 +75,9 @@ export async function exploreFaults(
   const maxRuns = checkNumber('maxRuns', options.maxRuns ?? 60, { min: 1 });
   const signal = checkSignal(options.signal);
   signal?.throwIfAborted();
-  const { visits, hasStruck } = await runWith(scenario, replay);
+  const timeout = new AbortController();
+  onTestTimeout(() => timeout.abort());
+  const { visits, hasStruck } = await runWith(scenario, replay, timeout.signal);
   const points = visits.filter(({ pass }) => pass === 1);
   if (replay !== undefined) {
     if (hasStruck) return { points: points.length, covered: 0, runs: 1 };
@@ -90,7 +95,7 @@ export async function exploreFaults(
   const tried = new Set<string>();
   for (const fault of faults) {
     signal?.throwIfAborted();
-    if ((await runWith(scenario, fault)).hasStruck) tried.add(fault);
+    if ((await runWith(scenario, fault, timeout.signal)).hasStruck) tried.add(fault);
   }
   const covered = points.filter((point) => FAULTS.every((fault) => tried.has(nameOf(fault, point))));
   return { points: points.length, covered: covered.length, runs: faults.length };
@@ -107,6 +112,7 @@ function inOrder(visits: readonly Visit[]): string[] {
 async function runWith(
   scenario: () => unknown,
   name: string | undefined,
+  timedOut: AbortSignal,
 ): Promise<{ visits: Visit[]; hasStruck: boolean }> {
   const result = { visits: [] as Visit[], hasStruck: false };
   const passes = new Map<string, number>();
@@ -122,7 +128,7 @@ async function runWith(
     name === undefined
       ? 'The scenario fails even without a fault.'
       : `Replay: exploreFaults(scenario, { replay: ${JSON.stringify(name)} })`;
-  const run: Run = { plan, replay, opened: [] };
+  const run: Run = { plan, replay, timedOut, opened: [] };
   try {
     await exploration.run(run, scenario);
     for (const app of run.opened) await app.close();
@@ -131,6 +137,6 @@ async function runWith(
     for (const app of run.opened) await app.close().catch(() => {}); // the first error says more
     throw run.opened.at(-1)?.history.explain(error) ?? error;
   } finally {
-    exploration.disable();
+    if (!timedOut.aborted) exploration.disable(); // otherwise the next test may be using it
   }
 }

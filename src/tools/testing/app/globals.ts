@@ -1,10 +1,13 @@
 /* eslint-disable no-restricted-syntax -- this file replaces the timers and Math.random */
 import nodeCrypto from 'node:crypto';
+import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import timers from 'node:timers';
 import promises from 'node:timers/promises';
 import type { Cancel } from '../../../base/core/clock.js';
 import { systemClock } from '../../../base/core/system.js';
+import { adoptWork } from './adopt.js';
+import { noteFill, resetIdPackages } from './id-packages.js';
 import { processes, type SimulatedProcess } from './process.js';
 import { detectRealIo } from './real-io.js';
 import { Replacements } from './replace.js';
@@ -26,10 +29,14 @@ export function simulateGlobals(world: AppWorld): Cancel {
     replaceClocks();
     replaceDateFormats();
     replaceRandomness();
+    replaceWebCrypto();
+    replaceOutput();
+    resetIdPackages(replacements);
     detectRealIo(replacements);
     syncBuiltinESMExports();
   }
   return () => {
+    if (!worlds.includes(world)) return;
     worlds.splice(worlds.indexOf(world), 1);
     if (worlds.length > 0) return;
     replacements.undo();
@@ -109,12 +116,49 @@ function replaceDateFormats(): void {
   replacements.onUndo(() => Object.defineProperty(prototype, 'format', format));
 }
 
+function replaceWebCrypto(): void {
+  const { subtle } = crypto;
+  for (const name of Object.keys(Object.getPrototypeOf(subtle) as object)) {
+    const real = (Reflect.get(subtle, name) as PlatformFunction).bind(subtle);
+    replace(subtle, name, (owner, ...args) => {
+      // Outside of all processes, so that the requests which it makes are not adopted a second time.
+      return adoptWork(owner, Promise.resolve(processes.run(undefined as never, real, ...args)));
+    });
+  }
+}
+
+/**
+ * Loggers such as pino write to standard output with `fs.write`. That takes no time here, and calls back even after a
+ * crash, since other processes may share the logger.
+ */
+function replaceOutput(): void {
+  const write = fs.write as PlatformFunction;
+  replace(fs, 'write', (_, ...args) => {
+    const [fd, data] = args;
+    const callback = args.at(-1);
+    if ((fd !== 1 && fd !== 2) || typeof callback !== 'function') return write(...args);
+    for (;;) {
+      try {
+        return process.nextTick(callback, null, (fs.writeSync as PlatformFunction)(...args.slice(0, -1)), data);
+      } catch (error) {
+        // A full pipe blocks: a retry by the logger would set a timer, and so change the run.
+        if ((error as NodeJS.ErrnoException).code !== 'EAGAIN') return process.nextTick(callback, error, 0, data);
+      }
+    }
+  });
+}
+
 function replaceRandomness(): void {
   replace(Math, 'random', ({ random }) => random());
-  replace(crypto, 'getRandomValues', fill);
+  replace(crypto, 'getRandomValues', fillGiven);
+  const { randomFillSync } = nodeCrypto;
+  replace(nodeCrypto, 'randomFillSync', (owner, ...args: [NodeJS.ArrayBufferView, number?, number?]) => {
+    randomFillSync(...args); // checks the arguments
+    return fillGiven(owner, ...args);
+  });
   for (const object of [crypto, nodeCrypto]) replace(object, 'randomUUID', uuid);
   replace(nodeCrypto, 'randomBytes', (owner, size: number, callback?: unknown) => {
-    return answer(owner, fill(owner, Buffer.alloc(size)), callback);
+    return answer(owner, fill(owner.random, Buffer.alloc(size)), callback);
   });
   replace(nodeCrypto, 'randomInt', (owner, ...args) => {
     const [max, min = 0] = args.filter((arg) => typeof arg === 'number').reverse();
@@ -128,10 +172,23 @@ function answer(owner: SimulatedProcess, value: unknown, callback: unknown): unk
   return void new VirtualTimer(owner, IMMEDIATE_MS, callback as () => void, [null, value]);
 }
 
-function fill({ random }: SimulatedProcess, view: ArrayBufferView): ArrayBufferView {
+/** Fills a buffer of the caller. `offset` and `size` count its elements. */
+function fillGiven(
+  owner: SimulatedProcess,
+  target: ArrayBufferView | ArrayBuffer,
+  offset = 0,
+  size = Infinity,
+): unknown {
+  const view = ArrayBuffer.isView(target) ? target : new Uint8Array(target);
+  const { BYTES_PER_ELEMENT: width = 1 } = view as Partial<Uint8Array>;
   const bytes = new Uint8Array(view.buffer, view.byteOffset, view.byteLength);
+  fill(noteFill(view) ? owner.world.poolRandom : owner.random, bytes.subarray(offset * width, (offset + size) * width));
+  return target;
+}
+
+function fill(random: () => number, bytes: Uint8Array): Uint8Array {
   for (let at = 0; at < bytes.length; at++) bytes[at] = random() * 256;
-  return view;
+  return bytes;
 }
 
 function uuid({ random }: SimulatedProcess): string {

@@ -1,5 +1,6 @@
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkFunction, checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.js';
+import { onAbort } from '../../../base/waiting/index.js';
 import { defineState, type AnyState } from '../../../replication/state/define.js';
 import { Members } from '../state/members.js';
 import { faultControls } from '../state/open-cluster.js';
@@ -10,6 +11,7 @@ import { exploration } from './explore.js';
 import { simulateGlobals } from './globals.js';
 import { MEMBER_KEYS, SimulatedMember } from './member.js';
 import type { TestApp, TestAppOptions, TestHost, TestProgram } from './test-app.js';
+import { onTestTimeout } from './test-timeout.js';
 import { AppWorld } from './world.js';
 import '../../../services/app/embedded/add-job-type.js';
 
@@ -39,6 +41,7 @@ export async function openTestApp<State extends AnyState = AnyState, Result = un
   const state = checkDefinition<AnyState>(options.state ?? defineState({}, {}));
   const program = programOf(options, main) as unknown as (host: TestHost) => TestProgram;
   const explored = exploration.getStore();
+  explored?.timedOut.throwIfAborted();
   const quiet = explored && options.log === undefined && { onError() {} }; // the trace has the reports
   const world = new AppWorld({ ...settings, options: { ...quiet, ...options } }, explored?.replay);
   const members = new Members(world, (id) => new SimulatedMember(id, state, world, program));
@@ -72,11 +75,20 @@ function testAppOf(world: AppWorld, members: Members<SimulatedMember>, state: An
     try {
       await driver.call(world.closeClients().finally(() => members.close()));
     } finally {
+      unwatch();
       restore();
       world.close();
     }
   };
   let closing: Promise<void> | undefined;
+  const abandon = (): void => {
+    closing = Promise.resolve();
+    driver.halt();
+    world.points.close();
+    restore();
+  };
+  const timedOut = exploration.getStore()?.timedOut;
+  const unwatch = timedOut ? onAbort(timedOut, abandon) : onTestTimeout(abandon);
   const close = (): Promise<void> => closing?.catch(() => {}) ?? (closing = closeAll());
   return {
     ...faultControls(world, members),

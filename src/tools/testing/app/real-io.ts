@@ -1,6 +1,7 @@
 import { createHook } from 'node:async_hooks';
 import { Socket } from 'node:net';
 import { QuorateError } from '../../../base/core/errors.js';
+import { adoptImmediate, adoptRequest, adoptTimeout } from './adopt.js';
 import { processes } from './process.js';
 import type { Replacements } from './replace.js';
 
@@ -12,10 +13,12 @@ const RESOURCES: readonly (readonly [type: RegExp, name: string, remedy: string]
   [/^(TCP|UDP|PIPECONNECT|PIPESERVER)/, 'a socket', FAKE],
   [/^(GETADDRINFO|GETNAMEINFO|QUERYWRAP)/, 'DNS', FAKE],
   [/^(PROCESSWRAP|WORKER)$/, 'a child process or a thread', FAKE],
-  [/^(Timeout|Immediate)$/, 'a real timer', 'call the global timer, not a copy from before openTestApp'],
 ];
 
-/** Fails the test when a simulated process waits for something real: the virtual clock would run on meanwhile. */
+/**
+ * Fails the test when a simulated process waits for something real: the virtual clock would run on meanwhile. Real timers
+ * and computations of `node:crypto` move to the virtual clock instead.
+ */
 export function detectRealIo(replacements: Replacements): void {
   const hook = createHook({
     init: (_id, type, _trigger, resource) => void (type === 'PROMISE' || type === 'Microtask' || look(type, resource)),
@@ -40,11 +43,16 @@ export function detectRealIo(replacements: Replacements): void {
   });
 }
 
-function look(type: string, resource: { readonly ondone?: unknown; readonly cb?: unknown }): void {
+function look(type: string, resource: { ondone?: () => void; readonly cb?: unknown }): void {
+  const owner = processes.getStore();
+  if (owner === undefined) return;
+  if (type === 'Timeout') return adoptTimeout(owner, resource);
+  if (type === 'Immediate') return adoptImmediate(owner, resource);
   const found = RESOURCES.find(([pattern]) => pattern.test(type));
   if (found !== undefined) fail(errorOf(found[1], found[2]));
   if (!/REQUEST$|^ZLIB$/.test(type)) return;
   // Synchronous calls make these resources too, but give them no callback.
+  if (!/^RANDOM|^ZLIB$/.test(type)) return queueMicrotask(() => resource.ondone && adoptRequest(owner, resource));
   const error = errorOf('the thread pool', 'call the synchronous function of node:crypto or node:zlib');
   queueMicrotask(() => void ((resource.ondone ?? resource.cb) && fail(error)));
 }

@@ -21,6 +21,8 @@ export class AppWorld extends World {
   readonly points = new FaultPoints();
   /** The app is not idle before this time. */
   workExpectedAt = 0;
+  /** Fills the pools of id packages. A stream of its own, so that a refill does not change the rest of the run. */
+  readonly poolRandom = this.random('pools');
   readonly clients: App[] = [];
   /** The first failure that no caller awaited. */
   #failure: { readonly error: unknown; wasThrown: boolean } | undefined;

@@ -28,6 +28,10 @@ interface Wait {
   readonly reject: (error: unknown) => void;
 }
 
+type Port = InstanceType<typeof MessageChannel>['port2'];
+
+const wake = (port: Port): void => port.postMessage(null);
+
 /** Moves a {@link Timeline} while something waits and nothing else can progress. */
 export class TimeDriver {
   readonly #timeline: Timeline;
@@ -37,6 +41,9 @@ export class TimeDriver {
   #delivery: Wait | null = null;
   #isDriving = false;
   #isClosed = false;
+  #isHalted = false;
+  /** Sends the message that starts the next step. A pause swaps it, so that other steps check nothing. */
+  #wake = wake;
 
   constructor(timeline: Timeline) {
     this.#timeline = timeline;
@@ -74,7 +81,7 @@ export class TimeDriver {
   }
 
   #deliver(): void {
-    if (this.#readers === 0 || this.#isClosed) return;
+    if (this.#readers === 0 || this.#isClosed || this.#isHalted) return;
     this.#delivery = {
       kind: 'advance',
       until: this.#timeline.clock.now() + DELIVERY_MS,
@@ -82,6 +89,21 @@ export class TimeDriver {
       reject() {},
     };
     if (!this.#isDriving) void this.#drive();
+  }
+
+  /** To be called by a timer: the next step waits for real work, which must not reject. */
+  pauseUntil(work: Promise<unknown>): void {
+    this.#wake = (port) => {
+      this.#wake = wake;
+      void work.then(() => wake(port));
+    };
+  }
+
+  /** Stops the clock permanently. Nothing is rejected, so the code that waits for the clock never runs again. */
+  halt(): void {
+    this.#isHalted = true;
+    this.#waits.clear();
+    this.#delivery = null;
   }
 
   /** Rejects what still waits. */
@@ -100,7 +122,7 @@ export class TimeDriver {
     const until = this.#timeline.clock.now() + ms;
     const wait: Wait = { kind, until, expire: () => expire(resolve, reject), reject };
     work?.then(resolve, reject);
-    this.#waits.add(wait);
+    if (!this.#isHalted) this.#waits.add(wait);
     if (kind !== 'advance') this.#timeline.noteActivity();
     if (this.#isClosed) this.close();
     else if (!this.#isDriving) void this.#drive();
@@ -117,7 +139,7 @@ export class TimeDriver {
     for (;;) {
       await new Promise((resolve) => {
         port1.onmessage = resolve;
-        port2.postMessage(null);
+        this.#wake(port2);
       });
       if (this.#waits.size === 0 && (this.#readers === 0 || this.#delivery === null)) break;
       try {

@@ -1,16 +1,21 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
-import { pbkdf2, pbkdf2Sync } from 'node:crypto';
+import { pbkdf2, pbkdf2Sync, randomFillSync } from 'node:crypto';
 import { once } from 'node:events';
+import { write } from 'node:fs';
 import { stat } from 'node:fs/promises';
+import { ServerResponse, type IncomingMessage } from 'node:http';
 import { connect, createServer, type AddressInfo } from 'node:net';
 // eslint-disable-next-line no-restricted-imports -- they are virtual here
 import { scheduler, setImmediate as turn, setInterval as every, setTimeout as delay } from 'node:timers/promises';
 import { promisify } from 'node:util';
+import { runInThisContext } from 'node:vm';
 import { gzip, gzipSync } from 'node:zlib';
-import { openTestApp } from 'quorate/app/testing';
-import { expect, it, onTestFinished, vi } from 'vitest';
+import { exploreFaults, openTestApp } from 'quorate/app/testing';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 
 const one = { members: 1 };
+const { setTimeout: realTimer, setImmediate: realImmediate } = globalThis;
+const copiedSleep = promisify(realTimer);
 
 it('all timers and clocks of the platform are virtual', async () => {
   await using world = await openTestApp(one);
@@ -18,6 +23,7 @@ it('all timers and clocks of the platform are virtual', async () => {
     () => delay(300),
     () => scheduler.wait(300),
     () => promisify(globalThis.setTimeout)(300),
+    () => copiedSleep(300),
     () => once(AbortSignal.timeout(300), 'abort'),
     () => expect(delay(900, 0, { signal: AbortSignal.timeout(300) })).rejects.toMatchObject({ name: 'AbortError' }),
     async (count = 0) => {
@@ -55,13 +61,9 @@ it('a timer keeps the context of the program, and the globals return when the la
   expect(globals()).toEqual(real);
 });
 
-const { setTimeout: realTimer } = globalThis;
-
 it.each<[string, () => unknown]>([
   ['the file system', () => stat('.')],
   ['fetch', () => fetch('data:,').catch(() => {})],
-  ['a real timer', () => realTimer(() => {})],
-  ['the thread pool', () => promisify(pbkdf2)('a', 'b', 1, 8, 'sha1')],
   ['the thread pool', () => promisify(gzip)('a')],
 ])('names real I/O: %s', async (name, main) => {
   await expect(openTestApp(one, main)).rejects.toMatchObject({
@@ -120,4 +122,81 @@ it('Intl.DateTimeFormat reads the virtual clock, unless it gets a date', async (
   const virtual = read();
   await world.close();
   expect([virtual, read()]).toEqual([['2025', '2025', '1970'], real]);
+});
+
+it('timers from copied functions can be cleared', async () => {
+  await using world = await openTestApp(one);
+  const fired: string[] = [];
+  const start = (name: string) =>
+    [realTimer(() => fired.push(name), 5), realImmediate(() => fired.push(name))] as const;
+  await world.runOn('a', async () => {
+    start('kept');
+    const [timeout, immediate] = await Promise.resolve(start('cleared'));
+    clearTimeout(timeout);
+    clearImmediate(immediate);
+    await delay(10);
+  });
+  expect(fired).toEqual(['kept', 'kept']);
+});
+
+it.each<[string, () => unknown]>([
+  ['an HTTP response in memory', () => new ServerResponse({ method: 'GET' } as IncomingMessage).writeHead(200)],
+  ['a write to standard output', () => promisify(write)(1, '')],
+])('allows %s', async (_, main) => {
+  await expect((await openTestApp(one, main)).close()).resolves.toBeUndefined();
+});
+
+it('cryptography ends in the order of the calls, within a virtual millisecond', async () => {
+  await using world = await openTestApp(one);
+  const events: string[] = [];
+  await world.runOn('a', () =>
+    Promise.all([
+      delay(1).then(() => events.push('timer')),
+      crypto.subtle.digest('SHA-256', new Uint8Array(2 ** 22)).then(() => events.push('slow')),
+      crypto.subtle.digest('unknown', new Uint8Array(1)).catch(() => events.push('failed')),
+      promisify(pbkdf2)('a', 'b', 1, 8, 'sha1').then(() => events.push('quick')),
+    ]),
+  );
+  expect(events).toEqual(['slow', 'failed', 'quick', 'timer']);
+});
+
+it.each([
+  ['other/index.js', '(fill) => fill(new Uint16Array(4), 1, 2).join()'],
+  [
+    'nanoid/index.js',
+    `let pool, at;
+    (fill) => {
+      if (!pool || pool.length < 8) [pool, at] = [fill(Buffer.alloc(1024)), 0];
+      return pool.toString('hex', at, (at += 8));
+    }`,
+  ],
+  [
+    'uuid/v7.js',
+    `const state = {};
+    (fill) => {
+      const [random] = fill(new Uint32Array(4));
+      state.msecs ??= -Infinity;
+      if (Date.now() > state.msecs) [state.msecs, state.seq] = [Date.now(), random];
+      return state.seq++;
+    }`,
+  ],
+])('a second run of a seed gets the same ids from code like %s', async (file, source) => {
+  const next = runInThisContext(`{${source}}`, `/node_modules/${file}`) as (fill: unknown) => unknown;
+  const idOf = async (seed: number) => {
+    await using world = await openTestApp({ ...one, seed });
+    return await world.runOn('a', () => next(randomFillSync));
+  };
+  const first = await idOf(1);
+  expect(await idOf(2)).not.toBe(first);
+  expect(await idOf(1)).toBe(first);
+});
+
+const endless = async () => (await openTestApp(one, () => setInterval(() => {}, 1))).advance(1e12);
+
+describe.each([
+  ['a test app', endless],
+  ['exploreFaults', () => exploreFaults(endless)],
+])('a timeout in %s', (_, test) => {
+  it.fails('ends the test', test, 50);
+  it('leaves the next test the real clock', () => expect(globalThis.setTimeout).toBe(realTimer));
 });

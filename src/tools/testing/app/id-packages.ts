@@ -1,0 +1,82 @@
+// nanoid and uuid keep state in module variables, which outlive a test app, and neither can be told to reset it.
+// Without this file, a second run of a seed would get other ids.
+import { createRequire } from 'node:module';
+import { join } from 'node:path';
+import type { Replacements } from './replace.js';
+
+/** A smaller buffer holds the bytes of a single id. */
+const MIN_POOL_BYTES = 128;
+
+/** Where uuid 9 to 13 keep their copy of the real `randomUUID`. */
+const UUID_COPIES = ['dist', 'dist/cjs', 'dist/esm', 'dist-node'].map((folder) => `../${folder}/native.js`);
+
+/** The buffers of random bytes that were filled during the test. */
+const pools = new Set<ArrayBufferView>();
+
+/** The last timestamp of each copy of uuid's `v7`, by its file. `v7` never goes back behind it. */
+const timestamps = new Map<string, { msecs?: number }>();
+
+let uuidCopies: object[] | undefined;
+
+/** Resets the packages now, and again after the test, so that no seeded bytes are left in them. */
+export function resetIdPackages(replacements: Replacements): void {
+  for (const copy of (uuidCopies ??= UUID_COPIES.flatMap(loadFromUuid)))
+    replacements.set(copy, 'randomUUID', () => crypto.randomUUID());
+  reset();
+  replacements.onUndo(reset);
+}
+
+/** To be called when a buffer gets random bytes. Returns whether it is the pool of one of the packages. */
+export function noteFill(view: ArrayBufferView): boolean {
+  const files = callerFiles().filter((file) => /node_modules[\\/](nanoid|uuid)[\\/]/.test(file));
+  if (files.length === 0) return false;
+  const v7 = files.find((file) => file.endsWith('v7.js'));
+  if (v7 !== undefined && !timestamps.has(v7)) findTimestamp(v7);
+  if (view.byteLength < MIN_POOL_BYTES) return false;
+  Reflect.deleteProperty(view, 'length');
+  pools.add(view);
+  return true;
+}
+
+/** Reads the stack without the source maps of a test runner, which are slow. */
+function callerFiles(): string[] {
+  const before = { prepareStackTrace: Reflect.get(Error, 'prepareStackTrace'), stackTraceLimit: Error.stackTraceLimit };
+  Error.prepareStackTrace = (_, sites) => sites.map((site) => site.getFileName() ?? '');
+  Error.stackTraceLimit = 6;
+  const trace = { stack: [] };
+  Error.captureStackTrace(trace, noteFill);
+  const files = trace.stack;
+  Object.assign(Error, before);
+  return Array.isArray(files) ? files : []; // a sandbox may format stacks itself
+}
+
+function reset(): void {
+  // Both packages refill a pool that looks too short.
+  for (const pool of pools) Object.defineProperty(pool, 'length', { value: 0, configurable: true });
+  pools.clear();
+  for (const timestamp of timestamps.values()) timestamp.msecs = -Infinity;
+}
+
+/** Right after it has drawn its bytes, the first call of `v7` assigns `msecs` to a private, empty object. */
+function findTimestamp(file: string): void {
+  const stop = (): void => void Reflect.deleteProperty(Object.prototype, 'msecs');
+  Object.defineProperty(Object.prototype, 'msecs', {
+    configurable: true,
+    set(this: { msecs?: number }, value: number) {
+      stop();
+      this.msecs = value;
+      if (value === -Infinity) timestamps.set(file, this);
+    },
+  });
+  queueMicrotask(stop);
+}
+
+function loadFromUuid(file: string): object[] {
+  try {
+    const load = createRequire(join(process.cwd(), 'package.json'));
+    const copy = (load(join(load.resolve('uuid/package.json'), file)) as { default: object }).default;
+    return 'randomUUID' in copy ? [copy] : [];
+  } catch {
+    return []; // the project has no uuid, or a version without this file
+  }
+}

@@ -1,0 +1,31 @@
+import { executionAsyncResource } from 'node:async_hooks';
+import type { Cancel } from '../../../base/core/clock.js';
+import { onAbort } from '../../../base/waiting/index.js';
+
+interface VitestTask {
+  readonly context?: { readonly signal?: AbortSignal };
+  onFinished?: (() => void)[];
+}
+
+interface NodeTest {
+  readonly signal?: unknown;
+  readonly cancelled?: boolean;
+}
+
+/**
+ * Calls back before the next test begins, if the runner gives up on the current one. A runner cannot stop a test's code,
+ * so no `finally` block does this. It knows vitest, and `node:test` until the test's first `await`.
+ */
+export function onTestTimeout(callback: () => void): Cancel {
+  const test: NodeTest = executionAsyncResource();
+  if (test.cancelled === false && test.signal instanceof AbortSignal)
+    return onAbort(test.signal, () => void (test.cancelled === true && callback()));
+
+  const task = (globalThis as { __vitest_worker__?: { current?: VitestTask } }).__vitest_worker__?.current;
+  const signal = task?.context?.signal;
+  if (task === undefined || signal === undefined) return () => {};
+  // A listener would miss the timeout of a retry, whose signal is aborted from the start.
+  const hook = (): void => void (signal.aborted && callback());
+  task.onFinished = [...(task.onFinished ?? []), hook];
+  return () => void (task.onFinished &&= task.onFinished.filter((other) => other !== hook));
+}
