@@ -1,0 +1,45 @@
+import { exploreFaults, openTestApp } from 'quorate/app/testing';
+import { expect, it, vi } from 'vitest';
+
+const openWorld = () => openTestApp({ members: ['a'] }, (app) => void app.jobs.queue('mails').work(() => {}));
+
+/** Has two fault points: the start and the end of the handler. */
+async function sendMail() {
+  await using world = await openWorld();
+  await world.withFaults(() => world.client().jobs.queue('mails').add('ann'));
+}
+
+it('reports full coverage after two runs for each point', async () => {
+  expect(await exploreFaults(sendMail)).toEqual({ points: 2, covered: 2, runs: 4 });
+});
+
+it('stops after maxRuns, and counts only the points that had both faults', async () => {
+  const scenario = vi.fn(sendMail);
+  expect(await exploreFaults(scenario, { maxRuns: 3 })).toEqual({ points: 2, covered: 1, runs: 3 });
+  expect(scenario).toHaveBeenCalledTimes(4); // the first run has no fault
+});
+
+it('rejects a replay whose point is not reached', async () => {
+  const replay = 'crash at the handler of the queue mails: end #2';
+  await expect(exploreFaults(sendMail, { replay })).rejects.toMatchObject({
+    code: 'invalid-option',
+    message: expect.stringContaining(replay),
+  });
+});
+
+it('rejects a scenario that has no fault points', async () => {
+  async function scenario() {
+    await using world = await openWorld();
+    await world.withFaults(async () => {});
+  }
+  await expect(exploreFaults(scenario)).rejects.toThrow('the scenario reached no fault point');
+});
+
+it('stops at once if the scenario fails without a fault', async () => {
+  const scenario = vi.fn(async () => {
+    await sendMail();
+    throw new Error('no mail arrived');
+  });
+  await expect(exploreFaults(scenario)).rejects.toThrow('no mail arrived\nThe scenario fails even without a fault.');
+  expect(scenario).toHaveBeenCalledOnce();
+});
