@@ -14,6 +14,7 @@ await runUpgrade('quota', async (cluster) => {
   /** Resolves with the number of refusals. */
   async function load(version, count) {
     const leader = await cluster.lead(version);
+    if (version === 'new') await leader.ask('poll');
     let refused = 0;
     for (let left = count; left > 0; left--) {
       const id = `o${serial++}`;

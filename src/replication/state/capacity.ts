@@ -2,6 +2,7 @@ import type { Clock } from '../../base/core/clock.js';
 import type { NodeId } from '../../base/core/node-id.js';
 import { warn, type LogOptions } from '../../base/core/report.js';
 import { unlessThrown } from '../../base/core/returned.js';
+import type { ReplicatedLogStatus } from '../log/replicated-log.js';
 
 /** How much of one limited resource a member uses. Plain data. */
 export interface Capacity {
@@ -36,6 +37,7 @@ export class CapacityAccount {
   readonly #gauges: (() => Usage | null)[] = [];
   readonly #warnedAt = new Map<string, number>();
   #checkedAt = -Infinity;
+  #isReplaying = (): boolean => false;
 
   constructor(member: NodeId, clock: Clock, logging: LogOptions) {
     this.#member = member;
@@ -46,6 +48,15 @@ export class CapacityAccount {
   /** @param gauge - must be cheap; returns `null` until it has a measurement */
   add(gauge: () => Usage | null): void {
     this.#gauges.push(gauge);
+  }
+
+  /** Holds back warnings until the node has applied the journal that it started with, which shows past usage. */
+  skipReplay(node: { status(): Pick<ReplicatedLogStatus, 'appliedIndex' | 'lastIndex'> }): void {
+    const end = node.status().lastIndex;
+    this.#isReplaying = () => {
+      const { appliedIndex, lastIndex } = node.status();
+      return appliedIndex < Math.min(end, lastIndex);
+    };
   }
 
   read(): Capacity[] {
@@ -70,6 +81,7 @@ export class CapacityAccount {
     for (const capacity of this.read()) {
       const { resource, isNearlyFull } = capacity;
       if (!isNearlyFull || now - (this.#warnedAt.get(resource) ?? -Infinity) < WARN_EVERY_MS) continue;
+      if (resource !== 'heap' && this.#isReplaying()) continue; // a replay can exhaust the heap
       this.#warnedAt.set(resource, now);
       warn(this.#logging, 'store-full', describeCapacity(capacity));
     }

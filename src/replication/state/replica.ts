@@ -256,6 +256,7 @@ export async function openLogReplica<State extends AnyState, Node extends Replic
   const requests = openStateRequests(transport, group, { clock, ...reporting });
   try {
     const node = await openNode({ transport, journal, clock, group, stateMachine: machine, ...reporting });
+    capacity.skipReplay(node);
     const parts = { node, machine, capacity, listeners, requests, transport, journal, ...owned, wantsCalls, revertTo };
     return new LogReplica<State, Node>(settings, parts, options);
   } catch (error) {

@@ -129,7 +129,7 @@ export interface Claim {
   /** The queue's `keep.done`, if the user has set it. A full engine must not evict the jobs that it covers. */
   readonly keepDone?: { readonly maxAgeMs: number; readonly maxCount: number };
   /** Whether the user has set `keep.dead`. A full engine then evicts no cancelled jobs. @internal */
-  readonly keepsDead?: true;
+  readonly keepsDead?: boolean;
 }
 
 /** The engine's answer to a claim. */

@@ -22,6 +22,8 @@ const questions = {
     const { jobs } = await reminders.list('dead');
     return [sagas.map(({ input, output, steps }) => ({ input, output, steps })), jobs.map(({ id }) => id)];
   },
+  // One poll of an upgraded worker, which permits the eviction of cancelled jobs.
+  poll: () => app.jobs.engine.claim('reminders', { id: 'c', isRepeat: false, maxJobs: 1, ttlMs: 1000, limits: {} }),
   clear: () => reminders.clear('dead'),
 };
 serve({ nodes: { quota: app.member.node }, transport: app.member.transport, stop: () => app.close(), questions });

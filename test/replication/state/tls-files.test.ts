@@ -17,14 +17,14 @@ it.each([
   ['half a chain', { cert: `${next.cert}\n${next.ca.slice(0, 99)}` }],
   ['half a bundle of authorities', { ca: `${next.ca}\n---` }],
   ['a certificate that is not valid yet', await authority.issue('a', { notYetValid: true })],
-])('a renewal with %s is reported once if it lasts, and applied once when it is complete', async (_, broken) => {
-  const [apply, onError] = [vi.fn(checkIdentity), vi.fn()];
-  const reloader = new TlsReloader(files, apply, { onError });
+])('a renewal with %s warns once if it lasts, and is applied once when it is complete', async (_, broken) => {
+  const [apply, warn] = [vi.fn(checkIdentity), vi.fn()];
+  const reloader = new TlsReloader(files, apply, { log: (level) => level === 'warn' && warn() });
   reloader.stop();
   const afterPolls = async (polls: number, contents: typeof next) => {
     for (const name of ['ca', 'cert', 'key'] as const) writeFileSync(files[name], contents[name]);
     for (let n = 0; n < polls; n++) await reloader.poll();
-    return [apply.mock.results.filter(({ type }) => type === 'return').length, onError.mock.calls.length];
+    return [apply.mock.results.filter(({ type }) => type === 'return').length, warn.mock.calls.length];
   };
   expect(await afterPolls(5, { ...next, ...broken })).toEqual([0, 0]);
   expect(await afterPolls(20, { ...next, ...broken })).toEqual([0, 1]);

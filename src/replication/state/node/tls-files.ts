@@ -3,10 +3,9 @@ import { stat } from 'node:fs/promises';
 import { isDeepStrictEqual } from 'node:util';
 import { readTextFile } from '../../../base/config/node/text-file.js';
 import type { Cancel, Clock } from '../../../base/core/clock.js';
-import { QuorateError } from '../../../base/core/errors.js';
 import { pemText } from '../../../base/core/pem.js';
 import { reasonOf } from '../../../base/core/reason.js';
-import { reporter, type Report, type ReportOptions } from '../../../base/core/report.js';
+import { warn, type LogOptions } from '../../../base/core/report.js';
 import { checkClock } from '../../../base/core/system.js';
 import type { TcpTransport } from '../../../io/transport/tcp.js';
 import type { TlsOptions } from '../../../io/transport/tcp/tls-options.js';
@@ -15,19 +14,19 @@ import { every } from '../every.js';
 /** The paths of PEM files, by the TLS option that each holds. */
 export type TlsFiles = { readonly [Name in 'ca' | 'cert' | 'key']?: string | undefined };
 type Contents = Partial<Record<keyof TlsFiles, string>>;
-type Options = ReportOptions & { readonly clock?: Clock };
+type Options = LogOptions & { readonly clock?: Clock };
 
 /** Polled, because `fs.watch` misses swapped symbolic links, as in Kubernetes, and changes on network volumes. */
 const POLL_MS = 1000;
 
 /** A renewal replaces one file after the other, so a few failed polls are normal. */
-const REPORT_AFTER_FAILURES = 10;
+const WARN_AFTER_FAILURES = 10;
 
 /** Applies renewed certificate files. While they are incomplete or invalid, the previous certificates stay in use. */
 export class TlsReloader {
   readonly #files: TlsFiles;
   readonly #apply: (contents: Contents) => void;
-  readonly #report: Report;
+  readonly #logging: LogOptions;
   #seen: Contents | undefined;
   #applied: Contents | undefined;
   #failures = 0;
@@ -38,7 +37,7 @@ export class TlsReloader {
   constructor(files: TlsFiles, apply: (contents: Contents) => void, options: Options = {}) {
     this.#files = files;
     this.#apply = apply;
-    this.#report = reporter(options, 'certificates were not renewed');
+    this.#logging = options;
     this.stop = every(checkClock(options.clock), POLL_MS, () => this.poll());
   }
 
@@ -56,10 +55,10 @@ export class TlsReloader {
       }
       this.#failures = 0;
     } catch (cause) {
-      if (++this.#failures !== REPORT_AFTER_FAILURES) return;
+      if (++this.#failures !== WARN_AFTER_FAILURES) return;
       const paths = Object.values(this.#files).filter(Boolean).join(', ');
       const message = `${reasonOf(cause)}; check ${paths}. The previous certificates stay in use`;
-      this.#report(new QuorateError('invalid-option', message, { cause }));
+      warn(this.#logging, 'invalid-option', `certificates were not renewed: ${message}`);
     } finally {
       this.#isReading = false;
     }

@@ -51,9 +51,9 @@ const BATCH_SIZE = 250;
 /** Defines the state. A command that would exceed `maxBytes` is refused, so the limiter follows `whenAway`. */
 export function limitsState(maxBytes: number): LimitsState {
   const remedy = 'use fewer keys or shorter windows, or raise maxBytes';
-  const usage = ({ bytes }: QueryState<typeof collections>): Usage => ({
+  const usage = (state: QueryState<typeof collections>): Usage => ({
     resource: 'rate-limits',
-    used: bytes.value,
+    used: liveBytes(state),
     limit: maxBytes,
     remedy,
   });
@@ -70,7 +70,26 @@ export function limitsState(maxBytes: number): LimitsState {
       throw new QuorateError('store-full', `the keys of rate limits exceed their ${maxBytes} bytes; ${remedy}`);
     },
   };
-  return { ...defineState(collections, commands, { usage }), narrowQueries: new Map([['usage', ['bytes']]]) };
+  return { ...defineState(collections, commands, { usage }), narrowQueries: new Map([['usage', ['bytes', 'byTime']]]) };
+}
+
+/** The bytes of the buckets that have not expired. It reads from both ends, since usually few or all have expired. */
+function liveBytes({ bytes, byTime, context }: QueryState<typeof collections>): number {
+  const now = context.time * 1000;
+  const newest = byTime.keys({ reverse: true })[Symbol.iterator]();
+  let [expired, live] = [0, 0];
+  try {
+    for (const [fullAt, key] of byTime.keys()) {
+      if (fullAt > now) break;
+      expired += KEY_BYTES + key.length;
+      const [lastFullAt, lastKey] = newest.next().value as [number, string];
+      if (lastFullAt <= now) return live;
+      live += KEY_BYTES + lastKey.length;
+    }
+    return bytes.value - expired;
+  } finally {
+    newest.return?.();
+  }
 }
 
 /** Returns the debt before the charge. */

@@ -40,7 +40,11 @@ const ENDED_ROW_BYTES = 160;
 /** How many index entries one command adds or drops while it catches up. */
 const BATCH_SIZE = 250;
 
-const REMEDY = 'lower keepMs of the option coordinator, use smaller inputs and results, or raise maxBytes';
+/** While the index catches up, usage is estimated from this many sagas. */
+const SAMPLE_SIZE = 200;
+
+const REMEDY =
+  'finish or abort open sagas, lower keepMs of the option coordinator, use smaller inputs and results, or raise maxBytes';
 
 /**
  * The state of sagas. At `maxBytes` it compacts finished sagas, and refuses new ones if that is not enough. Those that
@@ -48,7 +52,7 @@ const REMEDY = 'lower keepMs of the option coordinator, use smaller inputs and r
  */
 export function sagasState(maxBytes: number): AnyState {
   const { collections, commands, queries } = transactionState;
-  const definition = defineState(
+  return defineState(
     { ...collections, ...quotaCollections },
     {
       ...commands,
@@ -72,12 +76,36 @@ export function sagasState(maxBytes: number): AnyState {
     {
       ...queries,
       usage(state): Usage {
-        const used = Math.max(heldBytes(state) - state.compactableBytes.value, 0);
+        const used = Math.max(heldBytes(state) - freeableBytes(state), state.ended.size * ENDED_ROW_BYTES);
         return { resource: 'sagas', used, limit: maxBytes, remedy: REMEDY };
       },
     },
   );
-  return { ...definition, narrowQueries: new Map([['usage', ['sagaBytes', 'ended', 'compactableBytes']]]) };
+}
+
+/** What compaction would free. It is an estimate until the index has caught up with a leader of version 0.3. */
+function freeableBytes(state: QueryState<Collections>): number {
+  const { compactable, ended, rows, indexedUntil } = state;
+  const [unindexed] = ended.keys({ from: placeOf(indexedUntil.value + 1, '') });
+  const isStale = [STEPS, INPUT].some((stage) => {
+    const [key] = compactable.keys({ prefix: [stage] });
+    return key !== undefined && !ended.has(key[1]);
+  });
+  if (unindexed === undefined && !isStale) return state.compactableBytes.value;
+  const ids = sampleEnded(state);
+  const bytes = ids.reduce((sum, id) => sum + bytesOf(droppableSteps(state, id)) + droppableInput(rows.get(id)!), 0);
+  return Math.floor((bytes * ended.size) / Math.max(ids.length, 1));
+}
+
+/** The ids of finished sagas, spread evenly over time. */
+function sampleEnded({ ended, rows }: QueryState<Collections>): string[] {
+  if (ended.size <= SAMPLE_SIZE) return [...ended.values()];
+  const [[first], [last]] = [ended.values(), ended.values({ reverse: true })];
+  const [start, end] = [rows.get(first!)!.at, rows.get(last!)!.at];
+  return Array.from({ length: SAMPLE_SIZE }, (_, at) => {
+    const [id] = ended.values({ from: placeOf(Math.floor(start + ((end - start) * at) / SAMPLE_SIZE), '') });
+    return id!;
+  });
 }
 
 function heldBytes({ sagaBytes, ended }: QueryState<Collections>): number {
@@ -102,12 +130,13 @@ function requireRoom(state: Sagas, { name, input }: NewTransaction, maxBytes: nu
   throw new QuorateError('store-full', `open and finished sagas fill their ${maxBytes} bytes; ${REMEDY}`);
 }
 
-/** Indexes the sagas that ended under a leader of version 0.3. */
+/** Indexes the sagas that ended under a leader of version 0.3, and unindexes those that it deleted. */
 function catchUp(state: Sagas): void {
   const { ended, rows, indexedUntil, context } = state;
   let until = context.time;
   let left = BATCH_SIZE;
   if (until <= indexedUntil.value) return;
+  unindexDeleted(state, BATCH_SIZE);
   for (const [place, id] of ended.entries({ from: placeOf(indexedUntil.value, ''), to: placeOf(until, '') })) {
     if (left-- <= 0 && rows.get(id)!.at > indexedUntil.value) {
       until = rows.get(id)!.at;
@@ -124,9 +153,12 @@ function index(state: Sagas, place: string, id: string): void {
     state.compactable.set([stage, place], bytes);
     state.compactableBytes.add(bytes);
   };
-  const { input } = state.rows.get(id)!;
   add(STEPS, bytesOf(droppableSteps(state, id)));
-  if (input.length > SHORT_INPUT) add(INPUT, input.length);
+  add(INPUT, droppableInput(state.rows.get(id)!));
+}
+
+function droppableInput({ input }: { readonly input: string }): number {
+  return input.length > SHORT_INPUT ? input.length : 0;
 }
 
 function unindex({ compactable, compactableBytes }: Sagas, key: readonly [number, string]): void {
@@ -145,7 +177,10 @@ function unindexDeleted(state: Sagas, limit: number): void {
 }
 
 /** `send` needs the events to recognize a redelivery, and `decisionOf` the failed branches of a committed saga. */
-function droppableSteps({ rows, steps }: Sagas, id: string): (readonly [key: string, value: string])[] {
+function droppableSteps(
+  { rows, steps }: QueryState<Collections>,
+  id: string,
+): (readonly [key: string, value: string])[] {
   const isCommitted = rows.get(id)!.state === 'committed';
   return [...steps.entries(stepsOf(id))].filter(([key, value]) => {
     const name = key.slice(id.length + 1);

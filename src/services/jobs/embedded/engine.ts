@@ -71,13 +71,10 @@ export class EmbeddedEngine implements Seam.JobEngine {
   claim(queue: string, claim: Seam.Claim, options?: CallOptions): Promise<Seam.Claimed> {
     return this.#call(options, async (state) => {
       if (!this.#promising.delete(queue) && !claim.isRepeat) {
-        const { limits, keepDone, keepsDead } = claim;
-        const nextInMs = await (keepDone || keepsDead
-          ? state.nextInMs(queue, limits, claim)
-          : state.nextInMs(queue, limits));
+        const nextInMs = await state.nextInMs(queue, claim.limits, explicit(claim));
         if (nextInMs !== 0) return { jobs: [], nextInMs };
       }
-      return this.#received(state, queue, claim, await state.claim(queue, claim));
+      return this.#received(state, queue, claim, await state.claim(queue, explicit(claim)));
     });
   }
 
@@ -100,7 +97,7 @@ export class EmbeddedEngine implements Seam.JobEngine {
       try {
         return await this.#call(options, async (state) => {
           if (claim !== null) this.#promising.delete(queue);
-          const { answers, claimed } = await state.exchange(queue, settlements, claim);
+          const { answers, claimed } = await state.exchange(queue, settlements, claim && explicit(claim));
           return { answers, claimed: claimed && (await this.#received(state, queue, claim!, claimed)) };
         });
       } catch (error) {
@@ -277,4 +274,9 @@ function tooOld(cause: QuorateError): QuorateError {
 /** The error of a query that follows a command which was applied. */
 function afterCommand(error: unknown): never {
   throw withUnknownOutcome(error);
+}
+
+/** Only `keepsDead: false` permits the eviction of cancelled jobs, since a worker of version 0.3 never sends the field. */
+function explicit(claim: Seam.Claim): Seam.Claim {
+  return { keepsDead: false, ...claim };
 }

@@ -1,9 +1,12 @@
 import { CANCELLED_OUTCOME, MAX_BATCH } from '../engine.js';
 import { named, rowAt, within, type History, type Readable, type Row, type Tally } from './rows.js';
 
-/** The history of a queue, unless a leader of version 0.3 has changed the finished jobs without updating it. */
-export function historyOf({ history, done, dead }: Readonly<Tally>): Readonly<History> | undefined {
-  return history?.jobs === done + dead && history.jobs > 0 ? history : undefined;
+/** A copy of a queue's history. It starts again if a leader of version 0.3 has changed the finished jobs. */
+export function historyOf({ sequence }: Readable, { history, done, dead, finished }: Readonly<Tally>): History {
+  const jobs = done + dead;
+  if (history?.jobs === jobs && history.finished === finished && jobs > 0) return { ...history };
+  const since = sequence.value;
+  return { since, jobs, finished, uncountedDone: done, uncountedDead: dead, doneBytes: 0, cancelledBytes: 0 };
 }
 
 export function isCancelled({ outcome }: Readable, number: number): boolean {
@@ -21,18 +24,4 @@ export function oldestCancelled(state: Readable, queue: string, tally: Tally): R
     if (--left === 0) break;
   }
   return undefined;
-}
-
-/** The bytes that eviction can free in a queue. */
-export function evictableBytes(state: Readable, queue: string, tally: Readonly<Tally>): number {
-  const history = historyOf(tally);
-  if (history === undefined) return 0;
-  const cancelledBytes = tally.keepsDead ? 0 : history.cancelledBytes;
-  if (tally.keepDone === undefined) return history.doneBytes + cancelledBytes;
-  const oldest = cancelledBytes > 0 ? oldestCancelled(state, queue, { ...tally }) : undefined;
-  if (oldest === undefined) return 0;
-  // An estimate, for cancellations at a steady rate.
-  const { maxAgeMs, maxCount } = tally.keepDone;
-  const kept = Math.min(1, maxAgeMs / Math.max(state.context.time - oldest.at!, 1), maxCount / tally.dead);
-  return Math.floor(cancelledBytes * (1 - kept));
 }

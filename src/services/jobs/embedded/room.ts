@@ -3,8 +3,8 @@ import type { Usage } from '../../../replication/state/capacity.js';
 import { fitsReserve } from '../../engine-client/reserve.js';
 import { MAX_CALL_BYTES, type Claim, type Settlement } from '../engine.js';
 import type { Outcome } from '../values.js';
-import { evictableBytes, oldestCancelled } from './history.js';
-import { firstRow, named, rowAt, within, type Readable, type Row, type Tally } from './rows.js';
+import { historyOf, isCancelled, oldestCancelled } from './history.js';
+import { digits, firstRow, named, rowAt, within, type Readable, type Row, type Tally } from './rows.js';
 import { ENTRY_BYTES, jobBytes, type Write } from './write.js';
 
 /** A result of this length is kept however full the state is. */
@@ -18,6 +18,9 @@ const REMEDY = 'add workers, retry or remove dead jobs, lower keep.done, or rais
 /** The size of a queue is estimated from this many jobs. */
 const SAMPLE_SIZE = 32;
 
+/** The size of the jobs that finished under version 0.3 is estimated from this many, over all queues. */
+const USAGE_SAMPLE_SIZE = 256;
+
 /** How much of the quota holds jobs that cannot be evicted. */
 export function usageOf(state: Readable, maxBytes: number): Usage {
   let used = state.bytes.value;
@@ -25,8 +28,38 @@ export function usageOf(state: Readable, maxBytes: number): Usage {
   return { resource: 'jobs', used: Math.max(used, 0), limit: maxBytes, remedy: REMEDY };
 }
 
+/** The bytes that eviction can free in a queue. */
+function evictableBytes(state: Readable, queue: string, tally: Readonly<Tally>): number {
+  const history = historyOf(state, tally);
+  const uncounted = (list: string, count: number): number =>
+    uncountedBytes(state, named(queue, list), count, history.since);
+  const cancelledBytes =
+    tally.keepsDead === false ? history.cancelledBytes + uncounted('dead', history.uncountedDead) : 0;
+  if (tally.keepDone === undefined)
+    return history.doneBytes + uncounted('done', history.uncountedDone) + cancelledBytes;
+  const oldest = cancelledBytes > 0 ? oldestCancelled(state, queue, { ...tally }) : undefined;
+  if (oldest === undefined) return 0;
+  // An estimate, for cancellations at a steady rate.
+  const { maxAgeMs, maxCount } = tally.keepDone;
+  const kept = Math.min(1, maxAgeMs / Math.max(state.context.time - oldest.at!, 1), maxCount / tally.dead);
+  return Math.floor(cancelledBytes * (1 - kept));
+}
+
+/** Estimates the bytes of the done or cancelled jobs among the first `count` of a list, which end at the order `last`. */
+function uncountedBytes(state: Readable, list: string, count: number, last: number): number {
+  if (count === 0) return 0;
+  const from = (order: number): Row | undefined => firstRow(state, state.finished, within(list, digits(order)));
+  const size = Math.min(count, Math.ceil(USAGE_SAMPLE_SIZE / state.queues.size));
+  let [bytes, taken] = [0, 0];
+  for (let row = from(0); row !== undefined && row.order <= last && taken < size; taken++) {
+    if (row.state === 'done' || isCancelled(state, row.number)) bytes += jobBytes(state, row);
+    row = from(row.order + 1 + (size === count ? 0 : Math.floor((last - row.order) / (size - taken))));
+  }
+  return Math.floor((bytes * count) / Math.max(taken, 1));
+}
+
 /**
- * Evicts done and cancelled jobs until the state is within `maxBytes`, or no larger than before the command. So the work
+ * Evicts done jobs, then cancelled ones, until the state is within `maxBytes`, or no larger than before the command. So the work
  * stays in proportion to the command, even if results have filled the state far beyond the limit.
  *
  * @throws QuorateError with code `queue-full` if that is not possible. The removals are undone with the command.
@@ -40,11 +73,9 @@ export function requireRoom(write: Write, maxBytes: number): void {
   // Otherwise a large queue would take over the reserve, by evicting the jobs that small ones finish there.
   const mark = maxBytes + maxBytes / 32;
   const isConfined = held > mark && usageOf(state, maxBytes).used > mark && !fitsReserve(maxBytes, 0, own());
-  evict(
-    write,
-    [...state.queues].filter(([queue]) => !isConfined || write.addedTo.has(queue)),
-    fits,
-  );
+  const queues = [...state.queues].filter(([queue]) => !isConfined || write.addedTo.has(queue));
+  evict(write, queues, 'done', fits);
+  if (!fits()) evict(write, queues, 'dead', fits);
   if (fits() || fitsReserve(maxBytes, held + write.growth, own())) return;
   const found = `all queues hold ${held} bytes, and ${growth} more exceed the limit of ${maxBytes}`;
   throw new QuorateError('queue-full', `${found}; ${REMEDY}`);
@@ -62,27 +93,31 @@ function estimateBytes(write: Write, queue: string): number {
 }
 
 /** Evicts jobs of these queues, oldest first, until that is enough or none may be evicted. */
-function evict(write: Write, queues: readonly (readonly [string, Readonly<Tally>])[], isEnough: () => boolean): void {
-  const heads = queues.flatMap(([queue, tally]) => oldestEvictable(write, queue, { ...tally }));
+function evict(
+  write: Write,
+  queues: readonly (readonly [string, Readonly<Tally>])[],
+  list: 'done' | 'dead',
+  isEnough: () => boolean,
+): void {
+  const heads = queues.flatMap(([queue, tally]) => oldestEvictable(write, list, queue, { ...tally }));
   let least = Math.floor(queues.length / QUEUES_PER_REMOVAL);
   while (heads.length > 0 && (least-- > 0 || !isEnough())) {
     const oldest = heads.reduce((a, b) => (a.order < b.order ? a : b));
     write.remove(oldest);
-    heads.splice(heads.indexOf(oldest), 1, ...oldestEvictable(write, oldest.queue, write.tally(oldest.queue)));
+    heads.splice(heads.indexOf(oldest), 1, ...oldestEvictable(write, list, oldest.queue, write.tally(oldest.queue)));
   }
 }
 
 /** An explicit `keep.done` also protects cancelled jobs, since their ids drop duplicates too. */
-function oldestEvictable({ state, now }: Write, queue: string, tally: Tally): Row[] {
-  const { done, dead, keepDone } = tally;
-  const unlessKept = (row: Row | undefined, count: number): Row[] =>
-    row === undefined || (keepDone !== undefined && count <= keepDone.maxCount && now - row.at! < keepDone.maxAgeMs)
-      ? []
-      : [row];
-  const oldestDone = done === 0 ? undefined : firstRow(state, state.finished, within(named(queue, 'done')));
-  const cancelled = tally.keepsDead ? undefined : oldestCancelled(state, queue, tally);
-  const rows = [...unlessKept(oldestDone, done), ...unlessKept(cancelled, dead)];
-  return rows.sort((a, b) => a.order - b.order).slice(0, 1);
+function oldestEvictable({ state, now }: Write, list: 'done' | 'dead', queue: string, tally: Tally): Row[] {
+  const { [list]: count, keepDone, keepsDead } = tally;
+  if (count === 0 || (list === 'dead' && keepsDead !== false)) return [];
+  const row =
+    list === 'dead'
+      ? oldestCancelled(state, queue, tally)
+      : firstRow(state, state.finished, within(named(queue, list)));
+  if (row === undefined) return [];
+  return keepDone !== undefined && count <= keepDone.maxCount && now - row.at! < keepDone.maxAgeMs ? [] : [row];
 }
 
 /** Whether a claim must store its retention. A queue without jobs stores nothing. */
@@ -90,9 +125,9 @@ export function changesRetention({ queues }: Readable, queue: string, claim: Cla
   const tally = queues.get(queue);
   if (tally === undefined) return false;
   const [stored, given] = [tally.keepDone, claim?.keepDone];
-  return (
-    stored?.maxAgeMs !== given?.maxAgeMs || stored?.maxCount !== given?.maxCount || tally.keepsDead !== claim?.keepsDead
-  );
+  if (stored?.maxAgeMs !== given?.maxAgeMs || stored?.maxCount !== given?.maxCount) return true;
+  // The permission to evict cancelled jobs is stored once there may be some, and withdrawn at once.
+  return tally.keepsDead !== claim?.keepsDead && (tally.dead > 0 || tally.keepsDead === false);
 }
 
 /** Workers go on beyond `maxBytes`, but their results must not fill the heap: the member could then not even restart. */

@@ -81,6 +81,11 @@ export interface History {
   readonly since: number;
   /** The number of all finished jobs at the last update. */
   jobs: number;
+  /** The topic `finished` at the last update. */
+  finished: number | undefined;
+  /** How many jobs are left out of the bytes. */
+  uncountedDone: number;
+  uncountedDead: number;
   doneBytes: number;
   cancelledBytes: number;
 }

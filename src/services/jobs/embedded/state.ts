@@ -23,6 +23,7 @@ import {
   named,
   rowAt,
   rowOf,
+  TEXTS,
   within,
   type Readable,
   type Row,
@@ -36,7 +37,7 @@ import { Write } from './write.js';
 export interface JobsLimits {
   /**
    * The limit on the total size of all jobs, including finished ones, in bytes; at most 2 GiB. A job counts as the
-   * length of its strings plus about 300 bytes. At the limit, the oldest done and cancelled jobs are evicted, except
+   * length of its strings plus about 300 bytes. At the limit, done jobs and then cancelled ones are evicted, except
    * those that an explicit `keep` covers. If none is left, `add` rejects with `queue-full`, but workers keep
    * running. Queues that hold less than a sixteenth of the limit share a reserve of another eighth.
    *
@@ -120,7 +121,7 @@ export function jobsState({ maxBytes = MAX_BYTES, ledForMs = () => Infinity }: S
   );
   const narrowQueries = new Map([
     ['news', ['queues', 'forgotten']],
-    ['usage', ['bytes', 'queues', 'finished', 'outcome', 'rows']],
+    ['usage', ['bytes', 'queues', 'finished', 'rows', ...TEXTS]],
   ]);
   return { ...definition, narrowQueries } as typeof definition;
 }

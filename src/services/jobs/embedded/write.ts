@@ -47,7 +47,7 @@ export class Write {
     let tally = this.#tallies.get(queue);
     if (tally !== undefined) return tally;
     this.#tallies.set(queue, (tally = { ...tallyOf(this.state, queue) }));
-    tally.history = { since: this.#sequence, jobs: 0, doneBytes: 0, cancelledBytes: 0, ...historyOf(tally) };
+    tally.history = historyOf(this.state, tally);
     return tally;
   }
 
@@ -63,6 +63,7 @@ export class Write {
       if (tally.delayed > 0) this.#forgetDelays(queue, tally);
       const { waiting, running, done, dead, delayed, schedules, isPaused } = tally;
       tally.history!.jobs = done + dead;
+      tally.history!.finished = tally.finished;
       oldestCancelled(this.state, queue, tally); // a refused add could not store how far it has searched
       // Workers may be waiting for room under the queue's `concurrency`.
       if (waiting > 0 && running < tallyOf(this.state, queue).running) this.wake(queue, 'ready');
@@ -193,8 +194,8 @@ export class Write {
   #countHistory(row: Row, sign: number): void {
     if (isOpen(row)) return;
     const history = this.tally(row.queue).history!;
-    if (row.order <= history.since) return;
-    if (row.state === 'done') history.doneBytes += sign * jobBytes(this.state, row);
+    if (row.order <= history.since) history[row.state === 'done' ? 'uncountedDone' : 'uncountedDead'] += sign;
+    else if (row.state === 'done') history.doneBytes += sign * jobBytes(this.state, row);
     else if (isCancelled(this.state, row.number)) history.cancelledBytes += sign * jobBytes(this.state, row);
   }
 

@@ -150,9 +150,11 @@ function operations.upsert()
   return ids
 end
 
--- The age and count of an explicit keep.done, then 'dead' if keep.dead is set; or nil. An empty queue stores nothing.
-local function store_retention(queue, retention)
-  if retention and count(STATES, within(queue, '')) == 0 then retention = nil end
+-- The age and count of an explicit keep.done, then 'dead' if keep.dead is set, or else 'cancelled': the permission to
+-- evict such jobs, which version 0.3 never gives. A queue stores nothing while it has no jobs to which that applies.
+local function store_retention(queue, given)
+  local retention = given and string.find(given, 'dead') and given or (given or '0 0') .. ' cancelled'
+  if count(STATES, within(queue, given and '' or 'dead')) == 0 then retention = nil end
   local field = within(queue, 'keep')
   if get(VALUES, field) ~= retention then set(VALUES, field, retention) end
 end
@@ -270,8 +272,8 @@ end
 local function evict_cancelled(limit)
   local evicted = 0
   for _, queue in ipairs(operations.queues()) do
-    local max_age, max_count, keeps_dead = string.match(get(VALUES, within(queue, 'keep')) or '0 0', '(%d+) (%d+)(.*)')
-    for _, member in ipairs(keeps_dead == '' and outdated(within(queue, 'dead'), max_age, max_count, MAX_BATCH) or {}) do
+    local max_age, max_count, permit = string.match(get(VALUES, within(queue, 'keep')) or '0 0', '(%d+) (%d+)(.*)')
+    for _, member in ipairs(permit == ' cancelled' and outdated(within(queue, 'dead'), max_age, max_count, MAX_BATCH) or {}) do
       local id = id_after_state(member)
       if text_of(read_job(queue, id), 'outcome') == CANCELLED then
         remove(load_job(queue, id))

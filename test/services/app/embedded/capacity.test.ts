@@ -1,5 +1,7 @@
 import { expect, it, vi } from 'vitest';
 import { capacityMetrics, Metrics } from '../../../../src/entries/metrics.js';
+import { VirtualClock } from '../../../../src/entries/testing.js';
+import { CapacityAccount } from '../../../../src/replication/state/capacity.js';
 import type { AppMember } from '../../../../src/services/app/embedded/member.js';
 import { viewOf } from '../../../../src/tools/inspect/cluster.js';
 import { readLogStatus } from '../../../../src/tools/inspect/log-status.js';
@@ -40,3 +42,28 @@ it.each(Object.keys(writes))(
       expect(cluster.errors).toEqual([]);
     })(),
 );
+
+it(
+  'expired buckets of rate limits do not count as used',
+  inCluster('a', async (cluster) => {
+    const app = await cluster.startAll({ maxBytes: 64_000 });
+    const used = () => app.member.status().capacity.find(({ resource }) => resource === 'rate-limits')!.used;
+    await writes['rate-limits']!(app, 'a');
+    const before = used();
+    for (const key of 'abc') await app.rateLimiter('short', { limit: 1, windowMs: 1000 }).consume(key);
+    await cluster.pass(2000);
+    expect(used()).toBe(before);
+  }),
+);
+
+it('a member warns of a quota only after it has replayed its journal', () => {
+  const [log, status] = [vi.fn(), { appliedIndex: 1, lastIndex: 2 }];
+  const account = new CapacityAccount('a', new VirtualClock(), { log });
+  account.add(() => ({ resource: 'jobs', used: 1, limit: 1, remedy: '' }));
+  account.skipReplay({ status: () => status });
+  account.check();
+  expect(log).not.toHaveBeenCalled();
+  Object.assign(status, { appliedIndex: 2, lastIndex: 3 });
+  account.check();
+  expect(log).toHaveBeenCalledOnce();
+});

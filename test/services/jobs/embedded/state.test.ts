@@ -83,15 +83,25 @@ describe('maxBytes', () => {
     for (let id = 1000; id < 2002; id++) await finish(engine, 'q', `${id}`, 'dead');
     await engine.add([newJob('a')]);
     await engine.cancel('q', ['a'], 'dead');
+    await engine.claim('q', claimOf('c'));
     await engine.add([newJob('b')]);
     expect(await engine.states('q', ['1000', 'a'])).toEqual(['dead', null]);
   });
 
-  it('spares cancelled jobs if keep.dead is set', async () => {
+  it('evicts done jobs before an older cancelled one', async () => {
+    const { engine } = open(800);
+    await engine.add([newJob('a')]);
+    await engine.cancel('q', ['a'], 'dead');
+    await engine.claim('q', claimOf('c'));
+    for (const id of 'bcd') await finish(engine, 'busy', id);
+    expect(await engine.states('q', ['a'])).toEqual(['dead']);
+  });
+
+  it.each([false, true])('spares cancelled jobs unless a claim permits eviction (worker: %s)', async (hasWorker) => {
     const { engine } = open(400);
     await engine.add([newJob('a')]);
     await engine.cancel('q', ['a'], 'dead');
-    await engine.claim('q', claimOf('c', { keepsDead: true }));
+    if (hasWorker) await engine.claim('q', claimOf('c', { keepsDead: true }));
     await expect(engine.add([newJob('b')])).rejects.toMatchObject(full);
   });
 

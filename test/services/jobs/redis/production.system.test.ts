@@ -114,12 +114,13 @@ describe.runIf(isInstalled('redis'))('jobs on Redis', () => {
   });
 
   it.each([
+    [null, 1],
     [{}, 0],
     [{ keepsDead: true }, 1],
-  ] as const)('that are cancelled give way on a full server, unless kept: %j', async (keep, dead) => {
+  ] as const)('that are cancelled give way on a full server, if a claim permits it: %j', async (keep, dead) => {
     const { server, jobs, queue } = await start();
     await queue.cancel((await queue.add(0)).id);
-    await jobs.engine.claim('q', { id: 'c', isRepeat: false, maxJobs: 1, ttlMs: 1000, limits: {}, ...keep });
+    if (keep) await jobs.engine.claim('q', { id: 'c', isRepeat: false, maxJobs: 1, ttlMs: 1000, limits: {}, ...keep });
     await server.call('CONFIG', 'SET', 'maxmemory', '1');
     await expect(queue.add(1)).rejects.toMatchObject({ code: 'queue-full' });
     const onCancelled = (count: number) => expect(count).toBe(1);

@@ -1,0 +1,55 @@
+import { expect, it } from 'vitest';
+import { VirtualClock } from '../../../../src/entries/testing.js';
+import { valueOf } from '../../../../src/replication/state/call-result.js';
+import type { AnyState } from '../../../../src/replication/state/define.js';
+import { sagasState } from '../../../../src/services/app/embedded/sagas.js';
+import { MemoryAccess } from '../../../../src/services/jobs/embedded/memory.js';
+import type { Writable } from '../../../../src/services/jobs/embedded/rows.js';
+import { jobsState } from '../../../../src/services/jobs/embedded/state.js';
+import { transactionState } from '../../../../src/services/transaction/store/state.js';
+import { claimOf, newJob } from '../../jobs/embedded/drafts.js';
+
+/** Opens a state with extra commands, which write as a leader of version 0.3 does. */
+function open(state: AnyState, old: object) {
+  const { store } = new MemoryAccess({ ...state, commands: { ...state.commands, ...old } }, new VirtualClock());
+  let time = 0;
+  const run = (name: string, ...args: unknown[]) => {
+    valueOf(store.run({ name, args }, ++time, time));
+    store.changes.keep();
+  };
+  return { run, usage: () => valueOf(store.query({ name: 'usage', args: [] }, { time })) };
+}
+
+it.each([3, 300])('%i done jobs of version 0.3 do not count as used', (count) => {
+  const { run, usage } = open(jobsState(), {
+    dropHistory({ queues }: Writable) {
+      const { history: _, ...tally } = queues.get('q')!;
+      queues.set('q', tally);
+    },
+  });
+  for (let id = 100; id < 100 + count; id++) {
+    run('add', [newJob(`${id}`)]);
+    run('claim', 'q', claimOf('c'));
+    run('settle', 'q', [{ id: `${id}`, claim: 'c', type: 'done' }]);
+  }
+  run('dropHistory');
+  expect(usage()).toMatchObject({ used: 0 });
+  run('add', [newJob('a')]);
+  run('remove', 'q', ['100']);
+  expect(usage()).toMatchObject({ used: 301 });
+});
+
+it.each([3, 300])('usage is the same whichever version has finished or deleted %i sagas', (count) => {
+  const { update: oldUpdate, clean: oldClean } = transactionState.commands;
+  const usageAfter = (update: string, clean?: string) => {
+    const { run, usage } = open(sagasState(2 ** 30), { oldUpdate, oldClean });
+    for (let id = 100; id <= 100 + count; id++) {
+      run('create', { id: `${id}`, name: 'order', input: 'x'.repeat(500), dueInMs: 1e6 });
+      if (id > 100) run(update, `${id}`, 1, { state: 'committed', steps: [{ name: 'pay', value: '{}' }] });
+    }
+    if (clean !== undefined) run(clean, 0, 2);
+    return usage();
+  };
+  expect(usageAfter('oldUpdate')).toEqual(usageAfter('update'));
+  expect(usageAfter('update', 'oldClean')).toEqual(usageAfter('update', 'clean'));
+});
