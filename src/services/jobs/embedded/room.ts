@@ -59,7 +59,7 @@ function uncountedBytes(state: Readable, list: string, count: number, last: numb
 }
 
 /**
- * Evicts done jobs, then cancelled ones, until the state is within `maxBytes`, or no larger than before the command. So the work
+ * Evicts done and cancelled jobs until the state is within `maxBytes`, or no larger than before the command. So the work
  * stays in proportion to the command, even if results have filled the state far beyond the limit.
  *
  * @throws QuorateError with code `queue-full` if that is not possible. The removals are undone with the command.
@@ -74,11 +74,21 @@ export function requireRoom(write: Write, maxBytes: number): void {
   const mark = maxBytes + maxBytes / 32;
   const isConfined = held > mark && usageOf(state, maxBytes).used > mark && !fitsReserve(maxBytes, 0, own());
   const queues = [...state.queues].filter(([queue]) => !isConfined || write.addedTo.has(queue));
-  evict(write, queues, 'done', fits);
-  if (!fits()) evict(write, queues, 'dead', fits);
+  for (const list of evictionOrder(state)) if (!fits()) evict(write, queues, list, fits);
   if (fits() || fitsReserve(maxBytes, held + write.growth, own())) return;
   const found = `all queues hold ${held} bytes, and ${growth} more exceed the limit of ${maxBytes}`;
   throw new QuorateError('queue-full', `${found}; ${REMEDY}`);
+}
+
+/** Done jobs go first, but keep a quarter of the history: otherwise their results would vanish at once. */
+function evictionOrder(state: Readable): ('done' | 'dead')[] {
+  let surplus = 0;
+  for (const tally of state.queues.values()) {
+    const { cancelledBytes, doneBytes, uncountedDead, uncountedDone } = historyOf(state, tally);
+    if (tally.keepsDead === false) surplus += cancelledBytes + uncountedDead * ENTRY_BYTES;
+    surplus -= 3 * (doneBytes + uncountedDone * ENTRY_BYTES);
+  }
+  return surplus > 0 ? ['dead', 'done'] : ['done', 'dead'];
 }
 
 function estimateBytes(write: Write, queue: string): number {

@@ -37,7 +37,7 @@ import { Write } from './write.js';
 export interface JobsLimits {
   /**
    * The limit on the total size of all jobs, including finished ones, in bytes; at most 2 GiB. A job counts as the
-   * length of its strings plus about 300 bytes. At the limit, done jobs and then cancelled ones are evicted, except
+   * length of its strings plus about 300 bytes. At the limit, the oldest done or cancelled jobs are evicted, except
    * those that an explicit `keep` covers. If none is left, `add` rejects with `queue-full`, but workers keep
    * running. Queues that hold less than a sixteenth of the limit share a reserve of another eighth.
    *

@@ -97,6 +97,17 @@ describe('maxBytes', () => {
     expect(await engine.states('q', ['a'])).toEqual(['dead']);
   });
 
+  it('keeps recent results while cancelled jobs fill the quota', async () => {
+    const { engine } = open(8000);
+    for (let id = 0; id < 30; id++) {
+      await engine.add([newJob(`${id}`)]);
+      await engine.cancel('q', [`${id}`], 'dead');
+      await engine.claim('q', claimOf(`c${id}`));
+    }
+    for (const id of 'bcd') await finish(engine, 'busy', id);
+    expect(await engine.states('busy', ['b', 'c'])).toEqual(['done', 'done']);
+  });
+
   it.each([false, true])('spares cancelled jobs unless a claim permits eviction (worker: %s)', async (hasWorker) => {
     const { engine } = open(400);
     await engine.add([newJob('a')]);
