@@ -132,7 +132,7 @@ export class Attempts {
   }
 
   #undo(cancel: readonly ExecutedStep[], signal: AbortSignal): Promise<Finished> {
-    const settings = { ...this.#settings, options: this.#definition.options, signal };
+    const settings = { ...this.#settings, saga: this.#definition.name, options: this.#definition.options, signal };
     return finishSteps({ cancel, confirm: [], stranded: [] }, this.#ledger, settings);
   }
 

@@ -41,7 +41,11 @@ interface Work {
 export async function finishSteps(
   work: Work,
   ledger: Ledger,
-  settings: CoordinatorSettings & { readonly options: Required<SagaOptions>; readonly signal: AbortSignal },
+  settings: CoordinatorSettings & {
+    readonly saga: string;
+    readonly options: Required<SagaOptions>;
+    readonly signal: AbortSignal;
+  },
 ): Promise<Finished> {
   const { clock, random, options, signal } = settings;
   const done: StepRecord[] = [];
@@ -54,7 +58,7 @@ export async function finishSteps(
     const context = contextOf(ledger.id, label, operation, signal);
     if (step.effect === 'done' && jointWorks.has(branch)) callsAfterRun.add(context);
     const activity = () => ({
-      code: `the ${operation === 'cancel' ? 'compensation' : 'confirmation'} of the step ${label}`,
+      code: `the ${operation === 'cancel' ? 'compensation' : 'confirmation'} of the step ${label} of ${settings.saga}`,
       item: `the saga ${ledger.id}`,
     });
     // No other process can end a held branch, so it gets one attempt even during a shutdown.

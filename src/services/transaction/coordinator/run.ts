@@ -264,7 +264,7 @@ export class Run {
       confirm: isCommit ? steps.filter(isToConfirm) : [],
       stranded: strandedSteps(steps, reason, hasReturned),
     };
-    const settings = { ...this.#settings, options, signal: this.#stopped.signal };
+    const settings = { ...this.#settings, saga: this.#definition.name, options, signal: this.#stopped.signal };
     const finished = await finishSteps(work, ledger, settings);
     if (this.#stopped.signal.aborted) return this.#leave(ledger.attempts, finished.done);
     const unrecorded =
@@ -309,7 +309,12 @@ export class Run {
     const confirm = ledger.state === 'committing' ? steps.filter(isDue) : [];
     const cancel = steps.filter(isToCancelEarly);
     if (confirm.length + cancel.length > 0) await ledger.flush(); // their fate is stored first
-    const settings = { ...this.#settings, options: this.#definition.options, signal: this.#stopped.signal };
+    const settings = {
+      ...this.#settings,
+      saga: this.#definition.name,
+      options: this.#definition.options,
+      signal: this.#stopped.signal,
+    };
     return finishSteps({ cancel, confirm, stranded: [] }, ledger, settings);
   }
 

@@ -2,7 +2,7 @@ import { checkFunction, checkOptionKeys, checkOptions, pickOptions } from '../..
 import { pauseInBackground } from '../../../base/waiting/index.js';
 import { RandomFaults, type Fault } from '../state/faults.js';
 import type { Members } from '../state/members.js';
-import type { FaultPoint } from './fault-points.js';
+import { callersIn, type FaultPoint } from './fault-points.js';
 import type { SimulatedMember } from './member.js';
 import type { AppFaultOptions } from './test-app.js';
 import type { AppWorld } from './world.js';
@@ -93,7 +93,8 @@ export class EventFaults {
     const fault = this.#ending === undefined ? plan(point) : undefined;
     if (fault === undefined) return false;
     world.history.addFault(
-      `${owner.id} ${fault === 'crash' ? 'crashed' : `froze for ${LONGEST_FAULT_MS / 1000} s`} ${description}`,
+      `process ${owner.id} ${fault === 'crash' ? 'crashed' : `froze for ${LONGEST_FAULT_MS / 1000} s`} ${description}`,
+      callersIn(point.origin),
     );
     this.#ending = world.test
       .enter(() => this.#strike(member, fault))

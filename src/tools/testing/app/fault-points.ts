@@ -15,6 +15,8 @@ export interface FaultPoint {
   readonly label: string;
   /** Says where the process is, for people. */
   readonly description: string;
+  /** For a timer: has the stack of the code that set it. */
+  readonly origin?: Error | undefined;
 }
 
 interface Running extends Activity {
@@ -72,8 +74,9 @@ export class FaultPoints {
   /** Adds a fault point just before a timer's callback. */
   timer(owner: SimulatedProcess, callback: () => void): () => void {
     const pointAt = this.#beginWait(owner, 'timer');
+    const origin = this.inject && new Error();
     return () => {
-      if (this.inject?.(pointAt('timer', 'while it waited for a timer')) === true) owner.call(callback);
+      if (this.inject?.({ ...pointAt('timer', 'before its timer fired'), origin }) === true) owner.call(callback);
       else callback();
     };
   }
@@ -114,6 +117,13 @@ export class FaultPoints {
     this.#ranOn.set(name, [...(this.#ranOn.get(name) ?? []), id]);
     evictOldest(this.#ranOn, MAX_REMEMBERED);
   }
+}
+
+/** The first frames of a stack that are in neither Node.js nor the simulator. */
+export function callersIn(origin: Error | undefined): string[] {
+  const frames = origin?.stack?.split('\n').slice(1) ?? [];
+  const ownFolder = /([^\s(]+[\\/])[^\\/]+$/.exec(frames[0] ?? '')?.[1] ?? '';
+  return frames.filter((frame) => !frame.includes(ownFolder) && !/node:|<anonymous>\)/.test(frame)).slice(0, 2);
 }
 
 function nameOf({ code, item }: Activity): string {

@@ -37,9 +37,11 @@ export class History {
   }
 
   /** Adds a fault in the user's code. An error names the last three. */
-  addFault(event: string): void {
-    this.add(event);
-    this.#faults = [...this.#faults.slice(-2), `Fault: ${event}`];
+  addFault(event: string, frames: readonly string[]): void {
+    this.#faults = [
+      ...this.#faults.slice(-2),
+      [`Fault: ${event}`, ...frames.map((frame) => frame.replace('at', 'set in'))].join('\n'),
+    ];
   }
 
   /** Keeps the shutdown of the test app out of later errors. */

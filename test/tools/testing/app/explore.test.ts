@@ -19,6 +19,16 @@ it('stops after maxRuns, and counts only the points that had both faults', async
   expect(scenario).toHaveBeenCalledTimes(4); // the first run has no fault
 });
 
+it('names the line that set the timer at which a fault struck', async () => {
+  async function scenario() {
+    await using world = await openWorld();
+    await world.withFaults(() => world.runOn('a', () => new Promise((resolve) => globalThis.setTimeout(resolve, 5))));
+  }
+  await expect(exploreFaults(scenario, { replay: 'crash at a request: wait 1, timer #1' })).rejects.toThrow(
+    /Fault: process a crashed in a request, before its timer fired\n +set in .*explore.test.ts/,
+  );
+});
+
 it('rejects a replay whose point is not reached', async () => {
   const replay = 'crash at the handler of the queue mails: end #2';
   await expect(exploreFaults(sendMail, { replay })).rejects.toMatchObject({
