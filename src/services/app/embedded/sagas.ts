@@ -10,6 +10,8 @@ import { orderedMap } from '../../../replication/state/collections/ordered-map.j
 import { defineState, type AnyState, type CommandState, type QueryState } from '../../../replication/state/define.js';
 import { fitsReserve } from '../../engine-client/reserve.js';
 import { checksumOf } from '../../transaction/checksum.js';
+import { compactEvent } from '../../transaction/coordinator/events.js';
+import type { Outcome, StoredEvent, StoredRun } from '../../transaction/coordinator/history.js';
 import { EVENT, isFailure, parseStoredName, RUN } from '../../transaction/records.js';
 import { countBytes, placeOf, ROW_BYTES, stepBytes, stepsOf, transactionState } from '../../transaction/store/state.js';
 import { hasEnded, type NewTransaction, type TransactionChange } from '../../transaction/store/store.js';
@@ -28,8 +30,8 @@ const quotaCollections = {
 type Collections = typeof transactionState.collections & typeof quotaCollections;
 type Sagas = CommandState<Collections>;
 
-/** Inputs go last, because a coordinator of version 0.3 needs them to recognize a repeated call. */
-const [STEPS, INPUT] = [0, 1];
+/** The input and the events' values go last, because version 0.3 needs them to recognize a repeated `run` or `send`. */
+const [STEPS, PAYLOADS] = [0, 1];
 
 /** A checksum would save nothing on an input up to this length. */
 const SHORT_INPUT = 48;
@@ -85,15 +87,15 @@ export function sagasState(maxBytes: number): AnyState {
 
 /** What compaction would free. It is an estimate until the index has caught up with a leader of version 0.3. */
 function freeableBytes(state: QueryState<Collections>): number {
-  const { compactable, ended, rows, indexedUntil } = state;
+  const { compactable, ended, indexedUntil } = state;
   const [unindexed] = ended.keys({ from: placeOf(indexedUntil.value + 1, '') });
-  const isStale = [STEPS, INPUT].some((stage) => {
+  const isStale = [STEPS, PAYLOADS].some((stage) => {
     const [key] = compactable.keys({ prefix: [stage] });
     return key !== undefined && !ended.has(key[1]);
   });
   if (unindexed === undefined && !isStale) return state.compactableBytes.value;
   const ids = sampleEnded(state);
-  const bytes = ids.reduce((sum, id) => sum + bytesOf(droppableSteps(state, id)) + droppableInput(rows.get(id)!), 0);
+  const bytes = ids.reduce((sum, id) => sum + plan(state, id, STEPS).bytes + plan(state, id, PAYLOADS).bytes, 0);
   return Math.floor((bytes * ended.size) / Math.max(ids.length, 1));
 }
 
@@ -121,7 +123,7 @@ function requireRoom(state: Sagas, { name, input }: NewTransaction, maxBytes: nu
   const target = Math.max(maxBytes, heldBytes(state) - BATCH_SIZE * bytes);
   for (const key of state.compactable.keys()) {
     const id = state.ended.get(key[1]);
-    if (id !== undefined) (key[0] === STEPS ? dropSteps : dropInput)(state, id);
+    if (id !== undefined) compact(state, id, key[0]);
     unindex(state, key);
     if (heldBytes(state) < target) return;
   }
@@ -148,17 +150,13 @@ function catchUp(state: Sagas): void {
 }
 
 function index(state: Sagas, place: string, id: string): void {
-  const add = (stage: number, bytes: number): void => {
-    if (bytes === 0 || state.compactable.has([stage, place])) return;
+  for (const stage of [STEPS, PAYLOADS]) {
+    if (state.compactable.has([stage, place])) continue;
+    const { bytes } = plan(state, id, stage);
+    if (bytes === 0) continue;
     state.compactable.set([stage, place], bytes);
     state.compactableBytes.add(bytes);
-  };
-  add(STEPS, bytesOf(droppableSteps(state, id)));
-  add(INPUT, droppableInput(state.rows.get(id)!));
-}
-
-function droppableInput({ input }: { readonly input: string }): number {
-  return input.length > SHORT_INPUT ? input.length : 0;
+  }
 }
 
 function unindex({ compactable, compactableBytes }: Sagas, key: readonly [number, string]): void {
@@ -167,7 +165,7 @@ function unindex({ compactable, compactableBytes }: Sagas, key: readonly [number
 }
 
 function unindexDeleted(state: Sagas, limit: number): void {
-  for (const stage of [STEPS, INPUT]) {
+  for (const stage of [STEPS, PAYLOADS]) {
     let left = limit;
     for (const key of state.compactable.keys({ prefix: [stage] })) {
       if (left-- === 0 || state.ended.has(key[1])) break;
@@ -176,30 +174,49 @@ function unindexDeleted(state: Sagas, limit: number): void {
   }
 }
 
-/** `send` needs the events to recognize a redelivery, and `decisionOf` the failed branches of a committed saga. */
-function droppableSteps(
-  { rows, steps }: QueryState<Collections>,
-  id: string,
-): (readonly [key: string, value: string])[] {
-  const isCommitted = rows.get(id)!.state === 'committed';
-  return [...steps.entries(stepsOf(id))].filter(([key, value]) => {
+/** What a stage of compaction would change in a finished saga, and how many bytes that frees. */
+function plan({ rows, steps }: QueryState<Collections>, id: string, stage: number) {
+  const { input, state } = rows.get(id)!;
+  const dropsInput = stage === PAYLOADS && input.length > SHORT_INPUT;
+  const records = new Map<string, string | null>();
+  let bytes = dropsInput ? input.length : 0;
+  for (const [key, value] of steps.entries(stepsOf(id))) {
     const name = key.slice(id.length + 1);
-    return !(name.startsWith(EVENT) || name === RUN || (isCommitted && isFailure(value)));
-  });
+    if (stage !== (name.startsWith(EVENT) ? PAYLOADS : STEPS)) continue;
+    const kept = compactRecord(name, value, state === 'committed');
+    const freed = kept === null ? stepBytes(key, value) : value.length - kept.length;
+    if (freed <= 0) continue;
+    records.set(key, kept);
+    bytes += freed;
+  }
+  return { dropsInput, records, bytes };
 }
 
-function bytesOf(steps: ReturnType<typeof droppableSteps>): number {
-  return steps.reduce((sum, [key, value]) => sum + stepBytes(key, value), 0);
+/**
+ * What remains of a record, if anything. `send` needs the events of all runs to recognize a redelivery, and
+ * `decisionOf` the failed branches of a committed saga.
+ */
+function compactRecord(name: string, value: string, isCommitted: boolean): string | null {
+  try {
+    if (name.startsWith(EVENT)) return JSON.stringify(compactEvent(JSON.parse(value) as StoredEvent));
+    if (name === RUN) {
+      const run = JSON.parse(value) as StoredRun;
+      return run.received.length === 0 ? null : JSON.stringify({ ...run, input: undefined });
+    }
+    if (!isCommitted || !isFailure(value)) return null;
+    return JSON.stringify({ error: { code: (JSON.parse(value) as Outcome).error?.code } });
+  } catch {
+    return value; // other users of the store may write any string
+  }
 }
 
-function dropSteps(state: Sagas, id: string): void {
-  const steps = droppableSteps(state, id);
-  for (const [key] of steps) state.steps.delete(key);
-  countBytes(state, state.rows.get(id)!.name, -bytesOf(steps));
-}
-
-function dropInput(state: Sagas, id: string): void {
+function compact(state: Sagas, id: string, stage: number): void {
   const row = state.rows.get(id)!;
-  state.rows.set(id, { ...row, input: '', inputChecksum: checksumOf(row.input) });
-  countBytes(state, row.name, -row.input.length);
+  const { dropsInput, records, bytes } = plan(state, id, stage);
+  for (const [key, kept] of records) {
+    if (kept === null) state.steps.delete(key);
+    else state.steps.set(key, kept);
+  }
+  if (dropsInput) state.rows.set(id, { ...row, input: '', inputChecksum: checksumOf(row.input) });
+  countBytes(state, row.name, -bytes);
 }

@@ -44,10 +44,17 @@ export function inSlot(slot: number, event: StoredEvent): StoredEvent {
 }
 
 /** What an event has in common with its redeliveries: its id, or else its value. */
-export function keyOf(name: string, { id, result = '' }: Partial<Sent>): string {
+export function keyOf(name: string, { id, result = '', resultChecksum }: Partial<StoredEvent>): string {
   if (id !== undefined) return `${name} ${MARK}id ${id}`;
   const value = result.length <= MAX_KEY_LENGTH ? result : checksumOf(result);
-  return `${name} ${MARK}value ${value}`;
+  return `${name} ${MARK}value ${resultChecksum ?? value}`;
+}
+
+/** An event of a finished saga, with only as much of its value as {@link keyOf} needs. */
+export function compactEvent(event: StoredEvent): StoredEvent {
+  const { ageMs, slot, id, result = '' } = event;
+  if (id !== undefined) return { ageMs, slot, id, result: '' };
+  return result.length <= MAX_KEY_LENGTH ? event : { ageMs, slot, result: '', resultChecksum: checksumOf(result) };
 }
 
 /**

@@ -35,8 +35,10 @@ export interface StoredWait {
 export interface StoredEvent {
   /** The age of the transaction at that moment. */
   readonly ageMs: number;
-  /** The JSON of a {@link StoredResult}; absent if the time limit came first. */
+  /** The JSON of a {@link StoredResult}; absent if the time limit came first, and empty if compaction dropped it. */
   readonly result?: string;
+  /** Replaces a dropped `result` in an event that has no `id`. */
+  readonly resultChecksum?: string;
   /** The option `id` of `send`. */
   readonly id?: string | undefined;
   /** Orders the events of all names within one millisecond. Absent for the first. */

@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { openCoordinator, saga, type TransactionStore } from '../../../../src/entries/transaction.js';
+import { FinalError, openCoordinator, saga, type TransactionStore } from '../../../../src/entries/transaction.js';
 import { capacityOf } from '../../../../src/replication/state/capacity.js';
 import { decisionOf } from '../../../../src/services/transaction/decision.js';
 import { inCluster } from './cluster.js';
@@ -7,6 +7,11 @@ import { inCluster } from './cluster.js';
 const options = { maxBytes: 64_000, log() {} };
 const create = (store: TransactionStore, name: string, id: string) =>
   store.create({ id, name, input: '', dueInMs: 1e6 });
+
+const usedBy = (member: Parameters<typeof capacityOf>[0]) =>
+  capacityOf(member)
+    .read()
+    .find(({ resource }) => resource === 'sagas')!.used;
 
 async function fill(store: TransactionStore, name = 'filler'): Promise<void> {
   await expect(async () => {
@@ -34,11 +39,58 @@ it(
 );
 
 it(
-  'a failed branch of a compacted saga is still aborted',
+  'compaction drops the payloads of events, runs and caught errors, and changes no answer',
+  inCluster('a', async (cluster) => {
+    const { transactions: store, member } = await cluster.startAll(options);
+    const body = 'x'.repeat(2000);
+    const order = saga('order', async (step, input: string) => {
+      await step.event('paid');
+      if (input === 'first') return step.continueAsNew(body);
+      await step('gift', () => Promise.reject(new FinalError(body))).catch(() => {});
+      await step.event('sent');
+      return 7;
+    });
+    await using sagas = openCoordinator({ store, transactions: [order], clock: cluster.clock });
+    const deliver = async () => {
+      for (const id of '123') expect(await sagas.send('a', 'paid', body, { id })).toBe(true);
+      expect(await sagas.send('a', 'sent', body)).toBe(true);
+    };
+    await sagas.start(order, 'a', 'first');
+    await deliver();
+    await sagas.result('a');
+    const predicted = usedBy(member);
+    expect(predicted).toBeLessThan(1300);
+    await fill(store);
+    await deliver();
+    expect(await sagas.send('a', 'paid', body, { id: '4' })).toBe(false);
+    expect(await sagas.send('a', 'sent', 'y'.repeat(2000))).toBe(false);
+    expect(await sagas.run(order, 'a', 'first')).toBe(7);
+    expect(await decisionOf(store, 'a', 'gift ~2.1')).toBe('abort');
+    expect((await store.get('a'))!.input).toContain('first');
+    const full = usedBy(member);
+    await store.clean(0);
+    expect(full - usedBy(member)).toBe(predicted);
+  }),
+);
+
+it(
+  'events stay whole while dropping steps frees enough space',
+  inCluster('a', async (cluster) => {
+    const { transactions: store } = await cluster.startAll(options);
+    const event = { name: '~event paid', value: JSON.stringify({ ageMs: 0, result: 'x'.repeat(2000) }) };
+    await create(store, 'order', 'a');
+    await store.update('a', 1, { state: 'committed', steps: [event, { name: 'pay', value: 'x'.repeat(16_000) }] });
+    await create(store, 'order', 'b');
+    expect((await store.get('a'))!.steps).toEqual([event]);
+  }),
+);
+
+it(
+  'a failed branch of a compacted saga is still aborted, even if its record is not JSON',
   inCluster('a', async (cluster) => {
     const { transactions: store } = await cluster.startAll(options);
     await create(store, 'order', 'a');
-    await store.update('a', 1, { state: 'committed', steps: [{ name: 'gift', value: '{"error":{}}' }] });
+    await store.update('a', 1, { state: 'committed', steps: [{ name: 'gift', value: '{"error":' }] });
     await fill(store);
     expect(await decisionOf(store, 'a', 'gift')).toBe('abort');
   }),
@@ -58,14 +110,10 @@ it(
   'usage leaves out what compaction would free',
   inCluster('a', async (cluster) => {
     const { transactions: store, member } = await cluster.startAll(options);
-    const used = () =>
-      capacityOf(member)
-        .read()
-        .find(({ resource }) => resource === 'sagas')!.used;
     for (const id of 'ab') {
       await create(store, 'order', id);
       await store.update(id, 1, { state: 'committed', steps: [{ name: 'pay', value: 'x'.repeat(9000) }] });
-      expect(used()).toBe(162);
+      expect(usedBy(member)).toBe(162);
       await store.clean(0);
     }
   }),
