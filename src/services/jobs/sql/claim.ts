@@ -299,7 +299,7 @@ class Turn {
       standing: STARTED,
       claim,
       attempts: ONE_MORE_ATTEMPT,
-      token: line === null ? keylessToken : nextToken(this.#session, this.#drawn.get(seq)!),
+      token: line === null ? keylessToken : nextToken(this.#session, this.#drawn.get(seq)),
     }));
     await this.#session.update([...this.#changes.splice(0), ...starts]);
   }

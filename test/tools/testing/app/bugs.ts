@@ -1,5 +1,6 @@
 // Small applications, each with one typical bug that only a fault reveals. `fixed` selects the corrected version.
 import assert from 'node:assert/strict';
+// eslint-disable-next-line no-restricted-imports -- these programs sleep on a virtual clock
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { App } from 'quorate/app';
 import { openTestApp } from 'quorate/app/testing';
@@ -153,7 +154,7 @@ export const bugs: Record<string, Application> = {
         const upload = (batch: string[]) => remote(() => batch.forEach((product) => index.add(product)));
         app.streams.stream<string>('products').consume('search', async ({ data }) => {
           if (fixed) await upload([data]);
-          else if (buffer.push(data) === 1) setTimeout(() => void upload(buffer.splice(0)), 2000);
+          else if (buffer.push(data) === 1) globalThis.setTimeout(() => void upload(buffer.splice(0)), 2000);
         });
       },
       async workload(world) {

@@ -191,12 +191,13 @@ it.each([
   expect(await idOf(1)).toBe(first);
 });
 
-const endless = async () => (await openTestApp(one, () => setInterval(() => {}, 1))).advance(1e12);
+const endless = async () => (await openTestApp(one, () => globalThis.setInterval(() => {}, 1))).advance(1e12);
 
 describe.each([
   ['a test app', endless],
   ['exploreFaults', () => exploreFaults(endless)],
 ])('a timeout in %s', (_, test) => {
+  // eslint-disable-next-line no-restricted-properties -- it runs, and its timeout is what is tested
   it.fails('ends the test', test, 50);
   it('leaves the next test the real clock', () => expect(globalThis.setTimeout).toBe(realTimer));
 });
