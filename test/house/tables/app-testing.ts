@@ -3,8 +3,9 @@ import type { Tables } from '../table.js';
 
 export default {
   'quorate/app/testing': {
-    plain: `exploreFaults`,
+    plain: ``,
     rows: {
+      exploreFaults: { waits: { call: 'it stops only between runs: see explore.test.ts' } },
       openTestApp: {
         make: (more) => openTestApp({ members: 1, ...more }),
         async fails(options) {

@@ -29,6 +29,13 @@ it('names the line that set the timer at which a fault struck', async () => {
   );
 });
 
+it('starts no run after its signal has aborted', async () => {
+  const stop = new AbortController();
+  const scenario = vi.fn(() => sendMail().then(() => stop.abort(new Error('enough'))));
+  await expect(exploreFaults(scenario, { signal: stop.signal })).rejects.toThrow('enough');
+  expect(scenario).toHaveBeenCalledOnce();
+});
+
 it('rejects a replay whose point is not reached', async () => {
   const replay = 'crash at the handler of the queue mails: end #2';
   await expect(exploreFaults(sendMail, { replay })).rejects.toMatchObject({
