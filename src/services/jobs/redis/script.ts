@@ -262,42 +262,57 @@ end
 
 function operations.remove() return each_job(text(), remove) end
 
--- The oldest finished jobs of a state that exceed an age or a count.
-local function outdated(prefix, max_age, max_count, limit)
+-- How many finished jobs of a state exceed an age or a count.
+local function count_outdated(prefix, max_age, max_count)
   local too_old = query('ZLEXCOUNT', STATES, '[' .. prefix, '(' .. prefix .. sized(digits(math.max(0, now - max_age))))
-  return range(STATES, prefix, math.min(limit, math.max(too_old, count(STATES, prefix) - max_count)))
+  return math.max(too_old, count(STATES, prefix) - max_count)
 end
 
--- Looks only at the oldest MAX_BATCH dead jobs of each queue, since cancelled jobs have no index.
-local function evict_cancelled(limit)
-  local evicted = 0
+local function outdated(prefix, max_age, max_count, limit)
+  return range(STATES, prefix, math.min(limit, count_outdated(prefix, max_age, max_count)))
+end
+
+local function evictable(queue, member)
+  local rest = string.sub(member, #sized(digits(0)) + 1)
+  return { queue = queue, order = number_of_turn(rest), id = id_after_group(rest) }
+end
+
+-- Cancelled jobs have no index, so they are sought in samples of the oldest dead jobs.
+local SAMPLES, SAMPLE_SIZE, MAX_SAMPLED = 10, 20, 50000
+
+-- Adds cancelled jobs among the first dead ones of a queue to a list, and returns an estimate of their number.
+local function sample_cancelled(queue, dead, list)
+  local prefix, span, before, read = within(queue, 'dead'), math.min(dead, MAX_SAMPLED), #list, 0
+  local step = math.max(SAMPLE_SIZE, math.ceil((span - SAMPLE_SIZE) / (SAMPLES - 1)))
+  for offset = 0, span - 1, step do
+    local size = math.min(SAMPLE_SIZE, span - offset)
+    for _, member in ipairs(without(prefix, query('ZRANGEBYLEX', STATES, '[' .. prefix, '(' .. prefix .. END, 'LIMIT', offset, size))) do
+      local id = id_after_state(member)
+      if text_of(read_job(queue, id), 'outcome') == CANCELLED then table.insert(list, evictable(queue, member)) end
+      read = read + 1
+    end
+  end
+  return dead * (#list - before) / math.max(read, 1)
+end
+
+-- Evicts the oldest done jobs of all queues, or cancelled ones if there are three times as many, except those that an
+-- explicit retention covers.
+function operations.make_room()
+  local limit, done, cancelled, surplus = number(), {}, {}, 0
   for _, queue in ipairs(operations.queues()) do
     local max_age, max_count, permit = string.match(get(VALUES, within(queue, 'keep')) or '0 0', '(%d+) (%d+)(.*)')
-    for _, member in ipairs(permit == ' cancelled' and outdated(within(queue, 'dead'), max_age, max_count, MAX_BATCH) or {}) do
-      local id = id_after_state(member)
-      if text_of(read_job(queue, id), 'outcome') == CANCELLED then
-        remove(load_job(queue, id))
-        evicted = evicted + 1
-        if evicted == limit then return true end
-      end
+    if permit == ' cancelled' then
+      surplus = surplus + sample_cancelled(queue, count_outdated(within(queue, 'dead'), max_age, max_count), cancelled)
     end
-  end
-  return evicted > 0
-end
-
--- Evicts the oldest done jobs of all queues, or else cancelled ones, except those that an explicit retention covers.
-function operations.make_room()
-  local limit, done = number(), {}
-  for _, queue in ipairs(operations.queues()) do
-    local max_age, max_count = string.match(get(VALUES, within(queue, 'keep')) or '0 0', '(%d+) (%d+)')
+    surplus = surplus - 3 * count_outdated(within(queue, 'done'), max_age, max_count)
     for _, member in ipairs(outdated(within(queue, 'done'), max_age, max_count, limit)) do
-      local rest = string.sub(member, #sized(digits(0)) + 1)
-      table.insert(done, { queue = queue, order = number_of_turn(rest), id = id_after_group(rest) })
+      table.insert(done, evictable(queue, member))
     end
   end
-  table.sort(done, function(a, b) return a.order < b.order end)
-  for at = 1, math.min(limit, #done) do remove(load_job(done[at].queue, done[at].id)) end
-  return #done > 0 or evict_cancelled(limit)
+  local jobs = surplus > 0 and cancelled or done
+  table.sort(jobs, function(a, b) return a.order < b.order end)
+  for at = 1, math.min(limit, #jobs) do remove(load_job(jobs[at].queue, jobs[at].id)) end
+  return #jobs > 0
 end
 
 function operations.sweep()

@@ -127,6 +127,32 @@ describe.runIf(isInstalled('redis'))('jobs on Redis', () => {
     expect(await jobs.engine.sweep('q', { state: 'dead', maxAgeMs: 0, maxCount: 0 }, { onCancelled })).toBe(dead);
   });
 
+  it('that are cancelled give way before recent results, even behind many failed ones', async () => {
+    const { server, jobs, queue } = await start();
+    const end = async (count: number, type: 'dead' | 'done') => {
+      await queue.addMany(Array.from({ length: count }, () => ({ input: 0 })));
+      const claimed = await jobs.engine.claim('q', {
+        id: type,
+        isRepeat: false,
+        maxJobs: count,
+        ttlMs: 60_000,
+        limits: {},
+      });
+      await jobs.engine.settle(
+        'q',
+        claimed.jobs.map(({ id }) => ({ id, claim: type, type })),
+      );
+    };
+    await end(1000, 'dead');
+    await end(1, 'done');
+    const reminders = await queue.addMany(Array.from({ length: 100 }, () => ({ input: 'x'.repeat(50_000) })));
+    await queue.cancel(reminders.map(({ id }) => id));
+    const used = Number(/used_memory:(\d+)/.exec(String(await server.call('INFO', 'memory')))![1]);
+    await server.call('CONFIG', 'SET', 'maxmemory', String(used - 1_000_000));
+    await queue.add(1);
+    expect(await queue.counts()).toMatchObject({ done: 1, waiting: 1 });
+  });
+
   it.each(KEPT_WHEN_FULL)('that keep %j covers stay on a full server', async (keep, count) => {
     const { server, jobs } = await start();
     expect(await keptWhenFull(jobs, { keep }, () => server.call('CONFIG', 'SET', 'maxmemory', '1'))).toBe(count);
