@@ -151,7 +151,7 @@ export interface Replica<
   status(): ReturnType<Node['status']> & {
     readonly sessions: SessionMachineStatus;
     readonly state: StateStatus;
-    readonly capacity: readonly Capacity[];
+    readonly capacity?: readonly Capacity[];
   };
   /**
    * Resolves when this member is part of a working cluster, and any migration triggered by its start has finished.

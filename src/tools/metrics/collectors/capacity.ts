@@ -15,10 +15,10 @@ function byResource(
 
 /** Collects how full the quotas, heap and disk of a member are. `appMetrics` includes it. */
 export function capacityMetrics(member: {
-  status(): { readonly capacity: readonly Capacity[] };
+  status(): { readonly capacity?: readonly Capacity[] };
 }): Collector<readonly Capacity[]> {
   return collector(
-    () => member.status().capacity,
+    () => member.status().capacity ?? [],
     [
       byResource('quorate_capacity_bytes', 'Bytes in use, without history that gives way.', 'used', 'bytes'),
       byResource('quorate_capacity_max_bytes', 'The limit of quorate_capacity_bytes.', 'limit', 'bytes'),

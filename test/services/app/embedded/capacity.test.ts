@@ -47,7 +47,7 @@ it(
   'expired buckets of rate limits do not count as used',
   inCluster('a', async (cluster) => {
     const app = await cluster.startAll({ maxBytes: 64_000 });
-    const used = () => app.member.status().capacity.find(({ resource }) => resource === 'rate-limits')!.used;
+    const used = () => app.member.status().capacity!.find(({ resource }) => resource === 'rate-limits')!.used;
     await writes['rate-limits']!(app, 'a');
     const before = used();
     for (const key of 'abc') await app.rateLimiter('short', { limit: 1, windowMs: 1000 }).consume(key);
