@@ -94,7 +94,7 @@ export class RestoreWatch {
     await new Repeats(table, info, group).add(dead.log, withDefault(info, applied, 0), signal);
   }
 
-  /** A seek applies all later records anew, so it must reach the database before any of their letters does. */
+  /** A seek reapplies all later records, so it must reach the database before their dead letters are replayed. */
   async #untilSought(log: Log, info: StreamInfo, given: AbortSignal): Promise<void> {
     const { group, dead } = this.#parts;
     const { offsets } = await pendingSeeks(log, group, given);

@@ -100,6 +100,16 @@ it('close throws an uncaught error that no call has thrown, once', async () => {
   await world.close();
 });
 
+it('withFaults strikes inside a handler that starts after the workload has ended', async () => {
+  await using world = await openTestApp({ ...one, onError() {} }, ({ jobs }) =>
+    jobs.queue('q').work(async () => {
+      for (let wait = 0; wait < 200; wait++) await sleep(1);
+    }),
+  );
+  await world.withFaults(() => world.client().jobs.queue('q').add(1, { delayMs: 30_000 }));
+  await expect(world.run(() => Promise.reject(new Error('wrong')))).rejects.toThrow(/Fault: .* handler of the queue q/);
+});
+
 it('withFaults gives up a workload that hangs', async () => {
   await using world = await openTestApp(one);
   await expect(world.withFaults(() => new Promise(() => {}), { timeoutMs: 500 })).rejects.toThrow(/500 ms[^]*seed 1/);
