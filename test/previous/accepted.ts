@@ -15,6 +15,20 @@ export interface Accepted {
 /** A failure that fits none of the reasons is a break: fix the source. */
 export const ACCEPTED: readonly Accepted[] = [
   {
+    reason: 'internal or wording',
+    change:
+      'On PostgreSQL an add is one statement, and the numbers of a claim are parameters. The mocks match the old SQL.',
+    tests: {
+      'services/jobs/sql/dialects.test.ts': [
+        'adding in PostgreSQL calls only the inserted jobs new, and needs a transaction only for children',
+        'adding in PostgreSQL with givesWay true reports the error 55P03 as conflict',
+        'adding in PostgreSQL with givesWay false reports the error 55P03 as 55P03',
+        'adding in PostgreSQL with givesWay true reports the error 40P01 as 40P01',
+        'a claim in PostgreSQL goes by a floor while the same old snapshot is open, and sees everything four times a second',
+      ],
+    },
+  },
+  {
     reason: 'accepts more',
     change: 'A test app runs copied timer functions and asynchronous cryptography on its virtual clock.',
     tests: {

@@ -6,7 +6,7 @@ import { Database, SETTINGS, type DatabaseOptions, type SqlConnection, type SqlD
 import { escaperOf, warnOfOldPostgres } from './old-drivers.js';
 import { closeConnectionOf, connectOnce, copyMysqlPool, copyPgPool, ofPool, sharedPool } from './pools.js';
 import type { Connect, DriverPool } from './pools.js';
-import { queryPg } from './prepared.js';
+import { Preparer, queryPg, type Unsafe } from './prepared.js';
 import { sqliteQuery, type SqliteHandle } from './sqlite-query.js';
 
 const BLOCKED_MS = 3000;
@@ -77,12 +77,14 @@ export function postgresDatabase(pool: PgPool | PostgresPool, settings: Database
 }
 
 function postgresConnector(pool: PostgresPool): Connect {
+  const preparer = new Preparer();
   return async () => {
-    const connection = await pool.reserve();
+    const connection: { unsafe: Unsafe<unknown>; release(): void } = await pool.reserve();
     let last: unknown;
+    const unsafe: Unsafe<unknown> = (...given) => (last = connection.unsafe(...given));
     return {
       driver: connection,
-      query: (text, values) => (last = connection.unsafe(text, values as never[])),
+      query: (text, values) => preparer.query(unsafe, text, values as never[]),
       release(isBroken) {
         if (isBroken) closeConnectionOf(last);
         connection.release();

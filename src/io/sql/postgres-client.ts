@@ -11,6 +11,7 @@ import { closeConnectionOf } from './pools.js';
 import { isReadOnly, isUnconfirmedNotice, unconfirmedError } from './postgres-errors.js';
 import { isForeignParameter, splitHosts } from './postgres-url.js';
 import { Postgres3Pool } from './postgres3-pool.js';
+import { Preparer, withoutPreparing, type Unsafe } from './prepared.js';
 import type { Row } from './query.js';
 import { parametersOf, readUrlTls, withoutParameters, type SecuredUrl } from './url-tls.js';
 
@@ -31,6 +32,8 @@ const SINCE_VERSION_4 = /^(channel_binding|query_timeout|host|port|user|password
 /** How a {@link PostgresClient} connects. */
 export interface PostgresClientOptions extends ServerSettings {
   readonly url: string;
+  /** Whether reserved connections prepare the statements that are marked for it. @defaultValue false */
+  readonly prepares?: boolean;
 }
 
 /** @param call - the public function, for the message */
@@ -54,6 +57,7 @@ export class PostgresClient {
   readonly #target: SecuredUrl;
   /** Replaces `reserve()` in version 3 of the package. */
   readonly #pool3: Postgres3Pool | undefined;
+  readonly #preparer = new Preparer();
   #sql: postgres.Sql;
   #arrayTypes: Promise<postgres.Sql['options']> | undefined;
   #replacements = 0;
@@ -101,12 +105,10 @@ export class PostgresClient {
     const sql = this.#sql;
     const connection = await sql.reserve();
     let last: PromiseLike<readonly Row[]> | undefined;
+    const unsafe: Unsafe<readonly Row[]> = (...given) => (last = connection.unsafe(...given));
     return {
-      driver: connection,
-      query: (text, values) => {
-        last = connection.unsafe(text, typed(sql, values, infersTypes));
-        return this.#answerTo(sql, last);
-      },
+      driver: withoutPreparing(connection),
+      query: (text, values) => this.#answerTo(sql, this.#preparer.query(unsafe, text, typed(sql, values, infersTypes))),
       release: (isBroken) => {
         if (isBroken && !closeConnectionOf(last)) this.#replace(sql);
         connection.release();
@@ -130,11 +132,12 @@ export class PostgresClient {
       Object.assign(sql.options.parsers, types.parsers);
       Object.assign(sql.options.serializers, types.serializers);
     }
+    const unsafe: Unsafe<readonly Row[]> = (...given) => sql.unsafe(...given);
     return {
-      driver: sql,
+      driver: withoutPreparing(sql),
       query: async (text, values) => {
         if (client.isLost) throw new Error('Connection closed');
-        return this.#answerTo(sql, sql.unsafe(text, typed(sql, values, infersTypes)));
+        return this.#answerTo(sql, this.#preparer.query(unsafe, text, typed(sql, values, infersTypes)));
       },
       release: (isBroken) => pool.release(client, isBroken),
     };
@@ -153,7 +156,7 @@ export class PostgresClient {
         await sql.end({ timeout: 0 });
       }
     };
-    return (this.#arrayTypes ??= fetch(this.#connect({ max: 1, fetch_types: true })));
+    return (this.#arrayTypes ??= fetch(this.#connect({ max: 1, fetch_types: true, prepare: false })));
   }
 
   async #answerTo(sql: postgres.Sql, query: PromiseLike<readonly Row[]>): Promise<readonly Row[]> {
@@ -183,7 +186,7 @@ export class PostgresClient {
       onnotice: (notice) => void (isUnconfirmedNotice(notice) && this.#unconfirmed++),
       connect_timeout: callTimeoutMs / hosts.length / 1000,
       backoff: (retries) => backOffMs(RECONNECTS, retries + 1, random) / 1000,
-      prepare: false, // transaction poolers may not know prepared statements
+      prepare: this.#options.prepares === true, // `unsafe` still prepares only when it is asked to
       fetch_types: false,
       ...(hosts.length > 1 && { target_session_attrs: 'primary' }),
       ...(ssl !== undefined && { ssl }),

@@ -4,13 +4,15 @@ import { encoder } from '../../base/core/utf8.js';
 /** The SQLSTATEs for a prepared statement that is missing, or exists already. Nothing has run then. */
 const OF_OTHER_SESSION: readonly unknown[] = ['26000', '42P05'];
 
-const MARKED = /\/\* prepared \*\/$/;
+const MARK = ' /* prepared */';
 
-/** The names of recent statements, by their texts. */
-const names = /* @__PURE__ */ new Map<string, string>();
-const MAX_NAMES = 1000;
+/** Each prepared statement takes memory on the server until its connection ends. Further ones run unprepared. */
+const MAX_PREPARED = 100;
 
-/** The pools whose connections do not keep their sessions, as behind PgBouncer. */
+/** The names of the statements that each client of `pg` has prepared, by their texts. */
+const namesOfClients = /* @__PURE__ */ new WeakMap<PgClient, Map<string, string>>();
+
+/** The pools of `pg` whose connections do not keep their sessions, as behind PgBouncer. */
 const unprepared = /* @__PURE__ */ new WeakSet<object>();
 
 interface PgClient {
@@ -18,18 +20,23 @@ interface PgClient {
 }
 
 /**
- * Marks a statement that PostgreSQL should plan only once on each connection of `pg`. Not for transactions, which a
- * missing statement would abort.
+ * Marks a statement that PostgreSQL should plan only once on each connection. The plan must suit tables of any size.
+ * `Database.transaction` ignores the mark. Never send it in another transaction, which a missing statement would abort.
  */
-export function prepared(text: string): string {
-  return `${text} /* prepared */`;
-}
+export const prepared = (text: string): string => text + MARK;
+
+/** Undoes {@link prepared}. */
+export const unmarked = (text: string): string => (isMarked(text) ? text.slice(0, -MARK.length) : text);
+
+/** A JavaScript caller may pass its driver's query object instead of a string. */
+const isMarked = (text: unknown): boolean => typeof text === 'string' && text.endsWith(MARK);
 
 /** Runs a statement on a client of `pg`, under a name if {@link prepared} has marked it. */
 export function queryPg(pool: object, client: PgClient, text: string, values: unknown[]): Promise<unknown> {
   const takesNames = 'connectionParameters' in client; // a user's own pool may take only texts
-  if (!MARKED.test(text) || !takesNames || unprepared.has(pool)) return client.query(text, values);
-  return client.query({ name: nameOf(text), text }, values).catch((error: unknown) => {
+  const name = isMarked(text) && takesNames && !unprepared.has(pool) ? nameOf(client, text) : undefined;
+  if (name === undefined) return client.query(text, values);
+  return client.query({ name, text }, values).catch((error: unknown) => {
     if (!OF_OTHER_SESSION.includes((error as { readonly code?: unknown }).code)) throw error;
     unprepared.add(pool);
     return client.query(text, values);
@@ -37,8 +44,63 @@ export function queryPg(pool: object, client: PgClient, text: string, values: un
 }
 
 /** The name depends only on the text, so it means the same in all processes behind a pooler. */
-function nameOf(text: string): string {
-  if (names.size > MAX_NAMES) names.clear();
-  if (!names.has(text)) names.set(text, `quorate_${crc32(encoder.encode(text))}`);
-  return names.get(text)!;
+function nameOf(client: PgClient, text: string): string | undefined {
+  if (!namesOfClients.has(client)) namesOfClients.set(client, new Map());
+  const names = namesOfClients.get(client)!;
+  if (!names.has(text) && names.size < MAX_PREPARED)
+    names.set(text, `quorate_${crc32(encoder.encode(text))}_${text.length}`);
+  return names.get(text);
+}
+
+/** The method `unsafe` of a connection of the package `postgres`. */
+export type Unsafe<Result> = (text: string, values: never[], options?: { prepare: boolean }) => PromiseLike<Result>;
+
+/** A result of that package. `state` stands for its connection, and has the process id that was announced at login. */
+type PostgresResult = readonly { readonly pid?: unknown }[] & { readonly state?: { readonly pid?: unknown } };
+
+/**
+ * Prepares marked statements on one pool of the package `postgres`, unless it leads to a pooler. That driver hides a lost
+ * statement by preparing it again and again, so a pooler is recognized in advance: it announces a process id of its own.
+ */
+export class Preparer {
+  #isDirect: boolean | undefined;
+  /** What was prepared since the newest connection appeared. The driver does not say which connection it lends. */
+  readonly #texts = new Set<string>();
+  readonly #connections = new WeakSet<object>();
+
+  query<Result>(unsafe: Unsafe<Result>, text: string, values: never[]): PromiseLike<Result> {
+    return isMarked(text) && this.#isDirect !== false ? this.#prepare(unsafe, text, values) : unsafe(text, values);
+  }
+
+  async #prepare<Result>(unsafe: Unsafe<Result>, text: string, values: never[]): Promise<Result> {
+    if (this.#isDirect === undefined) {
+      const rows = (await unsafe('SELECT pg_backend_pid() AS pid', [])) as PostgresResult;
+      this.#isDirect = Number(rows[0]?.pid) === rows.state?.pid;
+    }
+    if (this.#isDirect && this.#texts.size < MAX_PREPARED) this.#texts.add(text);
+    const result = await unsafe(text, values, { prepare: this.#texts.has(text) });
+    const { state } = result as PostgresResult;
+    if (state && !this.#connections.has(state)) {
+      this.#connections.add(state);
+      this.#texts.clear();
+    }
+    return result;
+  }
+}
+
+/** A connection of the package `postgres` for the user's statements, which it would prepare even behind a pooler. */
+export function withoutPreparing<Connection extends object>(connection: Connection): Connection {
+  return new Proxy(connection, {
+    apply(target, self, given) {
+      const query = Reflect.apply(target as () => unknown, self, given) as { options?: object };
+      query.options &&= { ...query.options, prepare: false };
+      return query;
+    },
+    get(target, name, sql: (...given: unknown[]) => Promise<unknown>) {
+      if (name === 'notify')
+        return async (channel: string, payload: unknown) => sql`SELECT pg_notify(${channel}, ${String(payload)})`;
+      const member: unknown = Reflect.get(target, name);
+      return member && (name === 'unsafe' || name === 'file') ? withoutPreparing(member as object) : member;
+    },
+  });
 }

@@ -53,10 +53,12 @@ export class SqlSession<Table extends string> {
   /**
    * The first rows of a query that is in the order of an index. If PostgreSQL expects fewer rows than the limit, as after a bulk add, it reads
    * and sorts them all. So the inner limit is hidden from its planner, and the outer one keeps it from compiling the statement.
+   *
+   * @param hidden - for PostgreSQL, a subquery that gives a lower limit
    */
-  first(limit: number, query: Sql, locking?: Locking): Sql {
+  first(limit: number, query: Sql, locking?: Locking, hidden = sql`(SELECT ${limit})`): Sql {
     if (this.dialect !== 'postgres') return sql`${query} LIMIT ${limit} ${this.lock(locking)}`;
-    return sql`SELECT * FROM (${query} LIMIT (SELECT ${limit}) ${this.lock(locking)}) found LIMIT ${limit}`;
+    return sql`SELECT * FROM (${query} LIMIT ${hidden} ${this.lock(locking)}) found LIMIT ${limit}`;
   }
 
   /** Runs a query for each part of a list, and joins the rows. */

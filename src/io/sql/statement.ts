@@ -18,11 +18,12 @@ const PARAMETER_OR_QUOTED = /'[^']*'|"[^"]*"|`[^`]*`|(?<![\w$\x80-\uffff])\$(\d+
  */
 export function statement(dialect: SqlDialect, text: string): Statement {
   const order: number[] = [];
-  const written = text.replace(PARAMETER_OR_QUOTED, (parameter, number: string | undefined) => {
+  const toPlaceholder = (parameter: string, number: string | undefined): string => {
     if (number === undefined) return parameter;
     order.push(Number(number) - 1);
-    return dialect === 'postgres' ? parameter : '?';
-  });
+    return '?';
+  };
+  const written = dialect === 'postgres' ? text : text.replace(PARAMETER_OR_QUOTED, toPlaceholder);
   return async (query, ...values) => {
     try {
       const given = dialect === 'postgres' ? [...values] : order.map((at) => values[at]);

@@ -5,6 +5,7 @@ import type { SqlDialect, TransactionBounds } from './database.js';
 import { commitsFirst, controlOf, endsTransaction, isAboutRows, isOpen, locksTables, mayEnd } from './ending.js';
 import { fullReasonOf, hasCode } from './errors.js';
 import type { LentConnection } from './lent-connection.js';
+import { unmarked } from './prepared.js';
 import type { DriverQuery, Query } from './query.js';
 
 /** The transactions of all databases, by the function that runs their statements. */
@@ -59,7 +60,7 @@ export class Statements {
 
   readonly run: Query = async (text, values = []) => {
     const given = [...values];
-    return this.#send(text, () => this.#connection.query(text, given));
+    return this.#send(text, () => this.#connection.query(unmarked(text), given));
   };
 
   /** Whether a statement has failed, also if the work has caught its error. */

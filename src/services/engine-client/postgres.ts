@@ -35,7 +35,7 @@ export async function onOwnPool<Made extends { createTables(): Promise<void> }>(
   const max = checkNumber('maxConnections', options.maxConnections ?? 4, { min: 1 });
   const settings = checkServerOptions(pickOptions(options, 'clock tls onError log random'));
   const driver = await loadPostgres(call);
-  const open = (size: number): PostgresClient => new PostgresClient(driver, { ...settings, url }, size);
+  const open = (size: number): PostgresClient => new PostgresClient(driver, { ...settings, url, prepares: true }, size);
   const connections = { ...ownConnections(open, max, settings.clock), schema, log: options.log };
   try {
     const made = make(connections);

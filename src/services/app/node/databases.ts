@@ -77,7 +77,7 @@ const postgresDrivers: Drivers = {
   postgres: withSearchPath(async (url, settings) => {
     const postgres = await loadPostgres('this database');
     const options = { ...checkServerOptions({ callTimeoutMs: CONNECT_MS, ...settings }), url };
-    const open = (size: number): PostgresClient => new PostgresClient(postgres, options, size);
+    const open = (size: number): PostgresClient => new PostgresClient(postgres, { ...options, prepares: true }, size);
     return ownConnections(open, settings.maxConnections, options.clock, shareOf(settings.maxConnections));
   }),
   pg: withSearchPath(async (url, settings) => {

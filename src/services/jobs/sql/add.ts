@@ -1,7 +1,7 @@
 import { faultOf } from '../../../io/sql/errors.js';
 import { dueAtOf } from '../engine-parts.js';
 import { queueFull, type NewJob } from '../engine.js';
-import { insertInPostgres } from './postgres.js';
+import { insertIfRoom, insertInPostgres } from './postgres.js';
 import type { Parent } from './rows.js';
 import type { Session } from './session.js';
 import type { Columns } from '../../../io/sql/session.js';
@@ -39,17 +39,36 @@ export async function add(session: Session, jobs: readonly NewJob[], adding: Add
   if (jobs.length === 0) return [];
   const paths = jobs.map(({ queue, id }) => within(queue, id));
   const firstAt = new Map(paths.map((path, at) => [path, at] as const).reverse());
-  let additions = jobs.flatMap((job, at) => (firstAt.get(paths[at]!) === at ? flatten(job, null, paths[at]!) : []));
+  const additions = jobs.flatMap((job, at) => (firstAt.get(paths[at]!) === at ? flatten(job, null, paths[at]!) : []));
+  const inserted = (await addAtOnce(session, additions, adding)) ?? (await addInSteps(session, additions, adding));
+  return paths.map((path, at) => firstAt.get(path) === at && inserted.has(path));
+}
+
+/** The usual add, in one statement of PostgreSQL. Gives the new paths, or `undefined` if it has done nothing. */
+async function addAtOnce(session: Session, additions: readonly Addition[], { isForeign, onUntidy }: Adding) {
+  const { queue, maxJobs } = additions[0]!.job;
+  const isUsual = ({ job }: Addition): boolean =>
+    job.queue === queue && job.maxJobs === maxJobs && job.runAt === 0 && job.children === null && !job.history;
+  if (session.dialect !== 'postgres' || isForeign || !additions.every(isUsual)) return undefined;
+  const rows = additions.map((addition) => rowOf(addition, 0));
+  const maxSize = Math.min(maxJobs, Number.MAX_SAFE_INTEGER) - rows.length;
+  const { paths, size, parts } = await insertIfRoom(session, queue, rows, maxSize);
+  if (parts > MAX_SIZES) onUntidy(queue);
+  return size > maxSize ? undefined : new Set(paths);
+}
+
+async function addInSteps(session: Session, all: readonly Addition[], adding: Adding): Promise<Set<string>> {
+  let additions = all;
   const { now, sizes } = await measure(session, additions, adding);
   if (session.dialect !== 'postgres' || overflowOf(additions, sizes) !== undefined) {
-    const known = await session.find([...firstAt.keys()]);
+    const known = await session.find([...new Set(all.map(({ root }) => root))]);
     additions = additions.filter(({ root }) => !known.has(root));
   }
   const overflow = overflowOf(additions, sizes)?.job;
   if (overflow !== undefined) throw queueFull(overflow.queue, overflow.maxJobs);
   const inserted = await insert(session, additions, now, adding);
   await completeFamilies(session, additions, inserted);
-  return paths.map((path, at) => firstAt.get(path) === at && inserted.has(path));
+  return inserted;
 }
 
 function flatten(job: NewJob, parent: Parent | null, root: string): Addition[] {

@@ -5,6 +5,7 @@ import type { Claim, Exchanged, Settlement } from '../engine.js';
 import { renew, settle, type Changed } from './changes.js';
 import { hasLimits, look, startOnce, waitOf } from './claim.js';
 import { FLOOR_MS, Hints, survey } from './hints.js';
+import { Plans } from './plans.js';
 import { claimInPostgres, type Served } from './postgres-claim.js';
 import { settleInPostgres } from './postgres.js';
 import { Recent } from './recent.js';
@@ -29,6 +30,7 @@ interface Call {
 export class Exchanger {
   readonly #access: Access<Session>;
   readonly #change: Change;
+  readonly #plans = new Plans();
   readonly #hints = new Recent<Hints>();
   /** The `seq` of the jobs that were claimed here, by their paths. Only for MySQL. */
   readonly #seqs = new Recent<number>();
@@ -72,7 +74,7 @@ export class Exchanger {
   async #settleAtOnce({ queue, signal }: Call, settlements: readonly Settlement[]): Promise<readonly string[]> {
     if (settlements.length === 0) return [];
     if (this.#access.database.dialect === 'postgres')
-      return this.#access.alone(signal, (session) => settleInPostgres(session, queue, settlements));
+      return this.#access.alone(signal, (session) => settleInPostgres(session, queue, settlements, this.#plans));
     const renewals = settlements.flatMap((settlement) => {
       const seq = this.#seqs.get(within(queue, settlement.id));
       const isRenewal = settlement.type === 'renew' && settlement.isUncounted !== true;
@@ -121,7 +123,9 @@ export class Exchanger {
     const takeSurvey = () => this.#access.read(signal, (session) => survey(session, queue)).catch(() => undefined);
     const floor = await hints.nextFloor(takeSurvey);
     const request = { queue, claim, settlements, withKeys, floor };
-    const { settled, served } = await this.#access.alone(signal, (session) => claimInPostgres(session, request));
+    const { settled, served } = await this.#access.alone(signal, (session) =>
+      claimInPostgres(session, request, this.#plans),
+    );
     if (served === 'keys') hints.hasKeys = true;
     if (floor === undefined || typeof served === 'string') return { settled, served };
     const { jobs, nextInMs } = served.claimed;

@@ -1,10 +1,11 @@
 /** A claim without limits, in one statement of PostgreSQL. Rare cases are left to the transaction of `claim.ts`. */
 import type { Row } from '../../../io/sql/query.js';
-import { NOTHING } from '../../../io/sql/session.js';
+import { NOTHING, type Locking } from '../../../io/sql/session.js';
 import { raw, sql, textOf, type Sql } from '../../../io/sql/template.js';
 import { MAX_ANSWER_BYTES, MAX_BATCH, type Claim, type Claimed, type Settlement } from '../engine.js';
 import { LOCKED_MS, receiptOf } from './claim.js';
 import { firstNotes } from './notes.js';
+import { Plans, varying } from './plans.js';
 import { settling } from './postgres.js';
 import { bytesOf, JOB } from './rows.js';
 import type { Session } from './session.js';
@@ -21,12 +22,15 @@ const READING_MS = 1000;
 const BUFFERED_BYTES = 128 * 1024;
 const ROW_BYTES = 400;
 
+/** Claims of up to so many jobs share a plan, and so do all larger ones. */
+const FEW_JOBS = 100;
+
 interface ClaimRequest {
   readonly queue: string;
   readonly claim: Claim;
   /** They are applied first. The claim is made only if all are accepted, and none frees a key. */
   readonly settlements: readonly Settlement[];
-  /** Whether to handle keys too. Such a statement takes much longer to plan. */
+  /** Whether to handle keys too. Such a statement takes much longer to plan and to start. */
   readonly withKeys: boolean;
   /** If given, the claim ignores delays, leases, and jobs that were ready before this time. */
   readonly floor: number | undefined;
@@ -42,10 +46,11 @@ export interface Served {
 export async function claimInPostgres(
   session: Session,
   request: ClaimRequest,
+  plans = new Plans(),
 ): Promise<{ readonly settled: readonly string[]; readonly served: Served | Need }> {
   const { claim, queue, settlements, withKeys } = request;
   const hasSettlements = settlements.length > 0;
-  const ready = session.first(claim.maxJobs, readyJobs(session, request, raw('1')));
+  const ready = readyJobs(session, request, raw('1'));
   const ofKeys = sql`'drawn', (SELECT max(seq) FROM drawn), 'hasFreed', EXISTS (SELECT FROM placed WHERE stage >= ${DELAYED}),
     'notes', CASE WHEN EXISTS (SELECT FROM heard) OR NOT EXISTS (SELECT FROM noted) THEN NULL
       WHEN EXISTS (SELECT FROM turn) OR EXISTS (SELECT FROM noted WHERE NOT is_locked) THEN 'unread' ELSE 'taken' END,`;
@@ -55,13 +60,13 @@ export async function claimInPostgres(
     ...(withKeys ? [readingNotes(session, queue)] : []),
     starting(session, request),
   ];
-  const [row] = await session.run`WITH ${steps}
-    SELECT json_build_object('isOpen', is_open, 'waitMs', wait_ms, 'need', coalesce(need, (SELECT max(need) FROM picked)),
+  const selection = sql`json_build_object('isOpen', is_open, 'waitMs', wait_ms, 'need', coalesce(need, (SELECT max(need) FROM picked)),
       ${hasSettlements ? raw("'settled', ARRAY(SELECT path FROM settled),") : NOTHING} ${withKeys ? ofKeys : NOTHING}
-      'hasMore', (SELECT count(*) FROM started) = ${claim.maxJobs}
+      'hasMore', (SELECT count(*) FROM started) = ${varying(claim.maxJobs)}
         OR (SELECT count(*) FROM chosen WHERE was_ready) < (SELECT count(*) FROM (${ready}) waiting),
       'order', ARRAY(SELECT seq FROM picked ORDER BY tier, moment, seq),
       'rows', (SELECT json_agg(started) FROM started))::text AS answer FROM seen`;
+  const [row] = await plans.run(session, steps, selection);
   const answer = JSON.parse(textOf(row!['answer'])) as Answer;
   return { settled: answer.settled ?? [], served: servedOf(answer, request) };
 }
@@ -108,16 +113,17 @@ function servedOf(answer: Answer, { queue, claim }: ClaimRequest): Served | Need
 
 const MAY_START = raw('(SELECT is_open AND need IS NULL FROM seen)');
 
-function readyJobs(session: Session, { queue, floor }: ClaimRequest, columns: Sql): Sql {
-  const isRecent = floor === undefined ? NOTHING : sql`AND moment >= ${floor}`;
-  return session.inStage(columns, queue, READY, sql`${isRecent} AND ${MAY_START}`);
+function readyJobs(session: Session, { queue, floor, claim }: ClaimRequest, columns: Sql, locking?: Locking): Sql {
+  const isRecent = floor === undefined ? NOTHING : sql`AND moment >= ${varying(floor)}`;
+  const ready = session.inStage(columns, queue, READY, sql`${isRecent} AND ${MAY_START}`);
+  return session.first(claim.maxJobs <= FEW_JOBS ? FEW_JOBS : MAX_BATCH, ready, locking, varying(claim.maxJobs));
 }
 
 /** The steps `noted` and `seen`, which decide whether this statement can serve the claim. */
 function looking(session: Session, { queue, settlements, withKeys, floor }: ClaimRequest): Sql {
   const firstIn = (stage: number, condition?: Sql): Sql =>
     floor === undefined ? session.firstMoment(queue, stage, condition) : raw('NULL::bigint');
-  const ofSettlements = sql`WHEN (SELECT count(*) FROM settled WHERE job_key IS NULL) < ${settlements.length} THEN 'settling'`;
+  const ofSettlements = sql`WHEN (SELECT count(*) FROM settled WHERE job_key IS NULL) < ${varying(settlements.length)} THEN 'settling'`;
   const ofNotes = withKeys
     ? sql`WHEN paused IS NULL OR (SELECT count(*) = ${MAX_BATCH} OR count(path) > 0 FROM noted) THEN 'transaction'`
     : raw("WHEN EXISTS (SELECT FROM noted) THEN 'keys'");
@@ -168,9 +174,9 @@ function starting(session: Session, request: ClaimRequest): Sql {
   const { now } = session;
   const jobs = session.table('jobs');
   const columns = sql`ctid AS address, seq, line, tier, moment, ${bytesOf('postgres')}, true AS was_ready`;
-  const ready = session.first(claim.maxJobs, readyJobs(session, request, columns), 'skip');
+  const ready = readyJobs(session, request, columns, 'skip');
   const readyOrFreed = sql`(${ready}) UNION ALL SELECT address, seq, line, tier, moment, bytes, false FROM freed WHERE stage = ${READY}
-    ORDER BY tier, moment, seq LIMIT ${claim.maxJobs}`;
+    ORDER BY tier, moment, seq LIMIT ${varying(claim.maxJobs)}`;
   // A worker with a higher `keyConcurrency` may have started another job of the key.
   const isCrowded = sql`EXISTS (SELECT FROM ${jobs} WHERE line = job.line AND standing = ${STARTED} AND seq <> job.seq OFFSET 0)`;
   const isLarge = sql`sum(bytes + ${ROW_BYTES}) OVER () > ${BUFFERED_BYTES} AND EXISTS (SELECT FROM turn)`;
@@ -191,7 +197,7 @@ function starting(session: Session, request: ClaimRequest): Sql {
     chosen AS MATERIALIZED (SELECT * FROM picked WHERE bytes_before <= ${MAX_ANSWER_BYTES} AND EXISTS (SELECT FROM receipt)),
     ${withKeys ? ofKeys : NOTHING}
     started AS (
-      UPDATE ${jobs} SET stage = ${RUNNING}, tier = 0, moment = ${now} + ${Math.ceil(claim.ttlMs)}, standing = ${STARTED},
+      UPDATE ${jobs} SET stage = ${RUNNING}, tier = 0, moment = ${now} + ${varying(Math.ceil(claim.ttlMs))}, standing = ${STARTED},
         claim = ${claim.id}, attempts = attempts + 1, token = ${token}
       WHERE ctid = ANY (ARRAY(SELECT address FROM chosen)) RETURNING ${JOB})`;
 }

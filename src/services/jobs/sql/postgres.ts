@@ -1,12 +1,14 @@
 /** What is done most often, each in one statement of PostgreSQL. The rare cases are left to the transactions that all dialects share. */
+import { prepared } from '../../../io/sql/prepared.js';
 import type { Row } from '../../../io/sql/query.js';
 import type { Settlement } from '../engine.js';
+import { varying, type Plans } from './plans.js';
 import { IS_MARKED } from './rows.js';
 import { channelOf } from '../../../io/sql/wakes.js';
 import type { Session } from './session.js';
-import type { Columns } from '../../../io/sql/session.js';
+import { NOTHING, type Columns } from '../../../io/sql/session.js';
 import { MICROS } from '../../../io/sql/time.js';
-import { raw, sql, textOf, type Sql } from '../../../io/sql/template.js';
+import { raw, sql, textOrNull, type Sql } from '../../../io/sql/template.js';
 import { movementOf, READY, RUNNING, within } from './tables.js';
 
 const ADDED = `queue text, path text, job_key text, line text, stage smallint, tier integer, moment bigint, priority smallint,
@@ -14,6 +16,9 @@ const ADDED = `queue text, path text, job_key text, line text, stage smallint, t
 const MOVED = `${ADDED}, standing smallint, attempts integer, token integer, finished_at bigint, progress text, checkpoint text, outcome text`;
 const columnsOf = (typed: string) => ({ typed: raw(typed), names: raw(typed.replace(/(\w+) \w+/g, '$1')) });
 const COLUMNS = { added: columnsOf(ADDED), moved: columnsOf(MOVED) };
+const FROM_NOW = raw(ADDED.replace(/(\w+) \w+/g, '$1').replace(/moment|added_at|run_at/g, 'clock + $&'));
+
+const PREPARED = raw(prepared(''));
 
 /** Less than `deadlock_timeout`: an add that waits for an id in a user's transaction gives way before that could be ended for it. */
 const GIVE_WAY = raw("WHERE (SELECT set_config('lock_timeout', '500', true)) IS NOT NULL");
@@ -25,17 +30,38 @@ export function insertInPostgres(
   isForeign: boolean,
 ): Promise<readonly Row[]> {
   const { typed, names } = 'attempts' in rows[0]! ? COLUMNS.moved : COLUMNS.added;
-  return session.run`WITH added AS (
-      INSERT INTO ${session.table('jobs')} (${names})
-      SELECT * FROM json_to_recordset(${JSON.stringify(rows)}::text::json) AS given (${typed}) ${isForeign ? raw('') : GIVE_WAY}
+  const given = sql`SELECT * FROM ${recordsOf(rows, typed)} ${isForeign ? NOTHING : GIVE_WAY}`;
+  return session.run`WITH ${inserting(session, names, given)} SELECT path FROM added ${isForeign ? NOTHING : PREPARED}`;
+}
+
+/**
+ * As {@link insertInPostgres}, for rows of one queue whose times count from now. It inserts nothing if the queue has more
+ * than `maxSize` jobs. Also gives that `size`, and the number of its `parts`. Not for a transaction of the user.
+ */
+export async function insertIfRoom(session: Session, queue: string, rows: readonly Columns[], maxSize: number) {
+  const { typed, names } = COLUMNS.added;
+  const sizes = sql`FROM ${session.table('sizes')} WHERE queue = ${queue}`;
+  const given = sql`SELECT ${FROM_NOW} FROM ${recordsOf(rows, typed)}, measured ${GIVE_WAY} AND size <= ${varying(maxSize)}`;
+  const found =
+    await session.run`WITH measured AS (SELECT ${session.now} AS clock, coalesce(sum(amount), 0) AS size, count(*) AS parts ${sizes}),
+    ${inserting(session, names, given)} SELECT path, size, parts FROM measured LEFT JOIN added ON true ${PREPARED}`;
+  const { size, parts } = found[0] ?? {};
+  return { paths: found.flatMap((row) => textOrNull(row['path']) ?? []), size: Number(size), parts: Number(parts) };
+}
+
+const recordsOf = (rows: readonly Columns[], typed: Sql): Sql =>
+  sql`json_to_recordset(${JSON.stringify(rows)}::text::json) AS given (${typed})`;
+
+function inserting(session: Session, names: Sql, given: Sql): Sql {
+  return sql`added AS (
+      INSERT INTO ${session.table('jobs')} (${names}) ${given}
       ON CONFLICT (path) DO NOTHING RETURNING queue, path, line, priority, finished_at),
     noted AS (
       INSERT INTO ${session.table('notes')} (queue, line, moment)
       SELECT queue, line, -max(priority) FROM added WHERE line IS NOT NULL GROUP BY queue, line),
     sized AS (
       INSERT INTO ${session.table('sizes')} (queue, amount) SELECT queue, count(*) FROM added WHERE finished_at IS NULL GROUP BY queue
-      RETURNING pg_notify(${channelOf(session.prefix)}::text, 'ready ' || queue))
-    SELECT path FROM added`;
+      RETURNING pg_notify(${channelOf(session.prefix)}::text, 'ready ' || queue))`;
 }
 
 /** Settles the jobs that are running under their claim and have no parent and no mark. Gives their paths. */
@@ -43,9 +69,14 @@ export async function settleInPostgres(
   session: Session,
   queue: string,
   settlements: readonly Settlement[],
+  plans: Plans,
 ): Promise<string[]> {
-  const rows = await session.run`WITH ${settling(session, queue, settlements)} SELECT path FROM settled`;
-  return rows.map((row) => textOf(row['path']));
+  const rows = await plans.run(
+    session,
+    [settling(session, queue, settlements)],
+    raw('path FROM given LEFT JOIN settled ON true'),
+  );
+  return rows.flatMap((row) => textOrNull(row['path']) ?? []);
 }
 
 /** The steps of {@link settleInPostgres}, for a statement that begins with WITH. */

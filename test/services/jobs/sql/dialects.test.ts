@@ -69,7 +69,7 @@ function open(dialect: 'postgres' | 'mysql', ...answers: Answer[]) {
 
 describe('adding in PostgreSQL', () => {
   it('calls only the inserted jobs new, and needs a transaction only for children', async () => {
-    const { engine, transaction } = open('postgres', [/^WITH added/, [rowOf('j1', 1)]]);
+    const { engine, transaction } = open('postgres', [/added AS/, [rowOf('j1', 1)]]);
     expect(await engine.add(newJobs(3))).toEqual([false, true, false]);
     expect(transaction).not.toHaveBeenCalled();
     await engine.add([newJob('a'), FAMILY]);
@@ -108,7 +108,7 @@ describe('adding in PostgreSQL', () => {
     [false, '55P03', '55P03'],
     [true, '40P01', '40P01'],
   ])('with givesWay %s reports the error %s as %s', async (givesWay, code, reported) => {
-    const { engine } = open('postgres', [/^WITH added/, () => failWith({ code })]);
+    const { engine } = open('postgres', [/added AS/, () => failWith({ code })]);
     await expect(engine.add(newJobs(1), { givesWay })).rejects.toMatchObject({ code: reported });
   });
 });
@@ -177,7 +177,7 @@ describe('a claim in PostgreSQL', () => {
     expect([await waitAfter(249), await waitAfter(1), await waitAfter(0)]).toEqual([250, null, 250]);
     snapshot = null;
     expect([await waitAfter(250), await waitAfter(0)]).toEqual([null, null]);
-    expect(sent(/moment >= 4900/)).toHaveLength(2);
+    expect(sent(/moment >= /).filter(({ values }) => values.includes('4900'))).toHaveLength(2);
     expect(sent(/AS snapshot/)).toHaveLength(4);
   });
 

@@ -1,0 +1,35 @@
+import { prepared } from '../../../io/sql/prepared.js';
+import type { Row } from '../../../io/sql/query.js';
+import { raw, sql, type Sql } from '../../../io/sql/template.js';
+import type { Session } from './session.js';
+
+/** The tables that claims and settlements search. */
+const TABLES = ['jobs', 'notes', 'rates'] as const;
+
+/** The bounds between size classes, in bytes. Above the last one, the planner always prefers the indexes. */
+const BOUNDS = raw(`'{${2 ** 16},${2 ** 18},${2 ** 20}}'::bigint[]`);
+
+/** A number as a parameter that the planner cannot see, so that one text and one plan serve all its values. */
+export const varying = (number: number): Sql => sql`(SELECT ${String(number)}::text::bigint)`;
+
+/**
+ * Runs prepared statements of PostgreSQL, with one plan for each size class of the tables. A plan that was made for an
+ * empty table scans it, and the server would keep that plan through a burst, until the next ANALYZE.
+ */
+export class Plans {
+  /** One digit for each table, as of the last statement. */
+  #classes = '000';
+
+  /** Runs a query that returns at least one row. */
+  async run(session: Session, steps: readonly Sql[], selection: Sql): Promise<readonly Row[]> {
+    const assumed = this.#classes;
+    const classes = TABLES.map((table) => sql`width_bucket(pg_relation_size('${session.table(table)}'), ${BOUNDS})`);
+    const rows = await session.run`WITH ${steps}
+      SELECT (SELECT concat(${classes})) AS classes, ${selection} ${raw(prepared(`/* ${assumed} */`))}`;
+    const found = (rows[0]?.['classes'] as string | undefined) ?? assumed;
+    this.#classes = found;
+    // Vacuum has shrunk a table, so the statement for the large table may just have been planned on the small one.
+    if ([...found].some((digit, at) => digit < assumed[at]!)) await session.run`DISCARD PLANS`;
+    return rows;
+  }
+}

@@ -1,0 +1,106 @@
+import pg from 'pg';
+import postgres from 'postgres';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { systemClock } from '../../../../src/entries/core.js';
+import { connectPostgresJobs, sqlJobs } from '../../../../src/entries/jobs/sql.js';
+import { postgresDatabase } from '../../../../src/entries/sql.js';
+import { connectionOf } from '../../../../src/io/sql/orm-connection.js';
+import { prepared } from '../../../../src/io/sql/prepared.js';
+import type { SqlEngine } from '../../../../src/services/jobs/sql/sql-engine.js';
+import { JobBench } from '../../../../src/tools/testing/conformance/job-bench.js';
+import { isInstalled } from '../../../engines/installed.js';
+import { postgresUrl, startPgbouncer, startPostgres, type PostgresServer } from '../../../engines/postgres.js';
+import { claimOf } from '../embedded/drafts.js';
+import { range } from '../world.js';
+
+describe.runIf(isInstalled('postgres'))('prepared statements of jobs', () => {
+  const DRIVERS = ['url', 'pg', 'postgres'];
+  let server: PostgresServer;
+  let pooler: PostgresServer;
+  let serial = 0;
+  beforeAll(async () => {
+    const counting = ["shared_preload_libraries = 'pg_stat_statements'", 'pg_stat_statements.track_planning = on'];
+    server = await startPostgres(false, { settings: [...counting, 'autovacuum = off'] });
+    pooler = await startPgbouncer(server.port);
+  });
+  afterAll(() => pooler.stop().then(() => server.stop()));
+
+  function connect(driver: string, url: string, prefix: string) {
+    if (driver === 'url') return connectPostgresJobs({ url, prefix, maxConnections: 1 });
+    const pool =
+      driver === 'pg' ? new pg.Pool({ connectionString: url, max: 1 }) : postgres(url, { max: 1, onnotice() {} });
+    onTestFinished(() => pool.end());
+    return sqlJobs({ database: postgresDatabase(pool), prefix });
+  }
+
+  async function open(driver: string, { port } = server) {
+    const prefix = `p${serial++}`;
+    const jobs = await connect(driver, postgresUrl(port), prefix);
+    onTestFinished(() => jobs.close());
+    const engine = jobs.engine as SqlEngine;
+    const { database } = engine.access;
+    const bench = new JobBench(engine, engine, 'q', { clock: systemClock, patienceMs: 20_000 });
+    const ask = (text: string) => database.connection((query) => query(text));
+    await jobs.createTables();
+    await ask('CREATE EXTENSION IF NOT EXISTS pg_stat_statements');
+
+    /** Adds, claims and finishes jobs one by one. */
+    async function pass(count: number): Promise<void> {
+      for (const at of range(count)) {
+        await bench.add(`j${serial++}`);
+        const { id, claim } = (await bench.claim({ maxJobs: 1 + at })).jobs[0]!;
+        await engine.exchange('q', [{ id, claim, type: 'done' }], claimOf(`c${serial++}`, { maxJobs: 1 }));
+      }
+    }
+    async function costOf(count: number) {
+      await ask('SELECT pg_stat_statements_reset()');
+      await pass(count);
+      const [cost] = await ask(`SELECT sum(calls)::int AS statements, sum(plans)::int AS plans,
+        sum(shared_blks_hit + shared_blks_read)::int AS blocks FROM pg_stat_statements WHERE query ~ '${prefix}_jobs|amount'`);
+      return cost!;
+    }
+    return { jobs, database, prefix, ask, pass, costOf };
+  }
+
+  it.each(DRIVERS)('adds, claims and finishes a job in three statements and no plan, by %s', async (driver) => {
+    const { pass, costOf } = await open(driver);
+    await pass(8);
+    expect(await costOf(3)).toMatchObject({ statements: 9, plans: 0 });
+  });
+
+  it('scans no table after a burst, even if vacuum has shrunk it since the last one', async () => {
+    const { jobs, prefix, ask, pass, costOf } = await open('url');
+    const burst = range(1000).map(() => ({ input: 'x'.repeat(1800) }));
+    for (let round = 0; round < 2; round++) {
+      await ask(`TRUNCATE ${prefix}_jobs, ${prefix}_sizes`);
+      await ask(`VACUUM ANALYZE ${prefix}_jobs`);
+      await pass(8);
+      for (let part = 0; part < 3; part++) await jobs.queue('q').addMany(burst);
+      await pass(8);
+      expect((await costOf(1))['blocks']).toBeLessThan(500); // the table has 750
+    }
+  });
+
+  it.each(DRIVERS)('works when PgBouncer loses statements, also inside transactions, by %s', async (driver) => {
+    const { jobs, database, ask, pass } = await open(driver, pooler);
+    for (const input of range(3)) {
+      await database.transaction(async (query) => {
+        await query('DEALLOCATE ALL'); // as if the pooler had chosen another session
+        await jobs.queue('other').add(input, { query });
+        await query(prepared('SELECT $1::text'), ['ours']);
+        if (driver === 'url') await connectionOf<postgres.Sql>(query)`SELECT ${'of the user'}::text`;
+      });
+    }
+    expect(await jobs.queue('other').counts()).toMatchObject({ waiting: 3 });
+    await pass(2);
+    await ask('DEALLOCATE ALL');
+    await pass(2);
+    expect(await ask('SELECT name FROM pg_prepared_statements')).toHaveLength(0);
+  });
+
+  it.each(DRIVERS)('prepares a limited number of statements, by %s', async (driver) => {
+    const { database, ask } = await open(driver);
+    for (const at of range(120)) await database.connection((query) => query(prepared(`SELECT $1::text, ${at}`), ['']));
+    expect((await ask('SELECT name FROM pg_prepared_statements')).length).toBeLessThanOrEqual(101);
+  });
+});
