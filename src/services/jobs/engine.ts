@@ -138,7 +138,7 @@ export interface Claimed {
   readonly jobs: readonly (StoredJob & { readonly wasLost: boolean })[];
   /**
    * The time until a delay, lease or rate may make another job claimable, in milliseconds. The estimate may be too
-   * early. 0 means now, and `null` means never.
+   * early. 0 means now, and `null` means never. Return `null` for a paused queue, so that workers return prefetched jobs.
    */
   readonly nextInMs: number | null;
 }

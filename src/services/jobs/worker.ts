@@ -17,6 +17,7 @@ import { CANCELLED_OUTCOME, MAX_BATCH, MAX_TEXT_BYTES, type Claim, type Claimed,
 import { Leases } from './leases.js';
 import { BACK_OFF } from '../engine-client/link.js';
 import type { Link } from './link.js';
+import { Prefetched, prefetchUnder } from './prefetch.js';
 import { asHandlerOf } from './removal.js';
 import type { QueueRules } from './rules.js';
 import { leaseLost, Run, type Ending, type Job } from './run.js';
@@ -39,6 +40,14 @@ export interface FailedJob {
 export interface WorkerOptions extends LogOptions {
   /** How many jobs this worker runs at once. @defaultValue 1 */
   readonly concurrency?: number;
+  /**
+   * How many more jobs to claim ahead, for handlers that are faster than a request to the engine. These jobs hold their
+   * leases and keys, and the queue lists them as running. Closing or pausing returns them, but a crash costs each an
+   * attempt. Nothing is claimed ahead under a `concurrency`, `rate` or `keyRate` in the queue's `limits`.
+   *
+   * @defaultValue 0
+   */
+  readonly prefetch?: number;
   /**
    * The lease, in milliseconds: how long a job stays with a worker that died. The lease is renewed for as long as the
    * handler runs.
@@ -92,6 +101,9 @@ export class Worker implements AsyncDisposable {
   readonly #rules: QueueRules;
   readonly #handler: (job: Job) => unknown;
   readonly #concurrency: number;
+  /** `concurrency` plus `prefetch`. */
+  readonly #capacity: number;
+  readonly #prefetched: Prefetched | undefined;
   readonly #ttlMs: number;
   readonly #drainMs: number;
   readonly #reportEngine: Report;
@@ -123,8 +135,9 @@ export class Worker implements AsyncDisposable {
 
   /** @internal */
   constructor(link: Link, rules: QueueRules, handler: (job: Job) => unknown, options: WorkerOptions) {
-    checkOptionKeys('work', checkOptions('options', options), 'concurrency ttlMs drainMs onError log', link.reporting);
-    const { concurrency = 1, ttlMs = 15_000, drainMs = 8000 } = options;
+    const keys = 'concurrency prefetch ttlMs drainMs onError log';
+    checkOptionKeys('work', checkOptions('options', options), keys, link.reporting);
+    const { concurrency = 1, prefetch = 0, ttlMs = 15_000, drainMs = 8000 } = options;
     const { clock, engine } = link;
     const { name: queue } = rules;
     const reporting = link.reportingOf(options);
@@ -133,6 +146,8 @@ export class Worker implements AsyncDisposable {
     this.#reporting = reporting;
     this.#handler = handler;
     this.#concurrency = checkNumber('concurrency', concurrency, { min: 1, max: 10_000 });
+    this.#capacity = concurrency + prefetchUnder(rules.limits, prefetch);
+    if (this.#capacity > concurrency) this.#prefetched = new Prefetched(clock, concurrency);
     this.#ttlMs = checkNumber('ttlMs', ttlMs, { min: 100, max: 86_400_000 });
     this.#drainMs = checkNumber('drainMs', drainMs, { min: 0, max: Infinity, integer: false });
     this.#reportEngine = link.reporter(reporting, `a worker of the queue ${queue} has trouble with ${engine.name}`);
@@ -167,7 +182,7 @@ export class Worker implements AsyncDisposable {
   status(): WorkerStatus {
     const hasClosed = this.#isClosed && this.#ended.signal.aborted;
     const state = hasClosed ? 'closed' : this.#draining.signal.aborted ? 'draining' : 'working';
-    return { state, ...this.#counts };
+    return { state, ...this.#counts, running: this.#counts.running - (this.#prefetched?.size ?? 0) };
   }
 
   /** Returns histograms of waiting and running times, for `workerMetrics` of `quorate/metrics`. */
@@ -209,6 +224,7 @@ export class Worker implements AsyncDisposable {
   /** Takes no more jobs until the next `#start`, and drains those that run. */
   #suspend(): Promise<void> {
     this.#draining.abort(new ClosedError('the worker', { outcome: 'unknown' }));
+    this.#prefetched?.dismissAll();
     return this.#working;
   }
 
@@ -241,10 +257,11 @@ export class Worker implements AsyncDisposable {
     }
   }
 
-  /** How many jobs may be claimed now. Up to `concurrency` runs whose ends are not yet stored do not count. */
+  /** How many jobs may be claimed now. Up to `#capacity` runs whose ends are not yet stored do not count. */
   #room(): number {
-    const free = Math.min(this.#concurrency - this.#counts.running, 2 * this.#concurrency - this.#runs.size);
-    return Math.min(free + this.#stuck.size, MAX_BATCH);
+    const free = Math.min(this.#capacity - this.#counts.running, 2 * this.#capacity - this.#runs.size);
+    // With prefetch, the engine serves one half while the handlers run the other.
+    return Math.min(free + this.#stuck.size, Math.max(this.#concurrency, Math.ceil(this.#capacity / 2)), MAX_BATCH);
   }
 
   /** The limits for a claim. The engine counts every job with a lease, so exempt runs that still have one are added. */
@@ -258,6 +275,7 @@ export class Worker implements AsyncDisposable {
   /** Lets other keys use the place of a stuck run: in this worker at once, and under the queue's limit after one lease. */
   async #setAside(run: Run): Promise<void> {
     this.#stuck.add(run);
+    this.#prefetched?.leave(run);
     this.#pause.wake();
     if (run.stored.key === null) return; // it is abandoned after one lease
     await pauseInBackground(this.#link.clock, this.#ttlMs, this.#draining.signal);
@@ -292,6 +310,7 @@ export class Worker implements AsyncDisposable {
     const retrying = { ...BACK_OFF, clock, random, signal: this.#draining.signal };
     const exchanged = this.#leases.canExchange ? await this.#leases.exchange(make) : null;
     const { jobs, nextInMs } = exchanged ?? (await retryForever(retrying, ask, this.#reportEngine));
+    this.#prefetched?.noteClaim({ jobs, nextInMs });
     for (const job of jobs) {
       const run = new Run(job, id, sentAt! + ttlMs);
       // The answer to a repeat does not say whether the attempt before was lost.
@@ -313,6 +332,7 @@ export class Worker implements AsyncDisposable {
     run.ending = this.#endingOf(run, attempted.ending);
     this.#counts.running--;
     this.#stuck.delete(run);
+    this.#prefetched?.leave(run);
     if (this.#lastOfKey.get(key) === run) this.#lastOfKey.delete(key);
     if (this.#hasMore || this.#link.engine.exchange !== undefined) this.#pause.wake();
     await this.#leases.write(run);
@@ -345,7 +365,7 @@ export class Worker implements AsyncDisposable {
   /** Runs the handler, unless the job must not start. Never rejects. */
   #attempt(run: Run, wasLost: boolean): Attempted | Promise<Attempted> {
     const { queue, id, attempts, cancelled } = run.stored;
-    if (cancelled !== undefined) return { ending: { ...CANCELLED.ending, isUncounted: true } };
+    if (cancelled !== undefined) return CANCELLED_UNSTARTED;
     const { maxAttempts, maxCrashes } = this.#rules;
     const former = outcomeOf(run.stored);
     const crashes = (former.crashes ?? 0) + Number(wasLost);
@@ -359,7 +379,7 @@ export class Worker implements AsyncDisposable {
     if (countsCrash) run.note({ ...former, crashes });
     if (crashes + 1 >= maxCrashes) return this.#tryApart(run, crashes);
     if (this.#isSuspect(run, wasLost)) return this.#tryApart(run);
-    const start = (): Attempted | Promise<Attempted> => this.#runner.inTurn(() => this.#try(run));
+    const start = (): Attempted | Promise<Attempted> => this.#runner.inTurn(() => this.#tryInSlot(run));
     return countsCrash ? this.#leases.write(run).then(start) : start(); // stores the count before the next crash
   }
 
@@ -382,7 +402,15 @@ export class Worker implements AsyncDisposable {
     }
     link.runsSuspect = true;
     await this.#leases.write(run); // with it, the others of its claim are handed back before it can crash
-    return this.#try(run).finally(() => (link.runsSuspect = false));
+    return this.#tryInSlot(run).finally(() => (link.runsSuspect = false));
+  }
+
+  #tryInSlot(run: Run): Promise<Attempted> {
+    if (this.#prefetched === undefined || this.#draining.signal.aborted) return this.#try(run);
+    return this.#prefetched.enter(run).then((hasSlot) => {
+      if (hasSlot) return this.#runner.inTurn(() => this.#try(run));
+      return run.cancelled === 'dead' ? CANCELLED_UNSTARTED : HANDED_BACK;
+    });
   }
 
   async #try(run: Run): Promise<Attempted> {
@@ -446,6 +474,7 @@ interface Attempted {
 
 const HANDED_BACK: Attempted = { ending: { type: 'retry', delayMs: 0, isUncounted: true } };
 const CANCELLED: Attempted = { ending: { type: 'dead', outcome: CANCELLED_OUTCOME } };
+const CANCELLED_UNSTARTED: Attempted = { ending: { ...CANCELLED.ending, isUncounted: true } };
 
 /** The work is done, so a result that cannot be stored must not make it run again. */
 function succeeded(result: unknown): Attempted {

@@ -1,0 +1,85 @@
+import type { Clock } from '../../base/core/clock.js';
+import { checkNumber } from '../../base/core/options.js';
+import { soon } from '../../base/waiting/index.js';
+import type { Claimed, JobLimits } from './engine.js';
+import type { Run } from './run.js';
+
+/** How long after a claim's answer jobs may start. Later ones wait for the next answer, as the queue may be paused by now. */
+const FRESH_MS = 100;
+
+/** The turns of the event loop that the next claim takes to leave: in the worker, in its batch and in the driver. */
+const SENDING_TURNS = 3;
+
+/** Engines apply limits to claims. Jobs that started later would exceed a rate, or keep slots from other workers. */
+export function prefetchUnder({ concurrency, rate, keyRate }: JobLimits, prefetch: number): number {
+  checkNumber('prefetch', prefetch, { min: 0, max: 10_000 });
+  return (concurrency ?? rate ?? keyRate) === undefined ? prefetch : 0;
+}
+
+/** Holds the jobs that a worker has claimed ahead, and gives them its slots in order. */
+export class Prefetched {
+  readonly #clock: Clock;
+  readonly #slots: number;
+  readonly #waiting = new Map<Run, (hasSlot: boolean) => void>();
+  readonly #running = new Set<Run>();
+  #freshUntil = -Infinity;
+  #isSending = false;
+
+  constructor(clock: Clock, slots: number) {
+    this.#clock = clock;
+    this.#slots = slots;
+  }
+
+  /** The number of runs that wait for a slot. */
+  get size(): number {
+    return this.#waiting.size;
+  }
+
+  /** Waits for a slot. Resolves with `false` if the run is aborted or dismissed first. */
+  enter(run: Run): Promise<boolean> {
+    return new Promise((resolve) => {
+      if (run.reason !== undefined) return resolve(false);
+      this.#waiting.set(run, resolve);
+      run.onAbort = () => this.#answer(run, false);
+      if (!this.#isSending) this.#fillSlots();
+    });
+  }
+
+  /** Frees the slot of a run, if it has one. */
+  leave(run: Run): void {
+    if (this.#running.delete(run) && this.#clock.now() < this.#freshUntil) this.#fillSlots();
+  }
+
+  /** Call it before the claim's jobs enter. They start once the next claim has left, so that engine and handlers overlap. */
+  noteClaim({ jobs, nextInMs }: Claimed): void {
+    // The queue is paused: otherwise the engine would name the end of the waiting jobs' leases.
+    if (jobs.length === 0 && nextInMs === null) this.dismissAll();
+    else if (!this.#isSending) void this.#startAfterSending();
+  }
+
+  dismissAll(): void {
+    for (const run of this.#waiting.keys()) this.#answer(run, false);
+  }
+
+  async #startAfterSending(): Promise<void> {
+    this.#isSending = true;
+    for (let turn = 0; turn < SENDING_TURNS; turn++) await new Promise<void>((resolve) => soon(this.#clock, resolve));
+    this.#isSending = false;
+    this.#freshUntil = this.#clock.now() + FRESH_MS;
+    this.#fillSlots();
+  }
+
+  #fillSlots(): void {
+    for (const run of this.#waiting.keys()) {
+      if (this.#running.size >= this.#slots) return;
+      this.#running.add(run);
+      this.#answer(run, true);
+    }
+  }
+
+  #answer(run: Run, hasSlot: boolean): void {
+    run.onAbort = undefined;
+    this.#waiting.get(run)!(hasSlot);
+    this.#waiting.delete(run);
+  }
+}
