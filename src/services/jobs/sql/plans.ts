@@ -6,8 +6,8 @@ import type { Session } from './session.js';
 /** The tables that claims and settlements search. */
 const TABLES = ['jobs', 'notes', 'rates'] as const;
 
-/** The bounds between size classes, in bytes. Above the last one, the planner always prefers the indexes. */
-const BOUNDS = raw(`'{${2 ** 16},${2 ** 18},${2 ** 20}}'::bigint[]`);
+/** The bounds between size classes, in bytes. Above the last one the planner prefers the indexes. Each class costs new plans. */
+const BOUNDS = raw(`'{${2 ** 17},${2 ** 20}}'::bigint[]`);
 
 /** A number as a parameter that the planner cannot see, so that one text and one plan serve all its values. */
 export const varying = (number: number): Sql => sql`(SELECT ${String(number)}::text::bigint)`;
