@@ -11,7 +11,7 @@ import { SERVER_KEYS, startStore, type ServerStoreOptions } from '../server.js';
 import type { CoordinationStore } from '../store.js';
 import { createPool, type PoolOptions } from './connections.js';
 import { PostgresEngine } from './engine.js';
-import { listeningPool, ownPool, queryOf } from './own-pool.js';
+import { databasePool, listeningPool, ownPool } from './own-pool.js';
 import type { Pool, PostgresQuery } from './statements.js';
 
 /** Options of {@link connectPostgres}. Give one of `url`, `database` and `query`. */
@@ -51,7 +51,8 @@ export interface PostgresOptions extends ServerStoreOptions {
 /**
  * Opens a store in a database of PostgreSQL 13 or newer.
  *
- * Writes of all clients run one at a time, and each waits for the server's disk, whatever `synchronous_commit` is. The
+ * Writes of all clients run one at a time, and each waits for the server's disk, whatever `synchronous_commit` is.
+ * Concurrent writes through one store share a commit, and each keeps its own revision, conditions and errors. The
  * server's clock decides when sessions expire. If a standby may take over, use synchronous replication. Otherwise the
  * standby can miss writes, and then issue their revision numbers again.
  *
@@ -93,9 +94,9 @@ async function poolOf(options: PostgresOptions, settings: Omit<PoolOptions, 'url
   const { url, database, query } = options;
   if (database !== undefined && (url ?? query) !== undefined)
     throw new InvalidOptionError('database', typeof database, 'left out when url or query is given');
-  const own = database === undefined ? query : queryOf(database);
-  if (typeof own === 'function' && url === undefined) {
-    if (settings.tls === null) return ownPool(own);
+  const own = database === undefined ? typeof query === 'function' && ownPool(query) : databasePool(database);
+  if (own !== false && url === undefined) {
+    if (settings.tls === null) return own;
     throw new InvalidOptionError('tls', 'given', 'left out with a pool of your own: set up TLS in that pool');
   }
   const driver = await loadPostgres('connectPostgres with the option url');

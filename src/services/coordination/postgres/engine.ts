@@ -8,6 +8,7 @@ import { Lookout } from '../lookout.js';
 import { USUAL_CAPS, type Enqueued, type Listing, type StoreCapabilities } from '../store.js';
 import type { PostgresRow, PostgresSettings, PostgresValue, StatementKind } from './statements.js';
 import { Tables } from './tables.js';
+import { Writes } from './writes.js';
 
 /** A store in tables of PostgreSQL: see `schema.ts`. */
 export class PostgresEngine implements StoreEngine {
@@ -16,6 +17,7 @@ export class PostgresEngine implements StoreEngine {
   readonly clock: Clock;
   readonly #settings: PostgresSettings;
   readonly #tables: Tables;
+  readonly #writes: Writes;
   readonly #lookout: Lookout;
 
   constructor(settings: PostgresSettings) {
@@ -23,6 +25,7 @@ export class PostgresEngine implements StoreEngine {
     this.clock = clock;
     this.#settings = settings;
     this.#tables = new Tables(settings);
+    this.#writes = new Writes(this.#tables, settings);
     this.#lookout = new Lookout({ clock, pollMs, look: () => this.#look() });
   }
 
@@ -104,10 +107,9 @@ export class PostgresEngine implements StoreEngine {
   }
 
   async put(key: string, value: string | Uint8Array, conditions: PutConditions, signal?: AbortSignal): Promise<bigint> {
-    const { session = null } = conditions;
-    const [row] = await this.#call('write', 'put', [key, bytesOf(value), session, ...valuesOf(conditions)], signal);
-    requireWritten(row!['refusal'], key, conditions);
-    return this.#tables.noteRevision(row!['revision']);
+    const row = await this.#writes.run({ key, value: bytesOf(value), conditions }, signal);
+    requireWritten(row['refusal'], key, conditions);
+    return this.#tables.noteRevision(row['revision']);
   }
 
   async enqueue(
@@ -118,27 +120,16 @@ export class PostgresEngine implements StoreEngine {
     signal?: AbortSignal,
   ): Promise<Enqueued> {
     const key = prefix + name;
-    const schema = `"${this.#settings.schema}"`;
-    const text = `SELECT place.refusal, place.revision AS place, before.*
-      FROM ${schema}.put($1, $2, $3, 0, NULL, NULL) AS place
-      LEFT JOIN LATERAL ${schema}.previous($4, $5, place.revision) AS before ON true`;
-    const [row] = await this.#tables.select(
-      'write',
-      text,
-      [key, bytesOf(value), session ?? null, ...rangeOf(prefix)],
-      signal,
-    );
-    requireWritten(row!['refusal'], key, { ifRevision: 0n });
-    return {
-      revision: this.#tables.noteRevision(row!['place']),
-      previous: row!['key'] === null ? null : entryOf(row!),
-    };
+    const conditions = { session, ifRevision: 0n };
+    const row = await this.#writes.run({ key, value: bytesOf(value), conditions, queue: rangeOf(prefix) }, signal);
+    requireWritten(row['refusal'], key, conditions);
+    return { revision: this.#tables.noteRevision(row['place']), previous: row['key'] === null ? null : entryOf(row) };
   }
 
   async delete(key: string, conditions: WriteConditions, signal?: AbortSignal): Promise<boolean> {
-    const [row] = await this.#call('write', 'delete', [key, ...valuesOf(conditions)], signal);
-    if (row!['refusal'] === 'missing') return false;
-    requireWritten(row!['refusal'], key, conditions);
+    const { refusal } = await this.#writes.run({ key, value: null, conditions }, signal);
+    if (refusal === 'missing') return false;
+    requireWritten(refusal, key, conditions);
     return true;
   }
 
@@ -164,10 +155,6 @@ export class PostgresEngine implements StoreEngine {
 
 function bytesOf(value: string | Uint8Array): Uint8Array {
   return typeof value === 'string' ? encoder.encode(value) : value;
-}
-
-function valuesOf({ ifRevision, guard }: WriteConditions): readonly (string | bigint | null)[] {
-  return [ifRevision ?? null, guard?.key ?? null, guard?.token ?? null];
 }
 
 function entryOf({ key, value, revision }: PostgresRow): Entry {

@@ -5,14 +5,20 @@ import { withWrittenNames } from '../../../io/sql/query.js';
 import { isReadOnly } from '../../../io/sql/postgres-errors.js';
 import { forCall } from '../../../io/sql/share.js';
 import type { PoolOptions } from './connections.js';
-import type { Pool, PostgresQuery } from './statements.js';
+import type { LateQuery, Pool, PostgresQuery } from './statements.js';
 
 /** A pool of the application. It gives no hints, and stays open. */
 export function ownPool(query: PostgresQuery): Pool {
   return { query, urgentQuery: query, listen: () => {}, close: async () => {} };
 }
 
-/** As {@link ownPool}, with hints. After a lost connection, watches poll until the next watch begins. */
+/** As {@link ownPool}, on the connections of a database. @throws InvalidOptionError */
+export function databasePool(database: Database): Pool {
+  const lateQuery = queryOf(database);
+  return { ...ownPool(lateQuery), lateQuery };
+}
+
+/** As {@link databasePool}, with hints. After a lost connection, watches poll until the next watch begins. */
 export function listeningPool(
   { database, listen }: Connections,
   { channel, hint }: Pick<PoolOptions, 'channel' | 'hint'>,
@@ -24,7 +30,7 @@ export function listeningPool(
     listening = undefined;
   };
   return {
-    ...ownPool(queryOf(database)),
+    ...databasePool(database),
     listen() {
       if (!isOpen || listening !== undefined) return;
       listening = listen?.(channel, hint, stop);
@@ -38,7 +44,7 @@ export function listeningPool(
 }
 
 /** Runs each statement on a connection of a database. @throws InvalidOptionError */
-export function queryOf(database: Database): PostgresQuery {
+export function queryOf(database: Database): LateQuery {
   const { dialect } = Object(database) as Partial<Database>;
   if (dialect !== 'postgres')
     throw new InvalidOptionError('database', dialect ?? typeof database, 'what postgresDatabase(pool) returns');
@@ -47,7 +53,7 @@ export function queryOf(database: Database): PostgresQuery {
       .connection(async (query, discard) => {
         signal.throwIfAborted(); // it may have waited long for the connection
         try {
-          return withWrittenNames(await query(text, values));
+          return withWrittenNames(await query(text, Array.isArray(values) ? values : values()));
         } catch (error) {
           if (isReadOnly(error)) discard(); // the next one may lead to a new primary
           throw error;

@@ -25,11 +25,23 @@ export type PostgresQuery = (
   signal: AbortSignal,
 ) => PromiseLike<readonly PostgresRow[]>;
 
+/** Gives the parameters of a statement as late as possible, so that a batch leaves out writes that were given up. */
+export type LateValues = () => PostgresValue[];
+
+/** A {@link PostgresQuery} that can ask for the parameters once it has a connection. */
+export type LateQuery = (
+  text: string,
+  values: PostgresValue[] | LateValues,
+  signal: AbortSignal,
+) => Promise<readonly PostgresRow[]>;
+
 /** How statements reach the server. */
 export interface Pool {
   readonly query: PostgresQuery;
   /** For renewals, which must not wait behind other statements. */
   readonly urgentQuery: PostgresQuery;
+  /** Replaces both, in a pool that lends connections. */
+  readonly lateQuery?: LateQuery;
   /** Begins to give hints, where it can. */
   listen(): void;
   close(): Promise<void>;
@@ -50,7 +62,7 @@ export interface PostgresSettings extends ServerSettings {
 export type StatementKind = 'read' | 'write' | 'renewal';
 
 /** Runs a statement as part of a call. Rejects with the error of the driver. */
-export type Send = (text: string, values?: PostgresValue[]) => Promise<readonly PostgresRow[]>;
+export type Send = (text: string, values?: LateValues) => Promise<readonly PostgresRow[]>;
 
 /** The pauses after the server gave up a statement because of others. */
 const COLLISIONS = { backoffMs: 2, maxBackoffMs: 50 };
@@ -74,15 +86,15 @@ const STUCK = `SELECT wait_event FROM pg_stat_activity
 export class Statements {
   /** The `lock_timeout` of statements, in milliseconds. */
   readonly lockTimeoutMs: number;
+  readonly calls: EngineCalls;
   readonly #settings: PostgresSettings;
-  readonly #calls: EngineCalls;
   /** Whether a call was given up since the server was last asked for stuck statements. */
   #mayBeStuck = false;
 
   constructor(settings: PostgresSettings) {
     const { clock, callTimeoutMs: timeoutMs } = settings;
     this.#settings = settings;
-    this.#calls = new EngineCalls({ engine: 'PostgreSQL', clock, timeoutMs });
+    this.calls = new EngineCalls({ engine: 'PostgreSQL', clock, timeoutMs });
     this.lockTimeoutMs = Math.min(Math.ceil(timeoutMs * LOCK_SHARE), MAX_MS);
   }
 
@@ -92,30 +104,38 @@ export class Statements {
     signal: AbortSignal | undefined,
     work: (send: Send) => Promise<Result>,
   ): Promise<Result> {
+    return this.calls.run(signal, (until) => this.runWithin(kind, until, work));
+  }
+
+  /** As `run`, on behalf of calls that are already open. */
+  async runWithin<Result>(
+    kind: StatementKind,
+    until: AbortSignal,
+    work: (send: Send) => Promise<Result>,
+  ): Promise<Result> {
     const { clock, random, pool } = this.#settings;
     const query = kind === 'renewal' ? pool.urgentQuery : pool.query;
-    return this.#calls.run(signal, async (until) => {
-      const send: Send = (text, values = []) => {
-        const attempt = async (): Promise<readonly PostgresRow[]> => query(text, values, until);
-        return retryTemporary({ ...COLLISIONS, clock, random, signal: until }, attempt, isCollision);
-      };
-      const unwatch = onAbort(until, () => void (this.#mayBeStuck = true));
-      try {
-        if (kind !== 'read' && this.#mayBeStuck) await this.#requireFlowing(send);
-        return await work(send);
-      } catch (error) {
-        throw postgresError(error);
-      } finally {
-        unwatch();
-      }
-    });
+    const send: Send = (text, values = () => []) => {
+      const attempt = async (): Promise<readonly PostgresRow[]> =>
+        pool.lateQuery?.(text, values, until) ?? query(text, values(), until);
+      return retryTemporary({ ...COLLISIONS, clock, random, signal: until }, attempt, isCollision);
+    };
+    const unwatch = onAbort(until, () => void (this.#mayBeStuck = true));
+    try {
+      if (kind !== 'read' && this.#mayBeStuck) await this.#requireFlowing(send);
+      return await work(send);
+    } catch (error) {
+      throw postgresError(error);
+    } finally {
+      unwatch();
+    }
   }
 
   /** Asks for stuck statements, also those of other processes: each that starts would add one. Resolves with what one waits for, or `null`. */
   async findStuck(send: Send): Promise<string | null> {
     const { schema, callTimeoutMs } = this.#settings;
     const age = `${Math.min(Math.ceil(callTimeoutMs * STUCK_SHARE), MAX_MS)} ms`;
-    const event = (await ifAllowed(send(STUCK, [`"${schema}"[.][a-z]`, age])))?.['wait_event'];
+    const event = (await ifAllowed(send(STUCK, () => [`"${schema}"[.][a-z]`, age])))?.['wait_event'];
     this.#mayBeStuck = typeof event === 'string';
     return typeof event === 'string' ? event : null;
   }
@@ -129,7 +149,7 @@ export class Statements {
 
   /** Rejects calls under way and later ones, and ends the connections. */
   async close(): Promise<void> {
-    this.#calls.close();
+    this.calls.close();
     await this.#settings.pool.close();
   }
 }

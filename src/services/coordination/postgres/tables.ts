@@ -1,5 +1,6 @@
 import { QuorateError } from '../../../base/core/errors.js';
 import { warn } from '../../../base/core/report.js';
+import type { EngineCalls } from '../../../io/client/engine-calls.js';
 import { MICROS } from '../../../io/sql/time.js';
 import { createUnlessOtherStore } from '../other-store.js';
 import { isUnprepared } from '../../../io/sql/postgres-errors.js';
@@ -7,6 +8,7 @@ import { creation, FORMAT, upgrade } from './schema.js';
 import {
   ifAllowed,
   Statements,
+  type LateValues,
   type PostgresRow,
   type PostgresSettings,
   type PostgresValue,
@@ -51,6 +53,10 @@ export class Tables {
     this.#incarnationSql = `concat(extract(epoch FROM pg_postmaster_start_time()), ' ', to_regclass('"${settings.schema}".store')::oid)`;
   }
 
+  get calls(): EngineCalls {
+    return this.#statements.calls;
+  }
+
   /**
    * Runs a `SELECT` with a durable commit, and with the time limit of the call as its lock timeout. The statement must not have a `WHERE`.
    * An empty result comes back as one row with `null` in each column.
@@ -63,7 +69,18 @@ export class Tables {
     values: readonly PostgresValue[],
     signal?: AbortSignal,
   ): Promise<readonly PostgresRow[]> {
-    const isKnown = `${this.#incarnationSql} = $${values.length + 1}`;
+    return this.calls.run(signal, (until) => this.selectWithin(kind, select, values.length, () => [...values], until));
+  }
+
+  /** As `select` with `count` parameters, on behalf of calls that are already open. */
+  selectWithin(
+    kind: StatementKind,
+    select: string,
+    count: number,
+    values: LateValues,
+    until: AbortSignal,
+  ): Promise<readonly PostgresRow[]> {
+    const isKnown = `${this.#incarnationSql} = $${count + 1}`;
     // `OFFSET 0` keeps the planner from merging the parts: the first must have run before the second begins.
     // Only a warning says that the wait for a standby was cancelled. Some drivers read all bytes as hex.
     const textOf = (
@@ -74,16 +91,16 @@ export class Tables {
           CASE WHEN current_setting('synchronous_commit') IN ('off', 'local') THEN set_config('synchronous_commit', 'on', true) END
           ${raises ? 'FROM (SELECT count(*) FROM raised) AS done' : ''}
         OFFSET 0
-      ) AS server LEFT JOIN LATERAL (${select} WHERE server.incarnation = $${values.length + 1} OFFSET 0) AS result ON true`;
+      ) AS server LEFT JOIN LATERAL (${select} WHERE server.incarnation = $${count + 1} OFFSET 0) AS result ON true`;
     const attempt = async (send: Send): Promise<readonly PostgresRow[] | null> => {
       const known = this.#incarnation;
       const raises = kind === 'write' && this.#raised !== known;
-      const rows = await send(textOf(raises), [...values, known ?? null]);
+      const rows = await send(textOf(raises), () => [...values(), known ?? null]);
       if (rows[0]!['incarnation'] !== known) return null;
       if (raises) this.#raised = known;
       return rows;
     };
-    return this.#statements.run(kind, signal, async (send) => {
+    return this.#statements.runWithin(kind, until, async (send) => {
       const first = await attempt(send).catch((error: unknown) => (isUnprepared(error) ? null : Promise.reject(error)));
       const rows = first ?? (await this.prepare().then(() => attempt(send)));
       if (rows !== null) return rows;

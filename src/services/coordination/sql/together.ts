@@ -1,5 +1,7 @@
-import { onAbort, type Deferred } from '../../../base/waiting/index.js';
+import { isQuorateError } from '../../../base/core/errors.js';
+import { onAbort, unlessAborted, type Deferred } from '../../../base/waiting/index.js';
 import { asUpkeep, isUpkeep } from '../../../io/client/engine-calls.js';
+import { isPermanent } from '../../../io/sql/errors.js';
 
 /** A call that waits to be sent with others. */
 export interface Call<Result> {
@@ -10,7 +12,10 @@ export interface Call<Result> {
 /**
  * Settles several calls by one request, which is aborted when the last caller has given up. Never rejects.
  *
- * @param request - gets the calls that still wait, and returns a result for each
+ * If the database rejects the request, as for a value that it cannot store, each half of the calls is sent again, until
+ * only those at fault fail. Any other failure goes to all calls, since the request may have taken effect.
+ *
+ * @param request - gets the calls that still wait, applies all or none, and returns a result for each
  */
 export async function sendTogether<Result, Details>(
   all: readonly (Call<Result> & Details)[],
@@ -27,9 +32,14 @@ export async function sendTogether<Result, Details>(
     }),
   );
   try {
-    for (const [at, result] of (await request(calls, left.signal)).entries()) calls[at]!.result.resolve(result);
+    const results = await unlessAborted(request(calls, left.signal), left.signal);
+    for (const [at, result] of results.entries()) calls[at]!.result.resolve(result);
   } catch (error) {
-    for (const { result } of calls) result.reject(error);
+    if (calls.length > 1 && isPermanent(isQuorateError(error) ? error.cause : error)) {
+      const half = Math.ceil(calls.length / 2);
+      await sendTogether(calls.slice(0, half), request);
+      await sendTogether(calls.slice(half), request);
+    } else for (const { result } of calls) result.reject(error);
   }
   for (const end of unwatch) end();
 }

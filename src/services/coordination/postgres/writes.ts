@@ -1,0 +1,109 @@
+import { toBase64 } from '../../../base/core/binary-text.js';
+import { Batch, deferred } from '../../../base/waiting/index.js';
+import type { PutConditions } from '../engine.js';
+import type { KeyRange } from '../key-range.js';
+import { sendTogether, type Call } from '../sql/together.js';
+import type { PostgresRow, PostgresSettings, PostgresValue } from './statements.js';
+import type { Tables } from './tables.js';
+
+/** How many writes share a statement, and the size of their values. Other processes wait while it runs. */
+const MAX_WRITES = 100;
+const MAX_WRITE_BYTES = 1024 ** 2;
+
+/** A put, or a delete if `value` is `null`. */
+interface Write {
+  readonly key: string;
+  readonly value: Uint8Array | null;
+  readonly conditions: PutConditions;
+  /** For an enqueue: the keys among which to find the previous entry. */
+  readonly queue?: KeyRange;
+}
+
+type WriteCall = Call<PostgresRow> & { readonly write: Write };
+
+/**
+ * The writes of one store. A transaction holds the lock of all writers until its commit is on disk, so the server cannot
+ * group commits. Instead one statement is in flight, and the writes that arrive meanwhile share the next.
+ */
+export class Writes {
+  readonly #schema: string;
+  readonly #tables: Tables;
+  readonly #batch: Batch<WriteCall>;
+
+  constructor(tables: Tables, { schema, clock }: PostgresSettings) {
+    this.#schema = schema;
+    this.#tables = tables;
+    this.#batch = new Batch(MAX_WRITES, (calls) => sendTogether(calls, this.#send.bind(this)), {
+      clock,
+      weightOf: ({ write }) => Math.max(1, ((write.value?.length ?? 0) * MAX_WRITES) / MAX_WRITE_BYTES),
+    });
+  }
+
+  /** Resolves with `refusal` and the new `revision`. For an enqueue that is `place`, beside the previous entry's columns. */
+  run(write: Write, given: AbortSignal | undefined): Promise<PostgresRow> {
+    return this.#tables.calls.run(given, (signal) => {
+      const result = deferred<PostgresRow>();
+      void this.#batch.add({ write, signal, result });
+      return result.promise;
+    });
+  }
+
+  async #send(calls: readonly WriteCall[], signal: AbortSignal): Promise<readonly PostgresRow[]> {
+    if (calls.length === 1) {
+      const [text, values] = single(this.#schema, calls[0]!.write);
+      return this.#tables.selectWithin('write', text, values.length, () => values, signal);
+    }
+    const rows = await this.#tables.selectWithin('write', batched(this.#schema), 1, () => [jsonOf(calls)], signal);
+    const byCall = new Map(rows.map((row) => [Number(row['at']), row]));
+    return calls.map((_, at) => byCall.get(at) ?? {}); // a call without a row was given up
+  }
+}
+
+/** The statement for one write, which is cheaper to plan than {@link batched}. */
+function single(schema: string, { key, value, conditions, queue }: Write): [string, PostgresValue[]] {
+  const { session = null, ifRevision, guard } = conditions;
+  if (queue !== undefined) {
+    const text = `SELECT place.refusal, place.revision AS place, before.*
+      FROM "${schema}".put($1, $2, $3, 0, NULL, NULL) AS place
+      LEFT JOIN LATERAL "${schema}".previous($4, $5, place.revision) AS before ON true`;
+    return [text, [key, value, session, ...queue]];
+  }
+  const checks = [ifRevision?.toString() ?? null, guard?.key ?? null, guard?.token.toString() ?? null];
+  if (value === null)
+    return [`SELECT * FROM "${schema}".delete($1, $2::text::bigint, $3, $4::text::bigint)`, [key, ...checks]];
+  const text = `SELECT * FROM "${schema}".put($1, $2, $3, $4::text::bigint, $5, $6::text::bigint)`;
+  return [text, [key, value, session, ...checks]];
+}
+
+/** Applies the writes of {@link jsonOf} in order. The subquery reads `at`, so that equal writes never share a cached result. */
+function batched(schema: string): string {
+  return `SELECT done.at, done.refusal, done.revision AS place, before.key, before.value,
+      coalesce(before.revision, done.revision) AS revision
+    FROM json_to_recordset($1::text::json)
+      AS w (at int, key text, value text, session text, expected bigint, guard text, token bigint, low text, high text)
+    CROSS JOIN LATERAL (
+      SELECT w.at, * FROM "${schema}".put(w.key, decode(w.value, 'base64'), w.session, w.expected, w.guard, w.token)
+        WHERE w.value IS NOT NULL
+      UNION ALL SELECT w.at, *, NULL FROM "${schema}".delete(w.key, w.expected, w.guard, w.token) WHERE w.value IS NULL
+      OFFSET 0
+    ) AS done
+    LEFT JOIN LATERAL (
+      SELECT * FROM "${schema}".previous(w.low, w.high, done.revision) WHERE w.low IS NOT NULL LIMIT 1
+    ) AS before ON true`;
+}
+
+/** The writes whose callers still wait. */
+function jsonOf(calls: readonly WriteCall[]): string {
+  const rows = calls.map(({ write: { key, value, conditions, queue } }, at) => ({
+    at,
+    key,
+    value: value && toBase64(value),
+    session: conditions.session,
+    expected: conditions.ifRevision?.toString(),
+    guard: conditions.guard?.key,
+    token: conditions.guard?.token.toString(),
+    low: queue?.[0],
+    high: queue?.[1],
+  }));
+  return JSON.stringify(rows.filter(({ at }) => !calls[at]!.signal.aborted));
+}
