@@ -119,7 +119,8 @@ export function checkRounding({ json }: StreamRecord, stream: string, warnOnce: 
 
 /** Whether JSON has a number with 16 or more digits before the point that JavaScript would write differently. */
 function hasLongNumber(json: string): boolean {
-  if (!/(?:^|[\s:,[-])\d{16}/.test(json)) return false;
+  // The first pattern is a fast filter: V8 skips ahead only over digits that are written out.
+  if (!/\d\d\d\d\d\d\d\d\d{8}/.test(json) || !/(?:^|[\s:,[-])\d{16}/.test(json)) return false;
   return json.match(JSON_TOKENS)!.some((token) => /^-?\d{16}/.test(token) && String(Number(token)) !== token);
 }
 

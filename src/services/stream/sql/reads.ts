@@ -19,11 +19,17 @@ const withTurns = (sizes: Sql): Sql =>
     SELECT turn, sum(bytes) OVER (ORDER BY turn ROWS UNBOUNDED PRECEDING) - bytes AS earlier FROM (${sizes}) sizes) sums
     WHERE earlier <= ${Seam.MAX_PAGE_BYTES})`;
 
+const LAST_TURN = raw('(SELECT max(turn) FROM turns)');
+
+/** The same value, without the running sum if all of `sizes` fit into the page, as they mostly do. */
+const lastTurnOf = (sizes: Sql): Sql =>
+  sql`(SELECT CASE WHEN sum(bytes) <= ${Seam.MAX_PAGE_BYTES} THEN max(turn) ELSE ${LAST_TURN} END FROM (${sizes}) whole)`;
+
 /** Selects the records that `turns` names. MySQL gets a join, since a subquery does not end its scan of an index. */
-function pageOf(session: Session, place: Sql, source: Sql, turn: Sql): Sql {
+function pageOf(session: Session, place: Sql, source: Sql, turn: Sql, last = LAST_TURN): Sql {
   if (session.dialect === 'mysql')
     return sql`SELECT ${place}, ${RECORD} FROM turns STRAIGHT_JOIN ${source} AND ${turn} = turn`;
-  const rows = sql`SELECT ${place}, ${RECORD} FROM ${source} AND ${turn} <= (SELECT max(turn) FROM turns) ORDER BY ${turn}`;
+  const rows = sql`SELECT ${place}, ${RECORD} FROM ${source} AND ${turn} <= ${last} ORDER BY ${turn}`;
   return sql`SELECT * FROM (${session.first(Seam.MAX_RECORDS, rows)}) page`;
 }
 
@@ -60,7 +66,7 @@ export async function read(
   const rest = sql`${session.table('records', 'PRIMARY')} WHERE part = ${part} AND place >= ${from}`;
   const sizes = session.first(Seam.MAX_RECORDS, sql`SELECT place AS turn, bytes FROM ${rest} ORDER BY place`);
   // One more row, without an id, carries the state of the partition at the same moment.
-  const rows = await session.run`${withTurns(sizes)} ${pageOf(session, PLACE, rest, PLACE)}
+  const rows = await session.run`${withTurns(sizes)} ${pageOf(session, PLACE, rest, PLACE, lastTurnOf(sizes))}
     UNION ALL SELECT start_at, end_at, ${hasPending(session)}, NULL, NULL, NULL, NULL
     FROM ${session.table('partitions')} p WHERE part = ${part}`;
   const head = rows.find((row) => row['id'] === null);
