@@ -60,7 +60,10 @@ export function systemSeed(): number {
 
 /** 128 random bits of the platform as hexadecimal digits. `crypto.randomUUID` is missing in pages that came over plain HTTP. */
 export function systemLabel(): string {
-  const bytes = crypto.getRandomValues(new Uint8Array(16));
+  return hexOf(crypto.getRandomValues(new Uint8Array(16)));
+}
+
+function hexOf(bytes: Uint8Array): string {
   return Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0')).join('');
 }
 
@@ -68,6 +71,11 @@ export function systemLabel(): string {
 export async function sha256(text: string): Promise<string> {
   const digest = await crypto.subtle.digest('SHA-256', encoder.encode(text));
   return btoa(String.fromCharCode(...new Uint8Array(digest)));
+}
+
+/** SHA-1 of a text, in hexadecimal digits, as Redis names its scripts. */
+export async function sha1(text: string): Promise<string> {
+  return hexOf(new Uint8Array(await crypto.subtle.digest('SHA-1', encoder.encode(text))));
 }
 
 /** The HTTP field `Retry-After` in milliseconds. It has seconds or a date (RFC 9110, section 10.2.3). */

@@ -47,6 +47,8 @@ export class JoinedRequests {
   readonly #waiting = new Map<string, Map<number, WaitingCharge>>();
   #waitingCharges = 0;
   #isDue = false;
+  /** Whether the last request had one call, and no other request was open. */
+  #wasAlone = false;
   /** Requests that are awaited, and those that were given up and have not ended. */
   readonly #open = new Set<Batch>();
   readonly #hanging = new Set<Batch>();
@@ -114,10 +116,14 @@ export class JoinedRequests {
   #sendSoon(): void {
     if (this.#isDue) return;
     this.#isDue = true;
-    soon(this.#settings.clock, () => {
+    const { clock, store } = this.#settings;
+    const send = (): void => {
       this.#isDue = false;
       this.#send();
-    });
+    };
+    // A lone caller does not wait for the end of the turn. In a pool, its request would hold up the turn's other calls.
+    if (this.#wasAlone && this.#open.size === 0 && !store.isPooled) void Promise.resolve().then(send);
+    else soon(clock, send);
   }
 
   #send(): void {
@@ -143,6 +149,7 @@ export class JoinedRequests {
     const { store, capacity, clock, timeoutMs } = this.#settings;
     const [isProbe, now] = [this.isAway, clock.now()];
     if (isProbe) this.#triedAt = now; // later calls do not wait for it
+    this.#wasAlone = this.#open.size === 0 && batch.length === 1 && batch[0]!.times === 1;
     this.#open.add(batch);
     this.#deadlines.add(batch, now + timeoutMs);
     try {

@@ -86,7 +86,7 @@ export class UnnamedRedisStore extends RedisStore {
   constructor(options: RedisRateLimiterOptions, rule: RateRule) {
     const isVerbatim = options.keyPrefix !== undefined;
     // No batches by default: a program of version 0.1 may be behind a proxy that shards, which cannot be detected.
-    super(options, isVerbatim ? '' : prefixOf(rule), 1);
+    super(options, isVerbatim ? '' : prefixOf(rule), 1, SCRIPT);
     this.#checksum = crc32(encoder.encode(prefixOf(rule)));
     this.#isVerbatim = isVerbatim;
     this.#layout = isVerbatim ? 'own' : 'both';
@@ -139,7 +139,7 @@ export class UnnamedRedisStore extends RedisStore {
   #run(charges: readonly KeyCharge[], capacity: number, leastDebt: number): Promise<readonly unknown[]> {
     const keys = charges.map(({ key }) => key);
     const values = charges.flatMap(({ cost, times, role }) => [cost, times, role]);
-    return this.eval(SCRIPT, keys, [capacity, this.#checksum, leastDebt, ...values]);
+    return this.eval(keys, [capacity, this.#checksum, leastDebt, ...values]);
   }
 }
 

@@ -67,7 +67,8 @@ export class RedisRateLimiter extends SharedRateLimiter {
 
   /**
    * Works like {@link SharedRateLimiter.consume}. Calls in the same turn of the event loop are sent to Redis together,
-   * with up to `batchSize` keys in one Lua script.
+   * with up to `batchSize` keys in one Lua script. While calls come one at a time, each is sent without waiting for
+   * the end of its turn.
    */
   override consume(key?: string, calls?: number): Promise<RateLimitResult> {
     return super.consume(key, calls);

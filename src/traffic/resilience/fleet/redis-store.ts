@@ -3,12 +3,13 @@ import { checkNumber } from '../../../base/core/options.js';
 import { reasonOf } from '../../../base/core/reason.js';
 import { escaped, type Charge, type LimitStore } from './limit-store.js';
 import type { RedisRateLimiterOptions } from './redis-rate-limiter.js';
+import { RedisScript } from './redis-script.js';
 
 export const DEFAULT_PREFIX = 'quorate:limit:';
 
 /**
  * {@link LimitStore.charge}. The arguments are the capacity, then the cost and times of each key. It is kept short, since
- * Redis reads and hashes a script on each call.
+ * some clients send it with each call.
  */
 const SCRIPT = `local call, floor, min, max = redis.call, math.floor, math.min, math.max
 local time, capacity, debts = call('TIME'), ARGV[1] + 0, {}
@@ -21,7 +22,7 @@ for i = 1, #KEYS do
   local after = max(0, floor(debts[i] + cost * times))
   if after ~= stored then call('SET', KEYS[i], ('%.0f'):format(now + after), 'PX', floor(after / 1000) + 1) end
 end
-return debts`;
+return debts[2] and debts or debts[1]`;
 
 /** The counts of a `RedisRateLimiter`. */
 export class RedisStore implements LimitStore {
@@ -30,17 +31,17 @@ export class RedisStore implements LimitStore {
   readonly isPooled = false;
   readonly prefix: string;
   batchSize: number;
-  readonly #redis: RedisRateLimiterOptions['redis'];
+  readonly #script: RedisScript;
   /** Whether each key needs a script of its own, since keys may be on different servers. */
   #isSplit: boolean;
 
   /** @param limitPrefix - what follows `keyPrefix` in all keys of this limit */
-  constructor(options: RedisRateLimiterOptions, limitPrefix: string, defaultBatchSize = 32) {
+  constructor(options: RedisRateLimiterOptions, limitPrefix: string, defaultBatchSize = 32, script = SCRIPT) {
     const { redis, keyPrefix = DEFAULT_PREFIX, batchSize = defaultBatchSize } = options;
     if (typeof (redis as Partial<typeof redis> | undefined)?.eval !== 'function')
       throw new InvalidOptionError('redis', redis, 'a Redis client with eval, such as an ioredis client');
     if (typeof keyPrefix !== 'string') throw new InvalidOptionError('keyPrefix', keyPrefix, 'a string');
-    this.#redis = redis;
+    this.#script = new RedisScript(redis, script);
     this.#isSplit = options.batchSize === 1;
     this.prefix = keyPrefix + limitPrefix;
     this.batchSize = checkNumber('batchSize', batchSize, { min: 1, max: 1000 });
@@ -49,7 +50,9 @@ export class RedisStore implements LimitStore {
   async charge(charges: readonly Charge[], capacity: number): Promise<readonly number[]> {
     const run = (batch: readonly Charge[]): Promise<readonly unknown[]> => {
       const keys = batch.map(({ key }) => this.prefix + escaped(key));
-      return this.eval(SCRIPT, keys, [capacity, ...batch.flatMap(({ cost, times }) => [cost, times])]);
+      const args = [capacity];
+      for (const { cost, times } of batch) args.push(cost, times);
+      return this.eval(keys, args);
     };
     const answers = await this.unlessSplit(() => run(charges));
     if (answers !== undefined) return charges.map((_, at) => debtOf(answers[at]));
@@ -69,16 +72,8 @@ export class RedisStore implements LimitStore {
     }
   }
 
-  protected async eval(
-    script: string,
-    keys: string[],
-    args: readonly (string | number)[],
-  ): Promise<readonly unknown[]> {
-    const redis = this.#redis;
-    const values = args.map(String);
-    const answer = await ('evalSha' in redis
-      ? redis.eval(script, { keys, arguments: values })
-      : redis.eval(script, keys.length, ...keys, ...values));
+  protected async eval(keys: string[], args: readonly (string | number)[]): Promise<readonly unknown[]> {
+    const answer = await this.#script.run(keys, args.map(String));
     return Array.isArray(answer) ? (answer as unknown[]) : [answer];
   }
 }

@@ -1,7 +1,7 @@
 import { Cluster, Redis } from 'ioredis';
 import pg from 'pg';
 import postgres from 'postgres';
-import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { RedisRateLimiter, SqlRateLimiter } from 'quorate/resilience';
 import { postgresDatabase } from 'quorate/sql';
 import { isInstalled } from '../../../engines/installed.js';
@@ -74,6 +74,45 @@ describe.runIf(isInstalled('redis'))('a limit on Redis', () => {
       await earlier.consume(`user:${version}`, 2);
       expect(await current.consume(`user:${version}`)).toMatchObject({ remaining });
     }
+  });
+
+  describe('by the hash of its script', () => {
+    /** A limiter that has begun to use EVALSHA, and the commands of its later calls. */
+    async function hashing(name: string) {
+      const redis = open();
+      await redis.call('ACL', 'SETUSER', name, 'on', '>test', '~*', '+@all');
+      await redis.auth(name, 'test');
+      const sent = vi.spyOn(redis, 'sendCommand');
+      const commands = () => sent.mock.calls.map(([command]) => command.name);
+      const limiter = new RedisRateLimiter({ ...RULE, redis, name, whenAway: 'refuse', onError: () => {} });
+      await until(async () => (await limiter.look(), commands().at(-1) === 'evalsha'));
+      sent.mockClear();
+      return { redis, limiter, sent, commands };
+    }
+
+    it.each([
+      ['flushed', 'SCRIPT FLUSH', ['evalsha', 'eval', 'evalsha', 'evalsha']],
+      ['forbidden', 'ACL SETUSER forbidden -evalsha', ['evalsha', 'eval', 'eval', 'eval']],
+    ])('counts each call once when the hash is %s', async (name, change, expected) => {
+      const { limiter, commands } = await hashing(name);
+      await open().call(...(change.split(' ') as [string, ...string[]]));
+      for (const remaining of [9, 8, 7]) expect(await limiter.consume()).toMatchObject({ remaining });
+      expect(commands()).toEqual(expected);
+    });
+
+    it('does not repeat a script that may have run', async () => {
+      const { limiter, sent, commands } = await hashing('lost');
+      sent.mockImplementationOnce(() => Promise.reject(new Error('Command timed out')));
+      await expect(limiter.consume()).rejects.toMatchObject({ code: 'limit-unavailable' });
+      expect(commands()).toEqual(['evalsha']);
+    });
+
+    it('does not bypass an eval that the user has replaced', async () => {
+      const { redis, limiter, commands } = await hashing('wrapped');
+      redis.eval = redis.eval.bind(redis);
+      await limiter.consume();
+      expect(commands()).toEqual(['eval']);
+    });
   });
 
   it('keeps the time at which a key is full under keyPrefix and key, as all releases do, with an expiry', async () => {

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { VirtualClock } from 'quorate/testing';
 import { deferred, type Deferred } from '../../../../src/base/waiting/index.js';
 import { JoinedRequests } from '../../../../src/traffic/resilience/fleet/joined-requests.js';
@@ -43,6 +43,24 @@ describe('joined requests', () => {
       [true, 10],
       [false, 10],
     ]);
+  });
+
+  it.each([
+    [false, ['a'], 0],
+    [false, ['a', 'a'], 1],
+    [false, ['a', 'b', 'c'], 1],
+    [true, ['a'], 1],
+  ])('with a pool: %s, after the calls %j, wait %i turns for others', async (isPooled, keys, turns) => {
+    const { clock, answers, batches, ask } = setUp(isPooled);
+    const first = ask(...keys);
+    await clock.run(0);
+    for (const answer of answers) answer.resolve([0, 0]);
+    await first;
+    const soon = vi.fn(queueMicrotask);
+    Object.assign(clock, { soon });
+    void ask('x', 'y');
+    await clock.run(0);
+    expect([soon.mock.calls.length, batches.at(-1)]).toEqual([turns, 'x3,y3']);
   });
 
   it('go to a pool one at a time, and keys take turns', async () => {

@@ -1,0 +1,57 @@
+import { reasonOf } from '../../../base/core/reason.js';
+import { sha1 } from '../../../base/core/system.js';
+import type { NodeRedisClient, ScriptClient } from './redis-rate-limiter.js';
+
+type HashClient = ScriptClient & { readonly evalsha: ScriptClient['eval'] };
+
+/** How ACLs, servers and proxies refuse a command without running it. */
+const REFUSED = /^NOPERM .*evalsha|^(ERR )?(unknown|unsupported) command|^ERR .*evalsha/i;
+
+/** A Lua script on the user's client. It is sent by its hash where client and server allow that, and otherwise in full. */
+export class RedisScript {
+  readonly #redis: ScriptClient | NodeRedisClient;
+  readonly #text: string;
+  #hash: string | undefined;
+  #hasRunByHash = false;
+
+  constructor(redis: ScriptClient | NodeRedisClient, text: string) {
+    this.#redis = redis;
+    this.#text = text;
+    if (takesHashes(redis))
+      sha1(text).then(
+        (hash) => (this.#hash = hash),
+        () => {}, // the platform has no SHA-1
+      );
+  }
+
+  run(keys: string[], values: string[]): Promise<unknown> {
+    const redis = this.#redis;
+    if ('evalSha' in redis) return redis.eval(this.#text, { keys, arguments: values });
+    if (this.#hash !== undefined && takesHashes(redis)) return this.#runByHash(redis, this.#hash, keys, values);
+    return redis.eval(this.#text, keys.length, ...keys, ...values);
+  }
+
+  async #runByHash(redis: HashClient, hash: string, keys: string[], values: string[]): Promise<unknown> {
+    try {
+      const answer = await redis.evalsha(hash, keys.length, ...keys, ...values);
+      this.#hasRunByHash = true;
+      return answer;
+    } catch (error) {
+      const reason = reasonOf(error);
+      if (!reason.includes('NOSCRIPT')) {
+        const isRefused = REFUSED.test(reason);
+        if (isRefused || !this.#hasRunByHash) this.#hash = undefined; // a proxy may refuse in other words
+        if (!isRefused) throw error; // the script may have run
+      }
+      return redis.eval(this.#text, keys.length, ...keys, ...values);
+    }
+  }
+}
+
+/** Whether a client has `eval` and `evalsha` from one class. An `eval` that the user has replaced must get every call. */
+function takesHashes(redis: object): redis is HashClient {
+  let owner: object | null = redis;
+  while (owner !== null && !Object.hasOwn(owner, 'eval')) owner = Object.getPrototypeOf(owner) as object | null;
+  if (owner === null || owner === redis) return false;
+  return Object.hasOwn(owner, 'evalsha') && Reflect.get(owner, 'eval') === Reflect.get(redis, 'eval');
+}
