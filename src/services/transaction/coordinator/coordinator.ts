@@ -212,7 +212,7 @@ export class Coordinator implements AsyncDisposable {
     const { store, leaseMs } = this.#options;
     const saga = this.#sagas.byName.get(begun.name);
     const hasRoom = saga !== undefined && this.#room > 0;
-    const transaction = { ...begun, owner: this.#owner, dueInMs: leaseMs };
+    const transaction = { owner: this.#owner, dueInMs: leaseMs, ...begun };
     const creation = hasRoom ? this.#reserve(1, () => store.create(transaction)) : enqueue(this.#options, transaction);
     this.#keepOthersWaiting(begun.id, creation);
     const existing = await creation;
@@ -463,7 +463,7 @@ export class Coordinator implements AsyncDisposable {
 /** A transaction as it is right after it was stored. */
 function historyOf(transaction: Begun & Pick<TransactionRecord, 'owner' | 'dueInMs'>): TransactionHistory {
   const rest = { state: 'open', token: 1, output: null, attempts: 0, problem: null, ageMs: 0, steps: [] } as const;
-  return { ...transaction, ...rest };
+  return Object.assign({}, transaction, rest);
 }
 
 /** @throws QuorateError with code `id-reused` */

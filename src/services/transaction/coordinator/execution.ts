@@ -111,9 +111,9 @@ export class Execution {
     this.#order = ledger.history.lastOrder;
     this.#unseen = new Set(ledger.history.labels);
     this.#changes = new Changes(ledger);
-    this.#turns = new Turns(settings.clock, () => this.#isParallel, this.#check);
+    this.#turns = new Turns(settings.nextTurn, () => this.#isParallel, this.#check);
     const outcomes = { done: this.#done.bind(this), failed: this.#failed.bind(this) };
-    this.waits = new Waits(ledger, settings, { ...outcomes, wake: this.#check });
+    this.waits = new Waits(ledger, settings, { wake: this.#check, ...outcomes });
     this.#attempts = new Attempts(definition, ledger, settings, {
       signal: this.#controller.signal,
       mayAttempt: () => this.#mayAttempt(),
@@ -422,7 +422,7 @@ export class Execution {
     Object.assign(step, { effect: 'done', hasOutcome: true, result: valueOf(result) });
     if (!this.#isRewinding) {
       ledger.attempts = 0;
-      ledger.add(step.label, { ...result, order, slot: step.slot, ...this.#traceOf(step) });
+      ledger.add(step.label, Object.assign({}, result, { order, slot: step.slot }, this.#traceOf(step)));
       if (isPivot(step)) ledger.passPivot();
     }
     this.#turns.add(order, () => this.#giveNew(step, { value: step.result }));

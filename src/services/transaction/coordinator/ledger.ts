@@ -208,7 +208,8 @@ export class Ledger {
     // Neither a step nor a pause may follow an abort, so each write to an open transaction names its state.
     const namesState = this.#state === 'open' || (this.#namesState && !hasEnded(this.#state));
     const state = namesState ? { state: this.#state } : {};
-    const change = { ...state, ...given, ...(steps.length > 0 && { steps }) };
+    // On Node.js 20, adding properties after a leading spread is several times slower than this.
+    const change = Object.assign({}, state, given, steps.length > 0 ? { steps } : {});
     this.#namesState = false;
     try {
       if (this.#openStep !== null) return await this.#closeStep(this.#openStep, change);
@@ -231,7 +232,7 @@ export class Ledger {
     const { clock, random, leaseMs } = this.#settings;
     const deadline = clock.now() + leaseMs;
     const mayRetry = (error: unknown): boolean => !isFinal(error) && clock.now() < deadline;
-    return retryTemporary({ ...BACK_OFF, clock, random }, call, mayRetry).catch((error: unknown) => {
+    return retryTemporary({ clock, random, ...BACK_OFF }, call, mayRetry).catch((error: unknown) => {
       this.unstored = { error };
       throw new ClaimLost('a call to the store failed', { cause: error });
     });

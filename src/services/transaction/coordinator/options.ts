@@ -6,6 +6,7 @@ import { reporter, type LogOptions, type ReportOptions } from '../../../base/cor
 import { checkClock, systemRandom } from '../../../base/core/system.js';
 import { checkStore, type TransactionStore } from '../store/store.js';
 import type { AnySaga } from './saga.js';
+import { sharedTurn } from './turns.js';
 
 /** Options of `openCoordinator`. `onError` gets errors of the store, and errors with code `needs-attention`. */
 export interface CoordinatorOptions extends ReportOptions {
@@ -57,6 +58,8 @@ export interface CoordinatorSettings extends Required<Omit<CoordinatorOptions, '
   readonly report: Readonly<
     Record<'store' | 'write' | 'attention' | 'missing' | 'lost' | 'changed' | 'early', ReportProblem>
   >;
+  /** Waits for the end of the event loop turn, together with the coordinator's other sagas. */
+  readonly nextTurn: () => Promise<void>;
   /** Whether the option `transactions` was given. */
   readonly hasList: boolean;
   /** Set for a run that begins while the program may still be starting. See `compat.ts`. */
@@ -88,6 +91,7 @@ export function checkCoordinatorOptions(options: CoordinatorOptions): Coordinato
     pollMs: Math.min(checkNumber('pollMs', pollMs, { min: 1 }), leaseMs / 4), // it also keeps its claims
     keepMs: checkNumber('keepMs', keepMs, { min: 0 }),
     clock: checkClock(clock),
+    nextTurn: sharedTurn(checkClock(clock)),
     random: checkFunction('random', random),
     report: {
       store: problemReporter(options, 'the store of transactions does not answer'),

@@ -264,7 +264,7 @@ export class Run {
       confirm: isCommit ? steps.filter(isToConfirm) : [],
       stranded: strandedSteps(steps, reason, hasReturned),
     };
-    const settings = { ...this.#settings, saga: this.#definition.name, options, signal: this.#stopped.signal };
+    const settings = { saga: this.#definition.name, options, signal: this.#stopped.signal, ...this.#settings };
     const finished = await finishSteps(work, ledger, settings);
     if (this.#stopped.signal.aborted) return this.#leave(ledger.attempts, finished.done);
     const unrecorded =

@@ -5,19 +5,34 @@ import { soon } from '../../../base/waiting/index.js';
 const PROMISE_STEPS = 32;
 
 /**
+ * Returns a function that waits for the end of the event loop turn. All its callers continue together, so their next
+ * writes can share a log entry. Each keeps its own async context.
+ */
+export function sharedTurn(clock: Clock): () => Promise<void> {
+  let turn: Promise<void> | undefined;
+  return () =>
+    (turn ??= new Promise((resolve) =>
+      soon(clock, () => {
+        turn = undefined;
+        resolve();
+      }),
+    ));
+}
+
+/**
  * Gives a function the outcomes of its steps one at a time, the lowest order first, each when the function has done all
  * that it can without it. So what the function does depends on that order alone, and not on how long steps take.
  */
 export class Turns {
-  readonly #clock: Clock;
+  readonly #nextTurn: () => Promise<void>;
   readonly #isParallel: () => boolean;
   readonly #onIdle: () => void;
   readonly #waiting: { readonly order: number; readonly give: () => void }[] = [];
   #isIdle = true;
 
   /** @param isParallel - whether the function has had several steps at once */
-  constructor(clock: Clock, isParallel: () => boolean, onIdle: () => void) {
-    this.#clock = clock;
+  constructor(nextTurn: () => Promise<void>, isParallel: () => boolean, onIdle: () => void) {
+    this.#nextTurn = nextTurn;
     this.#isParallel = isParallel;
     this.#onIdle = onIdle;
   }
@@ -37,7 +52,7 @@ export class Turns {
   }
 
   #later(): void {
-    soon(this.#clock, () => (this.#isParallel() ? void afterPromises().then(this.#next) : this.#next()));
+    void this.#nextTurn().then(() => (this.#isParallel() ? void afterPromises().then(this.#next) : this.#next()));
   }
 
   readonly #next = (): void => {

@@ -204,7 +204,7 @@ function update(state: Writable, id: string, token: number, change: TransactionC
   }
   countBytes(state, row.name, grown);
   const now = state.context.time;
-  const changed = { ...row, ...changes };
+  const changed = Object.assign({}, row, changes);
   if (hasEnded(changed.state)) put(state, id, { ...changed, owner: null, at: now });
   else put(state, id, dueInMs === undefined ? changed : { ...changed, owner: null, at: now + dueInMs });
   return true;
@@ -241,10 +241,11 @@ export function stepsOf(id: string, fromStep = ''): { readonly from: string; rea
 function put(state: Writable, id: string, row: StoredTransaction): void {
   const { rows, due, ended } = state;
   const before = rows.get(id);
-  if (before !== undefined) (hasEnded(before.state) ? ended : due).delete(placeOf(before.at, id));
+  const moves = before?.at !== row.at || hasEnded(before.state) !== hasEnded(row.state);
+  if (before !== undefined && moves) (hasEnded(before.state) ? ended : due).delete(placeOf(before.at, id));
   rows.set(id, row);
   countBytes(state, row.name, rowBytes(id, row) - rowBytes(id, before));
-  (hasEnded(row.state) ? ended : due).set(placeOf(row.at, id), id);
+  if (moves) (hasEnded(row.state) ? ended : due).set(placeOf(row.at, id), id);
 }
 
 function remove(state: Writable, id: string): void {
