@@ -2,7 +2,7 @@ import type { Cancel, Clock } from '../../../base/core/clock.js';
 import { isTemporary, withUnknownOutcome } from '../../../base/core/error-meaning.js';
 import { ClosedError, isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import { systemRandom } from '../../../base/core/system.js';
-import { backOffMs, pauseInBackground } from '../../../base/waiting/index.js';
+import { backOffMs, pauseInBackground, soon } from '../../../base/waiting/index.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import { isSessionFailure, isTooLarge } from '../../../replication/sessions/attempts.js';
 import type { WithRoom } from '../../../replication/state/client.js';
@@ -18,9 +18,20 @@ import type { ClaimResult, JobsState } from './state.js';
 export interface JobsAccess extends WithRoom {
   /** Whether answers to queries need no message, as on a member. */
   readonly readsLocally?: boolean;
+  /** Whether commands take effect at once, without a commit. */
+  readonly isImmediate?: boolean;
   with(settings: CallOptions): Calls<JobsState>;
   watch(query: 'news', args: readonly [string, Topic], options: CallOptions): AsyncIterable<unknown>;
   close(): Promise<void>;
+}
+
+interface LocalWorker {
+  readonly queue: string;
+  readonly wake: () => void;
+  /** Whether the last claim in its queue found no job. */
+  isIdle: boolean;
+  /** Whether it was woken for a job that its watch has not reported yet. */
+  isAhead: boolean;
 }
 
 /** How long `exchange` is not tried after a leader of version 0.2 has refused it, in milliseconds. */
@@ -45,6 +56,10 @@ export class EmbeddedEngine implements Seam.JobEngine {
   readonly #watches = new Set<AbortController>();
   /** The queues whose next claim will probably get a job. Other claims first run a query, which writes nothing. */
   readonly #promising = new Set<string>();
+  /** The workers that use this engine. */
+  readonly #workers = new Set<LocalWorker>();
+  /** Sends an add that waits for the claim of a worker. */
+  #sendAdd: (() => void) | undefined;
   #exchangesFrom = -Infinity;
   #closing: Promise<void> | undefined;
 
@@ -57,7 +72,38 @@ export class EmbeddedEngine implements Seam.JobEngine {
   }
 
   add(jobs: readonly Seam.NewJob[], options?: CallOptions): Answer<'add'> {
-    return this.#call(options, (state) => state.add(jobs));
+    const add = (): Answer<'add'> => this.#call(options, (state) => state.add(jobs));
+    if (!this.#wakeFor(jobs)) return add();
+    // The add waits for the worker's claim, so that one commit stores both. Any other call also sends it, to keep the order.
+    this.#flush();
+    return new Promise((resolve) => {
+      this.#sendAdd = () => resolve(add());
+      soon(this.#clock, () => soon(this.#clock, this.#flush));
+    });
+  }
+
+  /** Wakes an idle worker for jobs that are about to be added. Returns whether there was one. */
+  #wakeFor(jobs: readonly Seam.NewJob[]): boolean {
+    for (const worker of this.#workers) {
+      const { queue, isIdle } = worker;
+      if (!isIdle || !jobs.some((job) => job.queue === queue && job.delayMs + job.runAt === 0)) continue;
+      worker.isIdle = false;
+      worker.isAhead = true;
+      this.#promising.add(queue);
+      worker.wake();
+      return true;
+    }
+    return false;
+  }
+
+  readonly #flush = (): void => {
+    const send = this.#sendAdd;
+    this.#sendAdd = undefined;
+    send?.();
+  };
+
+  #setIdle(queue: string, isIdle: boolean): void {
+    for (const worker of this.#workers) if (worker.queue === queue) worker.isIdle = isIdle;
   }
 
   upsert(_queue: string, jobs: readonly Seam.UpsertedJob[], options?: CallOptions): Answer<'upsert'> {
@@ -69,12 +115,17 @@ export class EmbeddedEngine implements Seam.JobEngine {
   }
 
   claim(queue: string, claim: Seam.Claim, options?: CallOptions): Promise<Seam.Claimed> {
+    const followsAdd = this.#sendAdd !== undefined;
     return this.#call(options, async (state) => {
       if (!this.#promising.delete(queue) && !claim.isRepeat) {
         const nextInMs = await state.nextInMs(queue, claim.limits, explicit(claim));
+        this.#setIdle(queue, nextInMs !== 0);
         if (nextInMs !== 0) return { jobs: [], nextInMs };
       }
-      return this.#received(state, queue, claim, await state.claim(queue, explicit(claim)));
+      const result = await state.claim(queue, explicit(claim));
+      // The caller of `add` learns the job's id before its handler starts.
+      if (followsAdd) await new Promise<void>((resolve) => soon(this.#clock, resolve));
+      return this.#received(state, queue, claim, result);
     });
   }
 
@@ -82,6 +133,7 @@ export class EmbeddedEngine implements Seam.JobEngine {
     if (result.nextInMs === 0) this.#promising.add(queue);
     const sent = 'jobs' in result ? result.jobs : await fetchAll(result.numbers, (some) => state.claimed(id, some));
     const jobs = sent.map(receivedJob).map(([job, wasLost]) => Object.assign(job, { wasLost }));
+    this.#setIdle(queue, jobs.length === 0);
     return { jobs, nextInMs: result.nextInMs };
   }
 
@@ -211,17 +263,21 @@ export class EmbeddedEngine implements Seam.JobEngine {
     const watch = new AbortController();
     if (this.#closing !== undefined) return () => {};
     this.#watches.add(watch);
-    void this.#follow(queue, topic, wake, watch.signal);
-    return () => void (this.#watches.delete(watch), watch.abort());
+    const worker = { queue, wake, isIdle: false, isAhead: false };
+    if (topic === 'ready' && !this.#access.isImmediate) this.#workers.add(worker);
+    void this.#follow(worker, topic, watch.signal);
+    return () => void (this.#workers.delete(worker), this.#watches.delete(watch), watch.abort());
   }
 
-  async #follow(queue: string, topic: Topic, wake: () => void, signal: AbortSignal): Promise<void> {
+  async #follow(worker: LocalWorker, topic: Topic, signal: AbortSignal): Promise<void> {
+    const { queue, wake } = worker;
     let failures = 0;
     while (!signal.aborted) {
       try {
         let isNews = false;
         for await (const _ of this.#access.watch('news', [queue, topic], { signal })) {
-          if (isNews && topic === 'ready') this.#promising.add(queue);
+          if (isNews && topic === 'ready' && !worker.isAhead) this.#promising.add(queue);
+          worker.isAhead = false;
           isNews = true;
           failures = 0;
           if (!signal.aborted) wake();
@@ -234,12 +290,15 @@ export class EmbeddedEngine implements Seam.JobEngine {
   }
 
   close(): Promise<void> {
+    this.#flush();
+    this.#workers.clear();
     for (const watch of this.#watches) watch.abort();
     return (this.#closing ??= this.#access.close());
   }
 
   async #call<Result>(options: CallOptions = {}, call: (state: Calls<JobsState>) => Promise<Result>): Promise<Result> {
     const { signal } = options;
+    this.#flush();
     if (this.#closing !== undefined) throw new ClosedError(this.name);
     try {
       return await call(this.#access.with({ signal }));

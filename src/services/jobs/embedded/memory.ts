@@ -27,6 +27,7 @@ export function memoryJobs(options: JobsOptions & JobsLimits = {}): Jobs {
 
 /** Runs the functions of the state at once, without a log. */
 export class MemoryAccess implements JobsAccess {
+  readonly isImmediate = true;
   readonly store: Store;
   readonly #clock: Clock;
   readonly #calls: Record<string, (...args: unknown[]) => Promise<unknown>> = {};
