@@ -2,6 +2,7 @@ import { resolve } from 'node:path';
 import { defineConfig } from 'tsup';
 import { entries, optionalPackages, programs } from './scripts/entries.js';
 import { filesOfThePage } from './scripts/files-of-the-page.js';
+import { mergeChunks } from './scripts/merge-chunks.js';
 
 const root = resolve('src/index.ts');
 
@@ -16,6 +17,11 @@ export default defineConfig({
   clean: true,
   plugins: [
     {
+      // Each entry imports every chunk that it reaches, for side effects that we do not have. Bundlers drop these too.
+      name: 'no-bare-imports',
+      renderChunk: (code) => ({ code: code.replace(/^import "[./]+chunk-\w+\.js";\n/gm, '') }),
+    },
+    {
       // esbuild makes `var RaftNode = class _RaftNode` of a class that names itself, and that name is seen in logs.
       name: 'names-of-classes',
       renderChunk: (code) => {
@@ -26,6 +32,7 @@ export default defineConfig({
   ],
   esbuildPlugins: [
     filesOfThePage,
+    mergeChunks,
     {
       // The root keeps its `export * as raft from './entries/raft.js'` as they are. Built in, each namespace becomes an
       // object that is filled when a shared chunk loads, and no bundler could drop anything from any entry any more.

@@ -14,7 +14,12 @@ import { entries } from './entries.js';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
 const settings = ['package.json', 'package-lock.json', 'tsconfig.json', 'tsconfig.build.json', 'tsup.config.ts'];
-const scripts = ['scripts/entries.js', 'scripts/describe-constructors.js', 'scripts/declare-platform.js'];
+const scripts = [
+  'scripts/entries.js',
+  'scripts/merge-chunks.js',
+  'scripts/describe-constructors.js',
+  'scripts/declare-platform.js',
+];
 /** Has the process that builds now: others wait for it, and find the package built. */
 const lock = join(tmpdir(), `quorate-build-${root.replaceAll(/\W+/g, '-')}`);
 const { npm_lifecycle_event: event, npm_command: command, npm_config_local_prefix: project } = process.env;

@@ -113,6 +113,14 @@ describe('the packed tarball', () => {
     }
   });
 
+  it('loads fewer than 90 of its files to start a member of an app', () => {
+    const dist = join(packed, 'dist');
+    const engine = readdirSync(dist).find((name) => name.startsWith('cluster-'))!;
+    const files = new Set<string>();
+    for (const start of ['entries/app.js', engine]) reachable(join(dist, start), files);
+    expect(files.size).toBeLessThan(90);
+  });
+
   it('imports no package but its runtime dependencies', () => {
     const allowed = Object.keys(manifest().dependencies);
     for (const { output } of entries)
