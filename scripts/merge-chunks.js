@@ -116,7 +116,7 @@ async function keptBytesOf(esbuild, text) {
 
 /** @param {string} code */
 function ambiguousNames(code) {
-  const names = code.match(/(?<=^var )\w+(?= = class\b)/gm) ?? [];
+  const names = [...code.matchAll(/(?<=^var )\w+(?= = class\b)/gm)].map(([name]) => name);
   return names.filter((name, at) => names.indexOf(name) !== at);
 }
 
