@@ -30,7 +30,7 @@ export default {
       ignoreDependencies: ['yjs', '@automerge/automerge', 'typescript-least', 'vitepress'],
     },
     bench: {
-      entry: ['suites/*.ts', '{jobs,stream}/member.ts', 'proxy/{program.js,fetching.ts}'],
+      entry: ['suites/*.ts', 'compare/release.js', 'proxy/{program.js,fetching.ts}'],
       project: ['**/*.{ts,js}'],
       ignoreDependencies: ['quorate'],
     },

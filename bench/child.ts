@@ -19,6 +19,10 @@ export class Child<Question, Value> {
     this.#flags = flags;
   }
 
+  get isRunning(): boolean {
+    return this.#process !== null;
+  }
+
   /** Asks when all earlier questions have been answered. */
   ask(question: Question): Promise<Value> {
     const asked = this.#last.then(() => this.#ask(question));

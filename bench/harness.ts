@@ -1,5 +1,23 @@
+import { median, quartiles, type Quartiles } from './statistics.js';
+
 /** What the value of a case counts. */
 export type Unit = 'ns/op' | 'ops/s' | 'ms' | 'bytes' | 'ratio';
+
+/** A further figure of a round, such as its CPU time. It is reported under the name of its case plus its own. */
+export interface Detail {
+  readonly name: string;
+  readonly unit: Unit;
+  readonly value: number;
+}
+
+/** The figures of one round. */
+export interface Sample {
+  readonly value: number;
+  readonly details: readonly Detail[];
+}
+
+/** The peer that is a second copy of the current build. Its ratio would be 1 without noise. */
+export const SAME_BUILD = 'the same build';
 
 /** What all cases have. */
 interface CaseBase {
@@ -20,7 +38,7 @@ export interface TimedCase extends CaseBase {
 /** A case that measures itself, for about as many seconds as it is told where that makes sense. */
 export interface MeasuredCase extends CaseBase {
   readonly unit: Unit;
-  measure(seconds: number): number | Promise<number>;
+  measure(seconds: number): number | Promise<number | Sample>;
   /** What all rounds together say, where that is more than the median of what each says. */
   total?(): number;
 }
@@ -33,7 +51,7 @@ export type Suite = () => readonly Case[] | Promise<readonly Case[]>;
 /** What a file in `suites/` may export as `report`: what people are to read of the results, instead of a plain table. */
 export type Report = (results: readonly Result[], options: Pick<RunOptions, 'seconds' | 'rounds'>) => string;
 
-/** How long one round of one case takes, and how many there are, unless the command says otherwise. */
+/** How long one round of one case takes, and how many there are, unless a suite exports `defaults` or a flag is given. */
 export const DEFAULTS = { seconds: 0.5, rounds: 5 };
 
 /** What `npm run bench -- SUITE --json` prints for each case. */
@@ -44,48 +62,95 @@ export interface Result {
   /** The median of the rounds, or what they say together. In JSON null when it is none, or endless. */
   readonly value: number;
   readonly peer: string | null;
+  /** The first round, before any warm-up. */
+  readonly first: number;
+  /** For a peer: the quartiles of our value divided by its value, round by round. */
+  readonly ratio?: Quartiles;
 }
 
 interface RunOptions {
   /** How long one round of one case takes. */
   readonly seconds: number;
   readonly rounds: number;
-  /** Called after each round of each case. */
+  /** The most rounds that run first and do not count. A case stops warming up once it is steady. @defaultValue 0 */
+  readonly warmUp?: number;
+  /** Called after each round of each comparison. */
   readonly progress?: (done: number, total: number, what: string) => void;
-  /** Gets the spread of the median case, unless no rounds differ: its highest round less its lowest, over its median. */
-  readonly onSpread?: (spread: number) => void;
+}
+
+/** A case and its samples so far. */
+interface Series {
+  readonly of: Case;
+  readonly samples: Sample[];
 }
 
 /**
- * Runs the cases round by round, so that what disturbs the machine for a while disturbs all of them, and returns the
- * medians.
+ * Runs the cases round by round. Cases with the same name form a comparison: they run back to back, in an order that
+ * changes with each round, so that a drifting machine affects them equally.
  */
 export async function runSuite(suite: string, cases: readonly Case[], options: RunOptions): Promise<Result[]> {
-  const { rounds, seconds, progress } = options;
-  const values = cases.map((): number[] => []);
+  const { rounds, seconds, warmUp = 0, progress } = options;
+  const comparisons = [...new Set(cases.map(({ name }) => name))].map((name) =>
+    cases.filter((one) => one.name === name).map((of): Series => ({ of, samples: [] })),
+  );
   const pace = new Map<TimedCase, number>();
-  for (let round = 0; round < rounds; round++) {
-    for (const [i, one] of cases.entries()) {
-      values[i]!.push('measure' in one ? await one.measure(seconds) : await time(one, seconds, pace));
-      progress?.(round * cases.length + i + 1, rounds * cases.length, one.name);
+  let done = 0;
+  for (let round = -warmUp; round < rounds; round++) {
+    for (const comparison of comparisons) {
+      const isSkipped = round < 0 && comparison.every(isWarm);
+      for (const { of, samples } of isSkipped ? [] : inOrder(comparison, Math.max(round, 0))) {
+        const value = await ('measure' in of ? of.measure(seconds) : time(of, seconds, pace));
+        samples.push(typeof value === 'number' ? { value, details: [] } : value);
+      }
+      progress?.(++done, (warmUp + rounds) * comparisons.length, comparison[0]!.of.name);
     }
   }
   for (const one of cases) await one.close?.();
-  const spreads = values.map(spreadOf).filter((spread) => spread > 0 && spread < Infinity);
-  if (spreads.length > 0) options.onSpread?.(median(spreads));
-  return cases.map((one, i) => {
-    const value = 'measure' in one && one.total !== undefined ? one.total() : median(values[i]!);
-    return { suite, case: one.name, unit: one.unit, value, peer: one.peer ?? null };
-  });
+  return comparisons.flatMap((comparison) => resultsOf(suite, comparison, rounds));
 }
 
-function spreadOf(rounds: readonly number[]): number {
-  return (Math.max(...rounds) - Math.min(...rounds)) / median(rounds);
+/** Each order is followed by its reverse. Then it rotates, so that everyone runs in each position. */
+function inOrder(comparison: readonly Series[], round: number): Series[] {
+  const shift = (round >> 1) % comparison.length;
+  const rotated = [...comparison.slice(shift), ...comparison.slice(0, shift)];
+  return round % 2 === 0 ? rotated : rotated.reverse();
+}
+
+/** Whether the last three rounds agree within 5 %. A case with a `total` would count its warm-up, so it gets none. */
+function isWarm({ of, samples }: Series): boolean {
+  const last = samples.slice(-3).map(({ value }) => value);
+  return 'total' in of || (last.length === 3 && Math.max(...last) <= 1.05 * Math.min(...last));
+}
+
+function resultsOf(suite: string, comparison: readonly Series[], rounds: number): Result[] {
+  const rows = comparison.flatMap(({ of, samples }) => {
+    const row = (name: string, unit: Unit, all: readonly number[], total?: number) => {
+      const values = total === undefined ? all.slice(-rounds) : [total];
+      return { suite, case: name, unit, value: median(values), peer: of.peer ?? null, first: all[0]!, values };
+    };
+    const details = samples[0]!.details.map(({ name, unit }, at) =>
+      row(
+        `${of.name}, ${name}`,
+        unit,
+        samples.map((sample) => sample.details[at]!.value),
+      ),
+    );
+    const values = samples.map(({ value }) => value);
+    return [row(of.name, of.unit, values, 'total' in of ? of.total?.() : undefined), ...details];
+  });
+  const position = (result: Result): number => rows.findIndex((row) => row.case === result.case);
+  const results = rows.map(({ values, ...result }): Result => {
+    const ours = rows.find((row) => row.case === result.case && row.peer === null);
+    if (result.peer === null || ours === undefined) return result;
+    const ratios = ours.values.map((value, round) => value / values[round]!).filter(Number.isFinite);
+    return ratios.length === 0 ? result : { ...result, ratio: quartiles(ratios) };
+  });
+  return results.sort((a, b) => position(a) - position(b));
 }
 
 /** One round of a timed case, in its unit. `pace` remembers how many iterations a second it makes. */
 async function time(one: TimedCase, seconds: number, pace: Map<TimedCase, number>): Promise<number> {
-  let perSecond = pace.get(one) ?? (await warmUp(one, seconds / 4));
+  let perSecond = pace.get(one) ?? (await calibrate(one, seconds / 4));
   const iterations = Math.max(1, Math.round(perSecond * seconds));
   perSecond = iterations / (await secondsOf(one, iterations));
   pace.set(one, perSecond);
@@ -93,7 +158,7 @@ async function time(one: TimedCase, seconds: number, pace: Map<TimedCase, number
 }
 
 /** Doubles the iterations until they take long enough to tell, and the code is compiled; returns iterations a second. */
-async function warmUp(one: TimedCase, seconds: number): Promise<number> {
+async function calibrate(one: TimedCase, seconds: number): Promise<number> {
   for (let iterations = 1; ; iterations *= 2) {
     const took = await secondsOf(one, iterations);
     if (took >= seconds) return iterations / took;
@@ -104,13 +169,6 @@ async function secondsOf(one: TimedCase, iterations: number): Promise<number> {
   const start = performance.now();
   await one.run(iterations);
   return Math.max(performance.now() - start, 1e-6) / 1000;
-}
-
-/** The middle value, the mean of the two in the middle when their number is even. */
-export function median(values: readonly number[]): number {
-  const sorted = [...values].sort((a, b) => a - b);
-  const middle = sorted.length >> 1;
-  return sorted.length % 2 === 1 ? sorted[middle]! : (sorted[middle - 1]! + sorted[middle]!) / 2;
 }
 
 const sink: { value: unknown } = { value: undefined };

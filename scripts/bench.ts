@@ -1,14 +1,23 @@
 import { readdirSync } from 'node:fs';
 import { SingleBar } from 'cli-progress';
 import { Command, CommanderError, InvalidArgumentError } from 'commander';
-import { DEFAULTS, runSuite, type Report, type Result, type Suite } from '../bench/harness.js';
+import { DEFAULTS, runSuite, SAME_BUILD, type Report, type Result, type Suite } from '../bench/harness.js';
+import { median } from '../bench/statistics.js';
 import { installBenchPackages } from './bench-packages.js';
 import { formatTable } from './table.js';
 
 interface Flags {
-  readonly seconds: number;
-  readonly rounds: number;
+  readonly seconds?: number;
+  readonly rounds?: number;
+  readonly warmUp?: number;
+  readonly only?: string;
   readonly json: boolean;
+}
+
+interface SuiteModule {
+  readonly default: Suite;
+  readonly report?: Report;
+  readonly defaults?: typeof DEFAULTS;
 }
 
 const suites = readdirSync(new URL('../bench/suites/', import.meta.url))
@@ -20,19 +29,23 @@ async function main(): Promise<void> {
   const { suite, flags } = parseArguments();
   installBenchPackages();
   const file = new URL(`../bench/suites/${suite}.ts`, import.meta.url);
-  const { default: makeCases, report = table } = (await import(file.href)) as { default: Suite; report?: Report };
-  const bar = new SingleBar({ format: '{bar} {value}/{total} {what}', stream: process.stderr, clearOnComplete: true });
-  const cases = await makeCases();
-  bar.start(cases.length * flags.rounds, 0, { what: '' });
-  let note = '';
-  const results = await runSuite(suite, cases, {
-    ...flags,
-    progress: (done, _total, what) => bar.update(done, { what }),
-    onSpread: (spread) => (note = `Spread: the rounds of the median case differ by ${Math.round(100 * spread)} %.\n`),
-  });
+  process.env['NODE_ENV'] = 'production'; // otherwise replicated commands run twice, as a check
+  const { default: makeCases, report = table, defaults = DEFAULTS } = (await import(file.href)) as SuiteModule;
+  const { seconds = defaults.seconds, rounds = defaults.rounds, warmUp = Math.min(rounds - 1, 8), only = '' } = flags;
+  const bar = new SingleBar({ format: '{bar} {percentage} % {what}', stream: process.stderr, clearOnComplete: true });
+  const all = await makeCases();
+  const cases = all.filter(({ name }) => name.includes(only));
+  bar.start(1, 0, { what: '' });
+  const progress = (done: number, total: number, what: string): void => bar.update(done / total, { what });
+  const results = await runSuite(suite, cases, { seconds, rounds, warmUp, progress });
+  for (const one of all) if (!cases.includes(one)) await one.close?.();
   bar.stop();
-  process.stderr.write(note);
-  const text = report(results, flags);
+  if (cases.length === 0) {
+    process.stderr.write(`No case of ${suite} has "${only}" in its name.\n`);
+    process.exit(2);
+  }
+  process.stderr.write(noiseOf(results.filter((result) => cases.some(({ name }) => name === result.case))));
+  const text = report(results, { seconds, rounds });
   process.stdout.write(flags.json ? results.map((result) => `${JSON.stringify(result)}\n`).join('') : text);
 }
 
@@ -42,8 +55,10 @@ function parseArguments(): { suite: string; flags: Flags } {
       if (suites.includes(value)) return value;
       throw new InvalidArgumentError(`The suites are: ${suites.join(', ')}.`);
     })
-    .option('--seconds <s>', 'how long one round of one case takes', atLeast(0.001), DEFAULTS.seconds)
-    .option('--rounds <n>', 'rounds, of which the median counts', atLeast(1), DEFAULTS.rounds)
+    .option('--seconds <s>', 'about how long one round of one case takes', atLeast(0.001))
+    .option('--rounds <n>', 'rounds, of which the median counts', atLeast(1))
+    .option('--warm-up <n>', 'the most warm-up rounds (default: one fewer than --rounds, at most 8)', atLeast(0))
+    .option('--only <text>', 'only the cases whose name contains this text')
     .option('--json', 'one JSON object a line', false)
     .exitOverride();
   try {
@@ -58,19 +73,29 @@ function parseArguments(): { suite: string; flags: Flags } {
 function atLeast(min: number): (text: string) => number {
   return (text) => {
     const value = Number(text);
-    if (value >= min && Number.isFinite(value)) return min === 1 ? Math.round(value) : value;
+    if (value >= min && Number.isFinite(value)) return Number.isInteger(min) ? Math.round(value) : value;
     throw new InvalidArgumentError(`It must be a number of at least ${min}.`);
   };
 }
 
-/** A row for each case; peers come with how they compare to ours of the same name. */
+/** How far the same build differs from itself, in suites that measure that. */
+function noiseOf(results: readonly Result[]): string {
+  const ratios = results.flatMap(({ peer, ratio }) => (peer === SAME_BUILD && ratio ? [ratio[1]] : []));
+  if (ratios.length === 0) return '';
+  const [middle, low, high] = [median(ratios), Math.min(...ratios), Math.max(...ratios)].map((one) => one.toFixed(2));
+  return `The same build against itself: median ratio ${middle}, from ${low} to ${high} in ${ratios.length} cases.\n`;
+}
+
 function table(results: readonly Result[]): string {
-  const rows = results.map(({ case: name, unit, value, peer }) => {
-    const ours = results.find((other) => other.case === name && other.peer === null);
-    const ratio = peer === null || ours === undefined ? '' : `${(value / ours.value).toFixed(2)} x`;
-    return [name, peer ?? 'quorate', value.toLocaleString('en', { maximumSignificantDigits: 4 }), unit, ratio];
+  const short = (value: number): string => value.toLocaleString('en', { maximumSignificantDigits: 3 });
+  const rows = results.map(({ case: name, unit, value, peer, first, ratio }) => {
+    const [low, middle, high] = ratio?.map((one) => one.toFixed(2)) ?? [];
+    return [name, peer ?? 'quorate', short(value), short(first), unit, ratio ? `${middle} (${low}-${high})` : ''];
   });
-  return formatTable({ case: 'left', by: 'left', value: 'right', unit: 'left', 'to ours': 'right' }, rows);
+  return formatTable(
+    { case: 'left', by: 'left', median: 'right', first: 'right', unit: 'left', 'ours / theirs (quartiles)': 'right' },
+    rows,
+  );
 }
 
 await main();

@@ -1,21 +1,17 @@
-import type { Case } from '../harness.js';
+import type { Case, Detail, Sample } from '../harness.js';
 import type { Load } from './client.js';
-import type { LoadOptions } from './cluster.js';
+import type { Cost, LoadOptions } from './cluster.js';
 
 /** How many clients put at a time: a measurement each. */
-export const CLIENTS = [1, 16, 64, 256];
+export const CLIENTS = [1, 64, 256];
 const CONNECTIONS = 8;
 const VALUE_BYTES = 128;
-
-/** Each load first runs for so many rounds that do not count: four processes on two cores take seconds to compile their code. */
-const WARM_UP_ROUNDS = 3;
-
-/** What clients do, and what the cases of it are called. */
-const names = { put: '', lock: 'lock and unlock, ' };
 
 /** A cluster that can be put under load. */
 export interface Subject {
   load(options: LoadOptions): Promise<Load>;
+  /** As `load`, with the CPU time of a put. */
+  measure?(options: LoadOptions): Promise<Load & { readonly cost: Cost }>;
   stop(): Promise<void>;
 }
 
@@ -29,37 +25,25 @@ export type Contenders = readonly (readonly [peer: string | null, subject: Subje
 
 /** The cases of clusters that take turns under each load, and are stopped after the last round. */
 export function sideBySide(contenders: Contenders, loads: readonly number[] = CLIENTS): Case[] {
-  const cases = loads.flatMap((clients) => contenders.flatMap(([peer, subject]) => casesOf(clients, subject, peer)));
+  const cases = loads.flatMap((clients) => contenders.map(([peer, subject]) => caseOf(clients, subject, peer)));
   const close = async (): Promise<void> => {
     for (const [, subject] of contenders) await subject.stop();
   };
   return [{ ...cases[0]!, close }, ...cases.slice(1)];
 }
 
-/**
- * Three cases of one load: it runs for the first, and the others tell what it took.
- *
- * @param peer - the name of what ours is compared to; `null` for ours
- * @param does - what the clients do
- */
-export function casesOf(
-  clients: number,
-  subject: Subject,
-  peer: string | null,
-  does: NonNullable<LoadOptions['does']> = 'put',
-): Case[] {
-  let last: Load | null = null;
-  const name = `${names[does]}${clients} clients`;
-  const common = peer === null ? {} : { peer };
-  const measure = async (seconds: number): Promise<number> => {
-    const load = { ...loadBy(clients), does };
-    if (last === null) await subject.load({ ...load, seconds: WARM_UP_ROUNDS * seconds });
-    last = await subject.load({ ...load, seconds });
-    return last.opsPerSecond;
+function caseOf(clients: number, subject: Subject, peer: string | null): Case {
+  const measure = async (seconds: number): Promise<Sample> => {
+    const options = { ...loadBy(clients), seconds };
+    const measured = await subject.measure?.(options);
+    const { opsPerSecond, p50Ms, p99Ms } = measured ?? (await subject.load(options));
+    const details: Detail[] = [
+      { name: 'p50', unit: 'ms', value: p50Ms },
+      { name: 'p99', unit: 'ms', value: p99Ms },
+    ];
+    for (const [who, value] of Object.entries<number>({ ...measured?.cost }))
+      details.push({ name: `CPU of the ${who}`, unit: 'ns/op', value });
+    return { value: opsPerSecond, details };
   };
-  return [
-    { ...common, name, unit: 'ops/s', measure },
-    { ...common, name: `${name}, p50`, unit: 'ms', measure: () => last!.p50Ms },
-    { ...common, name: `${name}, p99`, unit: 'ms', measure: () => last!.p99Ms },
-  ];
+  return { name: `${clients} clients`, unit: 'ops/s', measure, ...(peer !== null && { peer }) };
 }

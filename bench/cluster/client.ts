@@ -7,7 +7,6 @@ import { connectStore } from 'quorate/coordination/node';
 import type { NodeId } from 'quorate/core';
 import { systemClock } from 'quorate/core';
 import { openRequests, type Requests } from 'quorate/host';
-import { openSession, type Proposer, type SessionAnswer } from 'quorate/host/sessions';
 import { connect } from 'quorate/state/node';
 import { openTcpTransport, type TcpTransport } from 'quorate/transport/tcp';
 import { connectZooKeeper } from '../peers/zookeeper/connection.js';
@@ -56,9 +55,6 @@ export interface ClientLoad extends Load {
 
 const KEYS = 1000;
 
-/** A session repeats its commands for ever, and here it asks one member only, which may lead no more. */
-const CALL_TIMEOUT_MS = 10_000;
-
 /** When the run under way ends. */
 let end = 0;
 
@@ -84,14 +80,6 @@ async function openRaw(run: Run, i: number): Promise<Connection> {
   return { put: (key, value) => requests.request(run.leader, put(key, value)), close: () => transport.close() };
 }
 
-async function openWithSession(run: Run, i: number): Promise<Connection> {
-  const { transport, requests } = await openLink(run, i);
-  const proposer: Proposer = { propose: (command) => requests.request(run.leader, command) as Promise<SessionAnswer> };
-  const session = await openSession(proposer, { callTimeoutMs: CALL_TIMEOUT_MS });
-  const close = (): Promise<void> => session.close().then(() => transport.close());
-  return { put: (key, value) => session.propose(put(key, value)), close };
-}
-
 async function openTyped({ leader, address }: Run): Promise<Connection> {
   const client = await connect({ cluster: 'bench', members: { [leader]: address }, state });
   await client.state.put('first', new Uint8Array(0)); // opens the session
@@ -102,6 +90,7 @@ async function openStoreClient({ leader, address, does }: Run): Promise<Connecti
   const store = await connectStore({ cluster: 'bench', members: { [leader]: address } });
   await store.put('first', ''); // opens the session
   const lock = async (key: string): Promise<void> => (await new Mutex(store, key).lock()).release();
+  if (does === 'lock') await lock('first-lock'); // takes a lease, as the peer does before it is timed
   return { put: does === 'lock' ? lock : (key, value) => store.put(key, value), close: () => store.close() };
 }
 
@@ -111,7 +100,6 @@ const connections = {
   paxos: openRaw,
   zab: openRaw,
   'primary-backup': openRaw,
-  session: openWithSession,
   typed: openTyped,
   store: openStoreClient,
   zookeeper: ({ address }: Run) => connectZooKeeper(address),

@@ -5,8 +5,8 @@
  */
 import { connectStore, openStore } from 'quorate/coordination/node';
 import { parseAddress, systemClock, type NodeId } from 'quorate/core';
-import { openRequests, type StateMachine } from 'quorate/host';
-import { serveClients, withSessions } from 'quorate/host/sessions';
+import { openRequests } from 'quorate/host';
+import { serveClients } from 'quorate/host/sessions';
 import { MultiPaxosNode } from 'quorate/paxos';
 import { AsyncPrimaryBackupNode, PrimaryBackupNode } from 'quorate/primary-backup';
 import { RaftNode, type RaftNodeOptions } from 'quorate/raft';
@@ -22,15 +22,13 @@ export interface ServerOptions extends Pick<
   RaftNodeOptions,
   'snapshotEveryEntries' | 'trailingEntries' | 'maxTrailingEntries'
 > {
-  /** For `typed`: what its log holds. @defaultValue `'updates'` */
-  readonly replicate?: 'updates' | 'calls';
   /**
-   * Which protocol replicates. `session` is Raft below a state machine with sessions, `typed` Raft below a replicated state,
+   * Which protocol replicates. `typed` is Raft below a replicated state,
    * `store` the store of `quorate/coordination`.
    *
    * @defaultValue `'raft'`
    */
-  readonly engine?: 'raft' | 'paxos' | 'zab' | 'primary-backup' | 'session' | 'typed' | 'store';
+  readonly engine?: 'raft' | 'paxos' | 'zab' | 'primary-backup' | 'typed' | 'store';
   /** For `primary-backup`. */
   readonly backups?: Backups;
 }
@@ -79,7 +77,7 @@ interface Node {
   on(event: 'role', listener: (change: { readonly role: string }) => void): unknown;
 }
 
-const protocols = { raft: RaftNode, session: RaftNode, paxos: MultiPaxosNode, zab: ZabNode };
+const protocols = { raft: RaftNode, paxos: MultiPaxosNode, zab: ZabNode };
 
 let transport: TcpTransport;
 let node: Node;
@@ -116,8 +114,7 @@ async function openNode(
   { backups, ...options }: NodeOptions,
 ): Promise<Node> {
   journal = await openFileJournal({ directory, cluster: 'bench', node: transport.id });
-  const puts = new PutMachine();
-  const stateMachine: StateMachine = engine === 'session' ? withSessions(puts) : puts;
+  const stateMachine = new PutMachine();
   const all = { ...options, transport, journal, stateMachine, members };
   const opened = await (engine === 'primary-backup' ? openPrimaryOrBackup(all, backups!) : protocols[engine].open(all));
   const requests = openRequests(transport.channel('put'), { clock: systemClock });
@@ -141,7 +138,6 @@ async function openPrimaryOrBackup(
 async function openWhole(engine: 'typed' | 'store', members: Members, options: NodeOptions): Promise<Node> {
   const { id } = transport;
   await transport.close();
-  process.env['NODE_ENV'] = 'production'; // no command is run twice
   const all = { ...options, id, cluster: 'bench', members, directory };
   return engine === 'typed' ? (await openMember({ ...all, state: puts })).node : (await openStore(all)).node;
 }

@@ -6,7 +6,7 @@ import { fileURLToPath } from 'node:url';
 import { Scratch } from '../cluster/scratch.js';
 import { leaderOf, startEtcdMembers } from '../peers/etcd-load/run.js';
 import { freePorts } from '../ports.js';
-import { cpuSecondsOf } from '../processor-time.js';
+import { cpuSecondsOf } from '../cpu-time.js';
 import type { Server } from '../rpc/pair.js';
 
 const QUORATE = fileURLToPath(new URL('../../dist/cli/main.js', import.meta.url));

@@ -4,8 +4,8 @@ import { memoryJobs } from 'quorate/jobs/embedded';
 import { connectRedisJobs } from 'quorate/jobs/redis';
 import { connectPostgresJobs } from 'quorate/jobs/sql';
 import { answer } from '../child.js';
-import { median } from '../harness.js';
 import { liveBytes } from '../memory.js';
+import { median } from '../statistics.js';
 import { AT_ONCE, INPUT, times } from './contenders.js';
 
 /** Without `fillTo`, the answer is the milliseconds of a claim. With it, the bytes of heap that each new job took besides its input. */

@@ -1,117 +1,104 @@
 import { setTimeout } from 'node:timers/promises';
-import { Queue as BullQueue, Worker as BullWorker } from 'bullmq';
-import { Logger, makeWorkerUtils, run } from 'graphile-worker';
-import PgBoss from 'pg-boss';
-import type { Jobs } from 'quorate/jobs';
-import { connectJobs } from 'quorate/jobs/node';
-import { connectRedisJobs } from 'quorate/jobs/redis';
-import { connectPostgresJobs } from 'quorate/jobs/sql';
+import type { Jobs, WorkerOptions } from 'quorate/jobs';
+import { atEnd, closing, durablePostgres, durableRedis, poolOf } from '../compare/servers.js';
 
-/** How many callers add, and how many handlers run. */
+/** How many callers add, how many handlers run, and how many jobs a worker fetches at once. */
 export const AT_ONCE = 64;
 /** 128 bytes as JSON. */
 export const INPUT = { body: 'x'.repeat(117) };
-export const CLUSTER = 'bench';
 
-/** How many jobs the peers on PostgreSQL fetch in one statement. */
-const FETCHED = 500;
-
-/** A queue of somebody. */
-export interface Contender {
+/** What the loads need from a job queue. */
+export interface JobQueue {
   add(): Promise<unknown>;
   /** In one call. */
   addMany(count: number): Promise<unknown>;
-  /**
-   * Starts a worker, and returns what stops it.
-   *
-   * @param isIdle - jobs will be rare
-   */
-  work(handler: () => void, isIdle: boolean): Promise<() => Promise<unknown>>;
+  /** Starts a worker, and returns a function that stops it. */
+  work(handler: () => void): Promise<() => Promise<unknown>>;
+  /** Whether the server has jobs whose completion is not committed yet. */
+  hasRunning(): Promise<boolean>;
+  /** Removes finished jobs, unless completing a job does that. */
+  removeFinished?(): Promise<unknown>;
+  /** Updates the query planner's statistics, as autovacuum would for a lasting backlog. */
+  analyze?(): Promise<unknown>;
 }
 
 export const times = <Item>(length: number, item: Item): Item[] => new Array<Item>(length).fill(item);
 
-function ours(jobs: Jobs, concurrency = AT_ONCE): Contender {
-  const queue = jobs.queue('q', { keep: { done: { maxCount: 0 } } });
+/** @param workers - the client of the worker */
+export function ours(jobs: Jobs, options: WorkerOptions = {}, workers = jobs): JobQueue {
+  const queue = jobs.queue('q');
   return {
     add: () => queue.add(INPUT),
     addMany: (count) => queue.addMany(times(count, { input: INPUT })),
     async work(handler) {
-      const worker = queue.work(handler, { concurrency });
+      const worker = workers.queue('q').work(handler, { concurrency: AT_ONCE, ...options });
       return () => worker.close();
+    },
+    hasRunning: async () => (await queue.list('running', { limit: 1 })).jobs.length > 0,
+    async removeFinished() {
+      while ((await jobs.engine.sweep('q', { state: 'done', maxAgeMs: 0, maxCount: 0 })) > 0);
     },
   };
 }
 
-async function embedded(members: string): Promise<Contender> {
-  return ours(await connectJobs({ cluster: CLUSTER, members: JSON.parse(members) as Record<string, string> }));
-}
-
-async function bullmq(url: string): Promise<Contender> {
-  const { hostname: host, port } = new URL(url);
+export async function bullmq(): Promise<JobQueue> {
+  const { Queue, Worker } = await import('bullmq');
+  const { hostname: host, port } = new URL(await durableRedis());
   const connection = { host, port: Number(port) };
-  const queue = new BullQueue('q', { connection, defaultJobOptions: { removeOnComplete: true } });
-  await queue.waitUntilReady();
+  const queue = closing(new Queue('q', { connection, defaultJobOptions: { removeOnComplete: true } }));
   return {
     add: () => queue.add('job', INPUT),
     addMany: (count) => queue.addBulk(times(count, { name: 'job', data: INPUT })),
     async work(handler) {
-      const worker = new BullWorker('q', async () => handler(), { connection, concurrency: AT_ONCE });
+      const worker = new Worker('q', async () => handler(), { connection, concurrency: AT_ONCE });
       await worker.waitUntilReady();
       return () => worker.close();
     },
+    hasRunning: async () => (await queue.getActiveCount()) > 0,
   };
 }
 
-async function pgBoss(url: string): Promise<Contender> {
-  const boss = await new PgBoss(url).start();
+export async function pgBoss(): Promise<JobQueue> {
+  const { default: PgBoss } = await import('pg-boss');
+  const boss = await new PgBoss(await durablePostgres()).start();
+  atEnd(() => boss.stop({ graceful: false }));
   await boss.createQueue('q');
+  const run = (sql: string) => boss.getDb().executeSql(sql, []);
   return {
     add: () => boss.send('q', INPUT),
     addMany: (count) => boss.insert(times(count, { name: 'q', data: INPUT })),
-    async work(handler, isIdle) {
-      if (isIdle) {
-        await boss.work('q', { pollingIntervalSeconds: 0.5 }, async () => handler()); // the shortest that it allows
-        return () => boss.offWork('q');
-      }
-      // Its own worker pauses after each batch.
-      await boss.getDb().executeSql('ANALYZE pgboss.job', []);
+    // Its own worker would sleep for at least 500 ms after each batch.
+    async work(handler) {
       let isStopped = false;
       const fetching = (async () => {
         while (!isStopped) {
-          const ids = (await boss.fetch('q', { batchSize: FETCHED })).map(({ id }) => (handler(), id));
+          const ids = (await boss.fetch('q', { batchSize: AT_ONCE })).map(({ id }) => (handler(), id));
           await (ids.length > 0 ? boss.complete('q', ids) : setTimeout(10));
         }
       })();
       return () => ((isStopped = true), fetching);
     },
+    hasRunning: async () => (await run("SELECT FROM pgboss.job WHERE state = 'active' LIMIT 1")).rows.length > 0,
+    removeFinished: () => run("DELETE FROM pgboss.job WHERE state = 'completed'"),
+    analyze: () => run('ANALYZE pgboss.job'),
   };
 }
 
-async function graphileWorker(connectionString: string): Promise<Contender> {
-  const options = { connectionString, logger: new Logger(() => () => {}), noHandleSignals: true };
+export async function graphileWorker(): Promise<JobQueue> {
+  const { Logger, makeWorkerUtils, run } = await import('graphile-worker');
+  const pgPool = poolOf(await durablePostgres());
+  const options = { pgPool, logger: new Logger(() => () => {}), noHandleSignals: true };
   const utils = await makeWorkerUtils(options);
   await utils.migrate();
   return {
     add: () => utils.addJob('job', INPUT),
     addMany: (count) => utils.addJobs(times(count, { identifier: 'job', payload: INPUT })),
     async work(handler) {
-      await utils.withPgClient((client) => client.query('ANALYZE graphile_worker._private_jobs'));
-      const preset = { worker: { localQueue: { size: FETCHED }, completeJobBatchDelay: 0, failJobBatchDelay: 0 } };
+      const preset = { worker: { localQueue: { size: AT_ONCE }, completeJobBatchDelay: 0, failJobBatchDelay: 0 } };
       const runner = await run({ ...options, concurrency: AT_ONCE, taskList: { job: handler }, preset });
       return () => runner.stop();
     },
+    hasRunning: async () => (await pgPool.query('SELECT FROM graphile_worker._private_jobs LIMIT 1')).rowCount !== 0,
+    analyze: () => pgPool.query('ANALYZE graphile_worker._private_jobs'),
   };
 }
-
-/** Each gets the url of its server, or the members as JSON. */
-export const CONTENDERS = {
-  embedded,
-  'embedded, one member': embedded,
-  Redis: async (url: string) => ours(await connectRedisJobs({ url })),
-  PostgreSQL: async (url: string) => ours(await connectPostgresJobs({ url })),
-  'PostgreSQL, 500 in hand': async (url: string) => ours(await connectPostgresJobs({ url, prefix: 'wide' }), FETCHED),
-  bullmq,
-  'pg-boss': pgBoss,
-  'graphile-worker': graphileWorker,
-};

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { freePort } from '../ports.js';
-import { cpuSecondsOf } from '../processor-time.js';
+import { cpuSecondsOf } from '../cpu-time.js';
 
 const PROGRAM = fileURLToPath(new URL('./program.js', import.meta.url));
 

@@ -1,29 +1,35 @@
-import { casesOf, CLIENTS } from '../cluster/cases.js';
-import { Cluster } from '../cluster/cluster.js';
-import type { Case, Suite } from '../harness.js';
+import { builds, compare, Contender } from '../compare/contender.js';
+import type { Setup } from '../coordination/subject.js';
+import type { Suite } from '../harness.js';
 import { Etcd } from '../peers/etcd-load/run.js';
 
-/*
- * What `raft-cluster` measures, for the store of `quorate/coordination`: three members, and clients that put values of 128 bytes through eight
- * connections. etcd gets the same. Then clients take and release locks that have no other owner, with the recipe of each store.
- */
+/* Puts of 128 bytes, and uncontended locks: on three embedded members beside etcd, and in both stores on PostgreSQL. */
 
-/** How many clients take and release locks at a time. */
-const LOCK_CLIENTS = [1, 16];
+export { SHORT_ROUNDS as defaults } from '../compare/contender.js';
+
+const program = new URL('../coordination/subject.ts', import.meta.url);
+
+const ON_MEMBERS = [
+  { load: 'put, 1 client', perSecond: 1000 },
+  { load: 'put, 64 clients', perSecond: 12_000 },
+  { load: 'lock and unlock, 1 client', perSecond: 500 },
+  { load: 'lock and unlock, 16 clients', perSecond: 2000 },
+];
+const ON_POSTGRES = [
+  { load: 'put, 1 caller', perSecond: 400 },
+  { load: 'put, 64 callers', perSecond: 3000 },
+  { load: 'lock and unlock, 64 callers', perSecond: 1000 },
+];
+const PROCESSES = { load: 'put, 8 processes', perSecond: 1000 };
 
 const suite: Suite = async () => {
-  const store = await Cluster.start(3, { engine: 'store' });
-  const etcd = await Etcd.start();
-  const both = (clients: number, does?: 'put' | 'lock'): Case[] => [
-    ...casesOf(clients, store, null, does),
-    ...(etcd === null ? [] : casesOf(clients, etcd, etcd.name, does)),
+  const etcd = await Etcd.prepare();
+  const peers = etcd === null ? [] : [new Contender<Setup>(program, 'etcd', etcd)];
+  return [
+    ...compare('three members', ON_MEMBERS, [...builds<Setup>(program, 'embedded'), ...peers]),
+    ...compare('connectPostgres', [...ON_POSTGRES, PROCESSES], builds<Setup>(program, 'connectPostgres')),
+    ...compare('sqlStore', ON_POSTGRES, builds<Setup>(program, 'sqlStore')),
   ];
-  const cases = [...CLIENTS.flatMap((clients) => both(clients)), ...LOCK_CLIENTS.flatMap((n) => both(n, 'lock'))];
-  const close = async (): Promise<void> => {
-    await store.stop();
-    await etcd?.stop();
-  };
-  return [{ ...cases[0]!, close }, ...cases.slice(1)];
 };
 
 export default suite;

@@ -1,9 +1,10 @@
 import { Child } from '../child.js';
-import { median, type Case, type Suite } from '../harness.js';
+import type { Case, Suite } from '../harness.js';
 import { peer } from '../peers.js';
 import type { Question } from '../proxy/fetching.js';
 import { Load } from '../proxy/load.js';
 import { nginxVersion, startNginx, startNode, type Listening } from '../proxy/process.js';
+import { median } from '../statistics.js';
 
 /*
  * Reverse proxies in front of one server with small answers: 64 connections, each with one request at a time. Each proxy is one process,

@@ -34,7 +34,7 @@ class Subject {
     const { memory } = this;
     return {
       unit,
-      measure: () => this.#child.ask({ protocol: 'Raft', load, unit, memory }),
+      measure: () => this.#child.ask({ load, unit, memory }),
       close: () => this.#child.close(),
     };
   }

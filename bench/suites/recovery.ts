@@ -1,9 +1,10 @@
 import { Scratch } from '../cluster/scratch.js';
-import { median, type MeasuredCase, type Suite } from '../harness.js';
+import type { MeasuredCase, Suite } from '../harness.js';
 import { startEtcd } from '../peers/etcd-recovery/run.js';
 import { Network } from '../recovery/relay.js';
 import { startStore } from '../recovery/store.js';
 import { FAULTS, trial, type Fault, type Subject, type Times } from '../recovery/trial.js';
+import { median } from '../statistics.js';
 
 /*
  * From a kill or a freeze of the leader, or from the end of a cut, to the first answer to a write and to the first event of a watch, in
@@ -36,7 +37,7 @@ const suite: Suite = async () => {
   const cases = series.flatMap(({ fault, times }) => subjects.flatMap((one, i) => casesOf(fault, one, times[i]!)));
   const first = cases[0]!;
   // The first case makes the trials of a round, and all cases read them.
-  const measure = async (seconds: number): Promise<number> => {
+  const measure: MeasuredCase['measure'] = async (seconds) => {
     for (let made = 0; made < seconds * TRIALS_PER_SECOND; made++) {
       for (const { fault, times } of series) {
         for (const [i, one] of (await trial(fault, subjects, ground.network)).entries()) times[i]!.push(one);

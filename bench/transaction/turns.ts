@@ -1,4 +1,5 @@
-import { median, type MeasuredCase } from '../harness.js';
+import type { MeasuredCase } from '../harness.js';
+import { median } from '../statistics.js';
 
 /** Does one transaction. @param slot - tells apart those that run at the same time */
 export type Work = (slot: number) => Promise<unknown>;
@@ -74,10 +75,14 @@ export function withFloor(
   compare: (seconds: number) => Promise<Ratios>,
   hasInFull = false,
 ): MeasuredCase[] {
-  let last: Ratios;
+  const rounds: Promise<Ratios>[] = [];
+  const caseOf = (figure: keyof Ratios): MeasuredCase => {
+    let round = 0;
+    return { name, unit: 'ratio', measure: async (seconds) => (await (rounds[round++] ??= compare(seconds)))[figure] };
+  };
   return [
-    { name, unit: 'ratio', measure: async (seconds) => (last = await compare(seconds)).ours },
-    { name, unit: 'ratio', peer: 'by hand', measure: () => last.floor },
-    ...(hasInFull ? [{ name, unit: 'ratio', peer: 'by hand, all rows', measure: () => last.inFull } as const] : []),
+    caseOf('ours'),
+    { ...caseOf('floor'), peer: 'by hand' },
+    ...(hasInFull ? [{ ...caseOf('inFull'), peer: 'by hand, all rows' }] : []),
   ];
 }

@@ -24,8 +24,8 @@ describe('runSuite', () => {
     const calls: string[] = [];
     const cases = [measured('a', [1, 9, 2], calls), measured('b', [5, 4, 6], calls, 'other@1.0.0')];
     expect(await runSuite('some', cases, { rounds: 3, seconds: 1 })).toEqual([
-      { suite: 'some', case: 'a', unit: 'ms', value: 2, peer: null },
-      { suite: 'some', case: 'b', unit: 'ms', value: 5, peer: 'other@1.0.0' },
+      { suite: 'some', case: 'a', unit: 'ms', value: 2, first: 1, peer: null },
+      { suite: 'some', case: 'b', unit: 'ms', value: 5, first: 5, peer: 'other@1.0.0' },
     ]);
     expect(calls).toEqual(['a', 'b', 'a', 'b', 'a', 'b', 'close a', 'close b']);
   });
@@ -35,12 +35,37 @@ describe('runSuite', () => {
     expect(result!.value).toBe(2.5);
   });
 
-  it('reports the spread of the median case, without cases whose rounds are equal', async () => {
-    const rounds = { a: [9, 10, 11], b: [20, 15, 25], c: [1, 1, 9], exact: [7, 7, 7], none: [0, 0, 0] };
-    const cases = Object.entries(rounds).map(([name, values]) => measured(name, values, []));
-    const spreads: number[] = [];
-    await runSuite('some', cases, { rounds: 3, seconds: 1, onSpread: (spread) => spreads.push(spread) });
-    expect(spreads).toEqual([0.5]);
+  it('compares round by round, so that drift cancels out', async () => {
+    const cases = [measured('a', [2, 20, 300, 4, 1], []), measured('a', [1, 10, 100, 1, 1], [], 'other')];
+    const [, theirs] = await runSuite('some', cases, { rounds: 5, seconds: 1 });
+    expect(theirs!.ratio).toEqual([2, 2, 3]);
+  });
+
+  it('reverses and rotates the order of a comparison', async () => {
+    let order = '';
+    const cases = [...'abc'].map((peer) => ({
+      ...measured('one', [], [], peer),
+      measure: () => (order += peer).length,
+    }));
+    await runSuite('some', cases, { rounds: 4, seconds: 1 });
+    expect(order.match(/.../g)).toEqual(['abc', 'cba', 'bca', 'acb']);
+  });
+
+  it.each([
+    ['until three rounds agree', 8, 7],
+    ['for at most the given rounds', 1, 300],
+  ])('warms up %s', async (_, warmUp, value) => {
+    const cases = [measured('a', [900, 300, 104, 100, 102, 7], [])];
+    expect(await runSuite('some', cases, { rounds: 1, seconds: 1, warmUp })).toMatchObject([{ first: 900, value }]);
+  });
+
+  it('reports and compares the details of a round', async () => {
+    const withCommits = (value: number, peer?: string): MeasuredCase => ({
+      ...measured('a', [], [], peer),
+      measure: async () => ({ value: 1, details: [{ name: 'commits', unit: 'ratio', value }] }),
+    });
+    const results = await runSuite('some', [withCommits(1), withCommits(4, 'other')], { rounds: 1, seconds: 1 });
+    expect(results.at(-1)).toMatchObject({ case: 'a, commits', value: 4, ratio: [0.25, 0.25, 0.25] });
   });
 
   it('takes what all rounds say together where a case knows that', async () => {
@@ -63,7 +88,7 @@ describe('runSuite', () => {
 });
 
 describe('sideBySide', () => {
-  it('warms each cluster up once, loads them in turns, and stops all', async () => {
+  it('loads the clusters in turns, and stops all', async () => {
     const calls: string[] = [];
     const subject = (name: string): Subject => ({
       load: async ({ clients, seconds }) => {
@@ -80,10 +105,7 @@ describe('sideBySide', () => {
       [64],
     );
     await runSuite('some', cases, { rounds: 2, seconds: 1 });
-    expect(calls).toEqual([
-      ...['a: 64 for 3', 'a: 64 for 1', 'b: 64 for 3', 'b: 64 for 1'],
-      ...['a: 64 for 1', 'b: 64 for 1', 'stop a', 'stop b'],
-    ]);
+    expect(calls).toEqual(['a: 64 for 1', 'b: 64 for 1', 'b: 64 for 1', 'a: 64 for 1', 'stop a', 'stop b']);
   });
 });
 

@@ -25,24 +25,24 @@ export class Etcd {
     this.name = name;
   }
 
-  /** `null`, with a word on standard error, where etcd, Go or the sources of its client are missing. */
+  /** Builds the load generator and returns `name@version`; or warns and returns `null` if etcd or Go is missing. */
+  static prepare(): Promise<string | null> {
+    return build(folder, binary).then(etcdName).catch(warnWithoutEtcd);
+  }
+
+  /** Starts a cluster, if {@link prepare} succeeds. */
   static async start(): Promise<Etcd | null> {
-    let etcd: Etcd | null = null;
-    try {
-      await build(folder, binary);
-      etcd = new Etcd(await etcdName());
-      etcd.#leader = await leaderOf((await startEtcdMembers(etcd.#scratch)).addresses);
-      return etcd;
-    } catch (error) {
-      await etcd?.stop();
-      return warnWithoutEtcd(error);
-    }
+    const name = await Etcd.prepare();
+    if (name === null) return null;
+    const etcd = new Etcd(name);
+    etcd.#leader = await leaderOf((await startEtcdMembers(etcd.#scratch)).addresses);
+    return etcd;
   }
 
   /** Puts the leader under load. */
-  async load({ does, clients, connections, valueBytes, seconds }: LoadOptions): Promise<Load> {
+  async load({ does, clients, connections, valueBytes, seconds, puts }: LoadOptions): Promise<Load> {
     const common = { endpoints: this.#leader, clients, conns: connections, duration: `${seconds}s` };
-    const flags = { ...common, size: valueBytes, locks: does === 'lock' };
+    const flags = { ...common, size: valueBytes, locks: does === 'lock', ...(puts !== undefined && { count: puts }) };
     const { stdout } = await run(
       binary,
       Object.entries(flags).map(([name, value]) => `-${name}=${value}`),

@@ -1,0 +1,80 @@
+import { execFileSync } from 'node:child_process';
+import { existsSync, mkdirSync, readFileSync } from 'node:fs';
+import { fileURLToPath } from 'node:url';
+import { RELEASE } from '../../test/previous/accepted.js';
+import { Child } from '../child.js';
+import { SAME_BUILD, type MeasuredCase, type Sample } from '../harness.js';
+import type { Question } from './subject.js';
+
+/** Many short rounds cancel a drifting machine better than a few long ones. */
+export const SHORT_ROUNDS = { seconds: 0.3, rounds: 16 };
+
+/** The work of one case. Every contender gets the same number of operations. */
+export interface Work<Load extends string> {
+  readonly load: Load;
+  /** The operations in a round, for each of `--seconds`. */
+  readonly perSecond: number;
+  /** `ms` reports the median latency. @defaultValue `'ops/s'` */
+  readonly unit?: 'ops/s' | 'ms';
+}
+
+/** One side of a comparison: a process with its own servers, whose program calls `serve`. It starts on first use. */
+export class Contender<Setup extends string> {
+  readonly #child: Child<Question, Sample>;
+
+  /** @param peer - its label; none for the current build */
+  constructor(
+    program: URL,
+    readonly setup: Setup,
+    readonly peer?: string,
+    flags?: readonly string[],
+  ) {
+    this.#child = new Child(program, flags);
+  }
+
+  caseOf(title: string, { load, perSecond, unit = 'ops/s' }: Work<string>): MeasuredCase {
+    const { setup, peer } = this;
+    return {
+      name: `${title}: ${load}`,
+      unit,
+      ...(peer !== undefined && { peer }),
+      measure: (seconds) => this.#child.ask({ setup, load, unit, count: Math.ceil(perSecond * seconds) }),
+      close: async () => {
+        if (this.#child.isRunning) await this.#child.ask('close');
+        this.#child.close();
+      },
+    };
+  }
+}
+
+/** The current build, a second copy of it that shows the noise, and the last release. */
+export function builds<Setup extends string>(program: URL, setup: Setup): Contender<Setup>[] {
+  const manifest = unpackRelease();
+  const { version } = JSON.parse(readFileSync(manifest, 'utf8')) as { version: string };
+  const hook = new URL(`release.js?folder=${encodeURIComponent(new URL('.', manifest).href)}`, import.meta.url);
+  return [
+    new Contender(program, setup),
+    new Contender(program, setup, SAME_BUILD),
+    new Contender(program, setup, `quorate@${version}`, ['--import', hook.href]),
+  ];
+}
+
+/** Below `node_modules`, the release finds the same dependencies as the current build. */
+function unpackRelease(): URL {
+  const folder = new URL(`../../node_modules/.cache/quorate-${RELEASE}/`, import.meta.url);
+  const manifest = new URL('package/package.json', folder);
+  if (existsSync(manifest)) return manifest;
+  const tarball = new URL(`../../test/released/quorate-${RELEASE}.tgz`, import.meta.url);
+  mkdirSync(folder, { recursive: true });
+  execFileSync('tar', ['-xzf', fileURLToPath(tarball)], { cwd: folder });
+  return manifest;
+}
+
+/** The cases in which each contender does each work. */
+export function compare(
+  title: string,
+  works: readonly Work<string>[],
+  contenders: readonly Contender<string>[],
+): MeasuredCase[] {
+  return works.flatMap((work) => contenders.map((contender) => contender.caseOf(title, work)));
+}

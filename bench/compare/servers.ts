@@ -1,0 +1,93 @@
+/** The private servers of one contender's process. */
+import { join } from 'node:path';
+import pg from 'pg';
+import { postgresUrl, startPostgres } from '../../test/engines/postgres.js';
+import { startRedis } from '../../test/engines/redis.js';
+import type { EngineServer } from '../../test/engines/server.js';
+import { Child } from '../child.js';
+import { Scratch } from '../cluster/scratch.js';
+import { freePorts } from '../ports.js';
+import type { Member } from './member.js';
+
+type Counters = Readonly<Record<string, number>>;
+
+/** Only transactions that write take a transaction id, and only they wait for an fsync. */
+const POSTGRES_COUNTERS = `
+  SELECT coalesce(sum(calls), 0)::float8 AS statements, pg_snapshot_xmax(pg_current_snapshot())::text::float8 AS commits
+  FROM pg_stat_statements WHERE query !~ 'pg_stat_statements'`;
+
+const stops: (() => unknown)[] = [];
+let scratch: Scratch | undefined;
+let read = async (): Promise<Counters> => ({});
+
+/** What the server has counted so far, such as statements or log entries. */
+export const readCounters = (): Promise<Counters> => read();
+
+/** Sets what {@link readCounters} reads. */
+export function countWith(counters: typeof read): void {
+  read = counters;
+}
+
+/** A folder that is removed when this process exits. */
+export const scratchOfProcess = (): Scratch => (scratch ??= new Scratch('contender'));
+
+/** Registers a server or client for {@link stopServers}. */
+export function atEnd(stop: () => unknown): void {
+  stops.push(stop);
+}
+
+/** Closes a client before its server stops. */
+export function closing<Client extends { close(): unknown }>(client: Client): Client {
+  atEnd(() => client.close());
+  return client;
+}
+
+/** Stops a server at the end, even if this process is killed. */
+export function owned<Server extends EngineServer>(server: Server): Server {
+  scratchOfProcess().watch(server.process);
+  atEnd(() => server.stop());
+  return server;
+}
+
+export async function stopServers(): Promise<void> {
+  for (const stop of stops.reverse()) await stop();
+}
+
+/** Starts PostgreSQL with fsync on, and returns its URL. */
+export async function durablePostgres(): Promise<string> {
+  const { port } = owned(await startPostgres(true, { settings: ["shared_preload_libraries = 'pg_stat_statements'"] }));
+  const observer = poolOf(postgresUrl(port));
+  await observer.query('CREATE EXTENSION pg_stat_statements');
+  countWith(async () => (await observer.query<Counters>(POSTGRES_COUNTERS)).rows[0]!);
+  return postgresUrl(port);
+}
+
+/** A pool that keeps its connections between rounds. */
+export function poolOf(connectionString: string): pg.Pool {
+  const pool = new pg.Pool({ connectionString, idleTimeoutMillis: 0 });
+  atEnd(() => pool.on('error', () => {}).end());
+  return pool;
+}
+
+/** Starts Redis with an fsync before each reply, and returns its URL. */
+export async function durableRedis(): Promise<string> {
+  const { port } = owned(
+    await startRedis('appendonly yes', 'appendfsync always', `dir ${scratchOfProcess().directory}`),
+  );
+  return `redis://127.0.0.1:${port}`;
+}
+
+/** Starts each member in a process, and returns the options for a client. */
+export async function startMembers(part: Member['part'], size: number): Promise<Pick<Member, 'cluster' | 'members'>> {
+  const members = Object.fromEntries((await freePorts(size)).map((port, at) => [`n${at}`, `127.0.0.1:${port}`]));
+  const cluster = { cluster: 'bench', members };
+  const [first] = await Promise.all(
+    Object.keys(members).map(async (id) => {
+      const child = closing(new Child<Member | 'entries', number>(new URL('member.ts', import.meta.url)));
+      await child.ask({ part, id, directory: join(scratchOfProcess().directory, id), ...cluster });
+      return child;
+    }),
+  );
+  countWith(async () => ({ 'log entries': await first!.ask('entries') }));
+  return cluster;
+}

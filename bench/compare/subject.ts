@@ -1,0 +1,75 @@
+/** The inside of a contender's process. */
+import { answer } from '../child.js';
+import { cpuSecondsBelow, cpuSecondsOf } from '../cpu-time.js';
+import type { Detail, Sample, Unit } from '../harness.js';
+import { readCounters, stopServers } from './servers.js';
+
+export type Question =
+  | { readonly setup: string; readonly load: string; readonly unit: Unit; readonly count: number }
+  | 'close';
+
+/** What a load has measured itself. */
+export interface Timing {
+  /** @defaultValue the count that `run` was given */
+  readonly count?: number;
+  /** @defaultValue from the duration of `run` */
+  readonly opsPerSecond?: number;
+  readonly p50Ms?: number;
+  readonly p99Ms?: number;
+}
+
+/** One round of `count` operations. */
+export interface Load {
+  /** Not measured. */
+  before?(count: number): Promise<unknown>;
+  run(count: number): Promise<Timing | void>;
+  /** Finishes background work that `run` has caused. It is part of the CPU time and the counts, but not of the rate. */
+  settle?(): Promise<unknown>;
+  /** Not measured. */
+  after?(): Promise<unknown>;
+}
+
+type Loads = Readonly<Record<string, Load>>;
+
+/** Runs the rounds of one contender. `open` starts servers and clients, and returns its loads by name. */
+export function serve<Setup extends string>(open: (setup: Setup) => Promise<Loads>): void {
+  let loads: Loads | undefined;
+  answer(async (question: Question) => {
+    if (question === 'close') return stopServers();
+    loads ??= await open(question.setup as Setup);
+    return sampleOf(loads[question.load]!, question.count, question.unit);
+  });
+}
+
+async function sampleOf(load: Load, wanted: number, unit: Unit): Promise<Sample> {
+  await load.before?.(wanted);
+  const counters = await readCounters();
+  const [othersBefore, ownBefore] = [cpuSecondsBelow(process.pid), cpuSecondsOf(process.pid)];
+  const start = performance.now();
+  const timing = (await load.run(wanted)) ?? {};
+  const { count = wanted, opsPerSecond = (1000 * count) / (performance.now() - start), p50Ms, p99Ms } = timing;
+  await load.settle?.();
+  const [own, others] = [cpuSecondsOf(process.pid) - ownBefore, cpuSecondsBelow(process.pid) - othersBefore];
+  const details: Detail[] = [
+    { name: 'CPU', unit: 'ns/op', value: (1e9 * (own + others)) / count },
+    { name: 'CPU of child processes', unit: 'ns/op', value: (1e9 * others) / count },
+  ];
+  if (p99Ms !== undefined) details.push({ name: 'p99', unit: 'ms', value: p99Ms });
+  for (const [name, value] of Object.entries(await readCounters()))
+    details.push({ name, unit: 'ratio', value: (value - counters[name]!) / count });
+  await load.after?.();
+  return { value: unit === 'ms' ? p50Ms! : opsPerSecond, details };
+}
+
+/** A load from callers that each wait for a call before making the next. Calls are numbered across rounds. */
+export function calling(callers: number, call: (number: number) => Promise<unknown>): Load {
+  let next = 0;
+  return {
+    async run(count) {
+      const caller = async (): Promise<void> => {
+        while (count-- > 0) await call(next++);
+      };
+      await Promise.all(Array.from({ length: callers }, caller));
+    },
+  };
+}

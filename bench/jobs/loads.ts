@@ -1,0 +1,104 @@
+import { setTimeout } from 'node:timers/promises';
+import { calling, type Load, type Timing } from '../compare/subject.js';
+import { median } from '../statistics.js';
+import { AT_ONCE, type JobQueue } from './contenders.js';
+
+const BULK = 1000;
+/** Long enough for a worker to complete a job and become idle. */
+const GAP_MS = 10;
+const LISTENING_MS = 50;
+
+export type LoadName = keyof ReturnType<typeof loadsOf>;
+
+/** Tracks the jobs of a queue from `add` to their completion. */
+class Flow {
+  /** Added, and not handled yet. */
+  open = 0;
+  stopWorker = async (): Promise<unknown> => undefined;
+  #firstCallAt: number | undefined;
+  #onEmpty = (): void => {};
+
+  constructor(readonly queue: JobQueue) {}
+
+  add(): Promise<unknown> {
+    this.open++;
+    return this.queue.add();
+  }
+
+  async addInBulk(count: number): Promise<void> {
+    this.open += count;
+    for (; count > 0; count -= BULK) await this.queue.addMany(Math.min(count, BULK));
+  }
+
+  untilHandled(): Promise<void> {
+    return new Promise((resolve) => (this.open === 0 ? resolve() : (this.#onEmpty = resolve)));
+  }
+
+  async untilCommitted(): Promise<void> {
+    await this.untilHandled();
+    while (await this.queue.hasRunning()) await setTimeout(1);
+  }
+
+  /** Starts a worker, and waits until it has drained the backlog. The worker's own start is not timed. */
+  async drain(): Promise<Timing> {
+    const backlog = this.open;
+    this.#firstCallAt = undefined;
+    this.stopWorker = await this.queue.work(() => {
+      this.#firstCallAt ??= performance.now();
+      if (--this.open === 0) this.#onEmpty();
+    });
+    await this.untilCommitted();
+    return { opsPerSecond: (1000 * backlog) / (performance.now() - this.#firstCallAt!) };
+  }
+
+  async latencyOf(count: number): Promise<Timing> {
+    const waits: number[] = [];
+    while (waits.length < count) {
+      const start = performance.now();
+      await Promise.all([this.add(), this.untilHandled().then(() => waits.push(performance.now() - start))]);
+      await setTimeout(GAP_MS);
+    }
+    return { p50Ms: median(waits) };
+  }
+}
+
+/** The loads that only add leave their jobs for `work` to drain. */
+export function loadsOf(queue: JobQueue) {
+  const flow = new Flow(queue);
+  const add = calling(AT_ONCE, () => flow.add());
+  const settle = async (): Promise<unknown> => queue.removeFinished?.();
+  const after = (): Promise<unknown> => flow.stopWorker();
+  const before = async (): Promise<void> => {
+    await flow.drain();
+    await settle();
+    await setTimeout(LISTENING_MS);
+  };
+  const fillTo = async (count: number): Promise<void> => {
+    if (flow.open > count) await before().then(after);
+    await flow.addInBulk(count - flow.open);
+    await queue.analyze?.();
+  };
+  return {
+    add,
+    'add, 1,000 in a call': { run: (count) => flow.addInBulk(count) },
+    work: { before: fillTo, run: () => flow.drain(), settle, after },
+    'from add to done': { before, run: (count) => add.run(count).then(() => flow.untilCommitted()), settle, after },
+    'from add to an idle handler': { before, run: (count) => flow.latencyOf(count), settle, after },
+    // The count is a duration here, since the contenders' rates differ too much for one number of jobs.
+    sustained: { before, run: (ms) => sustain(flow, ms), settle, after },
+  } satisfies Record<string, Load>;
+}
+
+async function sustain(flow: Flow, ms: number): Promise<Timing> {
+  const start = performance.now();
+  let count = 0;
+  const caller = async (): Promise<void> => {
+    for (; performance.now() < start + ms; count++) {
+      while (flow.open > 10 * BULK) await setTimeout(GAP_MS);
+      await flow.add();
+    }
+  };
+  await Promise.all(Array.from({ length: AT_ONCE }, caller));
+  await flow.untilCommitted();
+  return { count };
+}
