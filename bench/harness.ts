@@ -25,6 +25,8 @@ interface CaseBase {
   readonly name: string;
   /** `name@version` when this measures somebody else's work; none when it measures ours. */
   readonly peer?: string;
+  /** The cases of one stage run all their rounds, and are closed, before the next stage begins. */
+  readonly stage?: string;
   /** Frees what the case holds; called once, after the last round. */
   close?(): void | Promise<void>;
 }
@@ -74,7 +76,7 @@ interface RunOptions {
   readonly rounds: number;
   /** The most rounds that run first and do not count. A case stops warming up once it is steady. @defaultValue 0 */
   readonly warmUp?: number;
-  /** Called after each round of each comparison. */
+  /** Called after each round of each comparison, with the progress of its stage. */
   readonly progress?: (done: number, total: number, what: string) => void;
 }
 
@@ -89,6 +91,15 @@ interface Series {
  * changes with each round, so that a drifting machine affects them equally.
  */
 export async function runSuite(suite: string, cases: readonly Case[], options: RunOptions): Promise<Result[]> {
+  const results: Result[] = [];
+  for (const stage of new Set(cases.map((one) => one.stage))) {
+    const ofStage = cases.filter((one) => one.stage === stage);
+    results.push(...(await runStage(suite, ofStage, options)));
+  }
+  return results;
+}
+
+async function runStage(suite: string, cases: readonly Case[], options: RunOptions): Promise<Result[]> {
   const { rounds, seconds, warmUp = 0, progress } = options;
   const comparisons = [...new Set(cases.map(({ name }) => name))].map((name) =>
     cases.filter((one) => one.name === name).map((of): Series => ({ of, samples: [] })),

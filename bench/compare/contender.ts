@@ -36,6 +36,7 @@ export class Contender<Setup extends string> {
     const { setup, peer } = this;
     return {
       name: `${title}: ${load}`,
+      stage: title,
       unit,
       ...(peer !== undefined && { peer }),
       measure: (seconds) => this.#child.ask({ setup, load, unit, count: Math.ceil(perSecond * seconds) }),

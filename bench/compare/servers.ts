@@ -65,8 +65,9 @@ export async function durablePostgres(): Promise<string> {
 /** A pool that keeps its connections between rounds. */
 export function poolOf(connectionString: string): pg.Pool {
   const pool = new pg.Pool({ connectionString, idleTimeoutMillis: 0 });
-  atEnd(() => pool.on('error', () => {}).end());
-  return pool;
+  atEnd(() => pool.end());
+  // Queries report their own errors, and graphile-worker insists on these listeners.
+  return pool.on('error', () => {}).on('connect', (client) => client.on('error', () => {}));
 }
 
 /** Starts Redis with an fsync before each reply, and returns its URL. */

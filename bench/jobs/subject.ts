@@ -40,7 +40,7 @@ const QUEUES = {
   'embedded, one member, separate worker': withSeparateWorker,
   Redis: async () => ours(closing(await connectRedisJobs({ url: await durableRedis() }))),
   PostgreSQL: async () => ours(await onPostgres()),
-  'PostgreSQL, with prefetch': async () => ours(await onPostgres(), { prefetch: AT_ONCE }),
+  'PostgreSQL, with prefetch': async () => ours(await onPostgres(), { prefetch: 500 }),
   'PostgreSQL, ten idle workers': withTenWorkers,
   bullmq,
   'pg-boss': pgBoss,

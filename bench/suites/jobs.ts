@@ -25,20 +25,21 @@ const program = new URL('../jobs/subject.ts', import.meta.url);
 const other = (name: Setup) => new Contender(program, name, peer(name));
 const beside = (setup: Setup, works: readonly Work<LoadName>[], ...peers: Contender<Setup>[]) =>
   compare(setup, works, [...builds(program, setup), ...peers]);
-const variant = (setup: Setup, work: Work<LoadName>, peer: Contender<Setup>) =>
-  compare(setup, [work], [new Contender(program, setup), peer]);
 
 const suite: Suite = () => {
   const [bullmq, graphile] = [other('bullmq'), other('graphile-worker')];
   return [
     ...beside('PostgreSQL', ALL, graphile),
     other('pg-boss').caseOf('PostgreSQL', WORK),
-    ...variant('PostgreSQL, with prefetch', WORK, graphile),
+    new Contender<Setup>(program, 'PostgreSQL, with prefetch', 'quorate with prefetch: 500').caseOf('PostgreSQL', WORK),
     ...beside('PostgreSQL, ten idle workers', [LATENCY]),
     ...beside('Redis', ALL, bullmq),
     ...beside('embedded', ALL, bullmq),
     ...beside('embedded, one member', [LATENCY], bullmq),
-    ...variant('embedded, one member, separate worker', LATENCY, bullmq),
+    new Contender<Setup>(program, 'embedded, one member, separate worker', 'quorate with a separate worker').caseOf(
+      'embedded, one member',
+      LATENCY,
+    ),
   ];
 };
 
