@@ -31,7 +31,7 @@ async function main(): Promise<void> {
   const file = new URL(`../bench/suites/${suite}.ts`, import.meta.url);
   process.env['NODE_ENV'] = 'production'; // otherwise replicated commands run twice, as a check
   const { default: makeCases, report = table, defaults = DEFAULTS } = (await import(file.href)) as SuiteModule;
-  const { seconds = defaults.seconds, rounds = defaults.rounds, warmUp = Math.min(rounds - 1, 8), only = '' } = flags;
+  const { seconds = defaults.seconds, rounds = defaults.rounds, warmUp = Math.min(rounds - 1, 6), only = '' } = flags;
   const bar = new SingleBar({ format: '{bar} {percentage} % {what}', stream: process.stderr, clearOnComplete: true });
   const all = await makeCases();
   const cases = all.filter(({ name }) => name.includes(only));
@@ -57,7 +57,7 @@ function parseArguments(): { suite: string; flags: Flags } {
     })
     .option('--seconds <s>', 'about how long one round of one case takes', atLeast(0.001))
     .option('--rounds <n>', 'rounds, of which the median counts', atLeast(1))
-    .option('--warm-up <n>', 'the most warm-up rounds (default: one fewer than --rounds, at most 8)', atLeast(0))
+    .option('--warm-up <n>', 'the most warm-up rounds (default: one fewer than --rounds, at most 6)', atLeast(0))
     .option('--only <text>', 'only the cases whose name contains this text')
     .option('--json', 'one JSON object a line', false)
     .exitOverride();

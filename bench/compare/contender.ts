@@ -7,13 +7,15 @@ import { SAME_BUILD, type MeasuredCase, type Sample } from '../harness.js';
 import type { Question } from './subject.js';
 
 /** Many short rounds cancel a drifting machine better than a few long ones. */
-export const SHORT_ROUNDS = { seconds: 0.3, rounds: 16 };
+export const SHORT_ROUNDS = { seconds: 0.3, rounds: 12 };
 
 /** The work of one case. Every contender gets the same number of operations. */
 export interface Work<Load extends string> {
   readonly load: Load;
   /** The operations in a round, for each of `--seconds`. */
   readonly perSecond: number;
+  /** How many rounds' worth of extra warm-up follow the first round. V8 optimizes after thousands of calls. @defaultValue 0 */
+  readonly priming?: number;
   /** `ms` reports the median latency. @defaultValue `'ops/s'` */
   readonly unit?: 'ops/s' | 'ms';
 }
@@ -32,14 +34,14 @@ export class Contender<Setup extends string> {
     this.#child = new Child(program, flags);
   }
 
-  caseOf(title: string, { load, perSecond, unit = 'ops/s' }: Work<string>): MeasuredCase {
+  caseOf(title: string, { load, perSecond, priming = 0, unit = 'ops/s' }: Work<string>): MeasuredCase {
     const { setup, peer } = this;
     return {
       name: `${title}: ${load}`,
       stage: title,
       unit,
       ...(peer !== undefined && { peer }),
-      measure: (seconds) => this.#child.ask({ setup, load, unit, count: Math.ceil(perSecond * seconds) }),
+      measure: (seconds) => this.#child.ask({ setup, load, unit, priming, count: Math.ceil(perSecond * seconds) }),
       close: async () => {
         if (this.#child.isRunning) await this.#child.ask('close');
         this.#child.close();

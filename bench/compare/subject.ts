@@ -5,7 +5,13 @@ import type { Detail, Sample, Unit } from '../harness.js';
 import { readCounters, stopServers } from './servers.js';
 
 export type Question =
-  | { readonly setup: string; readonly load: string; readonly unit: Unit; readonly count: number }
+  | {
+      readonly setup: string;
+      readonly load: string;
+      readonly unit: Unit;
+      readonly count: number;
+      readonly priming: number;
+    }
   | 'close';
 
 /** What a load has measured itself. */
@@ -34,10 +40,16 @@ type Loads = Readonly<Record<string, Load>>;
 /** Runs the rounds of one contender. `open` starts servers and clients, and returns its loads by name. */
 export function serve<Setup extends string>(open: (setup: Setup) => Promise<Loads>): void {
   let loads: Loads | undefined;
+  const primed = new Set<Load>();
   answer(async (question: Question) => {
     if (question === 'close') return stopServers();
     loads ??= await open(question.setup as Setup);
-    return sampleOf(loads[question.load]!, question.count, question.unit);
+    const { count, unit, priming } = question;
+    const load = loads[question.load]!;
+    const sample = await sampleOf(load, count, unit);
+    if (priming > 0 && !primed.has(load)) await sampleOf(load, priming * count, unit);
+    primed.add(load);
+    return sample;
   });
 }
 

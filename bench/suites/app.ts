@@ -13,7 +13,7 @@ const ON_ONE_MEMBER = [
   { load: 'add a job', perSecond: 10_000 },
   { load: 'append a record', perSecond: 20_000 },
   { load: 'run a command', perSecond: 20_000 },
-  { load: 'run a saga', perSecond: 4000 },
+  { load: 'run a saga', perSecond: 3000, priming: 6 },
   { load: 'start and first write', perSecond: 1, unit: 'ms' as const },
 ];
 

@@ -10,10 +10,10 @@ export { SHORT_ROUNDS as defaults } from '../compare/contender.js';
 const program = new URL('../coordination/subject.ts', import.meta.url);
 
 const ON_MEMBERS = [
-  { load: 'put, 1 client', perSecond: 1000 },
-  { load: 'put, 64 clients', perSecond: 12_000 },
-  { load: 'lock and unlock, 1 client', perSecond: 500 },
-  { load: 'lock and unlock, 16 clients', perSecond: 2000 },
+  { load: 'put, 1 client', perSecond: 800, priming: 30 },
+  { load: 'put, 64 clients', perSecond: 8000 },
+  { load: 'lock and unlock, 1 client', perSecond: 400, priming: 10 },
+  { load: 'lock and unlock, 16 clients', perSecond: 1500 },
 ];
 const ON_POSTGRES = [
   { load: 'put, 1 caller', perSecond: 400 },
