@@ -12,7 +12,7 @@ const OPTIONAL = `## Optional
 
 - [Performance](docs/performance.md): Measured rates and latencies, beside those of other libraries and servers.
 - [Architecture](docs/architecture.md): How the code is built.
-- [Changelog](CHANGELOG.md): What is new, and what to check when you upgrade.
+- [Changelog](CHANGELOG.md): What is new in each release.
 `;
 
 export function llmsIndex() {
