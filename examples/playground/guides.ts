@@ -20,7 +20,7 @@ export const guides = {
   simulation: { title: 'Testing', page: 'testing', section: 'simulation' },
   balancer: { title: 'Load balancers', page: 'balancer', section: 'which-one' },
   locks: { title: 'Locks and elections', page: 'locks', section: 'a-lock-alone-is-not-safe' },
-  state: { title: 'Replicated state', page: 'state', section: 'a-state-that-all-members-have' },
+  state: { title: 'Replicated state', page: 'state', section: 'replicated-state' },
 } as const satisfies Readonly<Record<string, Guide>>;
 
 /** A link to a guide of the site. */
