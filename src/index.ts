@@ -1,6 +1,7 @@
 /**
  * The main primitives by name, as in `import { HashRing, RaftNode } from 'quorate'`, and namespaces for most modules
- * that run anywhere. A name adds as much to a bundle as it does from its subpath, but esbuild keeps all of a namespace.
+ * that run anywhere. Tree-shaking works as well for these named imports as for subpath imports, but esbuild bundles a
+ * namespace in full.
  *
  * Modules that need Node.js have only a subpath: `quorate/transport/tcp`, `quorate/storage/file`, `quorate/id/node` and
  * others. The test tools are in `quorate/testing` and `quorate/state/testing`.

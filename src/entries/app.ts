@@ -1,5 +1,6 @@
 /**
- * A whole application from one URL, on Node.js: `openApp` gives a store, jobs, streams, sagas, rate limits and your state.
+ * A whole application from one URL, on Node.js: `openApp` provides a coordination store, jobs, streams, sagas, rate
+ * limits and replicated state.
  *
  * @module app
  */

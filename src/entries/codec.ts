@@ -1,6 +1,6 @@
 /**
  * Converts values to bytes and back: the {@link Codec} interface, a MessagePack codec that is safe for untrusted input,
- * and helpers for writing your own codec.
+ * and helpers for writing a custom codec.
  *
  * @module codec
  */

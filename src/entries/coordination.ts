@@ -1,6 +1,6 @@
 /**
- * Locks, elections, registries and settings that several processes share. They use the embedded store, or a store that
- * you already run. Runs anywhere.
+ * Distributed locks, leader election, service discovery and shared settings. They use the embedded store, or a store
+ * that you already run. Runs anywhere.
  *
  * @module coordination
  */

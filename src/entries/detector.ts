@@ -1,6 +1,6 @@
 /**
- * Failure detectors, which judge from the arrival times of heartbeats whether a process is alive. You can inject the
- * clock.
+ * Failure detectors, from fixed timeouts to phi accrual, which judge from heartbeat arrival times whether a process is
+ * alive. You can inject the clock.
  *
  * @module detector
  */

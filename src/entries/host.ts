@@ -1,6 +1,6 @@
 /**
- * Runs protocol state machines with real I/O. Has the driver, request and response over any channel, and the interfaces
- * of a replicated log and its state machine.
+ * Runs protocol state machines with real I/O. Includes the driver, request/response messaging over any channel, and the
+ * interfaces of a replicated log and its state machine.
  *
  * @module host
  */

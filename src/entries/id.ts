@@ -1,6 +1,6 @@
 /**
  * Unique ids that need no server, coordination or disk. A gpid (global process id) identifies one run of one process. A
- * message id is a gpid plus a counter. `quorate/id/node` gives the gpid of the running process.
+ * message id is a gpid plus a counter. `quorate/id/node` provides the gpid of the running process.
  *
  * @module id
  */

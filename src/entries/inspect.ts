@@ -1,5 +1,5 @@
 /**
- * Shows the health of a cluster as a web page and as JSON, answers the probes of orchestrators, and lets operators
+ * Shows cluster health on a status page and as JSON, answers liveness and readiness probes, and lets operators
  * control the cluster.
  *
  * @module inspect

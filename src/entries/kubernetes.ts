@@ -1,6 +1,6 @@
 /**
- * Discovers servers from EndpointSlices and runs elections on Lease objects, through the Kubernetes API server. Needs
- * Node.js.
+ * Discovers servers from EndpointSlices and runs leader elections on Lease objects, through the Kubernetes API server.
+ * Needs Node.js.
  *
  * @module kubernetes
  */

@@ -1,6 +1,6 @@
 /**
- * Membership of a large group of processes, without a server: reports which members joined, left or stopped answering.
- * Uses SWIM with Lifeguard, over any transport.
+ * Gossip-based membership for a large group of processes, without a server: reports which members joined, left or
+ * stopped answering. Uses SWIM with Lifeguard, over any transport.
  *
  * @module membership
  */

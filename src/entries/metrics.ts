@@ -1,5 +1,5 @@
 /**
- * Metrics of all parts of this library for Prometheus and OpenTelemetry.
+ * Prometheus and OpenTelemetry metrics for every component of this library.
  *
  * @module metrics
  */

@@ -1,5 +1,5 @@
 /**
- * The Paxos family: consensus on a single value, leaderless registers, and a replicated log.
+ * The Paxos family: consensus on a single value, leaderless registers (CASPaxos), and a replicated log (Multi-Paxos).
  *
  * @module paxos
  */

@@ -1,5 +1,6 @@
 /**
- * Raft: a replicated log with one leader at a time. Has the protocol as a state machine, and a node that runs it.
+ * Raft consensus: a replicated log with one leader at a time. Includes the protocol as a state machine, and a node that
+ * runs it.
  *
  * @module raft
  */

@@ -1,6 +1,6 @@
 /**
  * Sends reads to PostgreSQL, MariaDB and MySQL replicas that have the caller's own writes, or that lag by no more than
- * a given time. Writes go to the primary, also after a failover.
+ * a given time. Writes go to the primary, even after a failover.
  *
  * @module replicas
  */

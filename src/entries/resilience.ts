@@ -1,5 +1,6 @@
 /**
- * Protection against overload: limits, queues and budgets. They are plain objects that take a clock. Runs anywhere.
+ * Fault tolerance and overload protection: retries, circuit breakers, timeouts, bulkheads and rate limiters. They are
+ * plain objects that take a clock. Runs anywhere.
  *
  * @module resilience
  */

@@ -1,5 +1,6 @@
 /**
- * Calls between services: one contract for both sides, typed without generated code, over any transport.
+ * Remote procedure calls (RPC) between services: one contract for both sides, typed without generated code, over any
+ * transport.
  *
  * @module rpc
  */

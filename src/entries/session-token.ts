@@ -1,6 +1,6 @@
 /**
  * Session guarantees on replicas that may lag: a client reads its own writes and never sees older data than before,
- * whichever replica answers. Works with Raft, merged values, and any replica that reports its position.
+ * whichever replica answers. Works with Raft, CRDTs, and any replica that reports its position.
  *
  * @module session-token
  */

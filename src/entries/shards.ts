@@ -1,6 +1,6 @@
 /**
- * Gives each key one owner. Spreads shards over the live processes, using leases with tokens, and routes calls to the
- * owner. Runs anywhere.
+ * Gives each key one owner. Spreads shards over the live processes, using leases with fencing tokens, and routes calls
+ * to the owner. Runs anywhere.
  *
  * @module shards
  */

@@ -1,5 +1,6 @@
 /**
- * Run programs on a machine: start them, restart them when they end, and upgrade them without an interruption. Needs Node.js on Linux.
+ * A process supervisor: starts programs, restarts them when they exit, and upgrades them without downtime. Needs
+ * Node.js on Linux.
  *
  * @module supervisor
  */

@@ -1,5 +1,6 @@
 /**
- * Makes changes across several services and databases so that either all of them happen or none does.
+ * Distributed transactions (sagas, XA, the transactional outbox and more): changes across several services and
+ * databases are all-or-nothing.
  *
  * @module transaction
  */

@@ -1,6 +1,6 @@
 /**
- * Zab, the atomic broadcast of ZooKeeper: a replicated log with one leader at a time. Has the protocol as a state
- * machine, and a node that runs it. It uses Raft's log, so the types of entries, records and commands are in
+ * Zab, ZooKeeper's atomic broadcast protocol: a replicated log with one leader at a time. Includes the protocol as a
+ * state machine, and a node that runs it. It uses Raft's log, so the types of entries, records and commands are in
  * `quorate/raft`.
  *
  * @module zab

@@ -60,8 +60,8 @@ export interface HybridClockOptions {
 }
 
 /**
- * A hybrid logical clock (Kulkarni and others, 2014). Its timestamps stay close to wall-clock time, never go back, and
- * always order an effect after its cause. Send a timestamp with each message, and pass it to `receive` at the other
+ * A hybrid logical clock (Kulkarni and others, 2014). Its timestamps stay close to wall-clock time, never go backwards,
+ * and always order an effect after its cause. Send a timestamp with each message, and pass it to `receive` at the other
  * end.
  *
  * It cannot tell whether two events were concurrent: use {@link compareVectors} for that.

@@ -38,7 +38,7 @@ export interface ConfigOptions<Schema extends StandardSchema<unknown, unknown>> 
    * @defaultValue `Infinity`
    */
   readonly refreshMs?: number;
-  /** The time limit for reading the sources and validating them, in milliseconds, up to a day. @defaultValue 10000 */
+  /** The timeout for reading the sources and validating them, in milliseconds, up to a day. @defaultValue 10000 */
   readonly timeoutMs?: number;
   /** A signal that cancels the first read of the sources. */
   readonly signal?: AbortSignal | undefined;

@@ -7,7 +7,7 @@ export interface NumberedSettings {
   readonly value: object;
 }
 
-/** The methods that this source needs from `Settings` of `quorate/coordination`. */
+/** The methods that this source needs from `Settings` from `quorate/coordination`. */
 export interface VersionedSettings {
   /** Returns the current settings. */
   get(options: { readonly signal: AbortSignal }): Promise<NumberedSettings>;
@@ -19,7 +19,7 @@ export interface VersionedSettings {
  * Reads settings that all processes share: `sharedSettings(new Settings(store, 'shop', { initial: {} }))`. While the
  * store is unreachable, the last settings read from it stay in use, and changes from other sources are still applied.
  *
- * @param settings - a `Settings` of `quorate/coordination`
+ * @param settings - a `Settings` from `quorate/coordination`
  * @param name - the name of this source in error messages
  */
 export function sharedSettings(settings: VersionedSettings, name = 'shared settings'): ConfigSource {

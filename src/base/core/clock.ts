@@ -7,8 +7,8 @@ export type Cancel = () => void;
  */
 export interface Clock {
   /**
-   * Monotonic time in milliseconds, from an arbitrary origin; may have a fraction. Never goes back. Do not store these
-   * values or compare them between processes.
+   * Monotonic time in milliseconds, from an arbitrary origin; may have a fraction. Never goes backwards. Do not store
+   * these values or compare them between processes.
    */
   now(): number;
   /**

@@ -38,7 +38,7 @@ const MAX_DEPTH = 4;
 
 /**
  * Classifies an error. The first `QuorateError` in the chain of causes decides the result, including its `outcome`.
- * Network errors of the platform are recognised too. Any other error, and any code of your own, has the kind `other`,
+ * Network errors of the platform are recognised too. Any other error, and any custom code, has the kind `other`,
  * which is neither temporary nor final.
  */
 export function meaningOf(error: unknown): ErrorMeaning {
@@ -85,7 +85,7 @@ export function isFinal(error: unknown): boolean {
 }
 
 /**
- * The HTTP status with which an RPC server answers an error. A code without a status of its own gets 422 if the call
+ * The HTTP status with which an RPC server answers an error. A code without an assigned status gets 422 if the call
  * had no effect, and 500 otherwise. Errors that are not from this library get 500.
  */
 export function httpStatusOf(error: unknown): number {

@@ -32,7 +32,7 @@ export class QuorateError extends Error {
     return 'QuorateError';
   }
 
-  /** A stable, kebab-case name of what went wrong: one of {@link ErrorCode}, or a code of your own. */
+  /** A stable, kebab-case name of what went wrong: one of {@link ErrorCode}, or a custom code. */
   readonly code: ErrorCode | (string & {});
   /** Whether the request may have taken effect: `failed` if it did not, `unknown` if it may have. */
   readonly outcome: Outcome;
@@ -74,7 +74,7 @@ export function hasBrand(error: QuorateError, name: BrandedClass): boolean {
 /** Marks a `RequestError` whose code is not in the error table, so that policies can tell without bundling the table. */
 export const CUSTOM_CODE = /* @__PURE__ */ Symbol.for('quorate.custom-code');
 
-/** An option is wrong. Code `invalid-option`. The message names the option, the value and what is allowed. */
+/** An option is invalid. Code `invalid-option`. The message names the option, the value and what is allowed. */
 export class InvalidOptionError extends QuorateError {
   static override get name(): string {
     return 'InvalidOptionError';

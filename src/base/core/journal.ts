@@ -15,8 +15,8 @@ export interface JournalRecord {
 }
 
 /**
- * Durable storage for the state of a protocol. Several groups (logs) can share one journal, and so share its fsync
- * calls. Raft, Paxos acceptors, transaction logs and outboxes all use this interface.
+ * A write-ahead log: durable storage for the state of a protocol. Several groups (logs) can share one journal, and so
+ * share its fsync calls. Raft, Paxos acceptors, transaction logs and outboxes all use this interface.
  *
  * After a failed write, every call rejects with the same error until the journal is reopened, because the contents of
  * the disk are unknown after a failed fsync.
@@ -58,9 +58,9 @@ export interface Journal extends AsyncDisposable {
    */
   checkpoint(group: string, chunks: AsyncIterable<Uint8Array>, options: CheckpointOptions): Promise<void>;
   /**
-   * Whether the journal wants an early checkpoint of a group, because its records keep much space of other groups from
-   * being freed. Returns the lowest `keepFrom` that frees the space, or `null`. Nodes ask after each write, so it must
-   * be cheap. A journal that frees records one by one does not need this method.
+   * Whether the journal wants an early checkpoint of a group, because its records prevent a lot of other groups' space
+   * from being freed. Returns the lowest `keepFrom` that frees the space, or `null`. Nodes ask after each write, so it
+   * must be cheap. A journal that frees records one by one does not need this method.
    */
   wantedCheckpoint?(group: string): Pick<CheckpointOptions, 'keepFrom'> | null;
   /**

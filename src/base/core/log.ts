@@ -12,15 +12,17 @@ export type LogLevel = 'trace' | 'debug' | 'info' | 'warn' | 'error' | 'fatal';
  */
 export type Log = (level: LogLevel, event: string, fields?: Readonly<Record<string, unknown>>) => void;
 
-/** What the option `log` takes: a logger of pino or winston, `console`, another object with such methods, or a {@link Log}. */
+/**
+ * What the option `log` takes: a pino or winston logger, `console`, another object with such methods, or a {@link Log}.
+ */
 export type Logger = Log | Readonly<Record<'warn' | 'error', (...values: never[]) => unknown>>;
 
 type Fields = Readonly<Record<string, unknown>>;
 type Methods = Partial<Record<LogLevel, (...values: unknown[]) => unknown>>;
 
 /**
- * Adapts a logger of pino, or another one that takes the fields before the text. An `Error` goes into the field `err`.
- * The option `log` does this by itself.
+ * Adapts a pino logger, or another one that takes the fields before the message. An `Error` goes into the field `err`.
+ * The option `log` does this automatically.
  *
  * @group Inner
  */
@@ -32,7 +34,7 @@ export function pinoLog(logger: Readonly<Record<LogLevel, (fields: object, text:
 }
 
 /**
- * Adapts a logger of winston, which has neither `fatal` nor `trace`. The option `log` does this by itself.
+ * Adapts a winston logger, which has neither `fatal` nor `trace`. The option `log` does this automatically.
  *
  * @group Inner
  */

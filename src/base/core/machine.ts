@@ -16,7 +16,7 @@ import type { NodeId } from './node-id.js';
  * @typeParam State - plain data
  */
 export interface Machine<Message, Command, Output, Write, State> {
-  /** Handles one input. `now` is the host's monotonic time in milliseconds, and never goes back. */
+  /** Handles one input. `now` is the host's monotonic time in milliseconds, and never goes backwards. */
   step(input: Input<Message, Command>, now: number): void;
   /**
    * Returns the effects since the last call. If there are none, it must return the object {@link NOTHING} itself. The

@@ -63,7 +63,7 @@ export interface Channel {
    */
   send(to: NodeId, message: unknown): boolean;
   /**
-   * Like `send`, but returns why the message was dropped locally, or `null` if it was not. Your own transport may omit
+   * Like `send`, but returns why the message was dropped locally, or `null` if it was not. A custom transport may omit
    * this method, so callers should use {@link trySend}, which works without it.
    */
   trySend?(to: NodeId, message: unknown): DropReason | null;
@@ -136,9 +136,9 @@ export interface TransportStatus {
   /** How many incoming connections or messages were refused, by reason. */
   readonly refused: Readonly<Record<string, number>>;
   /**
-   * Why incoming packets were dropped lately: they were damaged, too large, or from another cluster. A problem goes 3
-   * seconds after its last packet if an intact one has arrived since, and else after a minute. Absent if there is none.
-   * Of this library's transports, only that of `createTransport` sets it.
+   * Why incoming packets were dropped recently: they were damaged, too large, or from another cluster. A problem is
+   * cleared 3 seconds after its last packet if an intact one has arrived since, and otherwise after a minute. Absent if
+   * there is none. Of this library's transports, only those from `createTransport` set it.
    */
   readonly problems?: readonly PeerProblem[];
 }
@@ -162,7 +162,9 @@ export type PeerProblemReason =
   | 'other-cluster'
   /** The peer has a different `secret` option, or only one of the two nodes has one. */
   | 'other-secret'
-  /** One of the two certificates is missing, expired, signed by a foreign authority, or for another node. */
+  /**
+   * One of the two certificates is missing, expired, signed by an untrusted certificate authority, or for another node.
+   */
   | 'certificate'
   /** Only one of the two nodes has TLS. */
   | 'tls'
@@ -178,8 +180,8 @@ export type PeerProblemReason =
   | 'refused';
 
 /**
- * The last problem that kept a {@link Transport} from reaching a peer. Plain data. The strings are for people; programs
- * compare `reason`.
+ * The last problem that kept a {@link Transport} from reaching a peer. Plain data. The strings are human-readable;
+ * programs should check `reason`.
  */
 export interface PeerProblem {
   readonly reason: PeerProblemReason;
@@ -189,7 +191,7 @@ export interface PeerProblem {
   readonly remedy: string;
 }
 
-/** What a {@link Transport} knows of one peer. */
+/** What a {@link Transport} knows about one peer. */
 export interface PeerStatus {
   readonly id: NodeId;
   /**

@@ -28,7 +28,7 @@ export interface AnchorHashOptions {
  * **Placement depends on the order of additions and removals**, not only on the list of nodes. Start a new process from
  * the `toJSON()` of another, and make the same changes in the same order everywhere.
  *
- * A lookup takes about 1 + ln(capacity / nodes) steps. Uses 20 bytes per unit of capacity. The fullest node has 1 %
+ * A lookup takes about 1 + ln(capacity / nodes) steps. Uses 20 bytes per unit of capacity. The most loaded node has 1 %
  * more keys than the average with ten nodes, and 3 % more with a hundred.
  */
 export class AnchorHash extends BucketHash {
@@ -45,7 +45,7 @@ export class AnchorHash extends BucketHash {
   readonly #R: Uint32Array;
   #used: number;
 
-  /** @throws InvalidOptionError for a wrong option, or more nodes than the capacity */
+  /** @throws InvalidOptionError for an invalid option, or more nodes than the capacity */
   constructor(nodes: NodesLike, options: AnchorHashOptions) {
     super('AnchorHash', checkOptions('options', options, 'an object with a capacity').hash ?? hashKey32);
     checkFewKeys('AnchorHash', options, 'capacity hash');

@@ -37,8 +37,8 @@ interface Member {
 
 /**
  * Consistent hashing with bounded loads (Mirrokni, Thorup & Zadimoghaddam 2018), for workloads with hot keys. A key
- * goes to the first node in its order of preference that has room. No node holds more than 1 + `epsilon` times its
- * share of the open leases.
+ * goes to the first node in its order of preference that has spare capacity. No node holds more than 1 + `epsilon`
+ * times its share of the open leases.
  *
  * Two processes may place a hot key on different nodes, so do not use it for data that only one node has. You must call
  * `done` on each lease.
@@ -111,7 +111,8 @@ export class BoundedLoads {
   }
 
   /**
-   * Takes a lease on the key's most preferred node that has room. Returns undefined if no node has a weight above 0.
+   * Takes a lease on the key's most preferred node that has spare capacity. Returns undefined if no node has a weight
+   * above 0.
    */
   acquire(key: KeyLike): Lease | undefined {
     const node = this.peek(key);

@@ -52,7 +52,7 @@ export function checkBucketState(state: unknown, algorithm: BucketState['algorit
 }
 
 /**
- * The base of algorithms with numbered, removable buckets. It maps buckets to nodes. The initial nodes get their
+ * The base class of algorithms with numbered, removable buckets. It maps buckets to nodes. The initial nodes get their
  * buckets in order of name, so the order of the list does not matter.
  */
 export abstract class BucketHash implements ConsistentHash {

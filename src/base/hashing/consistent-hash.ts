@@ -21,7 +21,7 @@ export interface ConsistentHash {
   add(node: string, weight?: number): void;
   /** Removes a node. Returns whether it was there. */
   remove(node: string): boolean;
-  /** The node of a key; undefined when there are no nodes. */
+  /** Returns the node that owns a key; undefined when there are no nodes. */
   get(key: Key): string | undefined;
   /**
    * Returns `count` distinct nodes for a key in order of preference, starting with the node that `get` returns. Returns

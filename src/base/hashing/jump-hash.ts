@@ -17,8 +17,8 @@ export interface JumpHashOptions {
  * `shard-0` … `shard-9` moves about 80 % of the keys instead of 9 %.
  *
  * Adding or removing any node but the last moves most keys. `MementoHash` places keys in the same way, and lets you
- * remove any node. All weights must be 1. The fullest node has 1 % more keys than the average with ten nodes, and 3 %
- * more with a hundred.
+ * remove any node. All weights must be 1. The most loaded node has 1 % more keys than the average with ten nodes, and 3
+ * % more with a hundred.
  *
  * A lookup takes O(ln nodes). Stores only the names.
  *

@@ -21,7 +21,7 @@ const MAX_NODES = Math.floor(MAX_POINTS / (4 * DIGESTS_PER_NODE));
 const EMPTY = 'd41d8cd98f00b204e9800998ecf8427e';
 
 /**
- * The ring of libketama (Jones 2007). It places each key on the same node as memcached clients that use libketama. Use
+ * libketama's hash ring (Jones 2007). It places each key on the same node as memcached clients that use libketama. Use
  * the same node names as those clients, such as `10.0.0.1:11211`. If you need not agree with another client, use
  * `HashRing`, which is ten times as fast.
  *
@@ -30,7 +30,7 @@ const EMPTY = 'd41d8cd98f00b204e9800998ecf8427e';
  *
  * Weights are shares of the total. With unequal weights, adding or removing a node also moves keys between other nodes.
  *
- * A lookup takes O(1) plus one MD5 (about a microsecond). Uses 10 bytes per point.
+ * A lookup takes O(1) plus one MD5 (about a microsecond). Uses 10 bytes per virtual node.
  *
  * @throws InvalidOptionError
  */

@@ -14,8 +14,9 @@ export interface Layout {
 const EMPTY: Layout = { first: () => 0, preferred: () => [] };
 
 /**
- * The base of algorithms whose placement depends only on names and weights. The layout is computed from the sorted
- * nodes at the first lookup after a change, so consecutive changes share one rebuild. Nodes of weight 0 are left out.
+ * The base class of algorithms whose placement depends only on names and weights. The layout is computed from the
+ * sorted nodes at the first lookup after a change, so consecutive changes share one rebuild. Nodes of weight 0 are left
+ * out.
  */
 export abstract class LaidOut implements ConsistentHash {
   /** An ordinary property, so that `console.log` shows the nodes. @internal */

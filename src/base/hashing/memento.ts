@@ -21,8 +21,8 @@ export interface MementoHashOptions {
  * **Placement depends on the order of additions and removals**, not only on the list of nodes. Start a new process from
  * the `toJSON()` of another, and make the same changes in the same order everywhere.
  *
- * A lookup takes O(ln nodes), and longer after many removals. If most nodes are gone for good, create a new instance.
- * The fullest node has 1 % more keys than the average with ten nodes, and 3 % more with a hundred.
+ * A lookup takes O(ln nodes), and longer after many removals. If most nodes are permanently gone, create a new
+ * instance. The most loaded node has 1 % more keys than the average with ten nodes, and 3 % more with a hundred.
  */
 export class MementoHash extends BucketHash {
   /** How many buckets there are, with those without a node. */

@@ -10,7 +10,7 @@ export interface MultiProbeOptions {
   /**
    * How many positions on the ring are probed for each key.
    *
-   * @defaultValue 21, as in the paper. The fullest node then has 5 % more keys than the average if there are many
+   * @defaultValue 21, as in the paper. The most loaded node then has 5 % more keys than the average if there are many
    * nodes, and about 20 % more with ten or a hundred nodes
    */
   readonly probes?: number;
@@ -19,8 +19,9 @@ export interface MultiProbeOptions {
 }
 
 /**
- * Multi-probe consistent hashing (Appleton & O'Reilly 2015): a ring that needs little memory. Each node has one point,
- * and each key is looked up at several positions. Only the keys of an added or removed node move. All weights must be 1.
+ * Multi-probe consistent hashing (Appleton & O'Reilly 2015): a ring that needs little memory. Each node has one
+ * position on the ring, and each key is looked up at several positions. Only the keys of an added or removed node move.
+ * All weights must be 1.
  *
  * Use it for many nodes when memory matters. With few nodes, one of them may get almost no keys; `HashRing` is faster
  * and more even.

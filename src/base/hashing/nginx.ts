@@ -12,15 +12,16 @@ const MAX_WEIGHT = 65_535;
 const MAX_TOTAL_WEIGHT = 104_857;
 
 /**
- * The ring of nginx (`hash ... consistent`). Given the same servers, it places each key where nginx sends it. Name the
+ * nginx's hash ring (`hash ... consistent`). Given the same servers, it places each key where nginx sends it. Name the
  * servers as in the nginx configuration: `10.0.0.1:8080`, `backend.example`, `unix:/run/a.sock`. If you need not agree
  * with nginx, use `HashRing`.
  *
  * Weights are whole numbers; use 0 for a server that is `down`. Only the keys of a changed server move. Unlike this
- * class, nginx falls back to round robin for empty keys, and after it has tried 21 points of the ring without finding
+ * class, nginx falls back to round robin for empty keys, and after it has tried 21 virtual nodes without finding
  * an available server.
  *
- * A lookup takes O(1). Uses 10 bytes per point. The fullest of ten servers has 10 to 20 % more keys than the average.
+ * A lookup takes O(1). Uses 10 bytes per virtual node. The most loaded of ten servers has 10 to 20 % more keys than the
+ * average.
  *
  * The weights may total at most 104,857. If yours are larger, divide them all by the same number, in nginx too.
  *

@@ -10,7 +10,7 @@ export function md5(bytes: Uint8Array): Uint8Array {
   return createHash('md5').update(bytes).digest();
 }
 
-/** A {@link KetamaRing} with the MD5 of Node.js. @throws InvalidOptionError */
+/** A {@link KetamaRing} with Node.js's MD5 implementation. @throws InvalidOptionError */
 export function ketamaRing(nodes: NodesLike = []): KetamaRing {
   return new KetamaRing(nodes, { md5 });
 }

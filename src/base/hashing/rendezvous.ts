@@ -15,8 +15,9 @@ export interface RendezvousHashOptions {
  * each node has a score for each key, and the highest wins.
  *
  * Use it for few nodes. It supports any weights and keeps an exact order of preference: when a node is removed, each of
- * its keys moves to the key's next choice, and no other keys move. The fullest node has 1 % more keys than the average
- * with ten equal nodes, and 3 % more with a hundred. For more than a few hundred nodes, use `Maglev` or `HashRing`.
+ * its keys moves to the key's next choice, and no other keys move. The most loaded node has 1 % more keys than the
+ * average with ten equal nodes, and 3 % more with a hundred. For more than a few hundred nodes, use `Maglev` or
+ * `HashRing`.
  *
  * A lookup takes O(nodes), about 3 ns per node. Uses 16 bytes per node.
  *

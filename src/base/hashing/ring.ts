@@ -11,8 +11,8 @@ import { KeptPoints, type PointList, type Points } from './points.js';
 export const MAX_POINTS = 2 ** 26;
 
 /**
- * The base of rings: each node has points on a circle of hashes, and a key belongs to the node of the next point (Karger et
- * al. 1997). The points are computed at the first lookup after a change.
+ * The base class of rings: each node has virtual nodes (points) on a circle of hashes, and a key belongs to the node of
+ * the next point (Karger et al. 1997). The points are computed at the first lookup after a change.
  *
  * @group Inner
  */
@@ -43,7 +43,7 @@ export abstract class Ring extends LaidOut {
     return false;
   }
 
-  /** The number of points on the ring. */
+  /** The number of virtual nodes on the ring. */
   get points(): number {
     return this.get('') === undefined ? 0 : this.#circle!.count(); // a lookup lays them out
   }
@@ -96,10 +96,10 @@ class Circle implements Layout {
 /** Options of {@link HashRing}. */
 export interface HashRingOptions {
   /**
-   * How many points on the ring a node of weight 1 has.
+   * The number of virtual nodes for a node of weight 1.
    *
-   * @defaultValue 160: the fullest of ten nodes then has about 12 % more keys than the average. Four times as many
-   * points halve that excess
+   * @defaultValue 160: the most loaded of ten nodes then has about 12 % more keys than the average. Four times as many
+   *   virtual nodes halve that excess
    */
   readonly pointsPerNode?: number;
   /** The hash function for keys and for the positions of nodes on the ring. @defaultValue `hashKey32` */
@@ -112,7 +112,7 @@ const MAX_WEIGHED_POINTS = 2 ** 23;
 const MANY_POINTS = 1024;
 
 /**
- * A hash ring (Karger et al. 1997). **Begin with this one.** When a node is added or removed, only its keys move.
+ * A hash ring (Karger et al. 1997). **Start with this one.** When a node is added or removed, only its keys move.
  *
  * If the nodes' shares of the keys must differ by less than a few percent, use `Maglev` or `RendezvousHash`. To agree
  * with memcached clients, use `KetamaRing`.
@@ -123,7 +123,7 @@ const MANY_POINTS = 1024;
  * unequal, adding or removing a node also moves a few keys between other nodes, and a node below 1/300 of the average
  * weight may get no keys.
  *
- * A lookup takes O(1), but the first one after a change takes O(points). Uses 10 bytes per point.
+ * A lookup takes O(1), but the first one after a change takes O(virtual nodes). Uses 10 bytes per virtual node.
  *
  * @throws InvalidOptionError
  */

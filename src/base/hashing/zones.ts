@@ -15,7 +15,7 @@ export type ZoneOf = (node: string) => string | readonly string[];
  * replicas and quorums that must not fail together. The first node is the one that `hash.get` returns. With nested
  * zones, the rule applies at each level, as in Cassandra's NetworkTopologyStrategy.
  *
- * It takes O(nodes log nodes) per key. For millions of keys, use a `ShardMap` of `quorate/hashing/sharding` instead.
+ * It takes O(nodes log nodes) per key. For millions of keys, use a `ShardMap` from `quorate/hashing/sharding` instead.
  *
  * @param count - how many nodes to pick
  * @throws InvalidOptionError

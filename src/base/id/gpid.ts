@@ -30,9 +30,9 @@ export interface Gpid {
   readonly nonce?: number;
 }
 
-/** Options whose `gpid` may also be its text. */
+/** Options whose `gpid` may also be a string. */
 export type WithGpidOrText<Options> = Omit<Options, 'gpid'> & {
-  /** Identifies this run of the process: `localGpid()` of `quorate/id/node`, or its text. */
+  /** Identifies this run of the process: `localGpid()` from `quorate/id/node`, or its string form. */
   readonly gpid: Gpid | string;
 };
 

@@ -11,7 +11,9 @@ export interface MessageId {
   readonly counter: number;
 }
 
-/** A message id as text or as parts, whose gpid may be text too. Invalid text throws `MalformedError`. */
+/**
+ * A message id as a string or as an object, whose gpid may be a string too. An invalid string throws `MalformedError`.
+ */
 export type MessageIdLike =
   | string
   | {

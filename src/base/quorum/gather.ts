@@ -58,7 +58,7 @@ export interface GatherOptions<Answer> extends QuorumOptions {
    * Whether an answer counts as a yes: a truthy result is a yes, and a falsy one is a no. `gather` awaits a promise. If
    * it throws, the error counts as that member's error.
    *
-   * @defaultValue every answer is a yes, except a `Response` of `fetch` with status 401, 403, 407, 408, 429, or 5xx
+   * @defaultValue every answer is a yes, except a `Response` from `fetch` with status 401, 403, 407, 408, 429, or 5xx
    * other than 501
    */
   readonly accepts?: (answer: Answer, member: NodeId) => boolean;
@@ -103,7 +103,9 @@ export interface Gathered<Answer> {
   readonly unknown: ReadonlyMap<NodeId, unknown>;
   /** Members that have not answered yet. */
   readonly pending: readonly NodeId[];
-  /** Resolves with all answers once every member has answered, the time is up, or the caller aborts. Never rejects. */
+  /**
+   * Resolves with all answers once every member has answered, the timeout expires, or the caller aborts. Never rejects.
+   */
   readonly settled: Promise<Gathered<Answer>>;
 }
 
@@ -116,7 +118,7 @@ export interface Gathered<Answer> {
  *
  * If a read must never return an older value than an earlier read, use {@link readRepair}.
  *
- * @param request - sends the request to one member, usually with `request` of `quorate/host`
+ * @param request - sends the request to one member, usually with `request` from `quorate/host`
  * @throws QuorumNotReachedError if no quorum says yes, with outcome `failed` or `unknown`. After a timeout, its `cause`
  * is a TimeoutError. Also for `majority([])`, whereas `and()` succeeds at once
  * @throws `signal.reason` if the signal aborts

@@ -9,12 +9,12 @@ export type Hint<Value> = readonly [home: NodeId, value: Value];
 
 /** Options of {@link Hints}. */
 export interface HintsOptions<Value> {
-  /** How many hints to keep in all. @defaultValue 10,000, or `maxHintsPerMember` if that is more */
+  /** How many hints to keep in total. @defaultValue 10,000, or `maxHintsPerMember` if that is more */
   readonly maxHints?: number;
   /**
    * How many hints to keep for one member.
    *
-   * @defaultValue half of `maxHints`, so that a member that stays down leaves room for other members' hints
+   * @defaultValue half of `maxHints`, so that a member that stays down leaves capacity for other members' hints
    */
   readonly maxHintsPerMember?: number;
   /** Hints to restore: the result of `entries()` before a restart. @defaultValue none */
@@ -71,7 +71,7 @@ export class Hints<Value> {
    * resolves, so it may be delivered twice after a crash. Stops at the first delivery that rejects, and keeps the rest.
    *
    * @returns how many values were delivered
-   * @throws what `deliver` rejects with; QuorateError with code `not-received` if it resolves with an HTTP error
+   * @throws whatever `deliver` rejects with; QuorateError with code `not-received` if it resolves with an HTTP error
    * @throws OverloadedError when another hand-off to this home is running
    * @throws `signal.reason` if the signal aborts
    */

@@ -10,7 +10,7 @@ export function majoritySize(size: number): number {
 }
 
 /**
- * A quorum is more than half of the members. **Begin with this one**: no system of equal members survives more
+ * A quorum is more than half of the members. **Start with this one**: no system of equal members survives more
  * failures. Choose another system if members differ in weight or location, or if they cannot each handle more than half
  * of the requests. Without members, every set is a quorum, but `gather` rejects.
  *

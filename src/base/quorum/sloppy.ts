@@ -28,10 +28,10 @@ export interface Held<Answer> {
 
 /**
  * Writes to the homes of a key, which are the members that should store it. For each home that fails or is slow, it
- * writes to a fallback (Dynamo 2007, section 4.6). The fallback keeps the value in {@link Hints} and hands it over when
- * the home is back.
+ * writes to a fallback (Dynamo 2007, section 4.6). The fallback keeps the value in {@link Hints} and delivers it when
+ * the home recovers (hinted handoff).
  *
- * Writes succeed while most homes are down, but **a later read may miss them** until the hints are handed over. If a
+ * Writes succeed while most homes are down, but **a later read may miss them** until the hints are delivered. If a
  * fallback is lost, so are its hints. Use it for data whose versions can be merged later.
  *
  * @param request - sends the write to one member. For a fallback, `hintFor` is the home that it replaces; for a home,

@@ -141,8 +141,8 @@ function isList(group: readonly NodeId[] | Readonly<Record<NodeId, number>>): gr
 }
 
 /**
- * A quorum contains a quorum of each system. Use it while one group of members takes over from another (Raft, section
- * 6). Systems without members are ignored.
+ * A quorum contains a quorum of each system. Use it while one group of members takes over from another (joint
+ * consensus; Raft, section 6). Systems without members are ignored.
  */
 export function joint(...systems: readonly QuorumSystem[]): QuorumSystem {
   return and(...systems);

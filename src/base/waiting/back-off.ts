@@ -6,11 +6,11 @@ import { pause, pauseInBackground } from './pause.js';
 import { whileHeld } from './process-hold.js';
 import { noteError, withAnySignal } from './signals.js';
 
-/** The pauses between attempts, in milliseconds. */
+/** The backoff between attempts, in milliseconds. */
 export interface BackOff {
-  /** The longest first pause. */
+  /** The maximum backoff before the first retry. */
   readonly backoffMs: number;
-  /** The longest pause of all. */
+  /** The maximum backoff before any retry. */
   readonly maxBackoffMs: number;
 }
 
@@ -22,7 +22,7 @@ export interface RetryOptions extends BackOff {
   readonly random?: (() => number) | undefined;
   /**
    * For `retryTemporary`: returns a signal that aborts when a retry is worth making at once, as after an election. The
-   * current pause then ends, and the backoff is reset.
+   * current wait then ends, and the backoff is reset.
    */
   readonly news?: (() => AbortSignal) | undefined;
 }

@@ -18,7 +18,7 @@ export interface StopOnSignalsOptions extends ReportOptions {
    */
   readonly timeoutMs?: number;
   /**
-   * How long a signal handler of your own has to end the process after all parts have stopped, in milliseconds. Then
+   * How long your own signal handler has to end the process after all parts have stopped, in milliseconds. Then
    * the process is ended. `Infinity` leaves that to your handler. If several parts set this, the longest time counts.
    *
    * @defaultValue 30000

@@ -69,7 +69,7 @@ export interface RetryRules extends BackOff {
 export interface Verdict {
   /** Whether to give up. A part that may not skip work retries anyway. */
   readonly isDead: boolean;
-  /** The pause before the next attempt, in whole milliseconds. */
+  /** The backoff before the next attempt, in whole milliseconds. */
   readonly pauseMs: number;
   /** The delay of a {@link RetryLaterError}, for a part that can leave an attempt uncounted. */
   readonly putOffMs: number | undefined;

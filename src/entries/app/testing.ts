@@ -1,6 +1,6 @@
 /**
- * Runs a whole application in simulated processes, with virtual time, crashes and cuts. A seed repeats the run. Needs
- * Node.js.
+ * Runs a whole application in simulated processes, with virtual time, crashes and network partitions. A seed reproduces
+ * the run. Needs Node.js.
  *
  * @module app/testing
  */

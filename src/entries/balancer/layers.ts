@@ -1,6 +1,6 @@
 /**
- * Layers that wrap a balancer: health, ejection, slow start, priorities, zones, limits, queues, retries and sticky
- * sessions. Also takes the list of servers from any source. Runs anywhere.
+ * Layers that wrap a balancer: health checks, outlier ejection, slow start, priorities, zones, limits, queues, retries
+ * and sticky sessions. Also keeps the server list in sync with service discovery. Runs anywhere.
  *
  * @module balancer/layers
  */

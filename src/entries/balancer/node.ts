@@ -1,5 +1,5 @@
 /**
- * A TCP proxy, and a signer of session cookies. They need Node.js; the rest of the balancer runs anywhere.
+ * A TCP proxy, and a signer for session cookies. They need Node.js; the rest of the balancer runs anywhere.
  *
  * @module balancer/node
  */

@@ -1,5 +1,5 @@
 /**
- * A cache that several processes share. Each key has one owner, which loads the value for all processes.
+ * A distributed cache that several processes share. Each key has one owner, which loads the value for all processes.
  *
  * @module cache/fleet
  */

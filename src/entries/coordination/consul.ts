@@ -1,5 +1,5 @@
 /**
- * Coordination on Consul, by its HTTP API. Runs anywhere with `fetch`.
+ * Coordination on Consul, through its HTTP API. Runs anywhere with `fetch`.
  *
  * @module coordination/consul
  */

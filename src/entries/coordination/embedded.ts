@@ -1,5 +1,5 @@
 /**
- * The replicated store of `quorate/coordination` on your own transports and journals, for browsers and simulations.
+ * The replicated store from `quorate/coordination` on custom transports and journals, for browsers and simulations.
  * Also has the features that other engines lack. Runs anywhere.
  *
  * @module coordination/embedded

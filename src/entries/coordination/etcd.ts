@@ -1,5 +1,5 @@
 /**
- * Coordination on etcd, by its JSON gateway. Runs anywhere with `fetch`.
+ * Coordination on etcd, through its JSON gateway. Runs anywhere with `fetch`.
  *
  * @module coordination/etcd
  */

@@ -1,6 +1,6 @@
 /**
- * Run the embedded store of `quorate/coordination` on Node.js: a member with `openStore`, a client with `connectStore`. `stopOnSignals`
- * closes a store of any engine when the process is asked to end.
+ * Runs the embedded store of `quorate/coordination` on Node.js: a member with `openStore`, a client with
+ * `connectStore`. `stopOnSignals` closes a store of any engine for a graceful shutdown.
  *
  * @module coordination/node
  */

@@ -1,5 +1,5 @@
 /**
- * TCP and HTTP health checks, and discovery of servers through DNS. Needs Node.js; `quorate/health` runs anywhere.
+ * TCP and HTTP health checks, and DNS service discovery. Needs Node.js; `quorate/health` runs anywhere.
  *
  * @module health/node
  */

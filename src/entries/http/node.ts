@@ -1,5 +1,5 @@
 /**
- * Tools for `node:http` servers: a reverse proxy built from the same parts as `balancedFetch` of `quorate/http`, an
+ * Tools for `node:http` servers: a reverse proxy built from the same parts as `balancedFetch` from `quorate/http`, an
  * adapter for `fetch`-style handlers, and a graceful shutdown that loses no request. Needs Node.js.
  *
  * @module http/node

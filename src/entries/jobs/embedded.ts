@@ -1,5 +1,5 @@
 /**
- * The embedded engine of `quorate/jobs`: in memory for tests, or as a member or a client on your own transport. Runs
+ * The embedded engine of `quorate/jobs`: in memory for tests, or as a member or a client on a custom transport. Runs
  * anywhere.
  *
  * @module jobs/embedded

@@ -1,6 +1,6 @@
 /**
- * Queues that need no server, on Node.js: a member with `openJobs`, a client with `connectJobs`. `stopOnSignals` closes queues of any
- * engine when the process is asked to end.
+ * Job queues that need no server, on Node.js: a member with `openJobs`, a client with `connectJobs`. `stopOnSignals`
+ * closes queues of any engine for a graceful shutdown.
  *
  * @module jobs/node
  */

@@ -1,5 +1,5 @@
 /**
- * Queues of jobs on Redis. Needs Node.js and the package `ioredis`.
+ * Job queues on Redis. Needs Node.js and the package `ioredis`.
  *
  * @module jobs/redis
  */

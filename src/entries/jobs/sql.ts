@@ -1,5 +1,5 @@
 /**
- * Queues of jobs in PostgreSQL, MariaDB, MySQL or SQLite, where a job can be added inside your own transaction.
+ * Job queues in PostgreSQL, MariaDB, MySQL or SQLite, where a job can be added inside your own transaction.
  *
  * @module jobs/sql
  */

@@ -1,5 +1,5 @@
 /**
- * Finds the keys in which two replicas differ, and sends almost nothing for keys that are equal.
+ * Anti-entropy: finds the keys in which two replicas differ, and sends almost nothing for keys that are equal.
  *
  * @module merge/ranges
  */

@@ -1,5 +1,5 @@
 /**
- * Keeps the values of `quorate/merge` in sync between processes, over any transport.
+ * Keeps the CRDTs from `quorate/merge` in sync between processes, over any transport.
  *
  * @module merge/replica
  */

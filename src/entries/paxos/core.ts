@@ -1,6 +1,6 @@
 /**
  * The Paxos protocols as pure state machines, without a network, disk, clock or codec. Use them to simulate or check a
- * cluster, or to run it in your own host. Applications use the nodes of `quorate/paxos` instead.
+ * cluster, or to run it in your own host. Applications use the nodes from `quorate/paxos` instead.
  *
  * @module paxos/core
  */

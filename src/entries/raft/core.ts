@@ -1,6 +1,6 @@
 /**
  * The Raft protocol as a pure state machine, without a network, disk, clock or codec. Use it to simulate or check a
- * cluster, or to run it in your own host. Applications use `RaftNode` of `quorate/raft` instead.
+ * cluster, or to run it in your own host. Applications use `RaftNode` from `quorate/raft` instead.
  *
  * @module raft/core
  */

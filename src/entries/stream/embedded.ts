@@ -1,5 +1,5 @@
 /**
- * The embedded engine of `quorate/stream`, as a member or a client on your own transport. Runs anywhere.
+ * The embedded engine of `quorate/stream`, as a member or a client on a custom transport. Runs anywhere.
  *
  * @module stream/embedded
  */

@@ -1,6 +1,6 @@
 /**
- * Streams that need no server, on Node.js: a member with `openStreams`, a client with `connectStreams`. `stopOnSignals` closes streams of
- * any engine when the process is asked to end.
+ * Streams that need no server, on Node.js: a member with `openStreams`, a client with `connectStreams`. `stopOnSignals`
+ * closes streams of any engine for a graceful shutdown.
  *
  * @module stream/node
  */

@@ -1,5 +1,5 @@
 /**
- * Streams in PostgreSQL, MariaDB, MySQL or SQLite, where an append can be a part of your own transaction.
+ * Streams in PostgreSQL, MariaDB, MySQL or SQLite, where an append can be part of your own transaction.
  *
  * @module stream/sql
  */

@@ -1,5 +1,5 @@
 /**
- * Connects an `Outbox` and an `Inbox` of `quorate/transaction` through RabbitMQ, using your `amqplib`. Needs Node.js.
+ * Connects an `Outbox` and an `Inbox` from `quorate/transaction` through RabbitMQ, using your `amqplib`. Needs Node.js.
  *
  * @module transaction/rabbitmq
  */

@@ -1,5 +1,5 @@
 /**
- * Builds a transport on anything that carries bytes, such as HTTP or a broker. You write the code that delivers
+ * Builds a custom transport on anything that carries bytes, such as HTTP or a broker. You write the code that delivers
  * packets. Runs anywhere.
  *
  * @module transport/custom

@@ -4,8 +4,8 @@ import { checkOptionKeys, checkOptions } from '../../base/core/options.js';
 import { pemText } from '../../base/core/pem.js';
 
 /**
- * TLS options for the connection to an engine's server. Certificates and keys are the contents of PEM files, as text or
- * bytes. The server's certificate is always checked.
+ * TLS options for the connection to an engine's server. Certificates and keys are the contents of PEM files, as strings
+ * or bytes. The server's certificate is always checked.
  */
 export interface EngineTlsOptions {
   /**

@@ -1,8 +1,8 @@
 import { EventEmitter } from 'eventemitter3';
 
 /**
- * The methods of the Node.js `EventEmitter` that `eventemitter3` lacks. They let you pass a node to `once` and `on` of
- * `node:events`, also in TypeScript: `const [leader] = await once(node, 'leader')`.
+ * The methods of the Node.js `EventEmitter` that `eventemitter3` lacks. They let you pass a node to `once` and `on`
+ * from `node:events`, even in TypeScript: `const [leader] = await once(node, 'leader')`.
  *
  * @group Inner
  */

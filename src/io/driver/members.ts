@@ -10,7 +10,7 @@ export interface Member {
   readonly address: string | null;
 }
 
-/** The most members that each list of a configuration may have. */
+/** The maximum number of members that each list of a configuration may have. */
 export const MAX_MEMBERS = 64;
 /** The longest address that a member may have, in characters. */
 export const MAX_ADDRESS_LENGTH = 1024;
@@ -45,7 +45,7 @@ export function parseMembers(value: unknown): Member[] | undefined {
 }
 
 /**
- * Checks the founding members.
+ * Checks the initial members.
  *
  * @param self - this node, which must be one of them
  * @param transport - the transport that must accept their addresses; `null` if it is not open yet

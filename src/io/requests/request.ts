@@ -62,7 +62,8 @@ export interface RequestsOptions extends LogOptions {
   /**
    * How many requests of one peer may be served at a time.
    *
-   * @defaultValue half of `maxServing`, rounded up, so that one peer that floods this node leaves room for the others
+   * @defaultValue half of `maxServing`, rounded up, so that one peer that floods this node leaves capacity for the
+   *   others
    */
   readonly maxServingPerPeer?: number;
   /**

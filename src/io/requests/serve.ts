@@ -117,7 +117,7 @@ export class Server {
    * Sends the answer before the handler returns, whose result is then ignored. Otherwise says why not, and the request
    * stays open.
    *
-   * @throws what the codec throws
+   * @throws whatever the codec throws
    */
   tryReply(context: RequestContext, value: unknown): DropReason | 'cancelled' | null {
     const served = context as Served;

@@ -19,7 +19,7 @@ export interface SqlConnection {
   /** The driver's own connection object, which `connectionOf` gives to ORMs. @defaultValue none */
   readonly driver?: unknown;
   /**
-   * Gives the connection back.
+   * Returns the connection to the pool.
    *
    * @param isBroken - `true` if the connection must not be reused
    */
@@ -29,7 +29,7 @@ export interface SqlConnection {
 /** Options of {@link Database}. */
 export interface DatabaseOptions {
   readonly dialect: SqlDialect;
-  /** Takes a connection out of a pool. */
+  /** Acquires a connection from a pool. */
   readonly connect: () => SqlConnection | Promise<SqlConnection>;
   /**
    * How many times to retry a transaction that the database rolled back because of a conflict: a deadlock, or rows that
@@ -143,7 +143,7 @@ export class Database {
    *
    * @param bounds - how to begin and end the transaction. Pass it for a transaction that does not end with COMMIT, such
    * as a prepared transaction
-   * @throws what `work` throws
+   * @throws whatever `work` throws
    * @throws QuorateError with code `commit-unknown` and outcome `unknown`: the connection ended before the answer to
    * COMMIT
    * @throws QuorateError with code `database-unavailable`: there is no connection, or it was lost before the commit;
@@ -177,12 +177,12 @@ export class Database {
   }
 
   /**
-   * Gives `work` a connection of its own, without a transaction. If `autocommit` is off in MariaDB or MySQL, the
+   * Runs `work` on a dedicated connection, without a transaction. If `autocommit` is off in MariaDB or MySQL, the
    * statements are committed when `work` returns, and rolled back when `work` throws.
    *
    * @param work - runs statements with `query`; calling `discard` closes the connection afterwards instead of reusing
    * it
-   * @throws what `work` throws
+   * @throws whatever `work` throws
    * @throws QuorateError with code `database-unavailable` or `commit-unknown`, in the same cases as {@link transaction}
    */
   connection<Result>(work: (query: Query, discard: () => void) => Promise<Result>): Promise<Result> {

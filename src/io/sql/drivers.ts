@@ -17,34 +17,34 @@ const BLOCKED =
 /** Options that all databases share. */
 export type DatabaseSettings = Omit<DatabaseOptions, 'dialect' | 'connect'>;
 
-/** Tells of connections that end while they are not used. */
+/** Reports connections that are lost while idle. */
 interface ErrorEmitter {
-  /** As of an `EventEmitter`. */
+  /** The same as on an `EventEmitter`. */
   on?(event: 'error', listener: () => void): unknown;
-  /** As of an `EventEmitter`. */
+  /** The same as on an `EventEmitter`. */
   off?(event: 'error', listener: () => void): unknown;
 }
 
-/** A pool of `pg`. */
+/** A pool from `pg`. */
 export interface PgPool extends ErrorEmitter {
-  /** Takes a client out of the pool. */
+  /** Acquires a client from the pool. */
   connect(): Promise<
     ErrorEmitter & {
       /** Runs a statement. */
       query(text: string, values: unknown[]): Promise<unknown>;
-      /** Gives the client back; with `true` its connection is closed. */
+      /** Returns the client to the pool; with `true` its connection is closed. */
       release(error?: boolean): void;
     }
   >;
 }
 
-/** A pool of the package `postgres`. */
+/** A pool from the package `postgres`. */
 export interface PostgresPool {
-  /** Takes a connection out of the pool. */
+  /** Acquires a connection from the pool. */
   reserve(): Promise<{
     /** Runs a statement. */
     unsafe(text: string, values: never[]): PromiseLike<unknown>;
-    /** Gives the connection back. */
+    /** Returns the connection to the pool. */
     release(): void;
   }>;
 }
@@ -58,7 +58,7 @@ function destroySocket(client: object): void {
 }
 
 /**
- * Creates a `Database` for PostgreSQL from a pool of `pg` or of the package `postgres`.
+ * Creates a `Database` for PostgreSQL from a `pg` or `postgres` pool.
  *
  * @throws InvalidOptionError
  */
@@ -112,13 +112,13 @@ function pgConnector(pool: PgPool): Connect {
   };
 }
 
-/** A pool of `mysql2/promise` or `mariadb`. */
+/** A pool from `mysql2/promise` or `mariadb`. */
 export interface MysqlPool {
-  /** Takes a connection out of the pool. */
+  /** Acquires a connection from the pool. */
   getConnection(): Promise<{
     /** Runs a statement. */
     query(text: string, values: unknown[]): Promise<unknown>;
-    /** Gives the connection back. */
+    /** Returns the connection to the pool. */
     release(): unknown;
     /** Closes the connection. */
     destroy(): unknown;
@@ -130,7 +130,7 @@ const withPlainEnd = (text: string): string =>
   text === 'COMMIT' || text === 'ROLLBACK' ? `${text} AND NO CHAIN NO RELEASE` : text;
 
 /**
- * Creates a `Database` for MariaDB or MySQL from a pool of `mysql2/promise` or `mariadb`.
+ * Creates a `Database` for MariaDB or MySQL from a `mysql2/promise` or `mariadb` pool.
  *
  * @throws InvalidOptionError
  */
@@ -168,7 +168,7 @@ function mysqlConnector(pool: MysqlPool, warnOnce: WarnOnce): Connect {
 export type { SqliteHandle };
 
 /**
- * Creates a `Database` for SQLite from a handle of `better-sqlite3`, `libsql` or `node:sqlite`. Transactions run one at
+ * Creates a `Database` for SQLite from a `better-sqlite3`, `libsql` or `node:sqlite` handle. Transactions run one at
  * a time.
  *
  * Use the handle for nothing else: other statements on it would become part of the running transaction. Inside a

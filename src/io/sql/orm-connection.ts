@@ -9,9 +9,9 @@ type Members = Record<string | symbol, unknown>;
 const guarded = new WeakMap<Statements, unknown>();
 
 /**
- * The driver's own connection of a transaction, for an ORM: a client of `pg`, a reserved connection of `postgres`, a
- * connection of `mysql2/promise` or `mariadb`, or the handle of SQLite. Statements on this connection and those of
- * `query` run one at a time, and are refused once the transaction has ended. Its `release` does nothing. Except in
+ * Returns a transaction's underlying driver connection, for use with an ORM: a `pg` client, a reserved `postgres`
+ * connection, a `mysql2/promise` or `mariadb` connection, or the SQLite handle. Statements on this connection and those
+ * of `query` run one at a time, and are refused once the transaction has ended. Its `release` does nothing. Except in
  * SQLite, a transaction that the ORM begins on this connection becomes a savepoint.
  *
  * @typeParam Connection - the driver's type for the connection, such as `pg.PoolClient`; not checked at run time

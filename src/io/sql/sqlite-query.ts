@@ -8,15 +8,15 @@ import type { DriverQuery, Row } from './query.js';
  * transactions begin and commit through `exec`, and any other busy statement is finished before the next one runs.
  */
 
-/** A database of `better-sqlite3`, `libsql` or `node:sqlite`. */
+/** A database from `better-sqlite3`, `libsql` or `node:sqlite`. */
 export interface SqliteHandle {
   /** Prepares a statement. */
   prepare(text: string): {
     /** Whether the statement returns rows. `node:sqlite` lacks this field; its `all` runs any statement. */
     readonly reader?: boolean;
-    /** Runs it, and returns its rows. */
+    /** Runs the statement and returns its rows. */
     all(...values: never[]): unknown;
-    /** Runs it without rows. */
+    /** Runs a statement that returns no rows. */
     run(...values: never[]): unknown;
   };
 }

@@ -2,7 +2,7 @@ import { checkCustomOptions, type CustomTransportOptions } from './custom/option
 import { CustomNode, type CustomTransport } from './custom/transport.js';
 
 /**
- * Creates a transport from your own function that sends packets. Pass incoming packets to the transport's `receive`.
+ * Creates a custom transport from a function that sends packets. Pass incoming packets to the transport's `receive`.
  * The transport adds channels, codecs, limits and counters.
  *
  * Packets are neither encrypted nor signed, and the sender's id and address in them are not verified. Let only members

@@ -10,7 +10,7 @@ export interface WebSocketTransportOptions extends StreamTransportOptions {
   /**
    * The `WebSocket` class to connect with, instead of the platform's.
    *
-   * @defaultValue `globalThis.WebSocket`, which browsers, Deno, Bun, and Node from 22 on have
+   * @defaultValue `globalThis.WebSocket`, available in browsers, Deno, Bun, and Node.js 22 or later
    */
   readonly WebSocket?: WebSocketConstructor;
 }

@@ -114,7 +114,7 @@ export class CausalBroadcast extends Emitter<CausalBroadcastEvents> {
   }
 
   /**
-   * Closes the broadcast once all values have been sent. If a value is lost on the way, another member that has it
+   * Closes the broadcast once all values have been sent. If a value is lost in transit, another member that has it
    * passes it on. Closing twice is harmless.
    */
   async close(): Promise<void> {

@@ -8,7 +8,7 @@ import type { NodeId } from '../../base/core/node-id.js';
  * member that returns with a different journal is refused.
  */
 
-/** A founding member announces the identity of its journal before it takes part. @group Machine */
+/** An initial member announces the identity of its journal before it takes part. @group Machine */
 export interface Introduction {
   readonly type: 'introduction';
   readonly identity: string;
@@ -30,7 +30,7 @@ export interface IntroductionReply {
 /** The identities of a member's own journal and of the other members' journals. @group Machine */
 export interface Identities {
   /**
-   * The identity of this member's journal; `null` unless the journal began as that of a founding member. Persistent.
+   * The identity of this member's journal; `null` unless the journal began as that of an initial member. Persistent.
    */
   identity: string | null;
   /** Whether this member takes part in the protocol. Persistent. */

@@ -73,7 +73,7 @@ export interface AppliedLogOptions<Command, Entry, Result> extends LogOptions {
 }
 
 /**
- * The part of a log node that is the same for all protocols. It accepts proposals, reads and changes of members,
+ * The part of a log node that is the same for all protocols. It accepts proposals, reads and membership changes,
  * applies committed entries to the state machine, and answers the callers.
  *
  * @group Inner
@@ -81,7 +81,7 @@ export interface AppliedLogOptions<Command, Entry, Result> extends LogOptions {
 export class AppliedLog<Command, Entry extends AnyEntry, Result> {
   readonly proposals: Proposals<Result>;
   readonly reads: PendingReads;
-  /** The pending changes of members, and other pending requests to the protocol. */
+  /** The pending membership changes, and other pending requests to the protocol. */
   readonly requests: PendingRequests<Command>;
   readonly #options: AppliedLogOptions<Command, Entry, Result>;
   readonly #stateMachine: Serial;

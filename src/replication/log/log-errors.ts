@@ -66,7 +66,7 @@ export function lostError(): QuorateError {
   return lost('the proposal', 'read the state machine to find out');
 }
 
-/** The node can no longer tell whether a change of members succeeded. Code `proposal-lost`, outcome `unknown`. */
+/** The node can no longer tell whether a membership change succeeded. Code `proposal-lost`, outcome `unknown`. */
 export function lostChangeError(): QuorateError {
   return lost('the change of members', 'look at the members in status()');
 }
@@ -76,7 +76,7 @@ function lost(what: string, advice: string): QuorateError {
   return new QuorateError('proposal-lost', message, { outcome: 'unknown' });
 }
 
-/** Another change of members is under way. Code `change-in-progress`. */
+/** Another membership change is in progress. Code `change-in-progress`. */
 export function changingError(): QuorateError {
   return new QuorateError('change-in-progress', 'another change of members is under way; wait until it ends');
 }

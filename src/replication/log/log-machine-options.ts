@@ -23,7 +23,7 @@ export interface LogMachineOptions {
    * elected. This saves a round trip, but relies on clocks: they must run at the same rate on all members, within
    * `maxClockDrift`, and keep running while a machine is suspended. Otherwise a read may be stale. This option and
    * `electionTimeoutMs` must be the same on all members.
-   * @defaultValue `false`: a read waits for a round of heartbeats, and does not depend on clocks
+   * @defaultValue `false`: a read waits for a heartbeat round (ReadIndex), and does not depend on clocks
    */
   readonly leaseReads?: boolean;
   /**
@@ -33,7 +33,7 @@ export interface LogMachineOptions {
    */
   readonly maxClockDrift?: number;
   /**
-   * The most bytes of entries handed to the state machine at once.
+   * The maximum number of bytes of entries handed to the state machine at once.
    * @defaultValue 1 MiB: one batch does not stall the event loop
    */
   readonly maxApplyBytes?: number;
@@ -55,9 +55,9 @@ export interface LogMachineOptions {
    */
   readonly trailingEntries?: number;
   /**
-   * The most entries before a snapshot that are kept for a responding member that still needs them. Sending the
-   * snapshot instead would take longer, and the member would never catch up if the log grows faster than snapshots are
-   * sent.
+   * The maximum number of entries before a snapshot that are kept for a responding member that still needs them.
+   * Sending the snapshot instead would take longer, and the member would never catch up if the log grows faster than
+   * snapshots are sent.
    * @defaultValue ten times `trailingEntries`, but at least 100000: a busy log grows by that many entries within
    * seconds
    */

@@ -18,7 +18,7 @@ export type LogMachineCommand<Entry> =
    * or by `refused` or `lost`.
    */
   | { readonly type: 'changeMembers'; readonly id: number; readonly change: MembershipChange }
-  /** Cancel a waiting change of members; one that has begun may still complete. Answered by `lost`. */
+  /** Cancel a waiting membership change; one that has begun may still complete. Answered by `lost`. */
   | { readonly type: 'cancelChange'; readonly id: number }
   /** The command to propose first if this node leads a log that never had a command; `null` for none. */
   | { readonly type: 'firstCommand'; readonly data: Uint8Array | null }
@@ -55,7 +55,7 @@ export type Refusal =
   | 'overloaded'
   /** A leadership transfer is in progress. */
   | 'transferring'
-  /** Another change of members is under way. */
+  /** Another membership change is in progress. */
   | 'changing'
   /** The change would leave no voter, too many members, a duplicate member, or quorums that do not intersect. */
   | 'invalidChange'
@@ -76,7 +76,7 @@ export type LogMachineOutput<Entry, Reason extends Refusal = Refusal> =
   | { readonly type: 'refused'; readonly id: number; readonly reason: Reason; readonly leader: NodeId | null }
   /** The outcome of this request is unknown: it may have taken effect, fully or partly, or may still do so. */
   | { readonly type: 'lost'; readonly id: number }
-  /** A change of members is committed, with its last step at `index`. */
+  /** A membership change is committed, with its last step at `index`. */
   | { readonly type: 'membersChanged'; readonly id: number; readonly index: number }
   /** A read is linearizable once everything up to `index` is applied. */
   | { readonly type: 'readable'; readonly id: number; readonly index: number }

@@ -22,27 +22,28 @@ export interface LogNodeOptions<Result = unknown, Machine = StateMachine<Result>
    */
   readonly members?: Readonly<Record<NodeId, string | null>>;
   /**
-   * Whether this is the very first start of the cluster. Normally a founding member with an empty journal checks with
-   * the others first, so more than a majority must be up once (all three of three). This keeps a member that lost its
-   * journal from returning as if it were new. With `true`, a majority is enough to start. Use it only on the first
-   * start, when not all members can be up, and only if you are sure that no journal was lost.
+   * Whether the cluster is being bootstrapped, that is, started for the very first time. Normally an initial member
+   * with an empty journal checks with the others first, so more than a majority must be up once (all three of three).
+   * This keeps a member that lost its journal from returning as if it were new. With `true`, a majority is enough to
+   * start. Use it only on the first start, when not all members can be up, and only if you are sure that no journal was
+   * lost.
    * @defaultValue `false`
    */
   readonly newCluster?: boolean;
   /**
    * How long a proposal or read may stay undecided before it rejects with outcome `unknown`, in milliseconds. Also how
-   * long a new voter may be silent before a change of members times out.
+   * long a new voter may be silent before a membership change times out.
    * @defaultValue ten election timeouts: time for several elections
    */
   readonly callTimeoutMs?: number;
   /**
-   * After how many applied entries a snapshot is taken and the log before it dropped; 0 for never.
+   * The number of applied entries that triggers a snapshot and log compaction; 0 for never.
    * @defaultValue 100000: replaying that many entries takes a fraction of a second
    */
   readonly snapshotEveryEntries?: number;
   /**
-   * After how many bytes of applied commands a snapshot is taken, unless `snapshotEveryEntries` is reached first; 0 for
-   * never. Also limits the bytes of entries that are kept before a snapshot.
+   * The number of bytes of applied commands that triggers a snapshot, unless `snapshotEveryEntries` is reached first; 0
+   * for never. Also limits the bytes of entries that are kept before a snapshot.
    * @defaultValue 256 MiB: a restart reads that much log in a second or two
    */
   readonly snapshotEveryBytes?: number;

@@ -86,7 +86,7 @@ export function parseMembership(value: unknown): Membership | undefined {
 }
 
 /**
- * Validates a change of members before it is stored permanently.
+ * Validates a membership change before it is stored permanently.
  *
  * @param transport - the transport that will connect to the members
  * @throws InvalidOptionError

@@ -9,7 +9,7 @@ import type { MembershipChange } from './replicated-log.js';
 export type ChangeCommand = Extract<LogMachineCommand<never>, { type: 'changeMembers' | 'cancelChange' }>;
 
 /**
- * The pending changes of members, and other requests to a machine that callers wait for.
+ * The pending membership changes, and other requests to a machine that callers wait for.
  *
  * This class sets no limit: the machine accepts one request of each kind, and refuses further ones at once. Requests
  * have no timeout, since catching up can take long; the caller's signal ends the wait.

@@ -8,10 +8,10 @@ import { rejoinRemedy, seePage } from './log-errors.js';
  * The reason why this node or another member of a replicated log does not work. One of the transport's reasons, see
  * {@link PeerProblemReason}, or one of these:
  *
- * - `never-up`: the member has never been up since the cluster was founded;
+ * - `never-up`: the member has never been up since the cluster was bootstrapped;
  * - `no-address`, `invalid-address`: the member's address is unknown, or the transport cannot use it;
  * - `not-answering`: the transport reaches the member, and its node does not answer. Or it answers heartbeats, but has
- *   taken no entry or snapshot piece that it lacks for five election timeouts, and at least 5 seconds;
+ *   accepted no entry or snapshot chunk that it lacks for five election timeouts, and at least 5 seconds;
  * - `no-majority`: too few members are reachable to decide anything;
  * - `no-leader`: enough members are reachable, but none of them is the leader yet;
  * - `not-a-member`: this node was removed, or waits to be added;
@@ -19,7 +19,7 @@ import { rejoinRemedy, seePage } from './log-errors.js';
  * - `journal-reverted`: the member came back with fewer entries than it had confirmed to this node;
  * - `journal-corrupt`: records of a stream are damaged or missing on this node, and no other member has sent them;
  * - `disk-stalled`: the disk of this node finishes no write;
- * - `clock-differs`: the member's time of day differs from this node's by more than a second; only members of a
+ * - `clock-differs`: the member's wall clock differs from this node's by more than a second; only members of a
  *   replicated state check this;
  * - `state-differs`: a command of a replicated state had a different effect on that member, while the log held calls
  *   instead of updates;
@@ -45,7 +45,7 @@ export type MemberProblemReason =
   | 'failed';
 
 /**
- * A problem that keeps a member or the whole cluster from working. Plain data. The texts are for people; programs
+ * A problem that keeps a member or the whole cluster from working. Plain data. The strings are human-readable; programs
  * should check `reason`.
  */
 export interface MemberProblem {
@@ -56,7 +56,9 @@ export interface MemberProblem {
   readonly message: string;
   /** How to fix the problem. */
   readonly remedy: string;
-  /** Set if the member runs although `reason` suggests otherwise: it does not advance, or it drops some packets. */
+  /**
+   * Set if the member is running although `reason` suggests otherwise: it makes no progress, or it drops some packets.
+   */
   readonly isRunning?: boolean;
 }
 

@@ -75,7 +75,7 @@ export interface ReplicatedLog<Result = unknown> extends AsyncDisposable {
   /** Returns the current status of this node. */
   status(): ReplicatedLogStatus;
   /**
-   * Takes a snapshot of the state machine so that earlier log entries can be dropped. Resolves with the last index that
+   * Takes a snapshot of the state machine so that the log can be compacted. Resolves with the last index that
    * the snapshot covers, once it is durable.
    *
    * @throws QuorateError with code `closed` when the node is closed, or `node-failed` when it has failed
@@ -124,11 +124,12 @@ export interface LogNodeEvents {
    * an error.
    */
   tooLarge: [entry: { readonly member: NodeId; readonly index: number }];
-  /** A snapshot of this node is durable; the log before it may be gone. */
+  /** A snapshot of this node is durable; the log before it may have been compacted. */
   snapshot: [index: number];
   /**
-   * A snapshot of this node failed: the state machine threw, or the journal had no room. The log is kept, and the next
-   * snapshot is taken at the usual time. The error is reported if there is neither a listener nor a waiting caller.
+   * A snapshot of this node failed: the state machine threw, or the journal had no free space. The log is kept, and the
+   * next snapshot is taken at the usual time. The error is reported if there is neither a listener nor a waiting
+   * caller.
    */
   snapshotFailed: [error: unknown];
   /** A snapshot of another member replaced the state machine's state. */
@@ -144,7 +145,7 @@ export interface LogNodeEvents {
 export interface LogNodeStatus extends NodeStatus, ReplicatedLogStatus {
   /** The problems of this node and of other members. Empty when all is well, and after `close`. */
   readonly problems: readonly MemberProblem[];
-  /** On leaders: whether a change of members waits or is under way. */
+  /** On leaders: whether a membership change is queued or in progress. */
   readonly changing: boolean;
   /** The last snapshot that this node took or received in this run. */
   readonly lastSnapshot: LastSnapshot | null;
@@ -158,7 +159,7 @@ export interface LogNodeStatus extends NodeStatus, ReplicatedLogStatus {
 
 /** The counters and timings of a replicated log node since it was opened. */
 export interface LogNodeMetrics {
-  /** How often a member began to lead, as far as this node noticed. */
+  /** How often a new leader took over, as far as this node noticed. */
   readonly leaderChanges: number;
   /** How many proposals made on this node were rejected, for any reason. */
   readonly failedProposals: number;

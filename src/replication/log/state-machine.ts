@@ -73,8 +73,8 @@ export interface StateMachine<Result = unknown> {
   snapshot(): Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
   /**
    * Declares that `snapshot` reads a frozen copy: it makes the copy before its first `await`, `yield` or `return`, and
-   * nothing changes the copy or its chunks later. The node then copies nothing, and goes on applying while it reads. Use
-   * it for snapshots that are slow, or larger than 64 MiB.
+   * nothing changes the copy or its chunks later. The node then copies nothing, and continues to apply commands while
+   * it reads. Use it for snapshots that are slow, or larger than 64 MiB.
    *
    * @defaultValue `false`
    */
@@ -114,7 +114,7 @@ export interface StateMachine<Result = unknown> {
  * @typeParam Result - what a proposal resolves with
  */
 export interface AnyStateMachine<Result = unknown> extends Pick<StateMachine<Result>, 'apply' | 'snapshotIsFrozen'> {
-  /** As {@link StateMachine.snapshot}. It may also return bare bytes, or a promise. */
+  /** Like {@link StateMachine.snapshot}. It may also return bare bytes, or a promise. */
   snapshot?: () =>
     | Uint8Array
     | Iterable<Uint8Array>

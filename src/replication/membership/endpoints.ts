@@ -27,8 +27,8 @@ export const CHANGES = [...VERDICTS, 'updated', 'announced'] as const;
 
 /**
  * Yields the list of live members as endpoints: at once, and again after each change. A slow reader gets only the
- * newest list. Pass it to `followEndpoints` of `quorate/balancer/layers` to keep a balancer or a hash ring up to date.
- * Ends when the membership is closed.
+ * newest list. Pass it to `followEndpoints` from `quorate/balancer/layers` to keep a balancer or a hash ring up to
+ * date. Ends when the membership is closed.
  *
  * O(members) for each list.
  *

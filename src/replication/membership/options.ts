@@ -6,7 +6,7 @@ import { checkMetadata, type MemberMetadata } from './member.js';
 
 /** Options of the protocol. Times are in milliseconds. All members should use the same values. */
 export interface MembershipProtocolOptions {
-  /** The global process id, which identifies this run of the process. Use `localGpid()` of `quorate/id/node`. */
+  /** The global process id, which identifies this run of the process. Use `localGpid()` from `quorate/id/node`. */
   readonly gpid: Gpid;
   /** The data that this member publishes, such as its version or zone; at most 512 bytes. @defaultValue none */
   readonly metadata?: MemberMetadata;

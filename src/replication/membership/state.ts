@@ -59,7 +59,7 @@ export interface MembershipState {
   readonly counters: MembershipCounters;
 }
 
-/** What a `MembershipMachine` has counted since it started. */
+/** The counters of a `MembershipMachine` since it started. */
 export interface MembershipCounters {
   /** How often this member refuted a suspicion. */
   refuted: number;

@@ -38,7 +38,7 @@ export type RaftRecord = LeaderLogRecord;
 
 /**
  * One Raft server as a `Machine`: "In Search of an Understandable Consensus Algorithm (Extended Version)" by Ongaro and
- * Ousterhout, with pre-vote, check-quorum, read index and chunked snapshots after Ongaro's thesis. Each rule in figure
+ * Ousterhout, with pre-vote, check-quorum, ReadIndex and chunked snapshots from Ongaro's thesis. Each rule in figure
  * 2 of the paper is a function with the rule's name.
  *
  * It does no I/O. Use a `RaftNode` to run it; use the machine directly to simulate, check or embed the protocol.

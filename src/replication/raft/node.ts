@@ -19,7 +19,7 @@ export interface RaftNodeStatus extends LeaderLogStatus<Role> {
   readonly queues: RaftQueues;
 }
 
-/** What the leader of Raft knows of another member. */
+/** What a Raft leader knows about another member. */
 export interface RaftPeerStatus extends FollowerStatus {}
 
 /** The queue sizes of a {@link RaftNode}. */
@@ -41,7 +41,7 @@ const Base = LeaderLogNode as unknown as new (
 export class RaftNode<Result = unknown> extends Base {
   /**
    * Recovers from the journal, restores the state machine, and starts the node. With an empty journal, a server listed
-   * in `members` becomes a founding member, and takes part once enough other members have recorded its journal's
+   * in `members` becomes an initial member, and takes part once enough other members have recorded its journal's
    * identity. A server that returns without that journal stops with the event `failed` and the code `journal-lost`.
    *
    * @throws InvalidOptionError naming the option, the value and what is allowed

@@ -3,8 +3,8 @@ import { resolveLeaderLogOptions, type LeaderLogOptions } from '../consensus/lea
 /** Options of a {@link RaftMachine}. */
 export interface RaftOptions extends LeaderLogOptions {
   /**
-   * Whether a server checks that it could win an election before it raises its term. A server that was cut off then
-   * does not depose a working leader when it returns (thesis, section 9.6).
+   * Whether a server checks that it could win an election before it raises its term. A server that was partitioned away
+   * then does not depose a working leader when it returns (thesis, section 9.6).
    *
    * @defaultValue `true`
    */

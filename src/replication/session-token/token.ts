@@ -193,8 +193,8 @@ export class Session {
   }
 
   /**
-   * Merges the token of an answer into the session. Answers may arrive in any order: a session never goes back. Shards
-   * that the answer marks as retired are dropped.
+   * Merges the token of an answer into the session. Answers may arrive in any order: a session never goes backwards.
+   * Shards that the answer marks as retired are dropped.
    *
    * @throws MalformedError for an invalid token
    * @throws OverloadedError when the session would have more than 1000 shards; start a new session

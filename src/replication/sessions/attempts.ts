@@ -22,33 +22,33 @@ export interface Proposer<Result = unknown> {
   propose(command: Uint8Array, options?: CallOptions): Promise<SessionAnswer<Result>>;
   /**
    * Returns a signal that aborts when a failed command may now succeed, for example after an election. The session then
-   * retries without waiting for the rest of its pause. Optional.
+   * retries without waiting for the rest of its backoff. Optional.
    */
   readonly news?: (() => AbortSignal) | undefined;
 }
 
 /** How commands are retried. */
 export interface RepeatOptions {
-  /** The clock for pauses, and for the timestamps of commands. @defaultValue `systemClock` */
+  /** The clock for backoff, and for the timestamps of commands. @defaultValue `systemClock` */
   readonly clock?: Clock;
-  /** Random source for the jitter of the pauses, uniform in [0, 1). @defaultValue `systemRandom` */
+  /** Random source for backoff jitter, uniform in [0, 1). @defaultValue `systemRandom` */
   readonly random?: () => number;
   /**
-   * The pause before the first retry, in milliseconds. Each further pause is twice as long. Jitter shortens each pause
-   * by up to half.
+   * The backoff before the first retry, in milliseconds. Each further backoff is twice as long. Jitter shortens each
+   * backoff by up to half.
    *
    * @defaultValue 20: several round trips
    */
   readonly minPauseMs?: number;
   /**
-   * The longest pause between retries, in milliseconds.
+   * The maximum backoff between retries, in milliseconds.
    *
    * @defaultValue 1000, so that a new leader is found within a second after an election. It is `minPauseMs` if that is
    * more
    */
   readonly maxPauseMs?: number;
   /**
-   * The time limit of a call, including its retries and its time in the session's queue, in milliseconds; 1 to
+   * The timeout for a call, including its retries and its time in the session's queue, in milliseconds; 1 to
    * 2^31 - 1. After that the call rejects with a `TimeoutError` whose `cause` is the last failure, such as a wrong
    * address.
    *

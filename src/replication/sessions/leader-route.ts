@@ -119,7 +119,7 @@ export function inBatches<Result>(route: LeaderRoute<Result>, _options: InBatche
 }
 
 /**
- * Sends commands to the leader, and follows changes of leader and members. Open a session on it in a process that is
+ * Sends commands to the leader, and follows leader and membership changes. Open a session on it in a process that is
  * not a member. Each call makes one attempt, plus one more if a member names another leader; retries are left to the
  * session. While an answer is late, the route asks the other members which member leads. So if the leader hangs, the
  * route switches as soon as a new leader is elected. It stays with the first cluster that answers, until all known

@@ -172,8 +172,8 @@ export function plainCommand(payload: Uint8Array): Uint8Array {
 /**
  * The command that sets the limits of sessions on all members, answered with `{ type: 'done' }`; omitted limits are
  * reset to their defaults. Applying the command twice is harmless. Lowering `maxSessions` closes no session at once:
- * sessions that stay unused from then on make room for new ones. Lowering `maxOutstanding` makes clients above the new
- * limit wait.
+ * sessions that stay unused from then on are evicted for new ones. Lowering `maxOutstanding` makes clients above the
+ * new limit wait.
  *
  * @throws InvalidOptionError
  */

@@ -7,7 +7,10 @@ import type { ReplicatedLogStatus } from '../log/replicated-log.js';
 /** How much of one limited resource a member uses. Plain data. */
 export interface Capacity {
   readonly member: NodeId;
-  /** `heap`, `disk`, `stream-keys`, or the quota of a part: `jobs`, `sagas`, `store`, `consumer-groups`, `rate-limits`. */
+  /**
+   * `heap`, `disk`, `stream-keys`, or the quota of a component: `jobs`, `sagas`, `store`, `consumer-groups`,
+   * `rate-limits`.
+   */
   readonly resource: string;
   readonly unit: 'bytes' | 'keys';
   /** The amount in use, without history that is dropped to make space for new work. */

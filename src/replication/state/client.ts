@@ -26,7 +26,7 @@ export interface ClientSettings<State extends AnyState = AnyState> extends Repor
   /** The name of the members' group. @defaultValue `'raft'` */
   readonly group?: string;
   /**
-   * The time limit of a call including its retries, in milliseconds; 1 to 2^31 - 1.
+   * The timeout for a call including its retries, in milliseconds; 1 to 2^31 - 1.
    *
    * @defaultValue 30,000: long enough to elect a new leader, short enough to reveal a wrong address
    */
@@ -68,7 +68,7 @@ export interface StateClient<State extends AnyState = AnyState> extends ClusterC
    * Returns the calls of `state` with a signal, or with local reads: `await client.with({ reads: 'local' }).get('a')`.
    */
   with(settings: CallSettings): Calls<State>;
-  /** Follows a query: `for await (const seats of client.watch('seatsOf', ['ann']))`. */
+  /** Watches a query: `for await (const seats of client.watch('seatsOf', ['ann']))`. */
   readonly watch: WatchQuery<State>;
   /**
    * Sends a request to the leader's `onRequest` handler and resolves with its answer. Does not retry. After an error,
@@ -143,8 +143,8 @@ export function checkClientSettings(options: ClientSettings): CheckedSettings {
 }
 
 /**
- * Opens a client. The client finds the leader, follows changes of leader and members, and retries calls until they are
- * answered. Each command is applied exactly once. Works in any runtime; on Node.js, `connect` of `quorate/state/node`
+ * Opens a client. The client finds the leader, follows leader and membership changes, and retries calls until they are
+ * answered. Each command is applied exactly once. Works in any runtime; on Node.js, `connect` from `quorate/state/node`
  * also opens the transport.
  *
  * @throws InvalidOptionError

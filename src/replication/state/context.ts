@@ -10,8 +10,8 @@ export interface QueryContext {
 /** The context that a command gets along with the collections. */
 export interface CommandContext {
   /**
-   * Milliseconds since the Unix epoch, by the clocks of the members. This time never goes back and never stops. While
-   * it is ahead of the members' clocks, it runs 1 % slower than they do.
+   * Milliseconds since the Unix epoch, by the clocks of the members. This time never goes backwards and never stops.
+   * While it is ahead of the members' clocks, it runs 1 % slower than they do.
    */
   readonly time: number;
   /** The number of the command. It increases with each command, so it can serve as a fencing token. It has gaps. */

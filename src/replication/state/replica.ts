@@ -27,7 +27,7 @@ import { openStateRequests, type OnRequest } from './service.js';
 import type { Warn } from './store.js';
 import type { WatchQuery } from './watches/watches.js';
 
-/** Options of {@link openReplica}: those of a `RaftNode`, with a state in the place of a state machine. */
+/** Options of {@link openReplica}: those of a `RaftNode`, with a state instead of a state machine. */
 export interface ReplicaOptions<State extends AnyState = AnyState>
   extends
     Omit<RaftNodeOptions, 'stateMachine' | 'forwardProposals' | 'callTimeoutMs' | 'clock' | 'group'>,
@@ -71,7 +71,7 @@ export interface ReplicaOptions<State extends AnyState = AnyState>
 /** The methods that a replica needs from its node, whichever protocol the node runs. */
 export interface ReplicaNode extends ReplicatedLog<SessionAnswer<CallResult>> {
   ready(options?: ReadyOptions): Promise<void>;
-  /** Adds a listener for a change of leader or of members. */
+  /** Adds a listener for leader or membership changes. */
   on(event: 'leader' | 'members', listener: () => void): unknown;
   /** Stops the node gracefully. @defaultValue none: the replica only calls `close` */
   stop?(): Promise<void>;
@@ -123,7 +123,7 @@ export interface Replica<
    * `version-differs` while the versions of the data and of this program differ.
    */
   readonly local: LocalQueries<State>;
-  /** Follows a query: `for await (const seats of replica.watch('seatsOf', ['ann']))`. */
+  /** Watches a query: `for await (const seats of replica.watch('seatsOf', ['ann']))`. */
   readonly watch: WatchQuery<State>;
   /**
    * Calls the listener whenever this member has applied commands. Use {@link Replica.local} in it to read the new data.
@@ -176,8 +176,8 @@ export interface Replica<
 }
 
 /**
- * Opens a member that replicates a state with Raft, on your own transport and journal. The member restores the state,
- * takes part in the cluster and serves clients. On Node.js, `openMember` of `quorate/state/node` also opens the
+ * Opens a member that replicates a state with Raft, on a custom transport and journal. The member restores the state,
+ * takes part in the cluster and serves clients. On Node.js, `openMember` from `quorate/state/node` also opens the
  * transport and the journal.
  *
  * @throws whatever `RaftNode.open` throws
@@ -220,7 +220,7 @@ export interface NodeParts extends Pick<ReplicaOptions, 'transport' | 'journal'>
 }
 
 /**
- * As {@link openReplica}, on any replicated log:
+ * Like {@link openReplica}, on any replicated log:
  * `openReplicaOn({ transport, journal, state }, (parts) => MultiPaxosNode.open({ ...parts, members }))`.
  *
  * @param openNode - opens the node of the log with the options that the replica passes to it

@@ -36,7 +36,7 @@ const KEYS =
 export class ZabNode<Result = unknown> extends LeaderLogNode<Result, ZabRole, ZabNodeEvents> {
   /**
    * Recovers from the journal, restores the state machine, and starts the node. With an empty journal, a server listed
-   * in `members` becomes a founding member.
+   * in `members` becomes an initial member.
    *
    * @throws InvalidOptionError naming the option, the value and what is allowed
    * @throws QuorateError with code `journal-inconsistent` when the journal lacks entries, `journal-mismatch` when

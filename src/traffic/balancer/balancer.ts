@@ -8,7 +8,7 @@ export type { Nodes, NodesLike } from '../../base/core/weighted-nodes.js';
  * Picks a server for each request. Servers have weights, and can be added and removed at any time. A balancer sends
  * nothing, and has no clock or timers.
  *
- * @typeParam Context - what a strategy must know of a request, such as the key that it hashes; `void` for most
+ * @typeParam Context - what a strategy must know about a request, such as the key that it hashes; `void` for most
  */
 export interface Balancer<Context = void> {
   /** All servers, available or not, in the order in which they were added. O(servers). */

@@ -37,14 +37,14 @@ export interface ConsistentHashingOptions<Context> {
 }
 
 /**
- * Picks the same server for the same key, using any consistent hash of `quorate/hashing`. Use it for caches and
+ * Picks the same server for the same key, using any consistent hash from `quorate/hashing`. Use it for caches and
  * sessions.
  *
  * While a key's server is down, full or has weight 0, the key goes to its next preferred server. Other keys do not
  * move. If all available servers are full, `pick` throws an `OverloadedError`.
  *
  * It does not even out load: a popular key stays on one server, up to `maxInFlight`. To cap each server's share, use
- * `BoundedLoads` of `quorate/hashing`.
+ * `BoundedLoads` from `quorate/hashing`.
  *
  * A pick costs one hash lookup, or more while servers are down.
  *

@@ -85,7 +85,7 @@ function timedLease(member: LatencyMember, learner: Learner): Lease {
   return { node: member.node, done };
 }
 
-/** The base of strategies that compare two servers by latency times requests. */
+/** The base class of strategies that compare two servers by latency times requests. */
 export abstract class LatencyChoices<M extends LatencyMember> extends TwoChoices<M> implements Learner {
   /** @internal */
   readonly now: () => number;

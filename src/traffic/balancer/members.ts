@@ -28,8 +28,8 @@ export abstract class Member {
 }
 
 /**
- * The base of all strategies: it tracks the servers and which of them can be picked. That list is rebuilt at the first
- * pick after a change, so many changes cost no more than one. Calls that change nothing cause no rebuild.
+ * The base class of all strategies: it tracks the servers and which of them can be picked. That list is rebuilt at the
+ * first pick after a change, so many changes cost no more than one. Calls that change nothing cause no rebuild.
  */
 export abstract class Members<M extends Member, Context = void> implements Balancer<Context> {
   readonly #members = new Map<string, M>();
@@ -179,7 +179,7 @@ export class UncountedMember extends Member {
   }
 }
 
-/** The base of strategies that keep no state per server. */
+/** The base class of strategies that keep no state per server. */
 export abstract class UncountedMembers<Context = void> extends Members<UncountedMember, Context> {
   /** @internal */
   protected member(node: string, order: number): UncountedMember {

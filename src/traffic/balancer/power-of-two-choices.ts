@@ -4,7 +4,7 @@ import type { Lease, NodesLike } from './balancer.js';
 import { checkFunction, draw } from './checks.js';
 import { CountedMember, Members } from './members.js';
 
-/** The base of strategies that draw two servers at random and pick the better one. */
+/** The base class of strategies that draw two servers at random and pick the better one. */
 export abstract class TwoChoices<M extends CountedMember> extends Members<M> {
   readonly #random: () => number;
 

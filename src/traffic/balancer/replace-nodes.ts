@@ -4,8 +4,8 @@ import { checkBalancer, checkNodes } from './checks.js';
 
 /**
  * Sets the list of servers: adds new ones, changes weights, removes those that are missing. Works with anything that
- * has `nodes`, `add` and `remove`, such as `HealthChecks`. `followEndpoints` of `quorate/balancer/layers` does the same
- * for each list that a source yields.
+ * has `nodes`, `add` and `remove`, such as `HealthChecks`. `followEndpoints` from `quorate/balancer/layers` does the
+ * same for each list that a source yields.
  *
  * If any server is rejected, nothing changes.
  *

@@ -5,11 +5,11 @@ import { checkBalancer, checkNode, MAX_WEIGHT } from './checks.js';
 
 /** The load that a server reports, measured since its last report or over the last few seconds. */
 export interface LoadReport {
-  /** Requests a second. */
+  /** Requests per second. */
   readonly requestsPerSecond: number;
   /** How busy the server is: 1 is full load, and higher values are allowed. */
   readonly utilization: number;
-  /** Failed requests a second. @defaultValue 0 */
+  /** Failed requests per second. @defaultValue 0 */
   readonly errorsPerSecond?: number;
 }
 

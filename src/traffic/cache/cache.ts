@@ -26,7 +26,7 @@ const USES_OF_TIME = 64;
  * An in-memory cache with limits on the number, size and age of its values. `fetch` loads a missing value once for all
  * concurrent callers.
  *
- * The contents are lost on restart. To share a cache between processes, use `FleetCache` of `quorate/cache/fleet`.
+ * The contents are lost on restart. To share a cache between processes, use `FleetCache` from `quorate/cache/fleet`.
  *
  * O(1) per call. All loads share one timer, and entries have none: an expired entry stays in memory until its key is
  * requested or its space is needed. The cache's time does not advance within synchronous code.

@@ -41,7 +41,7 @@ export interface EvictionPolicy {
 
 /**
  * The class of an eviction policy, of which each cache creates its own instance: {@link Sieve}, {@link Lru},
- * {@link WTinyLfu}, or a class of your own.
+ * {@link WTinyLfu}, or a custom class.
  */
 export type EvictionPolicyClass = new (random: () => number) => EvictionPolicy;
 

@@ -47,7 +47,7 @@ export interface CacheOptions<Key, Value> extends LogOptions {
    */
   readonly sizeOf?: (value: Value, key: Key) => number;
   /**
-   * The eviction policy: `Sieve`, `Lru`, `WTinyLfu`, or a class of your own.
+   * The eviction policy: `Sieve`, `Lru`, `WTinyLfu`, or a custom class.
    *
    * @defaultValue `Sieve`: on most workloads it has more hits than LRU, and uses less CPU time
    */
@@ -101,7 +101,7 @@ export interface CacheOptions<Key, Value> extends LogOptions {
    * @defaultValue 30,000, so that a load that hangs does not block its key forever
    */
   readonly loadTimeoutMs?: number;
-  /** How many loads may be under way; more are refused with code `overloaded`. @defaultValue 4096 */
+  /** How many loads may be in progress; more are refused with code `overloaded`. @defaultValue 4096 */
   readonly maxLoads?: number;
   /**
    * Called when a load fails and callers get an expired value instead. Also called when `ttlMs` or `sizeOf` fails for a
@@ -150,7 +150,7 @@ export interface CacheStatus {
   readonly staleOnError?: number;
   /** Entries evicted because the cache was full. */
   readonly evictions: number;
-  /** Loads that are under way. */
+  /** Loads that are in progress. */
   readonly loading: number;
   /** Loads that were begun. */
   readonly loads: number;

@@ -25,8 +25,8 @@ const enum Own {
  * like Jacobson's TCP timeout: margin = `beta` × delay + `phi` × deviation. The margin starts at one interval.
  *
  * It needs only the interval, and detects quickly on a steady network. But the first loss or burst then causes a false
- * suspicion, so use it only where mistakes are cheap, such as when choosing a faster server. It was designed for local
- * networks.
+ * positive, so use it only where false positives are cheap, such as when choosing a faster server. It was designed for
+ * local networks.
  *
  * O(1) per call; it stores a window of recent arrivals.
  */

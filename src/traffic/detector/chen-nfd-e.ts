@@ -24,8 +24,8 @@ export interface ChenNfdEOptions extends ExpectedArrivalOptions {
  * suspects the process `marginMs` after that time. Detection takes one interval plus the margin plus the mean message
  * delay.
  *
- * It gives a steady detection time and a known mistake rate; see `configureNfdE`. It needs numbered heartbeats sent at
- * exact intervals. If the interval is unknown, or other work delays heartbeats, use a phi accrual detector.
+ * It gives a steady detection time and a known false positive rate; see `configureNfdE`. It needs numbered heartbeats
+ * sent at exact intervals. If the interval is unknown, or other work delays heartbeats, use a phi accrual detector.
  *
  * O(1) per call; it stores a window of recent arrivals.
  */

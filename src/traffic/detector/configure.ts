@@ -21,9 +21,9 @@ const KEYS = 'loss delay mistakeRecurrenceMs mistakeDurationMs minIntervalMs';
 
 /** Limits on how often and how long a live process may be suspected, and on the heartbeat rate. */
 export interface MistakeRequirements {
-  /** The lower limit on the mean time between false suspicions, in milliseconds: E(T_MR). */
+  /** The lower limit on the mean time between false positives, in milliseconds: E(T_MR). */
   readonly mistakeRecurrenceMs: number;
-  /** The upper limit on the mean duration of a false suspicion, in milliseconds: E(T_M). */
+  /** The upper limit on the mean duration of a false positive, in milliseconds: E(T_M). */
   readonly mistakeDurationMs: number;
   /**
    * The shortest heartbeat interval that may be proposed, in milliseconds.
@@ -70,8 +70,8 @@ export interface NfdEConfiguration {
 /**
  * Computes the longest heartbeat interval, and the shift for `ChenNfdS`, that meet the requirements on this link. It
  * follows Chen, Toueg & Aguilera 2002: section 4 if `delay` is a distribution, section 5 if only its mean and variance
- * are known. These procedures keep mistakes short by shortening the interval, so they may reject a `mistakeDurationMs`
- * that could just be met.
+ * are known. These procedures keep false positives short by shortening the interval, so they may reject a
+ * `mistakeDurationMs` that could just be met.
  *
  * The result assumes that losses and delays are stable and independent; see {@link qualityOfNfdS}. If they change,
  * measure and configure again, and give the sender the new interval.

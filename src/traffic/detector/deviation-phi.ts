@@ -22,7 +22,7 @@ export interface DeviationPhiOptions extends PhiAccrualOptions {
   readonly acceptablePauseMs?: number;
 }
 
-/** The base of detectors that measure silence in standard deviations of the interval. */
+/** The base class of detectors that measure silence in standard deviations of the interval. */
 abstract class DeviationPhi extends PhiAccrual {
   /** @internal */
   protected readonly pause: number;
@@ -74,10 +74,10 @@ abstract class DeviationPhi extends PhiAccrual {
 }
 
 /**
- * Phi accrual with a logistic approximation of the normal distribution, as in Akka. Up to three standard deviations,
- * its phi is within 1.4 % of the exact value. Beyond that, phi grows with the cube of the silence instead of the
- * square. So it reaches a threshold sooner than {@link NormalPhi}: phi 8 after 5.23 standard deviations instead of
- * 5.61.
+ * A phi accrual failure detector with a logistic approximation of the normal distribution, as in Akka. Up to three
+ * standard deviations, its phi is within 1.4 % of the exact value. Beyond that, phi grows with the cube of the silence
+ * instead of the square. So it reaches a threshold sooner than {@link NormalPhi}: phi 8 after 5.23 standard deviations
+ * instead of 5.61.
  *
  * Use it for regular heartbeats on networks whose delays change slowly; for very irregular ones, use
  * {@link ExponentialPhi}. It does not record an interval that was long enough to cause a suspicion. After four such
@@ -101,8 +101,8 @@ export class LogisticPhi extends DeviationPhi {
 }
 
 /**
- * Phi accrual with the exact normal distribution (Hayashibara et al. 2004, section 5.2). The paper has neither an
- * acceptable pause nor a minimum deviation; set `acceptablePauseMs: 0` to drop the pause.
+ * A phi accrual failure detector with the exact normal distribution (Hayashibara et al. 2004, section 5.2). The paper
+ * has neither an acceptable pause nor a minimum deviation; set `acceptablePauseMs: 0` to drop the pause.
  *
  * Use it for regular heartbeats on networks whose delays change slowly; for very irregular ones, use
  * {@link ExponentialPhi}. It does not record an interval that was long enough to cause a suspicion. After four such

@@ -15,7 +15,7 @@ export interface ExpectedArrivalOptions {
 }
 
 /**
- * The base of detectors that predict the next heartbeat's arrival and add a margin (Chen, Toueg & Aguilera 2002,
+ * The base class of detectors that predict the next heartbeat's arrival and add a margin (Chen, Toueg & Aguilera 2002,
  * section 6.3). Heartbeat i is expected i intervals after a fixed origin, which is estimated as a mean over recent
  * arrivals.
  */

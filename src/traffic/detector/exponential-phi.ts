@@ -9,14 +9,14 @@ export interface ExponentialPhiOptions extends PhiAccrualOptions {
    * The longest interval that is recorded, in milliseconds, so that an outage does not slow down later detection.
    *
    * @defaultValue twice `intervalMs`, as Cassandra documents it. Unless you set it, the detector learns a slower
-   * sender's interval after eight false suspicions in a row
+   * sender's interval after eight false positives in a row
    */
   readonly maxIntervalMs?: number;
 }
 
 /**
- * Phi accrual with the exponential distribution, as in Cassandra: phi is the silence divided by the mean interval,
- * divided by 2.30. Cassandra's own figure omits the division by 2.30, but the thresholds are the same.
+ * A phi accrual failure detector with the exponential distribution, as in Cassandra: phi is the silence divided by the
+ * mean interval, divided by 2.30. Cassandra's own figure omits the division by 2.30, but the thresholds are the same.
  *
  * It does not assume regular heartbeats, so it is slow: phi reaches 8 after 18.4 mean intervals. Use it for heartbeats
  * that arrive at random, as with gossip; for regular ones, use {@link LogisticPhi}.

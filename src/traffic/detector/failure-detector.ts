@@ -40,6 +40,10 @@ export interface FailureDetector {
   deadline(): number;
   /** Returns the state as plain numbers, which a detector of the same kind and options can restore. O(window). */
   state(): readonly number[];
-  /** Restores a {@link FailureDetector.state}, also from parsed JSON. @throws InvalidOptionError for another shape */
+  /**
+   * Restores a {@link FailureDetector.state}, which may come from parsed JSON.
+   *
+   * @throws InvalidOptionError if the state has the wrong shape
+   */
   restore(state: readonly number[]): void;
 }

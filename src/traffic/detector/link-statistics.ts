@@ -63,7 +63,7 @@ export class LinkStatistics {
    * Records a heartbeat, even if it is out of order. Ignores duplicates, and heartbeats older than the window. O(1).
    *
    * @param at - when it arrived, in milliseconds of the monitor's clock
-   * @param sequence - its number, which the sender counts up by 1 each time
+   * @param sequence - its number, which the sender increments by 1 each time
    * @param sentAt - when it was sent, in milliseconds of the sender's clock. Without `synchronisedClocks`, you can pass
    * `sequence * intervalMs` if heartbeats are sent at exact intervals
    * @throws InvalidOptionError

@@ -37,8 +37,8 @@ export function exponentialDelay(meanMs: number): DelayDistribution {
 
 /**
  * The distribution of the given delay samples, in milliseconds. It has no delays beyond the longest sample. So if few
- * messages are lost, estimates of mistakes rarer than one in `samples.length` are too optimistic. O(log samples) per
- * query.
+ * messages are lost, estimates of false positives rarer than one in `samples.length` are too optimistic. O(log samples)
+ * per query.
  *
  * @throws InvalidOptionError
  */

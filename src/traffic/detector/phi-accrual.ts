@@ -2,11 +2,11 @@ import { checkNumber } from '../../base/core/options.js';
 import { Slot } from './detector.js';
 import { WindowedDetector } from './windowed-detector.js';
 
-/** Options that all phi accrual detectors share. */
+/** Options that all phi accrual failure detectors share. */
 export interface PhiAccrualOptions {
   /**
-   * The phi at which the process is suspected, up to 300. At 1, one suspicion in ten is a mistake; at 2, one in a
-   * hundred; and so on, if intervals follow the assumed distribution.
+   * The phi at which the process is suspected, up to 300. At 1, one suspicion in ten is a false positive; at 2, one in
+   * a hundred; and so on, if intervals follow the assumed distribution.
    *
    * @defaultValue 8, as in Akka and in Cassandra. How long a silence it takes to reach that phi depends on the detector
    */
@@ -22,8 +22,9 @@ export interface PhiAccrualOptions {
 }
 
 /**
- * The base of phi accrual detectors (Hayashibara, Defago, Yared & Katayama 2004, "The phi Accrual Failure Detector").
- * Phi is -log10 of the probability that the next heartbeat arrives later than now, estimated from recent intervals.
+ * The base class of phi accrual failure detectors (Hayashibara, Defago, Yared & Katayama 2004, "The phi Accrual Failure
+ * Detector"). Phi is -log10 of the probability that the next heartbeat arrives later than now, estimated from recent
+ * intervals.
  *
  * An interval that is far too long is an outlier, and is not recorded: an outage must not slow down later detection.
  * Several outliers in a row show that the sender is slower than assumed, so the estimate starts again.
@@ -92,7 +93,7 @@ export abstract class PhiAccrual extends WindowedDetector {
     return super.state().with(Slot.Arrival, this.at(Slot.Arrival) + this.outliers);
   }
 
-  /** Takes over the `state()` of a detector with the same options. @throws InvalidOptionError */
+  /** Restores the `state()` of a detector with the same options. @throws InvalidOptionError */
   override restore(state: readonly number[]): void {
     super.restore(state);
     if (this.at(Slot.Arrival) === -Infinity) return;

@@ -14,30 +14,30 @@ import {
 /** How often a detector suspects a live process, and for how long, on average. */
 export interface MistakeQuality {
   /**
-   * The mean time between the starts of two false suspicions, in milliseconds: E(T_MR). It is `Infinity` if there are
-   * no false suspicions, or if the first one never ends.
+   * The mean time between the starts of two false positives, in milliseconds: E(T_MR). It is `Infinity` if there are
+   * no false positives, or if the first one never ends.
    */
   readonly mistakeRecurrenceMs: number;
   /**
-   * The mean duration of a false suspicion, in milliseconds: E(T_M). It is 0 if there are no false suspicions, and
+   * The mean duration of a false positive, in milliseconds: E(T_M). It is 0 if there are no false positives, and
    * `Infinity` if the first one never ends.
    */
   readonly mistakeDurationMs: number;
-  /** The mean number of false suspicions per second: lambda_M. */
+  /** The mean number of false positives per second: lambda_M. */
   readonly mistakesPerSecond: number;
-  /** The mean time from the end of one false suspicion to the start of the next, in milliseconds: E(T_G). */
+  /** The mean time from the end of one false positive to the start of the next, in milliseconds: E(T_G). */
   readonly goodPeriodMs: number;
   /** The probability that a live process is not suspected at a random moment: P_A. */
   readonly queryAccuracy: number;
 }
 
-/** The quality of service of `ChenNfdS`: its detection time and its false suspicions. */
+/** The quality of service of `ChenNfdS`: its detection time and its false positives. */
 export interface NfdSQuality extends MistakeQuality {
   /** The maximum time from a crash until the process is permanently suspected: T_D. */
   readonly detectionTimeMs: number;
 }
 
-/** The quality of service of `ChenNfdE`: its detection time and its false suspicions. */
+/** The quality of service of `ChenNfdE`: its detection time and its false positives. */
 export interface NfdEQuality extends MistakeQuality {
   /** The maximum time from a crash until the process is permanently suspected, minus the mean message delay. */
   readonly detectionBeyondDelayMs: number;
@@ -86,10 +86,10 @@ const ALWAYS_MISTAKEN: MistakeQuality = {
  * If only the mean and variance of delays are known, the results are worst-case means over all distributions (section
  * 5).
  *
- * It assumes that losses and delays are independent. Bursts of losses cause more mistakes; measure those with a
+ * It assumes that losses and delays are independent. Bursts of losses cause more false positives; measure those with a
  * recorded trace. Probabilities below 5e-324 count as 0.
  *
- * O(s n), where n is the number of heartbeats that may be on their way at once, and s is a few thousand, or more if the
+ * O(s n), where n is the number of heartbeats that may be in flight at once, and s is a few thousand, or more if the
  * distribution has more breaks. That is about 1 ms for a few intervals. With n above 50, accuracy drops to 1e-6 or
  * better for smooth distributions, so that it finishes within seconds.
  *

@@ -21,7 +21,7 @@ export interface TwoWindowOptions extends ExpectedArrivalOptions {
  * 2W-FD of Tomsic, Sens, Garcia, Arantes & Sopena 2015 ("2W-FD: A Failure Detector Algorithm with QoS"). It estimates
  * the next heartbeat's arrival as `ChenNfdE` does, over a short and a long window, and uses the later estimate. The
  * short window follows a sudden slowdown at once. The long window keeps a few fast messages from tightening the
- * deadline. So it makes fewer mistakes than `ChenNfdE` when delays come in bursts, but detects a little later.
+ * deadline. So it has fewer false positives than `ChenNfdE` when delays come in bursts, but detects a little later.
  *
  * It needs the same heartbeats as `ChenNfdE`, and suits wide-area networks. O(short window) per update.
  */

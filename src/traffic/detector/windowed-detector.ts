@@ -19,8 +19,8 @@ export const enum Window {
 }
 
 /**
- * The base of detectors that learn from a window of recent samples, such as heartbeat intervals. It gives their mean
- * and standard deviation in constant time.
+ * The base class of detectors that learn from a window of recent samples, such as heartbeat intervals. It gives their
+ * mean and standard deviation in constant time.
  *
  * Sums are taken relative to a value near the mean, to avoid cancellation. They are replaced by fresh sums after each
  * pass through the window, so rounding errors do not accumulate.

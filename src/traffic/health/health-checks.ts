@@ -53,7 +53,7 @@ export function countResult(state: ThresholdState, success: boolean, thresholds:
 /**
  * Checks a server. It fails if it throws or rejects, or if its result is an error, `{ ok: false }`,
  * `{ healthy: false }` or a response with a 5xx status other than 501. `false` fails once the check has passed with
- * another result for any server; until then it passes with a warning. Any other result passes, also `undefined`.
+ * another result for any server; until then it passes with a warning. Any other result passes, including `undefined`.
  * For a function that returns a boolean, use the option `isHealthy`.
  *
  * The signal aborts after `timeoutMs`, or when the server is removed; a later result is ignored.
@@ -173,7 +173,7 @@ function checkOf({ check, isHealthy }: Partial<HealthChecksOptions>): HealthChec
   };
 }
 
-/** What is known about a server. */
+/** The status of a server. */
 export interface HealthCheckStatus extends Readonly<ThresholdState> {
   /** The server's name, as it was added. */
   readonly node: string;
@@ -291,7 +291,7 @@ export class HealthChecks implements HealthSource, AsyncDisposable {
     return this.#recoveries.add(listener);
   }
 
-  /** What is known about each server, in the order in which they were added. */
+  /** The status of each server, in the order in which they were added. */
   status(): HealthCheckStatus[] {
     return [...this.#nodes.values()].map(({ cancel: _, ...status }) => status);
   }

@@ -4,7 +4,7 @@ import type { Heartbeats, HeartbeatsEvents } from '../detector/heartbeats/heartb
 
 /**
  * Reports which servers are healthy, and when that changes. Pass it to a `HealthGate`. It can be `HealthChecks`,
- * `heartbeatHealth`, or an object of your own.
+ * `heartbeatHealth`, or a custom object.
  */
 export interface HealthSource {
   /** Whether a server may get requests. True for unknown servers. */

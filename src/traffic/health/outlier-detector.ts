@@ -56,7 +56,7 @@ export interface OutlierDetectorOptions extends LogOptions {
 const OUTLIER_KEYS = `intervalMs baseEjectionMs maxEjectionMs maxEjected consecutiveFailures successRate
   failurePercentage onEjection onReturn now log`;
 
-/** What is known about a server, as of the last call. */
+/** The status of a server, as of the last call. */
 export interface OutlierStatus extends OutlierCounts {
   /** The server's name. */
   readonly node: string;
@@ -83,7 +83,7 @@ interface Tracked {
 
 /**
  * Finds servers whose requests fail more often than others, and ejects them for a time that grows with each ejection,
- * as Envoy and gRPC do (proposal A50). For a balancer, use `OutlierEjection` of `quorate/balancer/layers`.
+ * as Envoy and gRPC do (proposal A50). For a balancer, use `OutlierEjection` from `quorate/balancer/layers`.
  *
  * Count a request as failed only if the server is at fault. If the other servers never fail, a single failure may eject
  * a healthy server. If most servers fail, `maxEjected` limits how many are ejected.
@@ -197,7 +197,7 @@ export class OutlierDetector {
     this.#update();
   }
 
-  /** What is known about each server, in the order in which they were added. O(servers). */
+  /** The status of each server, in the order in which they were added. O(servers). */
   status(): OutlierStatus[] {
     return [...this.#nodes.values()].map((tracked) => {
       const { until, ...status } = tracked;

@@ -69,7 +69,7 @@ export interface RollingRestartOptions extends ReportOptions {
   readonly idleDeadlineMs?: number;
   /** How long a server may take to become healthy after `start`, in milliseconds. @defaultValue 60000 */
   readonly healthyDeadlineMs?: number;
-  /** The time limit for each call of `drain`, `stop`, `start` and `admit`, in milliseconds. @defaultValue 60000 */
+  /** The timeout for each call of `drain`, `stop`, `start` and `admit`, in milliseconds. @defaultValue 60000 */
   readonly stepDeadlineMs?: number;
   /** How long a server must stay healthy before the next one is restarted. @defaultValue 0 */
   readonly settleMs?: number;
@@ -131,10 +131,11 @@ export class RollingRestartError extends QuorateError {
 }
 
 /**
- * Restarts servers one after the other so that no request fails: drains a server, waits until it is idle, stops it, starts
- * it, waits until it is healthy, and admits it. Ends at the first failure, and rolls back if you give `startPrevious`.
+ * Restarts servers one after the other so that no request fails: drains a server, waits until it is idle, stops it,
+ * starts it, waits until it is healthy, and admits it. Ends at the first failure, and rolls back if you give
+ * `startPrevious`.
  *
- * Keeps the process alive until it is over. For members of a consensus group, hand over leadership in `drain`, and let
+ * Keeps the process alive until it is over. For members of a consensus group, transfer leadership in `drain`, and let
  * `isHealthy` say whether the member has caught up.
  *
  * @throws RollingRestartError if a step fails; the signal's reason if it aborts; InvalidOptionError for an invalid

@@ -17,7 +17,7 @@ import type { RetryBudget } from '../resilience/retry-budget.js';
 export type HttpServer =
   | string
   | {
-      /** `http://` or `https://`, a host and perhaps a port; no path. */
+      /** `http://` or `https://`, a host and an optional port; no path. */
       readonly url: string;
       /** The server's share of the requests in flight, relative to others, 0 or more. With 0 it gets none. @defaultValue 1 */
       readonly weight?: number;
@@ -103,7 +103,7 @@ export interface ServersOptions extends LogOptions {
    */
   readonly checks?: string | HttpChecks | (IsHealthyOptions & { readonly path?: never });
   /**
-   * When to take a server out for a while because it fails more than the others; `false` disables this.
+   * When to eject a server temporarily because it fails more than the others; `false` disables this.
    *
    * @defaultValue `{ maxEjected: 0.5 }`: a server is ejected after 5 failures in a row, for 30 s the first time. At
    * most half of the servers are ejected, since a wider failure usually has another cause

@@ -50,8 +50,8 @@ export interface KubernetesEndpointsOptions extends ReportOptions {
    */
   readonly backoffMs?: number | undefined;
   /**
-   * The longest pause between attempts, in milliseconds. If the API server sends `Retry-After`, that time is added to
-   * the pause.
+   * The maximum backoff between attempts, in milliseconds. If the API server sends `Retry-After`, that time is added to
+   * the backoff.
    *
    * @defaultValue 30000, or `backoffMs` if that is more
    */

@@ -4,7 +4,7 @@ import { checkSignal } from '../../base/waiting/index.js';
 
 /**
  * The function that a policy runs. Pass its `signal` argument on, for instance to `fetch`. The signal aborts when the
- * caller cancels the call or a time limit expires.
+ * caller cancels the call or a timeout expires.
  */
 export type Task<T> = (signal: AbortSignal | undefined) => T | Promise<T>;
 
@@ -27,7 +27,7 @@ export interface CallOptions {
  * as an error with `status` and `response`. If they throw, the caller gets the response, with a warning.
  */
 export interface Policy {
-  /** The kind of policy, which `wrap` uses to check the order. Omit it in your own policies; they may go anywhere. */
+  /** The kind of policy, which `wrap` uses to check the order. Omit it in custom policies; they may go anywhere. */
   readonly kind?: PolicyKind;
   /**
    * Runs a task under this policy.

@@ -7,7 +7,7 @@ import { WaitingQueue } from './waiting-queue.js';
 
 /** Options of {@link RequestScheduler}. */
 export interface RequestSchedulerOptions {
-  /** How many requests may be open at a time. */
+  /** How many requests may be in flight at once. */
   readonly maxConcurrent: number;
   /** How many requests may wait. @defaultValue 1000 */
   readonly maxQueued?: number;
@@ -84,7 +84,7 @@ export class RequestScheduler implements Policy, AsyncDisposable {
     return this.#underWay;
   }
 
-  /** How many requests wait. */
+  /** The number of queued requests. */
   get queued(): number {
     return this.#queue.length;
   }
@@ -118,12 +118,12 @@ export class RequestScheduler implements Policy, AsyncDisposable {
     }
   }
 
-  /** How many requests are open, and how many wait. */
+  /** How many requests are in flight, and how many are queued. */
   status(): RequestSchedulerStatus {
     return { underWay: this.#underWay, queued: this.#queue.length };
   }
 
-  /** Refuses all waiting and later requests. Open requests go on. May be called twice. */
+  /** Refuses all waiting and later requests. Open requests continue. Safe to call twice. */
   close(): Promise<void> {
     this.#queue.close();
     return Promise.resolve();

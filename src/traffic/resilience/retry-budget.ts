@@ -21,7 +21,7 @@ export interface RetryBudgetOptions {
 
 /**
  * Limits retries and hedged requests to a fraction of all requests, like Finagle's `RetryBudget`. This keeps retries
- * from multiplying the load during an outage. Use one budget for all requests to the same servers.
+ * from multiplying the load during an outage (a retry storm). Use one budget for all requests to the same servers.
  *
  * O(1).
  */

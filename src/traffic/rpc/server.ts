@@ -170,7 +170,7 @@ export class RpcServer implements AsyncDisposable {
   }
 
   /**
-   * Handles one call. Use it to serve calls over a protocol of your own; for transports, use `listen`.
+   * Handles one call. Use it to serve calls over a custom protocol; for transports, use `listen`.
    *
    * @param path - `service/method`
    * @throws the error to send to the caller, always a `QuorateError`
@@ -383,7 +383,8 @@ function unknownMethod(path: string): RequestError {
 }
 
 /**
- * Creates an RPC server. Serve it on a transport with `listen`, or over HTTP with `httpHandler` of `quorate/rpc/http`.
+ * Creates an RPC server. Serve it on a transport with `listen`, or over HTTP with `httpHandler` from
+ * `quorate/rpc/http`.
  *
  * @throws InvalidOptionError
  */

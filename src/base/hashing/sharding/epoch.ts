@@ -43,7 +43,7 @@ export function checkEpoch(theirs: unknown, ours: number): void {
 }
 
 /**
- * Returns the newer of two maps, so that a process never goes back to an old map when maps arrive out of order. Accept
+ * Returns the newer of two maps, so that a process never reverts to an old map when maps arrive out of order. Accept
  * maps only from trusted senders: a forged map with a high epoch would block all later maps. O(1), or O(shards) for
  * equal epochs.
  *

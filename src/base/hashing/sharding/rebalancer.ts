@@ -136,7 +136,7 @@ export class Rebalancer {
     else this.#abandoned.push(open.move);
   }
 
-  /** The moves that wait, run, have finished and were abandoned. */
+  /** The waiting, running, finished and abandoned moves. */
   status(): RebalancerStatus {
     return {
       waiting: this.#waiting.length,

@@ -120,7 +120,7 @@ export class ShardMap {
   /**
    * Returns the shard of a key. O(key length) in a map by hash, and O(log shards) in a map by range.
    *
-   * @throws InvalidOptionError for a number in a map by range, which sorts keys as text
+   * @throws InvalidOptionError for a number in a map by range, which sorts keys as strings
    */
   locate(key: KeyLike): Shard {
     return this.shards[this.#partition.indexOfKey(key)]!;

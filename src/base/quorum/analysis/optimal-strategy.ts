@@ -39,7 +39,7 @@ export interface OptimalStrategyOptions {
    * @defaultValue 0.5 if one system serves all requests
    */
   readonly readFraction?: ReadFraction;
-  /** What to make as small as possible. @defaultValue `'load'` */
+  /** The measure to minimise. @defaultValue `'load'` */
   readonly optimize?: Measure;
   /** Upper limits on load, network load or latency, which the strategy must meet. @defaultValue none */
   readonly limits?: StrategyLimits;

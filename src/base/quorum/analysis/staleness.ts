@@ -198,7 +198,7 @@ export function linkedInSsd(): MessageDelays {
   return { write: any, acknowledge: any, read: any, respond: any };
 }
 
-/** As {@link linkedInSsd}, but writes go to spinning disks. */
+/** Like {@link linkedInSsd}, but writes go to spinning disks. */
 export function linkedInDisk(): MessageDelays {
   const write = mixture([
     [0.38, pareto(1.05, 1.51)],

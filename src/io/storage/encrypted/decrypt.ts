@@ -28,7 +28,7 @@ export class Ciphers {
 }
 
 /**
- * Decrypts the replay of a backup of an encrypted journal, for `seedNewCluster` of `quorate/raft`.
+ * Decrypts the replay of a backup of an encrypted journal, for `seedNewCluster` from `quorate/raft`.
  *
  * @throws InvalidOptionError for invalid options. Reading the replay throws the same errors as reading an
  * `EncryptedJournal`

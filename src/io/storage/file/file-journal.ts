@@ -19,7 +19,7 @@ import { replay, replayGroup } from './replay.js';
 import type { Store } from './store.js';
 import { stalled } from './system-failure.js';
 
-/** How large a file journal is at the moment. */
+/** The current size of a file journal. */
 export interface FileJournalStatus {
   /** The number of segment files, including placeholders for freed segments. */
   readonly segments: number;
@@ -32,8 +32,9 @@ export interface FileJournalStatus {
 }
 
 /**
- * A {@link Journal} in a directory on a local disk, made by `openFileJournal`. Each entry uses 12 bytes of memory until
- * a checkpoint drops it. Do not use a network file system: its fsync and locks may give weaker guarantees.
+ * A {@link Journal} (write-ahead log) in a directory on a local disk, made by `openFileJournal`. Each entry uses 12
+ * bytes of memory until a checkpoint drops it. Do not use a network file system: its fsync and locks may give weaker
+ * guarantees.
  */
 export class FileJournal implements Journal {
   readonly #store: Store;
@@ -66,7 +67,7 @@ export class FileJournal implements Journal {
     return used.map(({ name }) => name);
   }
 
-  /** How large the journal is at the moment. O(segments). */
+  /** The current size of the journal. O(segments). */
   status(): FileJournalStatus {
     const { segments } = this.#store;
     return {

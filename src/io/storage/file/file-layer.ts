@@ -23,7 +23,7 @@ export interface OpenFile {
   read(target: Uint8Array, position: number): Promise<number>;
   /** Writes all of `source` at `position`. Not durable before {@link OpenFile.sync}. */
   write(source: Uint8Array, position: number): Promise<void>;
-  /** Cuts the file to `size` bytes. Not durable before {@link OpenFile.sync}. */
+  /** Truncates the file to `size` bytes. Not durable before {@link OpenFile.sync}. */
   truncate(size: number): Promise<void>;
   /** The size in bytes. */
   size(): Promise<number>;

@@ -25,8 +25,8 @@ export interface JournalReport {
    */
   readonly records?: { readonly bytes: number; readonly isVerified: boolean };
   /**
-   * The incomplete last write, which the next open cuts off. A crash interrupted it, or it is still in progress. Damage
-   * to the very last write looks the same, unless the journal was closed cleanly since.
+   * The incomplete last write, which the next open truncates. A crash interrupted it, or it is still in progress.
+   * Damage to the very last write looks the same, unless the journal was closed cleanly since.
    */
   readonly unfinished: { readonly path: string; readonly offset: number; readonly bytes: number } | null;
 }

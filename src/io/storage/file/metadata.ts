@@ -15,7 +15,7 @@ export const BACKUP_NAME = 'backup.json';
 /** Files with this ending are unfinished; a crash may leave them, and opening removes them. */
 export const TEMPORARY_SUFFIX = '.temporary';
 
-/** To whom a journal belongs. */
+/** The owner of a journal. */
 export interface JournalIdentity {
   readonly cluster: string;
   readonly node: string;

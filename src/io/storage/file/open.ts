@@ -17,7 +17,7 @@ import { Store } from './store.js';
 import { openFailure } from './system-failure.js';
 
 /**
- * Opens the journal in a directory, and creates the directory if it is missing. After a crash it recovers: it cuts off
+ * Opens the journal in a directory, and creates the directory if it is missing. After a crash it recovers: it truncates
  * an incomplete last write and removes unfinished files.
  *
  * O(bytes of the segments): all of them are read and verified.

@@ -34,7 +34,7 @@ export interface RegularBackupsOptions extends ReportOptions {
    */
   readonly keep?: number;
   /**
-   * Checks each new backup. If it throws, the backup is removed. `checkSeed` of `quorate/raft` tests whether a new
+   * Checks each new backup. If it throws, the backup is removed. `checkSeed` from `quorate/raft` tests whether a new
    * cluster can start from the backup.
    *
    * @defaultValue none. Each backup is still read back and compared with the journal
@@ -43,7 +43,7 @@ export interface RegularBackupsOptions extends ReportOptions {
   /** Called for each backup that is complete and checked. */
   readonly onBackup?: (report: JournalReport) => void;
   /**
-   * Gets the error of each failed backup. If it throws, no more backups are made.
+   * Called with the error of each failed backup. If it throws, no more backups are made.
    *
    * @defaultValue none: the error goes to `onError` or `log`
    */

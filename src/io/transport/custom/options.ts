@@ -25,8 +25,8 @@ export interface CustomTransportOptions extends ReportOptions {
    * The name of the cluster. Each packet carries it, and packets with another name or with none are dropped and
    * reported. So clusters that share a broker cannot mix their data. Give it to all nodes and clients.
    *
-   * In a list, the first name is sent and all are accepted; `null` stands for no name. To name a running cluster,
-   * restart its servers one at a time, in three rounds: with `[null, 'live']`, with `['live', null]`, and with
+   * In a list, the first name is sent and all are accepted; `null` stands for no name. To add a name to a running
+   * cluster, restart its servers one at a time, in three rounds: with `[null, 'live']`, with `['live', null]`, and with
    * `'live'`. Version 0.2 reads only packets without a name, so it can take part until the second round begins.
    *
    * @defaultValue none: packets carry no name, and those with a name are dropped
@@ -36,10 +36,10 @@ export interface CustomTransportOptions extends ReportOptions {
    * Delivers a packet to `receive` on another node. It may lose, duplicate or reorder packets, but must not change
    * them. If it returns a promise, the packet counts as queued until that settles, so give it a timeout.
    *
-   * It has failed if it throws, rejects, or gives an HTTP response with a status of 300 or more, whose body is then
+   * A send fails if it throws, rejects, or returns an HTTP response with a status of 300 or more, whose body is then
    * released. Other results are ignored. A failure shows in `dropped` and `problem` of the peer in `status()`. The
-   * first of a series also goes to `onError` or `log`, unless it is temporary: a network error, or the status 408, 429,
-   * 502, 503 or 504. After three 413s in a row, replicated logs send that peer smaller batches.
+   * first of consecutive failures also goes to `onError` or `log`, unless it is temporary: a network error, or the
+   * status 408, 429, 502, 503 or 504. After three 413s in a row, replicated logs send that peer smaller batches.
    */
   readonly send: (packet: Uint8Array<ArrayBuffer>, to: Destination) => unknown;
   /** Where others reach this node, in any form that `send` understands. @defaultValue none: `send` finds nodes by their ids */
@@ -55,7 +55,7 @@ export interface CustomTransportOptions extends ReportOptions {
   /**
    * The largest message, in bytes. A packet is less than 1000 bytes larger than its message, so set this 1000 below the
    * limit of whatever carries the packets, and the same on all nodes. Replicated logs then size their batches and
-   * snapshot pieces to fit. They keep 4096 bytes for their own fields, and refuse a larger command with `too-large`.
+   * snapshot chunks to fit. They keep 4096 bytes for their own fields, and refuse a larger command with `too-large`.
    *
    * @defaultValue 8 MiB
    */

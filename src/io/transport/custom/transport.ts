@@ -25,10 +25,10 @@ export interface CustomTransport extends Transport {
   /** The option `address`; `null` without it. */
   readonly address: string | null;
   /**
-   * Takes a packet that has arrived, and copies it. Never throws: what it cannot use is dropped, and counted in
-   * `status().refused`. A packet that is damaged, too large or from another cluster, and a value that is not bytes, also
-   * show in `status().problems`, and the first of a series goes to `onError` or `log`. Packets for other nodes are only
-   * counted, so `send` may broadcast.
+   * Accepts an incoming packet, and copies it. Never throws: unusable packets are dropped and counted in
+   * `status().refused`. A packet that is damaged, too large or from another cluster, and a value that is not bytes,
+   * also show in `status().problems`, and the first of a series goes to `onError` or `log`. Packets for other nodes are
+   * only counted, so `send` may broadcast.
    */
   receive(packet: ArrayBufferLike | ArrayBufferView): void;
 }

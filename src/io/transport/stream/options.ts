@@ -24,7 +24,7 @@ export interface StreamTransportOptions extends ReportOptions {
    * @defaultValue a random string, which is enough to tell runs apart
    */
   readonly incarnation?: string;
-  /** Turns messages into bytes. Both sides must use the same. @defaultValue `messagePackCodec()` */
+  /** Turns messages into bytes. Both sides must use the same codec. @defaultValue `messagePackCodec()` */
   readonly codec?: Codec;
   /**
    * Codecs for individual channels, by channel name. Use them for channels on which `codec` is too slow.
@@ -76,14 +76,15 @@ export interface StreamTransportOptions extends ReportOptions {
    */
   readonly pingIntervalMs?: number;
   /**
-   * The longest wait after the first failed dial, in milliseconds. It doubles with each failure, and jitter takes off
-   * up to half.
+   * The maximum backoff after the first failed dial, in milliseconds. It doubles with each failure, and jitter takes
+   * off up to half.
    *
    * @defaultValue 50. It is short because clients wait this long during a failover
    */
   readonly reconnectMinMs?: number;
   /**
-   * The longest wait between dials, in milliseconds. If an attempt takes longer than this, the next one starts at once.
+   * The maximum backoff between dials, in milliseconds. If an attempt takes longer than this, the next one starts at
+   * once.
    *
    * @defaultValue 1000, so that a node that comes back is found within a second
    */

@@ -1,6 +1,6 @@
 import { QuorateError } from '../../../base/core/errors.js';
 
-/** Why a connection was refused or given up. Counted in `status().refused` under this name. */
+/** Why a connection was refused or abandoned. Counted in `status().refused` under this name. */
 export type RefusalReason =
   /** A frame is invalid. */
   | 'malformed'
@@ -12,7 +12,10 @@ export type RefusalReason =
   | 'cluster'
   /** Only one side has a secret, or the other side's proof of it is wrong: see the option `secret`. */
   | 'unauthenticated'
-  /** The other side's certificate is missing, expired, made by a foreign authority, or names another node. */
+  /**
+   * The other side's certificate is missing, expired, signed by an untrusted certificate authority, or names another
+   * node.
+   */
   | 'certificate'
   /** Only one side has TLS, or they have no version of it in common. */
   | 'tls'
@@ -33,14 +36,14 @@ export type RefusalReason =
   /** The other side refused this node. */
   | 'refused-by-peer';
 
-/** A connection was refused or given up. Code `connection-refused`; `reason` says why. */
+/** A connection was refused or abandoned. Code `connection-refused`; `reason` says why. */
 export class ConnectionRefusedError extends QuorateError {
   static override get name(): string {
     return 'ConnectionRefusedError';
   }
 
   readonly reason: RefusalReason;
-  /** A description of the problem, for people to read. */
+  /** A human-readable description of the problem. */
   readonly detail: string;
 
   constructor(reason: RefusalReason, remote: string, detail: string, cause?: unknown) {

@@ -19,7 +19,7 @@ export interface TcpTransportOptions extends StreamTransportOptions {
    * port. `null` for a client, which only dials.
    */
   readonly listen: HostPort | null;
-  /** Where others are reached, as `host:port`, an IPv6 host in brackets. An entry for this node is ignored. */
+  /** The addresses of peers, as `host:port`, with IPv6 hosts in brackets. An entry for this node is ignored. */
   readonly addresses?: Readonly<Record<NodeId, string>>;
   /**
    * How long a connection may be idle before the operating system probes it (TCP keep-alive), in milliseconds, rounded

@@ -25,7 +25,7 @@ export interface UdpTransportOptions extends ReportOptions {
    */
   readonly listen: HostPort;
   /**
-   * Where others are reached, as `host:port`, an IPv6 host in brackets. An entry for this node is ignored. Host names
+   * The addresses of peers, as `host:port`, with IPv6 hosts in brackets. An entry for this node is ignored. Host names
    * are resolved; see `resolveEveryMs`.
    */
   readonly addresses?: Readonly<Record<NodeId, string>>;
@@ -38,7 +38,7 @@ export interface UdpTransportOptions extends ReportOptions {
    * @defaultValue none: anyone who can reach the port can claim to be any node
    */
   readonly secret?: string | Uint8Array | readonly (string | Uint8Array)[];
-  /** Turns messages into bytes. Both sides must use the same. @defaultValue `messagePackCodec()` */
+  /** Turns messages into bytes. Both sides must use the same codec. @defaultValue `messagePackCodec()` */
   readonly codec?: Codec;
   /**
    * Codecs for individual channels, by channel name. Use them for channels on which `codec` is too slow.
@@ -92,7 +92,7 @@ export interface UdpTransportOptions extends ReportOptions {
    */
   readonly heardWithinMs?: number;
   /**
-   * Gets each failed lookup of an address.
+   * Called with each failed lookup of an address.
    *
    * @defaultValue none: the first of several consecutive failures goes to `onError` or `log`
    */

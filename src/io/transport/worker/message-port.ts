@@ -6,7 +6,7 @@ import { InvalidOptionError } from '../../../base/core/errors.js';
  * with `addEventListener`.
  */
 export interface MessagePortLike {
-  /** Sends a value to the other end, and hands over the memory of what is in `transfer`. */
+  /** Sends a value to the other end, and transfers ownership of the buffers in `transfer`. */
   postMessage(message: unknown, transfer: ArrayBuffer[]): void;
   /** Adds a listener, which receives the posted value itself. */
   on?(event: string, listener: (value: unknown) => void): unknown;

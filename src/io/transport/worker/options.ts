@@ -16,7 +16,7 @@ export interface PortTransportOptions extends ReportOptions {
   readonly cluster: string;
   /** One port per peer; that peer holds the other end. See `connect` of {@link PortTransport}. @defaultValue none */
   readonly ports?: Readonly<Record<NodeId, MessagePortLike>>;
-  /** Turns messages into bytes. Both sides must use the same. @defaultValue `messagePackCodec()` */
+  /** Turns messages into bytes. Both sides must use the same codec. @defaultValue `messagePackCodec()` */
   readonly codec?: Codec;
   /**
    * Codecs for individual channels, by channel name. Use them for channels on which `codec` is too slow.

@@ -43,7 +43,7 @@ export type LeaderLogCommand =
   | { readonly type: 'found'; readonly voters: readonly Member[] }
   /** Forget the leader, so that this server gives its vote before an election timeout has passed. */
   | { readonly type: 'forgetLeader' }
-  /** The host could not reach a peer: what was on the way to it may be lost. */
+  /** The host could not reach a peer: what was in flight to it may be lost. */
   | { readonly type: 'unreachable'; readonly peer: NodeId }
   /** The host could not deliver a piece of a snapshot to a peer. The piece is resent after a heartbeat. */
   | { readonly type: 'snapshotFailed'; readonly peer: NodeId }

@@ -79,7 +79,7 @@ export interface Identity {
   readonly admitted: boolean;
   /** Whether enough other members know the identity. */
   readonly introduced: boolean;
-  /** Set for the first member of a cluster that was founded on a backup, until it has started. */
+  /** Set for the first member of a cluster that was bootstrapped from a backup, until it has started. */
   readonly restored?: true;
 }
 

@@ -67,7 +67,7 @@ export interface AppendRejected {
   readonly round: number;
 }
 
-/** A piece of a snapshot (figure 13, InstallSnapshot). @group Machine */
+/** A chunk of a snapshot (figure 13, InstallSnapshot). @group Machine */
 export interface InstallSnapshot {
   readonly type: 'installSnapshot';
   readonly term: number;

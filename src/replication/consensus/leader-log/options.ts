@@ -35,7 +35,7 @@ export interface LeaderLogOptions extends LogMachineOptions {
    */
   readonly maxInflightAppends?: number;
   /**
-   * The maximum bytes of unacknowledged entries on the way to one follower. A single append may be larger.
+   * The maximum bytes of unacknowledged entries in flight to one follower. A single append may be larger.
    *
    * @defaultValue 8 MiB: the size of 32 full appends. Lower it if followers or links are slow
    */
@@ -47,7 +47,7 @@ export interface LeaderLogOptions extends LogMachineOptions {
    */
   readonly maxUncommittedBytes?: number;
   /**
-   * The size of the pieces in which a snapshot is sent.
+   * The size of the chunks in which a snapshot is sent.
    * @defaultValue 256 KiB. A node lowers it to what fits into a message of its transport
    */
   readonly snapshotChunkBytes?: number;

@@ -29,7 +29,7 @@ export interface Protocol<Own extends Server = Server, Message = unknown, Comman
   quorum(server: Own): QuorumSystem;
   /** On leaders: how long the quorum may be silent. Default: an election timeout. */
   maxSilenceMs?(server: Own): number;
-  /** On leaders: whether a change of members may proceed to this configuration now. Default: yes. */
+  /** On leaders: whether a membership change may proceed to this configuration now. Default: yes. */
   mayChangeTo?(server: Own, next: Configuration): boolean;
   /** The highest index that the state machine may apply. Default: the commit index. */
   appliableIndex?(server: Own): number;

@@ -52,7 +52,7 @@ export interface LeaderLogState extends LogMachineState {
    * On leaders: whether a successor was told to start an election. If so, no lease is valid for the rest of this term.
    */
   leaseRevoked: boolean;
-  /** On leaders: the requested change of members. */
+  /** On leaders: the requested membership change. */
   change: PendingChange | null;
   /** The requested leadership transfer. */
   transfer: PendingTransfer | null;
@@ -80,13 +80,13 @@ export interface Timers {
   heartbeat: number;
   /** When the leader checks that it still has a majority. */
   quorum: number;
-  /** When a founding member introduces itself again. */
+  /** When an initial member introduces itself again. */
   introduction: number;
   /** The deadline for the successor to take over in a leadership transfer. */
   transfer: number;
 }
 
-/** What a leader knows of one follower. Invariant: `matchIndex < nextIndex`. @group Machine */
+/** What a leader knows about one follower. Invariant: `matchIndex < nextIndex`. @group Machine */
 export interface PeerState {
   readonly id: NodeId;
   /** The next entry to send (figure 2, `nextIndex[]`). */
@@ -174,7 +174,7 @@ export interface UnstoredEntries {
   at: number;
 }
 
-/** A change of members in progress. @group Machine */
+/** A membership change in progress. @group Machine */
 export interface PendingChange {
   readonly id: number;
   /** The target set of voters. */

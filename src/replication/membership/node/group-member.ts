@@ -20,7 +20,7 @@ export interface ReadyOptions {
   readonly timeoutMs?: number;
 }
 
-/** A {@link Membership} with a transport of its own. Made by `openMembership`. */
+/** A {@link Membership} with its own transport. Made by `openMembership`. */
 export class GroupMember extends Membership {
   /** The member's transport, open until the member closes. Other protocols may use it too. */
   readonly transport: GossipTransport;
@@ -62,7 +62,7 @@ export class GroupMember extends Membership {
     if (!(await this.#seeds.ready(timeoutMs, signal))) throw noSeed(this.#addresses, timeoutMs);
   }
 
-  /** As {@link Membership.query}. Await `ready()` first: until then, this member knows no others to wait for. */
+  /** Like {@link Membership.query}. Await `ready()` first: until then, this member knows no others to wait for. */
   override query(name: string, value?: unknown, options?: QueryOptions): Promise<QueryResult> {
     if (this.#isJoining)
       warn(

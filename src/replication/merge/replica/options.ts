@@ -40,8 +40,8 @@ export interface MergeReplicaOptions<Shape extends MergeShape> extends Pick<Node
   readonly compareEveryMs?: number;
   /**
    * The maximum bytes of incomplete transfers that the replica keeps, for all peers together. Replicas catch up through
-   * such transfers, so a new replica needs room for all values in encoded form. Above the limit, the replica drops the
-   * largest transfer and emits `problem`.
+   * such transfers, so a new replica needs enough capacity for all values in encoded form. Above the limit, the replica
+   * drops the largest transfer and emits `problem`.
    * @defaultValue 1 GiB: a million short elements of a set take 8 to 20 MB
    */
   readonly maxIncomingBytes?: number;

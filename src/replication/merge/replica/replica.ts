@@ -188,7 +188,7 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
    * seconds, its journal's values or those of one starting peer are enough.
    *
    * @throws TimeoutError after `timeoutMs` (30 s by default); the replica stays usable, and keeps trying
-   * @throws ClosedError once the replica is closed; the reason of the signal
+   * @throws ClosedError once the replica is closed; the signal's reason
    */
   async ready(
     options: { readonly timeoutMs?: number | undefined; readonly signal?: AbortSignal | undefined } = {},
@@ -226,7 +226,7 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
   }
 
   /**
-   * Returns the positions that this replica has reached, for `SessionReplica` of `quorate/session-token`:
+   * Returns the positions that this replica has reached, for `SessionReplica` from `quorate/session-token`:
    * `new SessionReplica(replica)`. A long list omits the positions that the others imply, unless `shards` names them.
    *
    * @param shards - the shards that a session has seen
@@ -422,7 +422,7 @@ function* piecesOf(store: MergeStore, state: MergeMachineState): Generator<Uint8
 }
 
 /**
- * Opens a replica of merged values. Restores them from the journal, if there is one, and starts synchronizing. The
+ * Opens a replica of CRDTs. Restores them from the journal, if there is one, and starts synchronizing. The
  * replica is usable at once, even if no other replica is reachable; `ready()` waits for the values of the others.
  *
  * @throws InvalidOptionError

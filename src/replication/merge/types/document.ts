@@ -5,7 +5,7 @@ import type { Entry } from '../store.js';
 import { plainType, type MergeType, type Site } from './type.js';
 
 /**
- * Combines several updates into one. They may come in any order and with duplicates. Use `Y.mergeUpdates` of Yjs, or
+ * Combines several updates into one. They may come in any order and with duplicates. Use `Y.mergeUpdates` from Yjs, or
  * for Automerge `(updates) => A.save(updates.reduce((doc, update) => A.loadIncremental(doc, update), A.init()))`.
  */
 export type MergeUpdates = (updates: Uint8Array[]) => Uint8Array;
@@ -65,7 +65,7 @@ export class MergedDocument {
   }
 }
 
-/** A {@link MergedDocument}: for texts that several people edit at once. */
+/** A {@link MergedDocument}: for text that several people edit at once. */
 export function document(merge: MergeUpdates): MergeType<MergedDocument> {
   checkFunction('merge', merge, 'a function that merges updates, such as Y.mergeUpdates');
   const checked: MergeUpdates = (updates) => checkSync('merge', merge(updates));

@@ -44,7 +44,7 @@ export function createFastPaxos(options: FastPaxosOptions, state: PaxosState): P
   });
 }
 
-/** As {@link parsePaxosMessage}, for the messages of {@link createFastPaxos}. **Experimental.** @group Machine */
+/** Like {@link parsePaxosMessage}, for the messages of {@link createFastPaxos}. **Experimental.** @group Machine */
 export function parseFastPaxosMessage(value: unknown): PaxosMessage | undefined {
   return parseWith(value, (ballot) => (ballot === null ? null : parseBallot(ballot)));
 }

@@ -62,7 +62,7 @@ export interface BallotsRecord {
 }
 
 /**
- * The first record of a founding member's journal: the initial members and the identity of the journal.
+ * The first record of an initial member's journal: the initial members and the identity of the journal.
  *
  * @group Machine
  */
@@ -75,12 +75,12 @@ export interface FoundingRecord {
   readonly admitted: boolean;
 }
 
-/** Records that all other members know this founding member's journal. @group Machine */
+/** Records that all other members know this initial member's journal. @group Machine */
 export interface IntroducedRecord {
   readonly type: 'introduced';
 }
 
-/** Records the journal identity of another founding member. @group Machine */
+/** Records the journal identity of another initial member. @group Machine */
 export interface AcquaintanceRecord {
   readonly type: 'acquaintance';
   readonly member: NodeId;

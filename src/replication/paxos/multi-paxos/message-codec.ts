@@ -18,7 +18,7 @@ const ACCEPT = 1;
 const ACCEPTED = 2;
 
 /**
- * The codec of the messages of Multi-Paxos: entries are copied once and cost a few bytes each. It reads messages in
+ * The codec for Multi-Paxos messages: entries are copied once and cost a few bytes each. It reads messages in
  * plain MessagePack too. Pass it to a custom transport that does its own encoding.
  *
  * @returns a codec whose `encode` throws `NotEncodableError` for a value that is not a message, and whose `decode`

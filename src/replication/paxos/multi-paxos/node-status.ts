@@ -44,7 +44,7 @@ export interface MultiPaxosQueues {
   readonly logBytes: number;
 }
 
-/** What a leader knows of another member. */
+/** What a leader knows about another member. */
 export interface MultiPaxosPeerStatus {
   readonly id: NodeId;
   /** The index up to which the member has durably accepted entries, or knows them to be chosen. */

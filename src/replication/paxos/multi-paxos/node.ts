@@ -58,7 +58,7 @@ type Host<Result> = LogHost<
 
 /**
  * One node of a replicated log on Multi-Paxos: runs a {@link MultiPaxosMachine} on a transport, a journal and a clock,
- * and drives a state machine. Made by {@link MultiPaxosNode.open}. Proposals and changes of members work on the leader;
+ * and drives a state machine. Made by {@link MultiPaxosNode.open}. Proposals and membership changes work on the leader;
  * other nodes refuse them with a {@link NotLeaderError} that names the leader. Reads work on every node that knows of a
  * leader.
  */
@@ -71,7 +71,7 @@ export class MultiPaxosNode<Result = unknown> extends Emitter<MultiPaxosNodeEven
 
   /**
    * Recovers from the journal, restores the state machine, and starts the node. With an empty journal, a node listed in
-   * `members` becomes a founding member, and takes part once the other members have recorded its journal's identity. A
+   * `members` becomes an initial member, and takes part once the other members have recorded its journal's identity. A
    * node that returns without that journal stops with the event `failed` and the code `journal-lost`.
    *
    * @throws InvalidOptionError naming the option, the value and what is allowed
@@ -156,8 +156,8 @@ export class MultiPaxosNode<Result = unknown> extends Emitter<MultiPaxosNodeEven
    * Replicates a command, and resolves with the result from this node's state machine. You may change the command's
    * bytes after the call. Call it on the leader.
    *
-   * @throws With outcome `failed` (not applied): `not-leader` (its `leader` says who leads, or `null`), `overloaded`
-   * (`maxOpenBytes` is reached), `replaced` (a new leader put another command in its place), `too-large`,
+   * @throws With outcome `failed` (not applied): `not-leader` (its `leader` names the leader, or is `null`),
+   * `overloaded` (`maxOpenBytes` is reached), `replaced` (a new leader put another command in its place), `too-large`,
    * `invalid-option`, `closed`; and any error of the state machine's `checkCommand`
    * @throws With outcome `unknown` (may be applied): `timeout` (no decision within `callTimeoutMs`), `proposal-lost`
    * (this node can no longer find out the outcome), `closed` and `node-failed` while the call waited
@@ -209,7 +209,7 @@ export class MultiPaxosNode<Result = unknown> extends Emitter<MultiPaxosNodeEven
   }
 
   /**
-   * Takes a snapshot of the state machine so that earlier log entries can be dropped, or waits for the snapshot in
+   * Takes a snapshot of the state machine so that the log can be compacted, or waits for the snapshot in
    * progress. Resolves with the last index that the snapshot covers, once it is durable.
    *
    * @throws `closed` when the node is closed, `node-failed` when it has failed

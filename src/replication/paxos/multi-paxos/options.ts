@@ -7,7 +7,7 @@ import { resolveLogMachineOptions, type LogMachineOptions } from '../../log/log-
 export interface MultiPaxosOptions extends LogMachineOptions {
   /**
    * Returns the quorums of phase 1 (promise) and phase 2 (accept) for these voters. Must be the same on all members. If
-   * this function throws, the change of members is refused; `flexible` of `quorate/quorum` throws when two quorums do
+   * this function throws, the membership change is refused; `flexible` from `quorate/quorum` throws when two quorums do
    * not intersect.
    * @defaultValue majorities for both
    */

@@ -57,9 +57,9 @@ export interface MultiPaxosState extends LogMachineState {
   startIndex: number;
   /** On leaders: the other members, by id. */
   peers: PeerState[];
-  /** On leaders: proposals that wait until a change of members is chosen and the new members have promised. */
+  /** On leaders: proposals that wait until a membership change is chosen and the new members have promised. */
   waiting: { readonly id: number; readonly payloads: readonly Uint8Array[] }[];
-  /** On leaders: the change of members that is under way. */
+  /** On leaders: the membership change that is in progress. */
   change: PendingChange | null;
   /** On leaders: the log index of the membership that elected this leader. */
   electedIn: number;
@@ -92,18 +92,18 @@ export interface Timers {
   heartbeat: number;
   /** When the leader checks that a quorum still answers. */
   quorum: number;
-  /** When a founding member announces the identity of its journal again. */
+  /** When an initial member announces the identity of its journal again. */
   introduction: number;
 }
 
 /** The members that were chosen at a log index. They apply to all later indexes. @group Machine */
 export interface KnownMembership {
-  /** The log index at which these members were chosen; 0 for the founding members. */
+  /** The log index at which these members were chosen; 0 for the initial members. */
   readonly index: number;
   readonly data: Membership;
 }
 
-/** A requested change of members. @group Machine */
+/** A requested membership change. @group Machine */
 export interface PendingChange extends Membership {
   readonly id: number;
   /** Whether a step of the change was proposed. */
@@ -117,7 +117,7 @@ export interface PromiseState {
   next: number | null;
 }
 
-/** What a leader knows of another member. Invariant: `acceptedIndex < nextIndex`. @group Machine */
+/** What a leader knows about another member. Invariant: `acceptedIndex < nextIndex`. @group Machine */
 export interface PeerState {
   readonly id: NodeId;
   /** The next entry to send. */
@@ -136,7 +136,7 @@ export interface PeerState {
   readingLog: boolean;
   /** The latest heartbeat round that the member answered. */
   round: number;
-  /** `acceptedIndex` at the last heartbeat. If it has not advanced since, the entries on the way are taken as lost. */
+  /** `acceptedIndex` at the last heartbeat. If it has not advanced since, the entries in flight are taken as lost. */
   acceptedBefore: number;
   /** When the member was last heard from in this ballot. */
   heardAt: number;

@@ -12,7 +12,7 @@ export class ChangeRejectedError extends QuorateError {
     return 'ChangeRejectedError';
   }
 
-  /** What the function threw, as text. */
+  /** What the function threw, as a string. */
   readonly reason: string;
 
   constructor(reason: string) {

@@ -43,7 +43,7 @@ export interface RegisterNodeOptions<Changes extends ChangeFunctions = ChangeFun
   /** The change functions, by name. A node needs only the functions that its own callers use. */
   readonly changes: Changes;
   /**
-   * The time limit of a change or read, in milliseconds. After a timeout, the outcome is `unknown` if the change was
+   * The timeout for a change or read, in milliseconds. After a timeout, the outcome is `unknown` if the change was
    * already proposed, otherwise `failed`.
    * @defaultValue 10000
    */
@@ -54,9 +54,9 @@ export interface RegisterNodeOptions<Changes extends ChangeFunctions = ChangeFun
    */
   readonly changeTimeoutMs?: number;
   /**
-   * After how many bytes of records the journal is replaced by a checkpoint of all registers. If the last checkpoint
-   * was larger, its size is used instead. The journal thus needs at most about three times the size of the registers,
-   * plus this value.
+   * The number of bytes of records after which the journal is replaced by a checkpoint of all registers. If the last
+   * checkpoint was larger, its size is used instead. The journal thus needs at most about three times the size of the
+   * registers, plus this value.
    * @defaultValue 16 MiB: a restart reads that much in a fraction of a second
    */
   readonly checkpointEveryBytes?: number;

@@ -33,8 +33,8 @@ export interface RegisterOptions {
    */
   readonly repeatMs?: number;
   /**
-   * The longest wait of a refused proposer before its first retry, in milliseconds. It doubles with each further
-   * refusal, up to 64 times this value. The actual wait is random, between half of the longest wait and all of it, so
+   * The maximum backoff of a refused proposer before its first retry, in milliseconds. It doubles with each further
+   * refusal, up to 64 times this value. The actual wait is random, between half of the maximum and all of it, so
    * that competing proposers retry at different times.
    * @defaultValue 10: a few round trips
    */
@@ -42,7 +42,7 @@ export interface RegisterOptions {
   /** @deprecated Use `backoffMs`. */
   readonly backOffMs?: number;
   /**
-   * The time limit of a change or read, in milliseconds. After a timeout, the outcome is `unknown` if the change was
+   * The timeout for a change or read, in milliseconds. After a timeout, the outcome is `unknown` if the change was
    * already proposed, otherwise `failed`.
    * @defaultValue 10000
    */
@@ -61,12 +61,12 @@ export interface RegisterOptions {
    */
   readonly maxValueBytes?: number;
   /**
-   * For how many clients a register remembers the last change made with `once`. These records are sent with each
-   * change.
+   * The number of clients for which a register remembers the last change made with `once`. These records are sent with
+   * each change.
    * @defaultValue 1000, or as many as fit beside the value in `maxMessageBytes`, but at least 100
    */
   readonly maxClients?: number;
-  /** How many changes and reads may be under way on this node; more are refused. @defaultValue 10000 */
+  /** How many changes and reads may be in progress on this node; more are refused. @defaultValue 10000 */
   readonly maxPendingChanges?: number;
   /**
    * The maximum size of a message, unless a single value is larger.
@@ -79,7 +79,7 @@ export interface RegisterOptions {
    * @defaultValue 16 MiB: half of a file journal's default limit on pending writes
    */
   readonly maxUnstoredBytes?: number;
-  /** The seed for the random back-off. All nodes may use the same seed. @defaultValue 0; a node picks a random seed */
+  /** The seed for the random backoff. All nodes may use the same seed. @defaultValue 0; a node picks a random seed */
   readonly seed?: number;
 }
 

@@ -7,7 +7,7 @@ import type { Recovery } from './recovery.js';
 import type { FastPath, Round } from './round.js';
 import { getOwn } from './value.js';
 
-/** What an acceptor knows of one register. @group Machine */
+/** What an acceptor knows about one register. @group Machine */
 export interface Register extends Accepted {
   /** The highest ballot that the acceptor promised. It accepts no lower ballot. */
   readonly promised: Ballot;
@@ -76,7 +76,7 @@ export interface RegisterState {
   rounds: Record<string, Round>;
   /** The registers whose next phase 1 was done together with the last phase 2, by key. */
   fastPaths: Record<string, FastPath>;
-  /** How many changes and reads are under way. */
+  /** How many changes and reads are in progress. */
   pending: number;
   /** The maximum bytes in one message, by receiving member, where the host has set a limit. */
   limits?: Record<NodeId, number>;

@@ -29,7 +29,7 @@ export interface PaxosOptions {
    * @defaultValue 1000: nodes rarely miss the decision, and idle traffic stays low
    */
   readonly inquiryMs?: number;
-  /** The seed for the random back-off. All nodes may use the same seed. @defaultValue 0; a node picks a random seed */
+  /** The seed for the random backoff. All nodes may use the same seed. @defaultValue 0; a node picks a random seed */
   readonly seed?: number;
 }
 

@@ -11,7 +11,7 @@ export interface PaxosState extends Identities {
   acceptor: Acceptor;
   /** The proposer's last attempt. */
   attempt: Attempt | null;
-  /** The number of attempts in this run. The back-off grows with this number. */
+  /** The number of attempts in this run. The backoff grows with this number. */
   attempts: number;
   /** The value that the host asked this node to propose; `null` for none. */
   wanted: Uint8Array | null;
@@ -26,7 +26,7 @@ export interface PaxosState extends Identities {
   toSelf: { readonly message: PaxosMessage; readonly after: number }[];
   /** Deadlines by name; `Infinity` for a timer that is not set. */
   timers: { attempt: number; inquiry: number };
-  /** The state of the random number generator for the back-off. */
+  /** The state of the random number generator for the backoff. */
   random: RandomState;
 }
 

@@ -7,7 +7,7 @@ import { entriesOf, SortedPages } from './sorted-pages.js';
 
 /** What queries see of a {@link ReplicatedQueue}. A loop visits the values that existed when it began, oldest first. */
 export interface QueueReader<V = unknown> extends Iterable<Readonly<V>> {
-  /** How many values wait. */
+  /** The number of queued values. */
   readonly size: number;
   /** Returns the first value without removing it; `undefined` if the queue is empty. */
   peek(): Readonly<V> | undefined;

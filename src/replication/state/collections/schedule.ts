@@ -18,7 +18,7 @@ export interface ScheduleOptions {
 
 /** What queries see of a {@link ReplicatedSchedule}. */
 export interface ScheduleReader {
-  /** How many calls wait. */
+  /** The number of scheduled calls. */
   readonly size: number;
   /** Returns when the call with this id is due, comparable to `context.time`; `undefined` if no such call waits. */
   timeOf(id: string): number | undefined;

@@ -64,7 +64,7 @@ export interface MemberOptions<State extends AnyState = AnyState>
     Omit<ReplicaOptions<State>, 'transport' | 'journal' | 'members' | 'incarnation' | 'onWarning'>,
     ConnectionOptions {
   /**
-   * Called for mistakes in commands and queries: see `ReplicaOptions.onWarning`.
+   * Called for bugs in commands and queries: see `ReplicaOptions.onWarning`.
    *
    * @defaultValue a function that writes the warning to `log`, or emits a process warning if `log` is not set; none if
    * `NODE_ENV` is `production`
@@ -73,7 +73,7 @@ export interface MemberOptions<State extends AnyState = AnyState>
   /** The id of this member. It must stay the same for as long as the member uses its directory. */
   readonly id: NodeId;
   /**
-   * The addresses of the founding members, by id. Give every founding member the same list, also on later starts. A
+   * The addresses of the initial members, by id. Give every initial member the same list, even on later starts. A
    * member that joins a running cluster lists only itself and sets `join: true`.
    */
   readonly members: Readonly<Record<NodeId, string>>;
@@ -93,7 +93,7 @@ export interface MemberOptions<State extends AnyState = AnyState>
    */
   readonly listen?: HostPort;
   /**
-   * Whether this member waits for a running cluster to add it, by `changeMembers` of any member or client. If you
+   * Whether this member waits for a running cluster to add it, through `changeMembers` on any member or client. If you
    * forgot the option at first, and the member only waited for the others in `members`, restart it with the option
    * while the cluster runs. With Multi-Paxos, empty its directory first.
    *
@@ -104,7 +104,8 @@ export interface MemberOptions<State extends AnyState = AnyState>
    * Lets a member that lost its journal return under its old id. If the directory is empty, the member asks the others
    * in `members` to remove it and add it again as a voter; they must form a majority without it. It votes once it has
    * caught up. If the directory has the log, the member only completes an unfinished rejoin, so you can leave the
-   * option set. `ready()` waits for the vote; if its time ends while the member serves as a learner, it only warns.
+   * option set. `ready()` waits until the member is a voter; if it times out while the member serves as a learner, it
+   * only warns.
    *
    * @defaultValue `false`
    */
@@ -165,7 +166,7 @@ export function openMember<State extends AnyState>(
 }
 
 /**
- * As {@link openMember}, on any replicated log: `openMemberOn(options, (parts) => MultiPaxosNode.open(parts))`.
+ * Like {@link openMember}, on any replicated log: `openMemberOn(options, (parts) => MultiPaxosNode.open(parts))`.
  *
  * @param openNode - opens the node from the given parts, which include the node's options
  * @throws the same errors as {@link openMember}, and any error of `openNode`

@@ -22,15 +22,16 @@ export interface StatefulSetOptions {
    */
   readonly port?: number;
   /**
-   * How many pods, from ordinal 0 on, are the founding members: 1 to 9. Never scale below this number, and never derive
-   * it from `replicas`. Of the pods beyond the founders, up to `founders - 1` are voters and the rest are learners.
+   * How many pods, from ordinal 0 on, bootstrap the cluster as its initial members: 1 to 9. Never scale below this
+   * number, and never derive it from `replicas`. Of the remaining pods, up to `founders - 1` are voters and the rest
+   * are learners.
    *
    * @defaultValue 3
    */
   readonly founders?: number;
   /**
-   * How long a pod that is not a founder may be silent before the leader removes it, in milliseconds. If the pod
-   * returns, it is added again.
+   * How long a pod that is not an initial member may be silent before the leader removes it, in milliseconds. If the
+   * pod returns, it is added again.
    *
    * @defaultValue 5000: after a scale-down, a deleted pod counts as a failed voter until the leader removes it
    */
@@ -45,8 +46,8 @@ export interface StatefulSetOptions {
  */
 export type InStatefulSet<Options> = Omit<Options, 'id' | 'members' | 'join' | 'rejoin' | 'moved' | 'newCluster'> & {
   /**
-   * Runs this member as a pod of a StatefulSet. The member founds, joins or rejoins the cluster automatically, and the
-   * leader removes pods that are gone.
+   * Runs this member as a pod of a StatefulSet. The member bootstraps, joins or rejoins the cluster automatically, and
+   * the leader removes pods that are gone.
    */
   readonly statefulSet: StatefulSetOptions;
 };

@@ -34,7 +34,7 @@ export interface QueryWatch<Answer> extends AsyncIterableIterator<Answer, undefi
 }
 
 /**
- * Follows a query: `for await (const seats of client.watch('seatsOf', ['ann']))`. Yields the current answer, then a new
+ * Watches a query: `for await (const seats of client.watch('seatsOf', ['ann']))`. Yields the current answer, then a new
  * one whenever the answer changes. Each answer is linearizable, so none is older than the one before, whichever members
  * fail. A slow reader skips answers, and nothing piles up. The watch ends when its client or member is closed.
  *

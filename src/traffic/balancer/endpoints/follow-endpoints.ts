@@ -43,7 +43,7 @@ export interface FollowEndpointsOptions extends LogOptions {
 
 /**
  * Keeps a balancer's servers in sync with a source: adds new servers, removes missing ones, and sets weights. The
- * source is `dnsEndpoints` of `quorate/health/node`, or any async iterable that yields the whole list each time, as
+ * source is `dnsEndpoints` from `quorate/health/node`, or any async iterable that yields the whole list each time, as
  * names or {@link Endpoint}s.
  *
  * The last good list stays if the source fails, or yields an empty or invalid list. If the source has

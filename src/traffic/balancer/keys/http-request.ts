@@ -1,15 +1,15 @@
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkNumber, checkFewKeys } from '../../../base/core/options.js';
 
-/** Header fields: `request.headers` of Node.js, the `Headers` of fetch, or an object of names and values. */
+/** Header fields: Node.js's `request.headers`, a fetch `Headers` object, or an object of names and values. */
 export type HeaderFields =
   | {
-      /** The value of a field, whatever the case of its name. */
+      /** The value of a field, looked up by case-insensitive name. */
       get(name: string): string | null | undefined;
     }
   | Readonly<Record<string, string | readonly string[] | undefined>>;
 
-/** An HTTP request, such as an `IncomingMessage` of Node.js or a `Request` of fetch. */
+/** An HTTP request, such as a Node.js `IncomingMessage` or a fetch `Request`. */
 export interface HttpRequest {
   /** The path with the query, or an absolute URL. */
   readonly url?: string | undefined;
@@ -55,8 +55,8 @@ export interface HeaderKeyOptions {
 }
 
 /**
- * Uses the value of a header field as the key, as HAProxy's `balance hdr(name)`. Several values are joined to one key.
- * Without the field there is no key.
+ * Uses the value of a header field as the key, like HAProxy's `balance hdr(name)`. Several values are joined to one
+ * key. Without the field there is no key.
  *
  * @throws InvalidOptionError for an invalid name; the function that it returns never throws
  */
@@ -175,9 +175,9 @@ function levels(text: string, depth: number): number {
 }
 
 /**
- * Uses a parameter of the query as the key, as HAProxy's `balance url_param`. Names and values are decoded, so `a%20b`
- * and `a+b` are one key. If several parameters have that name, the first is used. Without the parameter there is no
- * key.
+ * Uses a parameter of the query as the key, like HAProxy's `balance url_param`. Names and values are decoded, so
+ * `a%20b` and `a+b` are one key. If several parameters have that name, the first is used. Without the parameter there
+ * is no key.
  *
  * @throws InvalidOptionError when the name is not a string; the function that it returns never throws
  */

@@ -69,7 +69,7 @@ export class ConnectionLimits<Context = void> extends Layer<Context> implements 
     queues.set(this, this.#queue);
   }
 
-  /** How many requests wait. */
+  /** The number of queued requests. */
   get queued(): number {
     return this.#queue.length;
   }

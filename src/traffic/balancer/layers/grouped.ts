@@ -20,8 +20,8 @@ export interface GroupedOptions<Context> {
 }
 
 /**
- * The base of layers that divide servers into groups, each with its own balancer. It tracks each server's group and
- * state, and how many servers of each group can be picked. From outside it is an ordinary balancer.
+ * The base class of layers that divide servers into groups, each with its own balancer. It tracks each server's group
+ * and state, and how many servers of each group can be picked. From outside it is an ordinary balancer.
  */
 export abstract class Grouped<Key, Context> implements Balancer<Context> {
   readonly #make: () => Balancer<Context>;

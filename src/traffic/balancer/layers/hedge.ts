@@ -20,7 +20,7 @@ import type { CookieSessions } from './sessions/cookie-sessions.js';
 
 /** Options of {@link hedged}. */
 export interface HedgeOptions {
-  /** Confirms that it does no harm to send the request twice. */
+  /** Confirms that the request is safe to send twice. */
   readonly idempotent: true;
   /**
    * Limits hedges and retries, for all requests to the same servers together.

@@ -71,7 +71,7 @@ export class OutlierEjection<Context = void> extends Layer<Context> {
     return node !== undefined && this.endEjection(node);
   }
 
-  /** What is known about each server, as of the last request. O(servers). */
+  /** The status of each server, as of the last request. O(servers). */
   status(): OutlierStatus[] {
     return this.outlierDetector.status();
   }

@@ -33,12 +33,13 @@ export interface RetryOptions extends RepeatRules {
    */
   readonly isRetryable?: (error: unknown) => boolean;
   /**
-   * The first retry waits between half and all of this time, in milliseconds. Each later wait doubles.
+   * The first retry waits between half and all of this time, in milliseconds. The backoff doubles with each further
+   * retry.
    *
    * @defaultValue 0
    */
   readonly backoffMs?: number;
-  /** The longest wait between attempts, in milliseconds. @defaultValue 1000, or `backoffMs` if that is more */
+  /** The maximum backoff between attempts, in milliseconds. @defaultValue 1000, or `backoffMs` if that is more */
   readonly maxBackoffMs?: number;
   /** Called for each attempt that failed and is followed by another one. */
   onRetry?(this: void, node: string, error: unknown, attempt: number): void;

@@ -203,7 +203,7 @@ export class FleetCache<Value> implements AsyncDisposable {
     await Promise.all(others.map((id) => this.#deletes.tell(id, keys)));
   }
 
-  /** Removes all keys from every member. Members that are away are treated as by {@link FleetCache.delete}. */
+  /** Removes all keys from every member. Members that are unreachable are treated as by {@link FleetCache.delete}. */
   async clear(): Promise<void> {
     // Twice: during the first round, a member may copy an old value from an owner that has not cleared yet.
     for (let round = 0; round < 2; round++) {

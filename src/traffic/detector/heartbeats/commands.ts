@@ -71,7 +71,7 @@ export interface PeerRestarted {
   readonly previous: string;
 }
 
-/** A peer announced that it stops. It is not suspected. A later heartbeat from a new run counts as a restart. */
+/** A peer announced that it is stopping. It is not suspected. A later heartbeat from a new run counts as a restart. */
 export interface PeerStopped {
   readonly peer: NodeId;
   readonly run: string;

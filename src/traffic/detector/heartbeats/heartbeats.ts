@@ -67,7 +67,7 @@ export interface HeartbeatsEvents {
   suspected: [peer: PeerSuspected];
   /** A peer restarted its process or its `Heartbeats`, and may have lost its state. The new run is trusted. */
   restarted: [peer: PeerRestarted];
-  /** A peer said that it stops. It is not suspected. */
+  /** A peer announced that it is stopping. It is not suspected. */
   stopped: [peer: PeerStopped];
   /** This process was paused. No peer is suspected for heartbeats missed during the pause. */
   paused: [pause: Paused];

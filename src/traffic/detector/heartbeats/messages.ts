@@ -18,7 +18,7 @@ export interface Heartbeat {
   readonly sentAt: number;
   /** The sender's heartbeat interval, in milliseconds. */
   readonly intervalMs: number;
-  /** How busy the sender is, on a scale of its own. */
+  /** How busy the sender is, on its own scale. */
   readonly load?: number;
   /** The sender's metadata. */
   readonly metadata?: HeartbeatMetadata;

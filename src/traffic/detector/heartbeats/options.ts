@@ -8,7 +8,7 @@ import { MAX_INTERVAL_MS } from './messages.js';
 
 /** Options for sending and watching heartbeats, shared by `Heartbeats` and `HeartbeatMachine`. */
 export interface HeartbeatOptions {
-  /** Identifies this run of this process in each heartbeat. Use `localGpid()` of `quorate/id/node`. */
+  /** Identifies this run of this process in each heartbeat. Use `localGpid()` from `quorate/id/node`. */
   readonly gpid: Gpid;
   /**
    * How often this process sends a heartbeat, in milliseconds, from 1 to a day. Heartbeat i is due i intervals after
@@ -40,7 +40,7 @@ export interface HeartbeatOptions {
   readonly firstHeartbeatMs?: number;
   /**
    * Whether to watch every peer that sends heartbeats. A peer not passed to `watch` is forgotten a day after it is
-   * gone, or sooner if `maxPeers` is reached and another peer needs the room.
+   * gone, or sooner if `maxPeers` is reached and another peer needs the slot.
    *
    * @defaultValue `false`: only peers passed to `watch`
    */

@@ -13,9 +13,9 @@ export interface HeartbeatState {
   progressAt: number;
   /** Arrival times before this time are unreliable, because this process was paused. */
   graceUntil: number;
-  /** Whether the machine has already reported that `maxPeers` is reached. It is reset when there is room again. */
+  /** Whether the machine has already reported that `maxPeers` is reached. It is reset when a slot becomes free. */
   full?: boolean;
-  /** Whether this process has said that it stops. */
+  /** Whether this process has announced that it is stopping. */
   left: boolean;
   load: number | null;
   metadata: HeartbeatMetadata | null;
@@ -27,7 +27,7 @@ export interface HeartbeatState {
 
 /**
  * A peer's state at its monitor. `awaited`: its first heartbeat has not arrived and is not yet late. `stopped`: it
- * announced that it stops.
+ * announced that it is stopping.
  */
 export type PeerCondition = 'awaited' | 'trusted' | 'suspected' | 'stopped';
 
@@ -74,7 +74,7 @@ export interface PeerState {
   detector: readonly number[] | null;
 }
 
-/** A run that was replaced by another, or announced that it stops. @group Machine */
+/** A run that was replaced by another, or announced that it is stopping. @group Machine */
 export interface RetiredRun {
   readonly run: string;
   /**
@@ -85,7 +85,7 @@ export interface RetiredRun {
   readonly lastDue: number;
 }
 
-/** What a `HeartbeatMachine` has counted since it started. */
+/** The counters of a `HeartbeatMachine` since it started. */
 export interface HeartbeatCounters {
   /** Heartbeats sent, to all peers together. */
   sent: number;
@@ -103,7 +103,7 @@ export interface HeartbeatCounters {
   older: number;
   /** Messages whose `run` is not a gpid. */
   badRuns: number;
-  /** Messages of peers that are not watched. */
+  /** Messages from peers that are not watched. */
   unwatched: number;
   /** How often a peer was not added because of `maxPeers`. */
   refused: number;

@@ -73,7 +73,7 @@ export interface DnsEndpointsOptions extends LogOptions {
   /**
    * Your own resolver for the queries. It cannot be combined with `servers`.
    *
-   * @defaultValue a `Resolver` of `node:dns/promises`
+   * @defaultValue a `Resolver` from `node:dns/promises`
    */
   readonly resolver?: DnsResolver;
   /** Returns a random number in [0, 1). @defaultValue `Math.random` */
@@ -249,8 +249,8 @@ function dnsReporter({ onError, ...options }: DnsEndpointsOptions): Report {
 }
 
 /**
- * Discovers servers through DNS, as a source for `followEndpoints` of `quorate/balancer/layers`. It queries again when
- * the answer's time to live ends, within the bounds `minIntervalMs` and `maxIntervalMs`.
+ * Discovers servers through DNS, as a source for `followEndpoints` from `quorate/balancer/layers`. It queries again
+ * when the answer's time to live ends, within the bounds `minIntervalMs` and `maxIntervalMs`.
  *
  * It yields a list whenever the list changes. If a query fails or finds nothing, the last good list stays.
  *

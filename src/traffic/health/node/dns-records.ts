@@ -8,7 +8,7 @@ import { canonicalIp } from '../../../base/id/ip.js';
 import type { Endpoint } from '../endpoint.js';
 import { onFairTimeout } from '../fair-timeout.js';
 
-/** Answers DNS queries, like a `Resolver` of `node:dns/promises`. */
+/** Answers DNS queries, like a `Resolver` from `node:dns/promises`. */
 export interface DnsResolver {
   /** A records, with their times to live in seconds. */
   resolve4(name: string, options: { readonly ttl: true }): Promise<readonly AddressRecord[]>;

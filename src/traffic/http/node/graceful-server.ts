@@ -20,7 +20,7 @@ export interface GracefulServerOptions extends ReportOptions {
   readonly delayMs?: number;
   /**
    * How long open requests, streams and WebSockets get to finish after `delayMs`, in milliseconds. After that their
-   * connections are closed by force.
+   * connections are forcibly closed.
    *
    * @defaultValue 10000
    */
@@ -55,8 +55,8 @@ export const QUIET_MS = 1000;
 const MAX_ACCEPT_TURNS = 1024;
 
 /**
- * Closes a `node:http` or `node:https` server without losing requests, with any framework. Create it before the server
- * has connections. If you pass it to `inspect`, `/readyz` fails while the server closes.
+ * Graceful shutdown: closes a `node:http` or `node:https` server without losing requests, with any framework. Create it
+ * before the server has connections. If you pass it to `inspect`, `/readyz` fails while the server closes.
  *
  * Plain `server.close()` keeps serving busy connections, resets those on which a request is just arriving, and waits
  * forever for streams.
@@ -115,7 +115,7 @@ export class GracefulServer implements AsyncDisposable {
 
   /**
    * A signal that aborts when the server stops accepting connections. End your streams and WebSockets then, or they are
-   * closed by force after `timeoutMs`.
+   * forcibly closed after `timeoutMs`.
    */
   get signal(): AbortSignal {
     return this.#stopped.signal;
@@ -128,8 +128,8 @@ export class GracefulServer implements AsyncDisposable {
 
   /**
    * Starts the shutdown: each response now closes its connection, and after `delayMs` the server stops listening.
-   * Resolves when no connection is left. Connections that are still open after a further `timeoutMs` are closed by
-   * force, and requests whose response had not started are reported as errors. Safe to call twice.
+   * Resolves when no connection is left. Connections that are still open after a further `timeoutMs` are forcibly
+   * closed, and requests whose response had not started are reported as errors. Safe to call twice.
    */
   close(): Promise<void> {
     return (this.#closing ??= this.#close());

@@ -45,45 +45,45 @@ export interface ReverseProxy extends AsyncDisposable {
  *
  * Clients may use HTTP/2. The proxy uses HTTP/1.1 to reach the servers.
  *
- * - **Streams**: bodies stream in both directions, at the slower side's pace. For WebSockets, register `upgrade`. After
- *   a client has closed its side, the server has `silenceTimeoutMs` to send more or close. The proxy disconnects
- *   clients that send or read too slowly, without blaming the server.
+ * - **Streams**: bodies stream in both directions, at the slower side's pace (backpressure). For WebSockets, register
+ *   `upgrade`. After a client has closed its side (half-close), the server has `silenceTimeoutMs` to send more or
+ *   close. The proxy disconnects clients that send or read too slowly, without blaming the server.
  * - **Uploads**: with the `checkContinue` listener, a server can refuse a request with `Expect: 100-continue` before
- *   the client sends the body. If the server says nothing for 1 s, the proxy asks for the body. Without the listener,
- *   Node.js asks for it at once.
+ *   the client sends the body. If the server does not respond within 1 s, the proxy asks for the body. Without the
+ *   listener, Node.js asks for it at once.
  * - **Forwarding headers**: servers get `X-Forwarded-For`, `-Host` and `-Proto`. `forwarded: true` adds `Forwarded`.
- *   The proxy drops incoming values of these headers, except from `trustedProxies`. It adds itself to `Via`, and counts
- *   down `Max-Forwards` of OPTIONS and TRACE. At 0 it answers them itself, with 200 and 501.
+ *   The proxy drops incoming values of these headers, except from `trustedProxies`. It adds itself to `Via`, and
+ *   decrements `Max-Forwards` of OPTIONS and TRACE. At 0 it answers them itself, with 200 and 501.
  * - **Host**: servers see the client's `Host` header. They see their own host if the client sent none, or with
  *   `preserveHost: false`.
  * - **Retries** are possible until the response starts. The proxy writes nothing before it is connected, so it knows
  *   when a request reached no server. A request with a body is retried only if none of the body was sent.
  * - **Responses**: trailers and interim responses, such as 102 and 103, are passed on.
  * - **Errors**: clients get an `errorPage` with 502 (no response), 503 (no server) or 504 (timeout). `onError` receives
- *   the cause, also of every connection that the proxy cuts. `log` and warnings leave out malformed requests, slow
- *   clients and cut WebSockets.
+ *   the cause, and is also called for every connection that the proxy aborts. `log` and warnings leave out malformed
+ *   requests, slow clients and interrupted WebSockets.
  * - **Safety**: the strict parser of `node:http` reads all responses. The proxy rejects requests and responses whose
  *   length is ambiguous (request smuggling). It closes a connection if the server sends unrequested data.
  * - **HTTPS and HTTP/2**: to serve them, use `https.createServer(options, proxy)` or `http2.createSecureServer({
  *   ...options, allowHTTP1: true }, proxy)`. To reach HTTPS servers, use `https://` URLs, with custom certificates in
  *   `tls`.
  *
- * **Changing headers.** You cannot change headers of the connection or the body's length. `responseHeaders` does not
+ * **Changing headers.** You cannot change hop-by-hop headers or the body length. `responseHeaders` does not
  * apply to error pages and interim responses.
  *
  * Each character of a value is sent as one byte, so encode text such as a user's name with `encodeURIComponent`. The
  * proxy refuses what cannot be sent, such as `Kovač`, a line break or `undefined`. The client then gets 503 for a
  * request header and 502 for a response header, and `onError` names the header.
  *
- * Changes to `request.headers` are passed on too, and checked in the same way. Prefer `requestHeaders` for what servers
- * must trust: a client can make the proxy drop any other header by naming it in `Connection`.
+ * Changes to `request.headers` are passed on too, and checked in the same way. Prefer `requestHeaders` for headers that
+ * servers must trust: a client can make the proxy drop any other header by naming it in `Connection`.
  *
  * nginx does not compress its response to a request with `Via`. Set `gzip_proxied any` there, or `requestHeaders: {
  * via: null }` here.
  *
  * **Behind Express and other middleware:**
  *
- * - **`compression()`** is flushed after each piece, so event streams are not held back.
+ * - **`compression()`** is flushed after each chunk, so event streams are not held back.
  * - **Mount paths**: servers get `request.url`. With `app.use('/api', proxy)`, Express turns `/api/users` into
  *   `/users`. To keep the whole path, set `request.url = request.originalUrl` in a middleware of the same `app.use`.
  * - **Headers that middleware has set**, as `cors()` does, win over the server's. Lists such as `Set-Cookie`, `Vary`
@@ -97,7 +97,7 @@ export interface ReverseProxy extends AsyncDisposable {
  *   `createServer` (not in Node.js 20), or set those clients to HTTP/1.1.
  * - The proxy does not repair responses. A space before a header's colon, a folded line, a bare LF or a repeated
  *   `Content-Length` gives 502, as RFC 9110 and 9112 allow for an invalid response.
- * - A response must begin within 30 s (`timeoutMs`). It may then pause for up to 5 min (`silenceTimeoutMs`).
+ * - A response must begin within 30 s (`timeoutMs`). It may then stall for up to 5 min (`silenceTimeoutMs`).
  * - A response head beyond `maxHeaderBytes` (16 KiB) gives 502, and is not retried.
  *
  * @throws InvalidOptionError

@@ -44,7 +44,7 @@ export interface KubernetesOptions extends ReportOptions {
    * is used
    */
   readonly serviceAccountFolder?: string | undefined;
-  /** The time limit of a request, in milliseconds. @defaultValue 10000 */
+  /** The timeout for a request, in milliseconds. @defaultValue 10000 */
   readonly timeoutMs?: number | undefined;
   /** The largest answer or watch event to accept, in bytes. @defaultValue 16 MiB */
   readonly maxAnswerBytes?: number | undefined;

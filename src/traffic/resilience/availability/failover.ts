@@ -45,8 +45,8 @@ export interface FailoverStatus {
 }
 
 /**
- * Sends calls to another target when one is down. A call that failed goes on to the next target when that is safe. For many equal servers use
- * a balancer.
+ * Sends calls to another target when one is down. A failed call is retried on the next target when that is safe. For
+ * many equivalent servers, use a balancer.
  */
 export class Failover {
   readonly #targets: readonly string[];

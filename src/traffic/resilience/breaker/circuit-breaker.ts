@@ -49,7 +49,7 @@ export interface CircuitBreakerOptions {
    */
   readonly probes?: number;
   /**
-   * The time limit of a probe call in the half-open state, in milliseconds. A probe that hangs for longer counts as
+   * The timeout for a probe call in the half-open state, in milliseconds. A probe that hangs for longer counts as
    * failed.
    *
    * @defaultValue 10000, or `slowCallMs` if that is more

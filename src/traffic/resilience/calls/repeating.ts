@@ -62,7 +62,7 @@ export interface BackOffOptions {
  *
  * @param leastMs - a fixed time that is added to the random wait, in milliseconds
  * @throws the signal's reason if the signal aborts
- * @deprecated use `Retry`, whose pauses double and are never close to 0
+ * @deprecated use `Retry`, whose backoff is exponential and never close to 0
  */
 export async function backOff(ms: number, options: BackOffOptions, leastMs = 0): Promise<void> {
   const { signal, random = systemRandom } = options;

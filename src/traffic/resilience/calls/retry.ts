@@ -30,14 +30,15 @@ export interface RetryOptions extends RepeatRules {
    */
   readonly isRetryable?: (error: unknown) => boolean;
   /**
-   * The first retry waits between half and all of this time, in milliseconds. Each later wait doubles.
+   * The first retry waits between half and all of this time, in milliseconds. The backoff doubles with each further
+   * retry.
    *
    * @defaultValue 100
    */
   readonly backoffMs?: number;
   /**
-   * The longest wait between attempts, in milliseconds. If an inner policy or a returned `Response` asks for a longer
-   * wait, the call ends at once. If any other error does, the next attempt comes after this time.
+   * The maximum backoff between attempts, in milliseconds. If an inner policy or a returned `Response` asks for a
+   * longer wait, the call ends at once. If any other error does, the next attempt comes after this time.
    *
    * @defaultValue 2000, or `backoffMs` if that is more
    */
@@ -67,9 +68,9 @@ export interface RetryStatus {
 }
 
 /**
- * Runs a task again when it fails, if that is safe and the budget allows it. To send each attempt to another server use
- * `retrying` of `quorate/balancer/layers`. Retry in one place only: if three nested layers each make three attempts,
- * one call becomes 27.
+ * Retries a failed task with exponential backoff and jitter, if that is safe and the budget allows it. To send each
+ * attempt to another server, use `retrying` from `quorate/balancer/layers`. Retry in one place only: if three nested
+ * layers each make three attempts, one call becomes 27.
  *
  * A returned `Response` is a failure with status 408, 429, or 5xx other than 501 and 505. `Retry` cancels its body, and
  * waits for its `Retry-After`. A thrown error, as from axios, got or ky, is a failure with any status except 400, 413,

@@ -59,7 +59,7 @@ export class TimeLimit implements Policy {
   }
 
   /**
-   * Runs a task with the time limit.
+   * Runs a task with the timeout.
    *
    * @throws TimeoutError with outcome `unknown` if the task does not finish within `timeoutMs`. If this policy wraps a
    * `Retry`, the message includes the error of the last failed attempt

@@ -4,7 +4,7 @@ import { signalOf, type CallOptions, type Policy, type Task } from '../policy.js
 
 /** Options of {@link Bulkhead}. */
 export interface BulkheadOptions {
-  /** How many calls may be open at a time. */
+  /** How many calls may be in flight at once. */
   readonly maxConcurrent: number;
   /** How many open calls may have the same key. @defaultValue `maxConcurrent` */
   readonly maxPerKey?: number;

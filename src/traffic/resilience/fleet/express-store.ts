@@ -26,7 +26,7 @@ export interface ExpressRateLimitStore {
   decrement(key: string): Promise<void>;
   /** Returns the usage of a key without counting a request. */
   get(key: string): Promise<ExpressRateLimitHits>;
-  /** Gives a key its whole limit again. */
+  /** Resets a key to its full quota. */
   resetKey(key: string): Promise<void>;
 }
 

@@ -56,10 +56,10 @@ const REMEMBER_MS = 1000;
 const [UNTIL, FULL_AT] = [0, 1];
 
 /**
- * The base of `RedisRateLimiter` and `SqlRateLimiter`: a rate limit that several processes (members) share through
- * Redis or a database (the store). The limit is exact however calls are spread among the members. Calls in the same
- * turn of the event loop share one request to the store. A key over its limit is refused locally for up to a second.
- * There is nothing to close.
+ * The base class of `RedisRateLimiter` and `SqlRateLimiter`: a rate limit that several processes (members) share
+ * through Redis or a database (the store). The limit is exact however calls are spread among the members. Calls in the
+ * same turn of the event loop share one request to the store. A key over its limit is refused locally for up to a
+ * second. There is nothing to close.
  *
  * While the store is unavailable, each member allows its share, like `DividedRateLimiter`. If `members` is correct, the
  * members together stay within the limit. In the window in which the outage starts, up to twice the limit may pass,

@@ -2,8 +2,8 @@ import type { LimitAlgorithm, RateRule } from './algorithm.js';
 
 /**
  * The generic cell rate algorithm, equivalent to a token bucket: calls pass at an even pace, and `burst` calls may pass
- * at once after a pause. It suits most limits and stores one number per key. At worst, `limit + burst - 1` calls pass
- * in one window.
+ * at once after an idle period. It suits most limits and stores one number per key. At worst, `limit + burst - 1` calls
+ * pass in one window.
  */
 export function gcra(rule: RateRule): LimitAlgorithm {
   return gcraWithDebt(rule, rule.burst);

@@ -110,7 +110,7 @@ export class LeakyQueue implements Policy, AsyncDisposable {
     return { queued: this.#queued, passed: this.#passed, refused: this.#refused };
   }
 
-  /** Rejects waiting and later calls with the code `closed`. May be called twice. */
+  /** Rejects waiting and later calls with the code `closed`. Safe to call twice. */
   close(): Promise<void> {
     this.#closed = true;
     this.#turns.close();

@@ -61,8 +61,8 @@ export interface GrpcServerOptions extends ReportOptions {
    */
   readonly keepAliveTimeoutMs?: number;
   /**
-   * The age at which a connection gets a GOAWAY, in milliseconds, give or take 10%. Its open calls go on, and the client
-   * connects again for new ones. Set it behind a TCP load balancer, so that clients find new servers.
+   * The age at which a connection gets a GOAWAY, in milliseconds, give or take 10%. Its open calls continue, and the
+   * client connects again for new ones. Set it behind a TCP load balancer, so that clients find new servers.
    *
    * @defaultValue Infinity
    */

@@ -27,7 +27,7 @@ export interface HttpHandlerOptions extends LogOptions {
   /** The value of the `WWW-Authenticate` header in responses with status 401. @defaultValue `'Bearer'` */
   readonly challenge?: string;
   /**
-   * Called when the handler cannot read a request because of a server-side mistake, as when a framework has already
+   * Called when the handler cannot read a request because of a server-side error, as when a framework has already
    * read the body, and when it drops an answer that a client does not read. Errors of calls go
    * to the `onError` of the server.
    *
@@ -37,7 +37,7 @@ export interface HttpHandlerOptions extends LogOptions {
 }
 
 /**
- * Serves RPC calls over HTTP. Returns a `fetch`-style handler; in Node.js, serve it with `fetchListener` of
+ * Serves RPC calls over HTTP. Returns a `fetch`-style handler; in Node.js, serve it with `fetchListener` from
  * `quorate/http/node`.
  *
  * A call is `POST /service/method`. The content type selects JSON, MessagePack or one of the server's `codecs`. The

@@ -5,7 +5,7 @@ import { checkClock, systemRandom } from '../../../base/core/system.js';
 import { recorder, rejectionWatch, whenEnded, type Call, type CommonMiddleware } from '../middleware.js';
 import { formatTraceparent, randomId, takeParent, type TraceContext } from '../trace-context.js';
 
-/** One call as a part of a trace. */
+/** One call as part of a trace. */
 export interface Span extends TraceContext {
   /** The name of the span: `service/method`. */
   readonly name: string;

@@ -22,12 +22,13 @@ export interface TcpProxy extends AsyncDisposable {
    */
   setServers(servers: Iterable<TcpServer>): void;
   /**
-   * Gives a server no new connections, and resolves when it has none. Set `timeoutMs` if clients never disconnect.
+   * Stops sending new connections to a server, and resolves when it has none. Set `timeoutMs` if clients never
+   * disconnect.
    *
    * @throws InvalidOptionError if the server is neither in the list nor was recently removed from it
    */
   drain(server: string, options?: TcpDrainOptions): Promise<void>;
-  /** Gives a drained server connections again, and cancels the time limit of `drain`. */
+  /** Sends connections to a drained server again, and cancels the timeout of `drain`. */
   resume(server: string): void;
   /**
    * Refuses new clients, waits up to `closeTimeoutMs` for open connections to end, and resets the rest. Call it after

@@ -11,7 +11,7 @@ import type { WebSocketTransportOptions } from '../../websocket.js';
 import { checkUrl, PING_INTERVAL_MS } from '../address.js';
 import type { WebSocketConstructor } from '../platform-stream.js';
 
-/** Where to listen: on a port of its own, or on a server that serves other things, too. */
+/** Where to listen: on a dedicated port, or on an existing HTTP server. */
 export type WebSocketListen =
   | (HostPort & {
       /** The path of the URL. @defaultValue `/` */
@@ -42,10 +42,10 @@ export interface WebSocketNodeTransportOptions extends WebSocketTransportOptions
   /**
    * Encrypts all connections, and identifies peers by their certificates; see {@link TlsOptions}. Addresses are then
    * `wss://...`. If you pass your own server, it uses its own certificates, and must request client certificates and
-   * trust the same authorities.
+   * trust the same certificate authorities.
    *
    * @defaultValue none: an address `wss://...` is then checked as in a browser: the certificate must come from a public
-   * authority and match the host name
+   *   CA and match the host name
    */
   readonly tls?: TlsOptions;
   /**

@@ -42,7 +42,7 @@ export interface LeaderLogEvents<Role extends string = string> extends LogNodeEv
   role: [change: { readonly role: Role; readonly term: number; readonly leader: NodeId | null }];
   /** The leader changed, or no leader is known any more. */
   leader: [leader: NodeId | null, term: number];
-  /** A change of the members, or a step of one, was committed and applied here. */
+  /** A membership change, or a step of one, was committed and applied here. */
   members: [members: Configuration];
   /** This server was removed, and can be closed. A server that was down at the time gets the event when it returns. */
   removed: [];
@@ -208,12 +208,13 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
    * Replicates a command, and resolves with the result from this node's state machine. Later changes to the bytes have
    * no effect. Call it on the leader, or on any member with `forwardProposals`.
    *
-   * @throws With outcome `failed` (not applied): `not-leader` (its `leader` says who leads, or `null`), `overloaded`
-   * (see {@link drained}), `transferring` (leadership is being handed over), `replaced` (a new leader put another
-   * command in its place), `too-large`, `invalid-option`, `closed`; and what `checkCommand` of the state machine throws
+   * @throws With outcome `failed` (not applied): `not-leader` (its `leader` names the leader, or is `null`),
+   * `overloaded` (see {@link drained}), `transferring` (leadership is being transferred), `replaced` (a new leader put
+   * another command in its place), `too-large`, `invalid-option`, `closed`; and any error from the state machine's
+   * `checkCommand`
    * @throws With outcome `unknown` (may be applied): `timeout` (no decision within `callTimeoutMs`), `proposal-lost`
    * (this node has lost track of it), `closed` and `node-failed` while the call waited
-   * @throws The reason of the signal: the command may be applied all the same
+   * @throws The signal's reason: the command may still be applied
    */
   async propose(command: Uint8Array, options?: CallOptions): Promise<Result> {
     checkCallOptions('propose', options, 'signal', this.#options);
@@ -236,9 +237,9 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
   /**
    * Resolves once this node's state machine reflects every command acknowledged before the call. Works on every member.
    *
-   * @throws Safe to retry: `not-leader` (no leader is known, or it has changed), `overloaded` (`maxPendingReads` wait),
-   * `timeout`, `closed`, `node-failed`
-   * @throws The reason of the signal
+   * @throws Safe to retry: `not-leader` (no leader is known, or it has changed), `overloaded` (`maxPendingReads` is
+   * reached), `timeout`, `closed`, `node-failed`
+   * @throws The signal's reason
    */
   async read(options?: CallOptions): Promise<void> {
     checkCallOptions('read', options, 'signal', this.#options);
@@ -250,7 +251,7 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
    * primary may run non-deterministic commands ahead of the log and replicate their effects. During the turn, `propose`
    * is refused with `leadership-open`, and other calls of `lead` wait.
    *
-   * @throws `closed`, `node-failed`, and the reason of the signal, which counts only until this resolves
+   * @throws `closed`, `node-failed`, and the signal's reason, which applies only until this resolves
    */
   async lead(options?: CallOptions): Promise<Leadership<Result>> {
     checkCallOptions('lead', options, 'signal', this.#options);
@@ -263,9 +264,9 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
   }
 
   /**
-   * Resolves when a retry makes sense after an `OverloadedError` from `propose` or `read`: the node has room, or the
-   * leader has changed. Waiting callers are released a few at a time, in order. Other callers may take the room first,
-   * so retry in a loop. After a refused read, it waits a millisecond, whether or not other reads have finished.
+   * Resolves when a retry makes sense after an `OverloadedError` from `propose` or `read`: the node has capacity, or
+   * the leader has changed. Waiting callers are released a few at a time, in order. Other callers may use that capacity
+   * first, so retry in a loop. After a refused read, it waits a millisecond, whether or not other reads have finished.
    */
   async drained(options: CallOptions = {}): Promise<void> {
     checkCallOptions('drained', options, 'signal', this.#options);
@@ -276,16 +277,15 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
   /**
    * Changes the members; call it on the leader, one change at a time. Start a new voter with an empty journal and
    * without `members`. It gets the log as a learner, and votes once it has caught up: that is, once a round of
-   * replication takes less than an election timeout. A change of one voter takes one step; larger changes go through a
-   * joint configuration.
+   * replication takes less than an election timeout. Changing one voter takes one step; more need joint consensus.
    *
    * @throws With outcome `failed` (not started): `not-leader`, `change-in-progress`, `transferring`, `invalid-change`
    * (the resulting members are invalid), `invalid-option`, `closed`
    * @throws `no-live-majority`, outcome `failed`: the voters that answer within an election timeout would not form a
    * majority during or after the change. `force` skips this check
-   * @throws With outcome `unknown` (may still complete): `proposal-lost` when leadership was lost on the way, `timeout`
-   * when a new voter did not answer for `callTimeoutMs`, `closed` and `node-failed` while the call waited
-   * @throws The reason of the signal, which cancels the change if it has not begun
+   * @throws With outcome `unknown` (may still complete): `proposal-lost` when leadership was lost during the change,
+   * `timeout` when a new voter did not answer for `callTimeoutMs`, `closed` and `node-failed` while the call waited
+   * @throws The signal's reason, which cancels the change if it has not begun
    */
   async changeMembers(change: MembershipRequest, options?: ChangeMembersOptions): Promise<void> {
     await this.#host.changeMembers(change, options);
@@ -299,7 +299,7 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
    * @throws With outcome `failed`: `not-leader` (this server does not lead, or a server other than `to` was elected),
    * `no-successor` (`to` is not a voter or does not answer, or nobody answers), `transferring`, `closed`
    * @throws With outcome `unknown`: `transfer-timeout`, and `closed` and `node-failed` while the call waited
-   * @throws The reason of the signal
+   * @throws The signal's reason
    */
   async transferLeadership(to: NodeId | null = null, options?: CallOptions): Promise<NodeId> {
     checkCallOptions('transferLeadership', options, 'signal', this.#options);
@@ -345,7 +345,7 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
   }
 
   /**
-   * Takes a snapshot of the state machine so that earlier log entries can be dropped, or waits for the snapshot in
+   * Takes a snapshot of the state machine so that the log can be compacted, or waits for the snapshot in
    * progress. Resolves with the last index that the snapshot covers, once it is durable.
    *
    * @throws `closed`, `node-failed`

@@ -15,7 +15,7 @@ export interface LeaderLogStatus<Role extends string = string> extends LogNodeSt
   readonly term: number;
   /** The last index that is durable here. */
   readonly storedIndex: number;
-  /** Whether the cluster is in a joint configuration, which needs majorities of both the old and the new voters. */
+  /** Whether the cluster is in joint consensus, which needs majorities of both the old and the new voters. */
   readonly joint: boolean;
   /**
    * This node's place in the current configuration: a voter, a learner (gets the log but does not vote), or not a
@@ -45,7 +45,7 @@ export interface LeaderLogQueues {
   readonly logBytes: number;
 }
 
-/** What a leader knows of another member. */
+/** What a leader knows about another member. */
 export interface FollowerStatus {
   readonly id: NodeId;
   /** Whether the follower is a voter. */
@@ -59,9 +59,9 @@ export interface FollowerStatus {
    * answers. `snapshot`: as a snapshot.
    */
   readonly flow: 'probe' | 'replicate' | 'snapshot';
-  /** The number of appends on the way to the follower; see `maxInflightAppends`. */
+  /** The number of appends in flight to the follower; see `maxInflightAppends`. */
   readonly inflightAppends: number;
-  /** The bytes of entries in the appends on the way to the follower; see `maxInflightBytes`. */
+  /** The bytes of entries in the appends in flight to the follower; see `maxInflightBytes`. */
   readonly inflightBytes: number;
   /** The bytes that the follower has received of a snapshot in transfer; `null` if none is being sent. */
   readonly snapshotBytes: number | null;

@@ -22,7 +22,7 @@ export interface CookieSessionsOptions {
    */
   readonly mode?: CookieMode;
   /**
-   * Signs the cookie, so that clients cannot forge it. Use `hmacSigner` of `quorate/balancer/node`.
+   * Signs the cookie, so that clients cannot forge it. Use `hmacSigner` from `quorate/balancer/node`.
    *
    * @defaultValue none: clients can choose their server by writing another value
    */
@@ -48,13 +48,13 @@ export interface CookieSessionsOptions {
    * What happens when the server of a session is down or full: the session moves to another one, or a
    * `SessionUnavailableError` is thrown. If the server was removed, the session always moves.
    *
-   * @defaultValue `'another'`, as `option redispatch` of HAProxy
+   * @defaultValue `'another'`, like HAProxy's `option redispatch`
    */
   readonly whenUnavailable?: WhenUnavailable;
   /**
    * Whether the cookie is removed before the request goes to the server. Mode `insert` only.
    *
-   * @defaultValue true, as `indirect` of HAProxy
+   * @defaultValue true, like HAProxy's `indirect`
    */
   readonly indirect?: boolean;
   /**
@@ -72,7 +72,7 @@ export interface CookieSessionsOptions {
    * @defaultValue none: the browser sends the cookie only to the host that set it
    */
   readonly domain?: string;
-  /** Whether the cookie is sent by HTTPS only. Set it if you use HTTPS. Mode `insert` only. @defaultValue false */
+  /** Whether the cookie is sent over HTTPS only. Set it if you use HTTPS. Mode `insert` only. @defaultValue false */
   readonly secure?: boolean;
   /**
    * Whether the cookie has the attribute `HttpOnly`, which hides it from scripts in the browser. Mode `insert` only.

@@ -27,8 +27,8 @@ export interface CookiePick extends Lease {
    * Returns the `Set-Cookie` headers for the client. Call it once, when the server has answered. If the answer could be
    * cached, send `Cache-Control: private` with a new cookie.
    *
-   * @param setCookies - the server's `Set-Cookie` headers, one per element: `getSetCookie()` of fetch,
-   * `headers['set-cookie']` of Node.js
+   * @param setCookies - the server's `Set-Cookie` headers, one per element: `getSetCookie()` with fetch,
+   * `headers['set-cookie']` in Node.js
    * @param node - the server that has answered. @defaultValue the one that was picked
    */
   respond(setCookies?: readonly string[], node?: string): string[];
@@ -66,8 +66,9 @@ interface Visit {
 const MAX_COOKIES = 8;
 
 /**
- * Keeps clients on the same server by a cookie that names it. The balancer remembers nothing: any balancer with the same
- * options knows the session, also after a restart. It reads and returns header fields, and sends nothing itself.
+ * Sticky sessions: keeps each client on the same server with a cookie that names it. The balancer is stateless: any
+ * balancer with the same options knows the session, even after a restart. It reads and returns header fields, and sends
+ * nothing itself.
  *
  * `const { node, done, forward, respond } = sessions.pick(request)`, or `retrying(sessions, request, ...)`.
  *
@@ -142,7 +143,7 @@ export class CookieSessions<Context = void> {
     return this.#picked(visit, this.#again(visit.found) ?? this.#balancer.pick(context as Context));
   }
 
-  /** As {@link CookieSessions.pick}, but waits while all servers are full, if the inner balancer has a queue. */
+  /** Like {@link CookieSessions.pick}, but waits while all servers are full, if the inner balancer has a queue. */
   async acquire(context: Context | Pick<HttpRequest, 'headers'>, options?: WaitOptions): Promise<CookiePick> {
     checkSignal(options?.signal);
     queues.get(this)?.checkOpen();

@@ -114,7 +114,7 @@ export function splitPrefix(value: string): { readonly token: string; readonly r
 }
 
 /**
- * Signs cookies, so that clients cannot forge them. On Node.js, use `hmacSigner` of `quorate/balancer/node`. On other
+ * Signs cookies, so that clients cannot forge them. On Node.js, use `hmacSigner` from `quorate/balancer/node`. On other
  * platforms, implement this interface.
  */
 export interface Signer {

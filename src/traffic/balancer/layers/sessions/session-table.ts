@@ -38,14 +38,14 @@ export interface SessionTableOptions<Context> {
    * What happens when the server of a session is down or full: the session moves to another one, or a
    * `SessionUnavailableError` is thrown. If the server was removed, the session always moves.
    *
-   * @defaultValue `'another'`, as `option redispatch` of HAProxy
+   * @defaultValue `'another'`, like HAProxy's `option redispatch`
    */
   readonly whenUnavailable?: WhenUnavailable;
   /** Returns the time of a monotonic clock, in milliseconds. @defaultValue `performance.now` */
   readonly now?: () => number;
 }
 
-/** What a {@link SessionTable} has counted. */
+/** The counters of a {@link SessionTable}. */
 export interface SessionTableStatus {
   /** The current number of sessions. */
   readonly sessions: number;
