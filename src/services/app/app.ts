@@ -20,7 +20,7 @@ import type { TransactionStore } from '../transaction/store/store.js';
 export interface AppSettings extends ReportOptions {
   /**
    * Sagas to run from the moment the app opens. Not on Redis. Prefer `app.sagas.work`, since these may resume before the
-   * program has set up what they use. One that trips over an uninitialized variable is retried and reported, for the
+   * program has set up what they use. A saga that fails on an uninitialized variable is retried and reported, for the
    * first five minutes.
    *
    * @defaultValue none
@@ -28,7 +28,7 @@ export interface AppSettings extends ReportOptions {
   readonly sagas?: readonly AnySaga[] | undefined;
   /** Options of `app.sagas`, such as `maxRunning`. @defaultValue those of `openCoordinator` */
   readonly coordinator?: Omit<CoordinatorOptions, 'store' | 'transactions'>;
-  /** The clock for pauses and time limits. @defaultValue `systemClock` */
+  /** The clock for backoff and timeouts. @defaultValue `systemClock` */
   readonly clock?: Clock;
   /** The source of randomness for jitter and ids. @defaultValue the platform's random number generator */
   readonly random?: () => number;
@@ -37,15 +37,18 @@ export interface AppSettings extends ReportOptions {
 /** The options that every part takes. */
 export const COMMON_KEYS = 'clock random onError log';
 
-/** All parts of an application on one engine. Made by `openApp`. Close the app, not its parts. */
+/**
+ * An application's store, jobs, streams, sagas and state, all on one engine. Made by `openApp`. Close the app, not its
+ * parts.
+ */
 export interface App<State extends AnyState = AnyState> extends AsyncDisposable {
-  /** A call for each function of the option `state`; `undefined` without that option. */
+  /** The commands and queries of the `state` option, as functions to call; `undefined` without that option. */
   readonly state: Replica<State>['state'];
   /** Keys and sessions, for locks, elections and ids. */
   readonly store: CoordinationStore;
   /** Queues and schedules. A job gets 25 attempts by default, which take over an hour. */
   readonly jobs: Jobs;
-  /** Streams and their groups. A record gets 150 attempts by default, which take over an hour. */
+  /** Streams and their consumer groups. A record gets 150 attempts by default, which take over an hour. */
   readonly streams: Streams;
   /**
    * Starts sagas, sends them events and awaits their results. Call `app.sagas.work([...])` to run them in this process.
@@ -61,9 +64,12 @@ export interface App<State extends AnyState = AnyState> extends AsyncDisposable 
    * `timeoutMs`. Your statements and COMMIT have no timeout, so they keep waiting if the server goes silent later.
    */
   readonly database?: Database;
-  /** This process's member, if it is one: for its status, watches of the state, and changes of the cluster. */
+  /**
+   * The local cluster member, if this process is one. Use it to read the status, watch the state and change the
+   * cluster's membership.
+   */
   readonly member?: Replica<State>;
-  /** The same for a client of an embedded cluster. */
+  /** The equivalent of `member` for a client of an embedded cluster. */
   readonly cluster?: StateClient<State>;
   /**
    * Returns a rate limit that all processes share. Calls with the same name and rule return the same limiter.
@@ -79,8 +85,8 @@ export interface App<State extends AnyState = AnyState> extends AsyncDisposable 
    */
   readonly ready: Replica['ready'];
   /**
-   * Drains all workers, consumers, sagas and functions in a lock's `run`, and then closes the engine. Closing twice is
-   * harmless.
+   * Shuts down gracefully: drains all workers, consumers, sagas and functions running under a lock's `run`, and then
+   * closes the engine. Closing twice is harmless.
    */
   readonly close: () => Promise<void>;
 }

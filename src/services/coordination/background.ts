@@ -6,7 +6,7 @@ import type { CoordinationStore } from './store.js';
 
 /** Options of {@link createStore}, shared by all stores. They set where background failures are reported. */
 export interface StoreOptions extends ReportOptions {
-  /** Returns a uniform random number in [0, 1), for the jitter of pauses. @defaultValue `Math.random` */
+  /** Returns a uniform random number in [0, 1), for backoff jitter. @defaultValue `Math.random` */
   readonly random?: (() => number) | undefined;
 }
 

@@ -49,7 +49,7 @@ export interface EngineSession {
 
 /**
  * The backend from which `createStore` builds a store. An engine receives only validated arguments. Each call resolves
- * once, or rejects with an error code of `CoordinationStore`. Test an engine with the conformance kit `storeCases` of
+ * once, or rejects with an error code of `CoordinationStore`. Test an engine with the conformance kit `storeCases` from
  * `quorate/testing`.
  *
  * @group Inner
@@ -149,6 +149,6 @@ export interface StoreEngine {
    * @defaultValue none: the store then watches the key as a prefix
    */
   untilGone?(key: string, signal: AbortSignal): Promise<void>;
-  /** Ends the connection, and rejects calls under way with code `closed`. Called once. */
+  /** Ends the connection, and rejects pending calls with code `closed`. Called once. */
   close(): Promise<void>;
 }

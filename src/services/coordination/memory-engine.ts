@@ -12,7 +12,7 @@ import type { StoreChange } from './watches.js';
 
 /** Options of {@link memoryStore}. */
 export interface MemoryStoreOptions extends StoreOptions {
-  /** The clock for sessions and pauses. @defaultValue `systemClock` */
+  /** The clock for sessions and backoff. @defaultValue `systemClock` */
   readonly clock?: Clock;
 }
 

@@ -10,7 +10,7 @@ import type { CoordinationStore } from './store.js';
 export interface ServerStoreOptions extends StoreOptions {
   /** How long a call may take, in milliseconds. @defaultValue 5000: longer than a failover should take */
   readonly callTimeoutMs?: number;
-  /** The clock for sessions, pauses and time limits. @defaultValue `systemClock` */
+  /** The clock for sessions, backoff and timeouts. @defaultValue `systemClock` */
   readonly clock?: Clock;
   /**
    * Encrypts the connections. `true` trusts the platform's certificate authorities.

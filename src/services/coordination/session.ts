@@ -34,7 +34,7 @@ export interface Session extends AsyncDisposable {
   readonly id: string;
   /**
    * The time, by the store's clock, until which the session is certainly alive. It counts from just before the last
-   * renewal was sent. Rely only on this time: an owner that is cut off gets no notice of the loss.
+   * renewal was sent. Rely only on this time: an owner that is cut off is not notified of the loss.
    */
   readonly validUntil: number;
   /**

@@ -92,11 +92,11 @@ export type EnqueueOptions = Pick<PutOptions, 'session' | 'signal'>;
  */
 export interface WatchOptions extends CallOptions, ReportOptions {}
 
-/** A place in a queue. */
+/** A position in a queue. */
 export interface Enqueued {
   /** The revision of the new key. */
   readonly revision: bigint;
-  /** The predecessor in the queue; `null` for the first place. */
+  /** The predecessor in the queue; `null` for the first entry. */
   readonly previous: Entry | null;
 }
 
@@ -137,9 +137,9 @@ export interface CoordinationStore extends AsyncDisposable {
   readonly hasAnswered?: boolean;
   /** The guarantees and features of the store's engine. */
   readonly caps: StoreCapabilities;
-  /** The clock for sessions and pauses. */
+  /** The clock for sessions and backoff. */
   readonly clock: Clock;
-  /** Opens a session: keys that are put with it are deleted when it ends, also when this process dies. */
+  /** Opens a session: keys that are put with it are deleted when it ends, including when this process dies. */
   openSession(options?: SessionOptions): Promise<Session>;
   /** Reads the entry of a key. Resolves with `null` if the key does not exist. */
   get(key: string, options?: CallOptions): Promise<Entry | null>;

@@ -38,7 +38,7 @@ export interface LinkOptions extends ReportOptions {
    * @defaultValue 250, or 5000 if the engine sends notifications of changes
    */
   readonly pollMs?: number;
-  /** The clock for pauses and time limits. @defaultValue `systemClock` */
+  /** The clock for backoff and timeouts. @defaultValue `systemClock` */
   readonly clock?: Clock;
   /** The source of randomness for retry jitter and ids. @defaultValue the platform's random number generator */
   readonly random?: () => number;

@@ -22,7 +22,11 @@ export interface JobOptions {
    * @defaultValue a new id
    */
   readonly id?: string | undefined;
-  /** Jobs of one key run in the order in which they were added, one at a time. Up to 255 bytes. @defaultValue none */
+  /**
+   * Jobs with the same key run in the order in which they were added, one at a time. Up to 255 bytes.
+   *
+   * @defaultValue none
+   */
   readonly key?: string | undefined;
   /**
    * The job's priority, from -1000 to 1000. A job with a higher priority starts first, but not before an earlier job of
@@ -34,8 +38,8 @@ export interface JobOptions {
   /** The delay before the job may start, in milliseconds. Later jobs of its key wait behind it. @defaultValue 0 */
   readonly delayMs?: number | undefined;
   /**
-   * When the job may start, by the clock of the engine: a `Date`, or milliseconds since the Unix epoch. A queue also
-   * takes {@link WithIsoTime | text}.
+   * When the job may start, by the engine's clock: a `Date`, or milliseconds since the Unix epoch. A queue also accepts
+   * {@link WithIsoTime | an ISO 8601 string}.
    *
    * @defaultValue at once
    */
@@ -50,12 +54,12 @@ export interface JobOptions {
 }
 
 /**
- * Options of a job as the methods of a queue take them: `runAt` may also be text.
+ * Job options as accepted by a queue's methods, where `runAt` may also be a string.
  *
  * @typeParam Options - the options that have `runAt`
  */
 export type WithIsoTime<Options> = Omit<Options, 'runAt'> & {
-  /** As {@link JobOptions.runAt}, or an ISO 8601 time with its offset, such as `2027-07-01T09:00:00Z`. */
+  /** Like {@link JobOptions.runAt}, or an ISO 8601 time with its offset, such as `2027-07-01T09:00:00Z`. */
   readonly runAt?: Date | number | string | undefined;
 };
 
@@ -64,7 +68,7 @@ type Drafter = Pick<Link, 'newId' | 'clock' | 'reporting'>;
 
 export const JOB_KEYS = 'id key priority delayMs runAt children';
 
-/** A job that is not added yet. Made by {@link Queue.child}. */
+/** A job that has not been added yet. Made by {@link Queue.child}. */
 export class JobDraft {
   /** @internal */
   readonly job: NewJob;

@@ -162,8 +162,8 @@ export type Settlement = {
 /** The answer of {@link JobEngine.exchange}. */
 export interface Exchanged {
   /**
-   * For each settlement, whether it was accepted. The job's mark stands in place of `true` if the job was cancelled
-   * while it ran. A repeat of the settlement that ended such a job may get either boolean.
+   * For each settlement, whether it was accepted. The job's cancellation mark is returned instead of `true` if the job
+   * was cancelled while it ran. A repeat of the settlement that ended such a job may get either boolean.
    */
   readonly answers: readonly (boolean | CancelMode)[];
   /** The answer to the claim; `null` if there was no claim. */
@@ -224,8 +224,8 @@ export interface ScheduleChange {
   /** Jobs to add in the same atomic step, as `add` does. */
   readonly jobs: readonly NewJob[];
   /**
-   * From when {@link JobEngine.dueSchedules} returns the schedule. Each applied change replaces this time, even if the
-   * text stays the same. A change without it takes the schedule out of that index.
+   * The time from which {@link JobEngine.dueSchedules} returns the schedule. Each applied change replaces this time,
+   * even if the text stays the same. A change without it takes the schedule out of that index.
    */
   readonly dueAt?: number | undefined;
 }
@@ -238,7 +238,11 @@ export interface JobCapabilities {
   readonly transactions: boolean;
   /** Whether the limit `maxJobs` is kept exactly, even when several processes add at once. */
   readonly exactMaxJobs: boolean;
-  /** Whether tokens grow along a key, even after all earlier jobs of the key were removed. @defaultValue false */
+  /**
+   * Whether tokens keep increasing per key, even after all earlier jobs of the key were removed.
+   *
+   * @defaultValue false
+   */
   readonly keyTokens?: boolean;
   /**
    * Whether the engine follows these rules, which override those of its methods:
@@ -247,7 +251,8 @@ export interface JobCapabilities {
    * - `retry` of a child makes its parent wait for it again, unless the parent runs, is done, or holds a key between
    *   attempts. Unstarted ancestors with the child's queue and key move behind it.
    * - `claim` restarts a job only while fewer than `keyConcurrency` jobs of its key have an unexpired lease.
-   * - In `upsert`, a job stands for no other if it was ever claimed, or if its `meta` contains `"hasOwnId":true`.
+   * - In `upsert`, a job is never used for deduplication if it was ever claimed, or if its `meta` contains
+   *   `"hasOwnId":true`.
    *
    * @defaultValue false
    */
@@ -259,15 +264,15 @@ export interface JobCapabilities {
 }
 
 /**
- * The storage backend for queues. Retries, time limits, schedules and results are implemented above it. Test an
- * implementation with `jobEngineCases` of `quorate/testing`.
+ * The storage backend for queues. Retries, timeouts, schedules and results are implemented above it. Test an
+ * implementation with `jobEngineCases` from `quorate/testing`.
  *
  * - Each call is atomic and durable, and may be repeated after an error. Temporary errors have the code `unavailable`
  *   or `timeout`.
- * - Times are whole milliseconds since the Unix epoch, by the clock of the engine.
+ * - Times are whole milliseconds since the Unix epoch, by the engine's clock.
  * - Strings are opaque, well-formed and without NUL. Ids and keys have up to 255 bytes, and other strings up to 1 MiB.
- * - A call has up to 1,000 jobs or ids and about 4 MiB, and only a call of `add` may contain the same id twice. An
- *   answer is cut off after the first item that brings its size above 2 MiB.
+ * - A call has up to 1,000 jobs or ids and about 4 MiB, and only a call of `add` may contain the same id twice. A
+ *   response is truncated after the first item that brings its size above 2 MiB.
  * - Optional methods serve the features that they name. If a server is too old for one, the method rejects with
  *   `not-supported` and changes nothing. Only `exchange` must then fall back on `settle` and `claim` by itself.
  */
@@ -281,19 +286,19 @@ export interface JobEngine {
    *
    * @param options - `query` is the user's transaction, in which the jobs are added. With `givesWay`, the engine may
    * throw `conflict` instead of waiting for another transaction that holds the same job id. No job is added then.
-   * @throws QuorateError with code `queue-full` if there is no room for the jobs. No job is added then.
+   * @throws QuorateError with code `queue-full` if there is no capacity for the jobs. No job is added then.
    */
   add(
     jobs: readonly NewJob[],
     options?: CallOptions & { readonly query?: DriverQuery; readonly givesWay?: boolean },
   ): Promise<readonly boolean[]>;
   /**
-   * For the option `ifWaiting`. Adds jobs in order, and returns for each the id of the job that stands for it:
+   * For the option `ifWaiting`. Adds jobs in order, and returns for each the id of the job that represents it:
    *
    * 1. If the queue has the job's id, nothing changes.
-   * 2. Otherwise, if the last unstarted job of its key has neither a parent nor children, that job stands for it.
+   * 2. Otherwise, if the last unstarted job of its key has neither a parent nor children, that job represents it.
    *    With `keep` it stays unchanged. With `replace` it takes the new input, meta, priority and due time, and loses
-   *    any checkpoint. It keeps its id and its place in the key. This needs no room under `maxJobs`.
+   *    any checkpoint. It keeps its id and its place in the key. This does not count toward `maxJobs`.
    * 3. Otherwise the job is added, as by `add`. So it goes behind a job that runs or waits for a retry.
    *
    * A call may have a key several times. Concurrent calls for one key add only one job.
@@ -321,7 +326,7 @@ export interface JobEngine {
   settle(queue: string, settlements: readonly Settlement[], options?: CallOptions): Promise<readonly boolean[]>;
   /**
    * Does `settle` and then `claim`, in one request and one durable write where it can. The two need not be atomic
-   * together. The claim sees the keys and places that the settlements have freed. Workers prefer this method, also for
+   * together. The claim sees the keys and slots that the settlements have freed. Workers prefer this method, even for
    * renewals, since its answers report cancellations.
    */
   exchange?(

@@ -5,7 +5,7 @@ import type { Link } from './link.js';
 import type { QueueRules } from './rules.js';
 import { decode, outcomeOf, type JobInfo, type Meta } from './values.js';
 
-/** Whether the work of a queue advances. Times are in milliseconds, by the clock of the engine. */
+/** Whether a queue is making progress. Times are in milliseconds, by the engine's clock. */
 export interface QueueHealth {
   /** How long the oldest due job has waited: for a worker, behind its key, or since its lease expired. */
   readonly oldestDueMs: number;
@@ -29,8 +29,8 @@ export interface QueueHealth {
 }
 
 /**
- * What a job waits for: its `children`, its `delay`, the pause before a `retry`, an earlier job of its `key`, a `paused`
- * queue, the queue's `rate`, or a free `worker` within the other limits.
+ * What a job waits for: its `children`, its `delay`, the backoff before a `retry`, an earlier job of its `key`, a
+ * `paused` queue, the queue's `rate`, or a free `worker` within the other limits.
  */
 export type WaitReason = 'children' | 'delay' | 'retry' | 'key' | 'paused' | 'rate' | 'worker';
 

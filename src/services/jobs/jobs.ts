@@ -12,8 +12,9 @@ import { Queue } from './queue.js';
 import { rulesOf, type QueueOptions } from './rules.js';
 
 /**
- * A set of job queues that are stored in one engine. `openJobs` of `quorate/jobs/node`, `sqlJobs` of `quorate/jobs/sql`
- * and `connectRedisJobs` of `quorate/jobs/redis` make one. Use the constructor for an engine of your own.
+ * A set of job queues that are stored in one engine. `openJobs` from `quorate/jobs/node`, `sqlJobs` from
+ * `quorate/jobs/sql` and `connectRedisJobs` from `quorate/jobs/redis` each return one. Use the constructor for a custom
+ * engine.
  */
 export class Jobs implements AsyncDisposable {
   readonly engine: JobEngine;

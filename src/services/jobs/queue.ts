@@ -35,8 +35,8 @@ export interface SendOptions extends CallOptions {
    * and time: with `delayMs`, this is a debounce. `keep` drops the new job. If all jobs of the key have started, the new
    * job is added behind them. It needs `key`, and cannot be combined with `id`, `children` or `query`.
    *
-   * The new job also goes behind a job that has its own `id`, has ever run, or is part of a tree. Any other job counts
-   * as the same work, so give different kinds of work different keys or their own ids.
+   * The new job also goes behind a job that has its own `id`, has ever run, or has a parent or children. Any other job
+   * counts as the same work, so give different kinds of work different keys or their own ids.
    *
    * @defaultValue none: every job is added
    */
@@ -55,7 +55,7 @@ export interface AddedJob {
   readonly id: string;
   /**
    * `false` if the queue already had a job with the given id; that job is unchanged. Also `false` if this call added
-   * the job but had to retry because the answer was lost. With `ifWaiting`: `false` if a waiting job was replaced or
+   * the job but had to retry because the response was lost. With `ifWaiting`: `false` if a waiting job was replaced or
    * kept, and `id` is then the id of that job.
    */
   readonly isNew: boolean;
@@ -179,8 +179,8 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
   }
 
   /**
-   * Starts a worker that runs a handler for each job. If the handler throws, the job is retried after a pause. The job
-   * is dead after `maxAttempts` attempts or a `FinalError`.
+   * Starts a worker that runs a handler for each job. If the handler throws, the job is retried with exponential
+   * backoff. The job is dead after `maxAttempts` attempts or a `FinalError`.
    *
    * @throws InvalidOptionError, ClosedError
    */
@@ -190,7 +190,7 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
   }
 
   /**
-   * Waits until a job has finished, in any process, and gives its result. By default it waits without a limit.
+   * Waits until a job has finished, in any process, and returns its result. By default there is no timeout.
    *
    * @throws QuorateError with code `job-failed` if the job is dead, with the handler's error as `cause`; `not-found` if
    * the queue does not have the job
@@ -214,8 +214,8 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
   }
 
   /**
-   * A page of the jobs in a state. `list('dead')` gives the dead letters. Finished jobs come newest first, and the
-   * waiting jobs of a key come in the order in which they will run.
+   * Returns a page of the jobs in a state. `list('dead')` lists the dead letters. Finished jobs come newest first, and
+   * the waiting jobs of a key come in the order in which they will run.
    */
   async list(state: JobState, options: ListJobsOptions = {}): Promise<JobPage<JobInfo<Input, Result>>> {
     checkOptionKeys('list', checkOptions('options', options), 'after limit key signal', this.#link.reporting);
@@ -230,12 +230,15 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
     return { jobs: jobs.map(infoOf<Input, Result>), next };
   }
 
-  /** How many jobs are in each state, and how long the oldest has waited. */
+  /** Returns how many jobs are in each state, and how long the oldest has waited. */
   counts(options?: CallOptions): Promise<JobCounts> {
     return this.#call('counts', options, (engine, signal) => engine.counts(this.name, { signal }));
   }
 
-  /** Says whether the queue's work advances: how long due jobs have waited, and whether a worker or a key is the cause. */
+  /**
+   * Reports whether the queue is making progress: how long due jobs have waited, and whether a worker or a key is the
+   * cause.
+   */
   health(options?: CallOptions): Promise<QueueHealth> {
     return this.#call('health', options, async (engine, signal) =>
       healthOf(engine, this.name, await engine.counts(this.name, { signal }), signal),
@@ -243,8 +246,8 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
   }
 
   /**
-   * Says what each of some jobs from `get` or `list` waits for; `null` for a job that is not waiting. It costs two
-   * requests, and one or two more for each key.
+   * Given jobs from `get` or `list`, returns what each one is waiting for, or `null` for a job that is not waiting. It
+   * costs two requests, and one or two more for each key.
    */
   async whyWaiting(jobs: Iterable<JobInfo>, options?: CallOptions): Promise<(WaitReason | null)[]> {
     const list = checkList('jobs', jobs, 'jobs from get or list');
@@ -280,10 +283,10 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
   }
 
   /**
-   * Ends the delay of waiting jobs, or their pause before a retry, and returns how many of the jobs are waiting. Keys,
+   * Skips the remaining delay or retry backoff of waiting jobs, and returns how many of the jobs are waiting. Keys,
    * children and limits still apply.
    *
-   * @throws QuorateError with code `not-supported` if the engine cannot do it
+   * @throws QuorateError with code `not-supported` if the engine does not support it
    */
   async runNow(ids: string | Iterable<string>, options?: CallOptions): Promise<number> {
     this.#require('runNow');
@@ -297,10 +300,10 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
    * {@link Queue.retry} can bring back. The signal of a running job aborts, and the job keeps its key until its handler
    * has ended. This call does not wait for that; {@link Queue.result} does. Children are not cancelled.
    *
-   * A handler that never reads its signal and succeeds makes its job done. Over 1,000 ids take several steps, so pause
-   * the queue first if none of those jobs may start meanwhile.
+   * If a handler never reads its signal and succeeds, its job counts as done. More than 1,000 ids are processed in
+   * batches, so pause the queue first if none of those jobs may start meanwhile.
    *
-   * @throws QuorateError with code `not-supported` if the engine cannot do it
+   * @throws QuorateError with code `not-supported` if the engine does not support it
    */
   async cancel(ids: string | Iterable<string>, options?: CallOptions): Promise<number> {
     this.#require('cancel');
@@ -315,7 +318,8 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
    * If that job has a key, the call waits up to 15 s for its handler to end. Then it frees the key anyway, and warns.
    * A handler that removes its own job gives up the key after a second; `cancel` keeps it until the handler ends.
    *
-   * Over 1,000 ids take several steps, from the end. Give a key's ids in their order, so that no step unblocks the rest.
+   * More than 1,000 ids are processed in batches, starting from the end. List the ids of each key in queue order, so
+   * that removing one batch does not unblock the remaining jobs.
    */
   async remove(ids: string | Iterable<string>, options?: CallOptions): Promise<number> {
     checkCallOptions('remove', options, 'signal', this.#link.reporting);
@@ -323,7 +327,7 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
   }
 
   /**
-   * Removes all jobs in a state, as {@link Queue.remove} does, and returns their number. It takes several steps, so
+   * Removes all jobs in a state, as {@link Queue.remove} does, and returns their number. It works in batches, so
    * pause the queue first if no job may start meanwhile.
    */
   async clear(state: JobState = 'waiting', options?: CallOptions): Promise<number> {
@@ -346,7 +350,7 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
    * or `Jobs`.
    *
    * With `runBy: 'workers'`, call it once: the queue's workers run the schedule until {@link Queue.unschedule}. The last
-   * call then holds, unless its `version` is lower than the stored one: such a call rejects with `conflict`.
+   * call then wins, unless its `version` is lower than the stored one: such a call rejects with `conflict`.
    *
    * @param name - up to 64 letters, digits and `_.:-`
    * @throws InvalidOptionError; QuorateError with code `invalid-input`, `not-encodable` or `too-large`

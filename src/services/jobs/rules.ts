@@ -30,13 +30,13 @@ export interface QueueOptions<Schema extends StandardSchema = StandardSchema> {
    */
   readonly maxAttempts?: number;
   /**
-   * The pause before the second attempt, in milliseconds, before jitter. It doubles for each further attempt. The
-   * actual pause is a random 50 % to 100 % of that value.
+   * The backoff before the second attempt, in milliseconds, before jitter. It doubles for each further attempt. The
+   * actual delay is a random 50 % to 100 % of that value.
    *
    * @defaultValue 1000
    */
   readonly backoffMs?: number;
-  /** The longest pause between attempts, in milliseconds. @defaultValue 600000, or `backoffMs` if that is more */
+  /** The maximum backoff between attempts, in milliseconds. @defaultValue 600000, or `backoffMs` if that is more */
   readonly maxBackoffMs?: number;
   /**
    * How long an attempt may take, in milliseconds. Then its signal aborts, and the attempt counts as failed.
@@ -46,7 +46,7 @@ export interface QueueOptions<Schema extends StandardSchema = StandardSchema> {
   readonly timeoutMs?: number;
   /**
    * How long a handler that ignores its aborted signal keeps its job's key, in milliseconds. Then the next attempt may
-   * run beside it. May be `Infinity`.
+   * run concurrently with it. May be `Infinity`.
    *
    * @defaultValue ten times `timeoutMs`, and at least 600000
    */

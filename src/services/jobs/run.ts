@@ -14,7 +14,7 @@ export interface WorkerJob<Input = unknown> extends Job<Input> {
 /** A running job, as its handler sees it. */
 export interface Job<Input = unknown> {
   readonly queue: string;
-  /** The job's id. It is the same in each attempt, so use it to make the work safe to repeat. */
+  /** The job's id. It is the same in each attempt, so use it to make the work idempotent. */
   readonly id: string;
   /** The job's input, as parsed by the queue's schema. */
   readonly input: Input;
@@ -30,8 +30,8 @@ export interface Job<Input = unknown> {
    * A fencing token, higher than at every earlier start of this job or of another job with its key. Send it with writes
    * to other systems, so that they can refuse writes from a former worker; `Fence.check` takes the whole job. On a custom
    * engine without `keyTokens`, it grows only within one job. On SQL it also grows across a restore, and when the id of
-   * a job without a key is reused; on other engines, give such jobs a key. To survive a restore, an id that starts more
-   * than once a second needs a key too.
+   * a job without a key is reused; on other engines, give such jobs a key. If the same id starts more than once a
+   * second, it also needs a key for its tokens to keep growing after a restore.
    */
   readonly token: number;
   /** For a scheduled job, the time for which it was scheduled, in milliseconds since the Unix epoch. */
@@ -45,7 +45,7 @@ export interface Job<Input = unknown> {
   /** The value saved by the last {@link Job.checkpoint}, in this or an earlier attempt. */
   readonly lastCheckpoint: unknown;
   /**
-   * Reports progress, which `get` and the inspection page show. The value is stored in the background, and may take up
+   * Reports progress, which `get` and the status page show. The value is stored in the background, and may take up
    * to 4 KiB.
    */
   progress(value: unknown): void;

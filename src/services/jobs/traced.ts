@@ -21,7 +21,7 @@ export interface TracedAdd extends TracedWork {
 
 /**
  * The event of the tracing channel `quorate:job-run`. It covers one attempt, and ends when the handler returns or is
- * given up.
+ * abandoned.
  */
 export interface TracedAttempt extends TracedWork {
   readonly queue: string;

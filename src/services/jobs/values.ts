@@ -13,7 +13,7 @@ export interface JobError {
   readonly stack?: string;
 }
 
-/** The status of a job. Times are milliseconds since the Unix epoch, by the clock of the engine. */
+/** The status of a job. Times are milliseconds since the Unix epoch, by the engine's clock. */
 export interface JobInfo<Input = unknown, Result = unknown> {
   readonly queue: string;
   readonly id: string;

@@ -185,14 +185,15 @@ export class Worker implements AsyncDisposable {
     return { state, ...this.#counts, running: this.#counts.running - (this.#prefetched?.size ?? 0) };
   }
 
-  /** Returns histograms of waiting and running times, for `workerMetrics` of `quorate/metrics`. */
+  /** Returns histograms of waiting and running times, for `workerMetrics` from `quorate/metrics`. */
   durations(): WorkerDurations {
     return { waitSeconds: this.#waitSeconds.status(), runSeconds: this.#runSeconds.status() };
   }
 
   /**
-   * Takes no more jobs, and waits up to `drainMs` for those that run. Jobs that are still running then are aborted and
-   * returned to the queue. The aborted attempt does not count toward `maxAttempts`. Closing twice is harmless.
+   * Shuts down gracefully: stops taking jobs, and waits up to `drainMs` for running ones. Jobs that are still running
+   * then are aborted and returned to the queue. The aborted attempt does not count toward `maxAttempts`. Closing twice
+   * is harmless.
    */
   async close(): Promise<void> {
     this.#isClosed = true;

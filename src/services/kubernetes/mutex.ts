@@ -13,8 +13,8 @@ import { RemoteLease } from './remote-lease.js';
  * send `token` with each write, and check it with a `Fence` at the resource. It needs the RBAC verbs `get`, `create`
  * and `update` on `leases`.
  *
- * Waiting processes poll, so a handover takes seconds and follows no order. For short or busy locks use the `Mutex` of
- * `quorate/coordination`. It is not reentrant: a holder that asks again waits for itself.
+ * Waiting processes poll, so a handover takes seconds and follows no order. For short or busy locks use the `Mutex`
+ * from `quorate/coordination`. It is not reentrant: a holder that asks again waits for itself.
  */
 export class LeaseMutex {
   readonly #remote: RemoteLease;

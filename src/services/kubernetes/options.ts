@@ -39,7 +39,7 @@ export interface LeaseOptions extends ReportOptions {
    * @defaultValue a fifth of `renewDeadlineMs`
    */
   readonly retryPeriodMs?: number | undefined;
-  /** Returns a uniform random number in [0, 1), for the jitter of pauses. @defaultValue `Math.random` */
+  /** Returns a uniform random number in [0, 1), for backoff jitter. @defaultValue `Math.random` */
   readonly random?: (() => number) | undefined;
 }
 

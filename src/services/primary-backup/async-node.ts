@@ -72,7 +72,7 @@ export class AsyncPrimaryBackupNode<Result = unknown>
   /**
    * Opens a member, as `PrimaryBackupNode.open` does. Keeps a snapshot of the initial state machine, for rollbacks.
    *
-   * @throws what `PrimaryBackupNode.open` throws
+   * @throws whatever `PrimaryBackupNode.open` throws
    */
   static async open<Result>(
     options: AsyncPrimaryBackupNodeOptions<Result, AnyStateMachine<Result>>,
@@ -205,12 +205,12 @@ export class AsyncPrimaryBackupNode<Result = unknown>
     );
   }
 
-  /** Resolves when the node has room for proposals again, after an `overloaded` error. */
+  /** Resolves when the node can accept proposals again, after an `overloaded` error. */
   async drained(options?: CallOptions): Promise<void> {
     return this.#call(options, (node) => node.drained(options));
   }
 
-  /** As {@link PrimaryBackupNode.promote}. Commands that this backup lacks are lost. */
+  /** Like {@link PrimaryBackupNode.promote}. Commands that this backup lacks are lost. */
   async promote(options?: PromoteOptions): Promise<number> {
     return this.#call(options, (node) => node.promote(options));
   }
@@ -223,7 +223,7 @@ export class AsyncPrimaryBackupNode<Result = unknown>
     return this.#call(options, (node) => node.transferLeadership(to, options));
   }
 
-  /** As {@link PrimaryBackupNode.changeMembers}. */
+  /** Like {@link PrimaryBackupNode.changeMembers}. */
   async changeMembers(change: MembershipRequest, options?: ChangeMembersOptions): Promise<void> {
     return this.#call(options, (node) => node.changeMembers(change, options));
   }

@@ -11,9 +11,12 @@ export type PrimaryBackupMessage = FailoverMessage | LeaderLogMessage;
 
 /** The messages of a failover. @group Machine */
 export type FailoverMessage =
-  /** Would you follow me? Changes nothing at the receiver. */
+  /** Asks whether the receiver would follow the sender. Changes nothing at the receiver. */
   | { readonly type: 'poll'; readonly id: number; readonly lastLogTerm: number; readonly lastLogIndex: number }
-  /** Whether the log of the one who asks is as recent as the sender's, and whether the sender hears a primary, or is it. */
+  /**
+   * Whether the requester's log is as recent as the sender's, and whether the sender is the primary or is in contact
+   * with one.
+   */
   | {
       readonly type: 'pollReply';
       readonly id: number;
@@ -23,9 +26,9 @@ export type FailoverMessage =
       /** In a refusal: the last entry that the sender knows to be committed. */
       readonly committed?: Position;
     }
-  /** The store has given this epoch to the sender: take nothing of earlier epochs any more. */
+  /** The store has given this epoch to the sender: reject messages from earlier epochs. */
   | { readonly type: 'fence'; readonly term: number; readonly lastLogTerm: number; readonly lastLogIndex: number }
-  /** The sender is durably in this epoch. Whether the log of the one who asks is as recent as its own. */
+  /** The sender has persisted this epoch. Says whether the requester's log is as recent as its own. */
   | { readonly type: 'fenceReply'; readonly term: number; readonly granted: boolean }
   /** A backup is being stopped, so the primary need not wait for it. */
   | { readonly type: 'leaving' };
@@ -40,13 +43,13 @@ export type PrimaryBackupCommand = FailoverCommand | LeaderLogCommand;
  * @group Machine
  */
 export type FailoverCommand =
-  /** Become the primary; with `force` whatever is lost by it. Answered by `promoted` or `notPromoted`. */
+  /** Become the primary; with `force`, even if writes are lost. Answered by `promoted` or `notPromoted`. */
   | { readonly type: 'promote'; readonly id: number; readonly force: boolean }
   /** Tell the primary that this backup is being stopped. Answered by `left`. */
   | { readonly type: 'leave'; readonly id: number }
   /** Answers `readRecord` and `writeRecord`: what the store has. */
   | { readonly type: 'record'; readonly id: number; readonly record: EpochRecord | null; readonly revision: string }
-  /** Answers them too. After `unknown` the write may take place at any later time. */
+  /** Reports that `readRecord` or `writeRecord` failed. After `unknown` the write may take place at any later time. */
   | { readonly type: 'recordFailed'; readonly id: number; readonly outcome: 'conflict' | 'failed' | 'unknown' };
 
 /** An output of the machine: a decision, or a request to its host. @group Machine */
@@ -54,17 +57,17 @@ export type PrimaryBackupOutput = FailoverOutput | LeaderLogOutput<PrimaryBackup
 
 /** The outputs for failover, as opposed to those for the log. @group Machine */
 export type FailoverOutput =
-  /** Read the record. The host must answer, if need be with a failure. */
+  /** Read the record. The host must answer, even if the read fails. */
   | { readonly type: 'readRecord'; readonly id: number }
   /** Write the record if the store has this revision of it. The host must answer. */
   | { readonly type: 'writeRecord'; readonly id: number; readonly record: EpochRecord; readonly ifRevision: string }
-  /** The store has another in-sync set. */
+  /** The in-sync set in the store has changed. */
   | { readonly type: 'inSync'; readonly members: readonly string[] }
   | { readonly type: 'promoted' | 'left'; readonly id: number }
   | { readonly type: 'notPromoted'; readonly id: number; readonly obstacle: Obstacle }
   /** Asynchronous mode: entries that this server may have acknowledged as the primary are lost. */
   | { readonly type: 'lostRange'; readonly range: LostRange }
-  /** The state machine has applied some of them. The machine applies nothing more: start the server anew. */
+  /** The state machine has applied entries that were lost. Nothing more is applied until the server restarts. */
   | { readonly type: 'rewind' };
 
 /** Entries that a primary may have acknowledged, and that the next primary did not have. */

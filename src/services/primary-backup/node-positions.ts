@@ -5,7 +5,7 @@ import type { SessionReplicaOptions } from '../../replication/session-token/repl
 import { endOf, knowsEnds } from './asynchronous.js';
 import type { PrimaryBackupState } from './state.js';
 
-/** A member's log positions, for a `SessionReplica` of `quorate/session-token`. */
+/** A member's log positions, for a `SessionReplica` from `quorate/session-token`. */
 export type SessionPositions = Pick<SessionReplicaOptions, 'positions' | 'onChange' | 'endOf' | 'settle'>;
 
 /** Follows how far the state machine is, also across a restart of its node. */

@@ -90,7 +90,7 @@ export class PrimaryBackupNode<Result = unknown> extends LeaderLogNode<Result, P
 
   /**
    * Opens a member: recovers its state from the journal, restores the state machine, and joins the cluster. A server
-   * with a blank journal becomes a founding member if `members` says so.
+   * with an empty journal bootstraps the cluster if `members` lists it as an initial member.
    *
    * @throws InvalidOptionError naming the option, the value and what is allowed
    * @throws QuorateError with code `no-fencing` when the store may lose writes, `journal-inconsistent` when the journal

@@ -53,13 +53,14 @@ export interface ReplicaRouterOptions<Name extends string = string> extends Repo
    */
   readonly balancer?: Balancer;
   /**
-   * The pause between polls of a server, in milliseconds. While calls wait for a server, the pause is 4 ms instead.
+   * The interval between polls of a server, in milliseconds. While calls wait for a server, the interval is 4 ms
+   * instead.
    *
    * @defaultValue 100
    */
   readonly pollMs?: number;
   /**
-   * The time limit of a poll, in milliseconds. A replica that does not answer in time is not used.
+   * The timeout for each poll, in milliseconds. A replica that does not answer in time is not used.
    *
    * @defaultValue 2000
    */
@@ -77,7 +78,7 @@ export interface ReplicaRouterOptions<Name extends string = string> extends Repo
   readonly waitMs?: number;
   /**
    * How many reads may run on the primary at once because no replica could serve them. Further such reads wait.
-   * Reads inside the work of such a read take turns in its place.
+   * Reads nested inside such a read share its slot, one at a time.
    *
    * @defaultValue 5: half the size of a typical connection pool
    */
@@ -85,13 +86,13 @@ export interface ReplicaRouterOptions<Name extends string = string> extends Repo
   /** How many calls may wait for a server. @defaultValue 1000 */
   readonly maxWaiting?: number;
   /**
-   * How many milliseconds a call waits for a server. This limit does not cover the statements: set their time limit in
+   * How many milliseconds a call waits for a server. This limit does not cover the statements: set their timeout in
    * your database driver.
    *
    * @defaultValue 5000
    */
   readonly timeoutMs?: number;
-  /** The clock for polls and time limits. @defaultValue `systemClock` */
+  /** The clock for polls and timeouts. @defaultValue `systemClock` */
   readonly clock?: Clock;
   /** The source of randomness for the default balancer. @defaultValue `systemRandom` */
   readonly random?: () => number;

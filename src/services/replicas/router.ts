@@ -55,13 +55,13 @@ export interface ReplicaRouter<Name extends string = string> extends AsyncDispos
     options?: RouteOptions,
   ): Promise<Result>;
   /**
-   * As {@link read}, for an ORM: `work` gets the name of the server, and uses your client for that server. `work` is
+   * Like {@link read}, for an ORM: `work` gets the name of the server, and uses your client for that server. `work` is
    * not retried.
    */
   readOn<Result>(work: (server: Name) => Result | PromiseLike<Result>, options?: ReadRouteOptions): Promise<Result>;
   /**
-   * As {@link write}, for an ORM: `work` gets the name of the primary, and must commit before it returns. `work` is not
-   * retried.
+   * Like {@link write}, for an ORM: `work` gets the name of the primary, and must commit before it returns. `work` is
+   * not retried.
    */
   writeOn<Result>(work: (server: Name) => Result | PromiseLike<Result>, options?: RouteOptions): Promise<Result>;
   /**
@@ -72,7 +72,7 @@ export interface ReplicaRouter<Name extends string = string> extends AsyncDispos
   noteWrite(session: Session): Promise<void>;
   /** Returns the roles and lags from the last polls. Makes no query. */
   status(): ReplicaRouterStatus<Name>;
-  /** Stops the polls, and rejects the calls that wait. Work that has begun goes on, and your pools stay open. */
+  /** Stops polling and rejects waiting calls. Work that has already started continues, and your pools stay open. */
   close(): Promise<void>;
 }
 

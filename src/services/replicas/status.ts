@@ -1,7 +1,7 @@
 import { fullReasonOf } from '../../io/sql/errors.js';
 import type { Topology } from './topology.js';
 
-/** What a router knows of one server. */
+/** A router's view of one server. */
 export interface RoutedServerStatus {
   /** The server's name in the option `servers`. */
   readonly name: string;

@@ -13,7 +13,7 @@ export interface OwnedShard extends Guard {
   readonly shard: number;
   /**
    * A signal that aborts when this process begins to give up the shard: finish the current work, and start no more. The
-   * next owner starts once `run` and the calls under way have ended, or after `drainMs`.
+   * next owner starts once `run` and the in-flight calls have ended, or after `drainMs`.
    */
   readonly releasing: AbortSignal;
   /**

@@ -31,8 +31,8 @@ export type KeyedHandlers<M extends Methods> = {
 export const KEY_FIELD = 'shard-key';
 
 /**
- * As `implement` of `quorate/rpc`, for calls of a {@link shardClient}. A handler runs only in the process that owns its
- * key, and a handover of the shard waits for running handlers. Handlers of one key can run at the same time.
+ * Like `implement` from `quorate/rpc`, for calls of a {@link shardClient}. A handler runs only in the process that owns
+ * its key, and a handover of the shard waits for running handlers. Handlers of one key can run at the same time.
  *
  * @throws InvalidOptionError
  */

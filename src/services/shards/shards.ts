@@ -48,7 +48,7 @@ export interface ShardsOptions extends ReportOptions, CallOptions {
   readonly address?: string;
   /** How long the shards stay with a process that died, in milliseconds. @defaultValue 15000 */
   readonly ttlMs?: number;
-  /** How long a shard that moves waits for `run` and for calls under way, in milliseconds. @defaultValue 8000 */
+  /** How long a shard that moves waits for `run` and for in-flight calls, in milliseconds. @defaultValue 8000 */
   readonly drainMs?: number;
   /**
    * How long this process waits for another one to leave before it takes shards from running processes, in

@@ -60,7 +60,7 @@ export interface NewRecord {
 
 /** A record as an engine stores it. */
 export interface StoredRecord extends NewRecord {
-  /** The record's place in its partition: a safe integer that grows, perhaps with gaps. */
+  /** The record's position in its partition: a safe integer that grows, perhaps with gaps. */
   readonly offset: number;
   /** When the record was appended, in milliseconds since the Unix epoch. */
   readonly time: number;
@@ -77,7 +77,10 @@ export interface Append {
    * have the same key, and are written atomically.
    */
   readonly expected: number | null;
-  /** Whether later appends may pass it while its key is held or its partition is slow, as for an aggregate's command. */
+  /**
+   * Whether later appends may overtake it while its key is held or its partition is slow, as for an aggregate's
+   * command.
+   */
   readonly mayBePassed?: boolean | undefined;
 }
 
@@ -88,10 +91,10 @@ export type Appended =
       readonly added: number;
       /** An offset after all appended records, at most the `end` of the partition. `null` only with `query`. */
       readonly next: number | null;
-      /** The version of its last record, also if that was there before; `null` unless the stream is versioned. */
+      /** The version of its last record, even if it was a duplicate; `null` unless the stream is versioned. */
       readonly version: number | null;
     }
-  /** Nothing of it was written. The error is one of `versionConflict`, `keyErased` and `streamFull`. */
+  /** None of the records were written. The error is one of `versionConflict`, `keyErased` and `streamFull`. */
   | {
       readonly refused: QuorateError;
       /**
@@ -161,13 +164,13 @@ export interface InTransaction extends CallOptions {
 
 /**
  * The storage backend for streams. Batching, following, retries, dead letters and aggregates are implemented above it.
- * Test an implementation with `streamEngineCases` of `quorate/testing`.
+ * Test an implementation with `streamEngineCases` from `quorate/testing`.
  *
  * - Each call is durable, may be repeated after an error, and sees all that was acknowledged before. Temporary errors
  *   have the code `unavailable` or `timeout`.
  * - A call with a stream whose `id` the engine does not have throws `streamDeleted`. The retention limits in the
  *   `stream` argument may be out of date.
- * - Times are whole milliseconds since the Unix epoch, by the clock of the engine.
+ * - Times are whole milliseconds since the Unix epoch, by the engine's clock.
  * - A record has up to 528 KiB by `recordBytes`. An `Append` has 1 to 1,000 records and up to 768 KiB. One call of
  *   `append` has up to 1,000 records and 4 MiB. A read returns up to 1,000 records, and stops after the record that
  *   brings the total above 1 MiB.
@@ -300,7 +303,7 @@ export interface Assignment {
    */
   readonly passed?: { readonly offset: number; readonly id: string; readonly open: readonly number[] } | undefined;
   /**
-   * The `note` argument of the last commit, also after a seek: up to 2,000 characters for the next owner. If an engine
+   * The `note` argument of the last commit, even after a seek: up to 2,000 characters for the next owner. If an engine
    * does not store it, crashes are not counted, and a restored database gets the records that a seek has skipped.
    */
   readonly note?: string | undefined;
@@ -350,7 +353,7 @@ export interface GroupMember {
   readonly report: (error: unknown) => void;
   /**
    * Works on a partition until `releasing` aborts. If the function ends while the member still has the partition, it is
-   * called again. If the function threw, the error is reported and there is a pause first.
+   * called again. If the function threw, the error is reported and the next call follows a backoff.
    */
   readonly run: (assignment: Assignment) => Promise<void>;
 }
@@ -365,7 +368,7 @@ export interface StoredGroup {
   /**
    * The `isCopy` argument of each partition's last commit; `undefined` where the offset is not from a commit.
    *
-   * @defaultValue none: waits trust the offsets, and `from` holds for each partition without an offset
+   * @defaultValue none: waits trust the offsets, and `from` applies to each partition without an offset
    */
   readonly copies?: readonly (boolean | undefined)[];
 }

@@ -13,7 +13,7 @@ import { hasRoomFor, tooManyStreams } from './stream-count.js';
 import { Streams, type StreamsOptions } from './streams.js';
 
 /**
- * Streams in the memory of this process, for tests. With a `VirtualClock` as `clock`, retries and retention take no time.
+ * Creates in-memory streams for tests. With a `VirtualClock` as `clock`, retries and retention take no time.
  *
  * @throws InvalidOptionError
  */

@@ -2,8 +2,8 @@ import { InvalidOptionError, QuorateError } from '../../base/core/errors.js';
 import type { StreamInfo } from './engine.js';
 
 /**
- * A place in a stream, as a string that you can store or send. It holds the stream's identity, and the next offset in
- * some or all of its partitions.
+ * A position in a stream, as a string that you can store or send. It holds the stream's identity, and the next offset
+ * in some or all of its partitions.
  */
 export type Position = string;
 

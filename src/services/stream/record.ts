@@ -47,12 +47,12 @@ export interface StreamRecord<Data = unknown> {
    */
   readonly json?: string;
   readonly headers: Readonly<Record<string, string>>;
-  /** When the record was appended, in milliseconds since the Unix epoch, by the clock of the engine. */
+  /** When the record was appended, in milliseconds since the Unix epoch, by the engine's clock. */
   readonly time: number;
   /** The record's number among the records of its key, from 1; `null` unless the stream is versioned. */
   readonly version: number | null;
   readonly partition: number;
-  /** The record's place in its partition. Offsets grow, perhaps with gaps. */
+  /** The record's position in its partition. Offsets grow, perhaps with gaps. */
   readonly offset: number;
   /**
    * The position from which to continue after this record. If the record came from `read`, the position covers all

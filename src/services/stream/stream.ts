@@ -25,7 +25,7 @@ import { traceAppend } from './traced.js';
 export interface AppendOptions extends CallOptions {
   /**
    * Appends only if the key has this version, which is 0 for a new key. All records must have that key, and they are
-   * written atomically. Another version fails with `conflict`, and the error has the `actualVersion`.
+   * written atomically. A version mismatch fails with `conflict`, and the error has the `actualVersion`.
    *
    * An id that another key has used is not a duplicate here: the record is stored, if necessary with a hash of its key
    * added to the id. With your own ids, this check costs extra requests for a batch, a duplicate or a conflict.

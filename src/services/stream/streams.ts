@@ -65,7 +65,7 @@ export interface StreamOptions<Schema extends StandardSchema = StandardSchema> {
 
 /**
  * The streams on one engine. To get an instance, use a function from `quorate/stream/node`, `/sql`, `/nats`, `/redis`
- * or `/kafka`. Use the constructor for an engine of your own.
+ * or `/kafka`. Use the constructor for a custom engine.
  */
 export class Streams implements AsyncDisposable {
   readonly engine: StreamEngine;
@@ -85,7 +85,8 @@ export class Streams implements AsyncDisposable {
 
   /**
    * Returns a stream whose data is validated by a schema. This makes no request: the first call of one of the stream's
-   * methods creates the stream if it is missing. Without a layout or limits, calls that only look or remove do not.
+   * methods creates the stream if it is missing. If you set no layout or limits, methods that only read or delete do
+   * not create it.
    *
    * @param name - up to 64 letters, digits and `_.-`; on Kafka up to 249
    * @throws InvalidOptionError; QuorateError with code `not-supported` if the engine does not support `versioned`,
@@ -117,7 +118,7 @@ export class Streams implements AsyncDisposable {
     this.#link.defaultAttempts = count;
   }
 
-  /** Lists the engine's streams, with those of dead letters: up to 11,000, and on Kafka up to 1,000. */
+  /** Lists the engine's streams, including dead-letter streams: up to 11,000, and on Kafka up to 1,000. */
   async streams(options?: CallOptions): Promise<readonly StreamInfo[]> {
     return this.#link.call(signalOf('streams', options, this.#link.reporting), (signal) =>
       this.engine.list({ signal }),

@@ -18,9 +18,9 @@ export interface BranchContext {
 }
 
 /**
- * One part of a transaction that spans several services or databases. A saga step has `cancel`, which undoes it. A
+ * One part of a transaction that spans several services or databases. A saga step has `cancel`, its compensation. A
  * reservation has `confirm` and `cancel`. Each function must be idempotent: it may be called again after a crash or a
- * lost answer.
+ * lost response.
  *
  * @typeParam Result - what `run` resolves with: plain data, since it is stored
  */

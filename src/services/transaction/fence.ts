@@ -25,7 +25,7 @@ export interface FencedOperation {
 /**
  * The verdict of a {@link BranchFence} on an operation. `first`: do the work now. `repeated`: the work was already
  * done. `empty`: the operation undoes work that was never done, and that work is now blocked. `late`: the operation
- * arrived after its undo. Do the work only for `first`; for the other verdicts, report success to the caller.
+ * arrived after its compensation. Do the work only for `first`; for the other verdicts, report success to the caller.
  */
 export type FenceVerdict = 'first' | 'repeated' | 'empty' | 'late';
 
@@ -110,7 +110,7 @@ export class BranchFence {
    *
    * @param work - does the work, using the function that it gets to run statements. Its result is stored as JSON, with
    * any bigints, and repeated calls return that result
-   * @throws what `work` throws
+   * @throws whatever `work` throws
    * @throws InvalidOptionError; QuorateError with code `missing-table` if the fence's table does not exist; the same
    * errors as {@link Database.transaction}
    */
@@ -217,7 +217,7 @@ export class BranchFence {
 
   /**
    * Finds out whether an operation was done. If it was not, blocks the operation: a later call for it gets the verdict
-   * `late`. Use this method for recovery after a lost answer.
+   * `late`. Use this method for recovery after a lost response.
    *
    * @throws the same errors as {@link Database.transaction}
    */

@@ -9,7 +9,7 @@ import type { InspectOptions } from './options.js';
 import type { Part } from './part.js';
 import type { PartsOrEngines } from './parts.js';
 
-/** An app of `quorate/app`, or parts by name. These may include apps, and stores of any engine. */
+/** An app from `quorate/app`, or parts by name. The parts may include apps, and stores on any engine. */
 export type Inspected =
   | Pick<App, 'store' | 'jobs' | 'streams'>
   | Readonly<

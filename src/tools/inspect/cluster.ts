@@ -32,7 +32,11 @@ export interface MemberView {
    * @defaultValue `false`
    */
   readonly isUnknown?: boolean;
-  /** The member's version of this library. @defaultValue missing if the member did not answer or runs version 0.1 */
+  /**
+   * The member's version of this library.
+   *
+   * @defaultValue missing if the member did not answer or is too old to report it
+   */
   readonly version?: string;
   /** How many log entries the member lacks; `null` if unknown. */
   readonly lag: number | null;
@@ -40,7 +44,7 @@ export interface MemberView {
   readonly problem: Pick<MemberProblem, 'message' | 'remedy'> | null;
   /**
    * The status of each of the member's parts, by name, as its `/status` returns them. The part for this cluster shows
-   * how the member sees itself. `null` if the member did not answer or has no inspection.
+   * how the member sees itself. `null` if the member did not answer or does not run `inspect`.
    */
   readonly parts: Json;
 }

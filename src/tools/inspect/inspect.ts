@@ -13,27 +13,27 @@ import { openParts, type NamedPart, type Parts, type PartsOrEngines } from './pa
 import { Peers } from './peers.js';
 import { Probes } from './probes.js';
 
-/** Answers requests about a process and its cluster. Made by {@link inspect}. */
+/** The request handler that serves the status page of a process and its cluster. Made by {@link inspect}. */
 export interface Inspection extends AsyncDisposable {
   /** Handles a request, in any server that uses the `Request` and `Response` of `fetch`. */
   (request: Request): Promise<Response>;
   /**
-   * Ends event streams at once, and releases the transport. Close the inspection before you close the parts that it
+   * Ends event streams at once, and releases the transport. Call this before you close the parts that it
    * shows. Closing twice is harmless.
    */
   close(): Promise<void>;
 }
 
 /**
- * Creates a request handler that shows the health of a cluster as a web page and as JSON. It also answers the probes of
- * orchestrators and lets operators run commands. `inspect({ member })` is enough. For Node.js see `openInspection` of
- * `quorate/inspect/node`.
+ * Creates a request handler that shows the health of a cluster as a web page and as JSON. It also answers health
+ * probes, such as those of Kubernetes, and lets operators run commands. `inspect({ member })` is enough. For Node.js
+ * see `openInspection` from `quorate/inspect/node`.
  *
  * In the background it keeps the last 200 events, and asks each cluster member once a second which members are away.
  *
  * @param parts - an app, or the objects to show by name, such as cluster members
  * @throws InvalidOptionError
- * @throws QuorateError with code `channel-in-use` when there is another inspection on the transport
+ * @throws QuorateError with code `channel-in-use` when another `Inspection` uses the transport
  */
 export function inspect(parts: Parts | PartsOrEngines | Inspected, options: InspectOptions = {}): Inspection {
   return inspectParts(spreadApps(parts), parts, options);

@@ -9,7 +9,7 @@ import { Tokens, type Token } from '../../traffic/http/tokens.js';
 import type { CommandRecord } from './commands.js';
 import { hasMethods } from './kinds/kind.js';
 
-/** An object that renders metrics as text, such as `Metrics` of `quorate/metrics`. */
+/** An object that renders metrics as text, such as `Metrics` from `quorate/metrics`. */
 export interface MetricsSource {
   /** Returns all metrics as text, in the format that the request's `Accept` header prefers. */
   render(accept: string | null): { readonly contentType: string; readonly body: string };
@@ -27,7 +27,7 @@ export interface InspectOptions extends ReportOptions {
   readonly token?: Token;
   /**
    * The host names of this server besides `localhost`, without ports. Behind a proxy, list the names that the proxy
-   * forwards. Requests for other names are refused, so that pages of other sites cannot read the inspection. IP
+   * forwards. Requests for other names are refused, so that pages of other sites cannot read the status page. IP
    * addresses are always accepted.
    *
    * @defaultValue none
@@ -44,7 +44,7 @@ export interface InspectOptions extends ReportOptions {
   /**
    * Called with a record of each command, whatever its outcome. Write it to a durable log.
    *
-   * @defaultValue none: commands are recorded only as events of the inspection
+   * @defaultValue none: commands are recorded only as events on the status page
    */
   readonly onCommand?: (record: CommandRecord) => void;
   /**

@@ -36,7 +36,7 @@ export interface Verdict {
 export interface PartEvent {
   /** What kind of event it is: a stable name in kebab case, such as `leader-changed`. */
   readonly name: string;
-  /** What happened, in a few words for people. */
+  /** A short, human-readable description of the event. */
   readonly message: string;
 }
 

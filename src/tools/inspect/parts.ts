@@ -24,7 +24,7 @@ import type { Part } from './part.js';
  */
 export type Parts = Readonly<Record<string, Part | Promise<Part>>>;
 
-/** Like {@link Parts}, but also accepts the `Jobs` of `quorate/jobs` and the `Streams` of `quorate/stream`. */
+/** Like {@link Parts}, but also accepts the `Jobs` from `quorate/jobs` and the `Streams` from `quorate/stream`. */
 export type PartsOrEngines = Readonly<Record<string, Part | Jobs | Streams | Promise<Part | Jobs | Streams>>>;
 
 /** A {@link Part} with all that the library has for its kind. */

@@ -61,7 +61,7 @@ export function counter<Source>(name: string, help: string, ...rest: Rest<Source
 }
 
 /**
- * Defines a histogram: the distribution of values, in seconds or bytes, as counted by `Histogram` of `quorate/core`.
+ * Defines a histogram: the distribution of values, in seconds or bytes, as counted by `Histogram` from `quorate/core`.
  * Takes the same arguments as {@link gauge}.
  */
 export function histogram<Source>(name: string, help: string, read: (source: Source) => MetricValue): Metric<Source>;

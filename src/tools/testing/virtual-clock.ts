@@ -86,7 +86,7 @@ export class VirtualClock implements Clock {
 
   /**
    * Moves time forward by `ms` and lets promises settle before the first timer, between timers and at the end, so that
-   * code that awaits goes on as it would in real time. Time stands still while that code keeps using this clock.
+   * code that awaits continues as it would in real time. Time stands still while that code keeps using this clock.
    *
    * @throws InvalidOptionError
    */

@@ -23,15 +23,17 @@ export function openApp(
   options?: DatabaseAppOptions,
 ): Promise<App & Required<Pick<App, 'database'>>>;
 /**
- * Opens all parts of an application on the engine that a URL names, and loads only that engine. On a server it creates
- * missing tables. A member or a client resolves without waiting for a leader.
+ * Opens all parts of an application on the engine that a URL names, and loads only that engine. On a database server it
+ * creates missing tables. A member or a client resolves without waiting for a leader.
  *
  * @param url - `memory:`, `quorate://a=HOST:PORT,b=HOST:PORT`, `sqlite:FILE`, `postgres://`, `mysql://`, `mariadb://` or
  * `redis://`. The command line reads the same URL from `QUORATE_URL`. `undefined` is refused.
- * @throws QuorateError with code `invalid-option` for a wrong URL, or for members off loopback without `secret` or `tls`
- * @throws QuorateError with code `not-supported` for a `state` on a server, or `sagas` on Redis
+ * @throws QuorateError with code `invalid-option` for an invalid URL, or for members on non-loopback addresses without
+ *   `secret` or `tls`
+ * @throws QuorateError with code `not-supported` for a `state` on an external database, or `sagas` on Redis
  * @throws QuorateError with code `missing-package`, `unavailable`, `timeout`, `unauthorized` or `wrong-server`
- * @throws whatever `openMember` throws, such as `journal-mismatch` for the directory of another opener
+ * @throws whatever `openMember` throws, such as `journal-mismatch` for a directory that another function, such as
+ *   `openStore`, created
  */
 export function openApp<State extends AnyState = AnyState>(
   url: string | undefined,

@@ -9,7 +9,7 @@ type NotOfApp = 'state' | 'members' | 'group' | 'onRequest' | 'replicate' | 'max
 
 /**
  * Options of {@link openApp}. Those of `openMember` apply to `quorate://`. Other engines ignore them, so that one program
- * runs on all; but a server refuses `encryption` and `tls`.
+ * runs on any engine. The exception is that external databases reject `encryption` and `tls`.
  */
 export interface AppOptions<State extends AnyState = AnyState>
   extends
@@ -24,7 +24,8 @@ export interface AppOptions<State extends AnyState = AnyState>
   /** Where a member keeps its data. Created if missing; its parent must exist. @defaultValue none: a member needs it */
   readonly directory?: string | undefined;
   /**
-   * The secret of all members and clients, of at least 16 bytes. Off loopback, they need this or `tls`.
+   * The secret shared by all members and clients; at least 16 bytes. Non-loopback addresses require this option or
+   * `tls`.
    *
    * @defaultValue that of `?secret-file=` or `?secret=` in the URL; repeat `secret-file` to give a list
    */
@@ -46,7 +47,7 @@ export interface AppOptions<State extends AnyState = AnyState>
 export interface DatabaseAppOptions
   extends AppSettings, Pick<AppOptions, 'timeoutMs' | 'callTimeoutMs' | 'pollMs' | 'stopOnSignals'> {
   /**
-   * The start of the table names, which keeps apps apart: up to 24 lowercase letters, digits and `_`. On a server it may
+   * The table name prefix, which keeps apps apart: up to 24 lowercase letters, digits and `_`. On a server it may
    * name the schema too, as in `staging.quorate`.
    *
    * @defaultValue `'quorate'`

@@ -21,8 +21,8 @@ export interface ConsulOptions extends ServerStoreOptions {
    * Whether the prefix is encoded like keys, so that `shop.example/` becomes `shop.2eexample/`. With `false` it is
    * stored unchanged, so that an ACL policy for the prefix matches. All processes of a store must use the same value.
    *
-   * @defaultValue `true`. If the ACL token has more rights on the unencoded prefix, the store uses that prefix instead
-   * and reports a warning.
+   * @defaultValue `true`. If the ACL token has more permissions on the unencoded prefix, the store uses that prefix
+   * instead and reports a warning.
    */
   readonly encodePrefix?: boolean;
   /**
@@ -41,7 +41,7 @@ export interface ConsulOptions extends ServerStoreOptions {
 }
 
 /**
- * Opens a store on Consul, by its HTTP API.
+ * Opens a store on Consul, through its HTTP API.
  *
  * @throws InvalidOptionError
  * @throws QuorateError with code `unavailable`, `timeout`, `unauthorized` or `wrong-server`

@@ -29,8 +29,8 @@ export interface StoreClient extends CoordinationStore, ClusterCalls {}
 const GRACE_MS = 10_000;
 
 /**
- * Opens a client of the members that keep a store, on your own transport, from another process or a browser. In
- * Node.js, `connectStore` of `quorate/coordination/node` also opens the transport for you.
+ * Opens a client of the members of an embedded store, on a custom transport, from another process or a browser. In
+ * Node.js, `connectStore` from `quorate/coordination/node` also opens the transport for you.
  *
  * @throws whatever `openClient` throws
  */

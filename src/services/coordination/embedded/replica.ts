@@ -62,7 +62,7 @@ export const GROUP = 'store';
 const REVOKE_WITHIN_MS = 1000;
 
 /**
- * Opens a member that keeps a replicated store, on your own transport and journal. In Node.js, `openStore` of
+ * Opens a member that hosts a replicated store, on a custom transport and journal. In Node.js, `openStore` from
  * `quorate/coordination/node` also opens the transport and the journal for you. Closing the member ends its sessions. A
  * leader hands over leadership before it closes.
  *
@@ -75,7 +75,7 @@ export async function openStoreReplica(options: StoreReplicaOptions): Promise<St
 }
 
 /**
- * As {@link openStoreReplica}, on any replicated log:
+ * Like {@link openStoreReplica}, on any replicated log:
  * `openStoreReplicaOn({ transport, journal }, (parts) => MultiPaxosNode.open({ ...parts, members }))`.
  *
  * @param openNode - a function that opens the node of the log. Pass its argument on to the node's `open`, as in the

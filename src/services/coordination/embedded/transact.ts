@@ -56,7 +56,7 @@ export interface TransactionOutcome {
  *
  * @throws QuorateError with code `not-supported` if the store is not an embedded store, `duplicate-key` if a key is
  * written twice, or `too-large` if there are more than 128 steps; also the errors of `put`
- * @throws QuorateError with code `result-not-kept` if it took effect, but an answer of more than 16 KiB was lost
+ * @throws QuorateError with code `result-not-kept` if it took effect, but a response of more than 16 KiB was lost
  */
 export async function transact(
   store: CoordinationStore,

@@ -28,7 +28,7 @@ export interface EtcdOptions extends ServerStoreOptions {
 }
 
 /**
- * Opens a store on etcd 3.4 or newer, by its JSON gateway.
+ * Opens a store on etcd 3.4 or newer, through its JSON gateway.
  *
  * @throws InvalidOptionError
  * @throws QuorateError with code `unavailable`, `timeout`, `unauthorized` or `wrong-server`

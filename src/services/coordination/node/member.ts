@@ -19,10 +19,10 @@ import { defaultMaxBytes, heapRoom } from './heap.js';
 export type OpenStoreOptions = WithoutState<MemberOptions<typeof storeState>> & StoreLimits;
 
 /**
- * Opens a member that keeps a replicated store: listens on TCP, keeps its journal in files, and serves clients. It can
+ * Opens a member that hosts a replicated store: listens on TCP, keeps its journal in files, and serves clients. It can
  * also run as the only member, for development.
  *
- * @throws whatever `openMember` of `quorate/state/node` throws
+ * @throws whatever `openMember` from `quorate/state/node` throws
  */
 export async function openStore(options: OpenStoreOptions | InStatefulSet<OpenStoreOptions>): Promise<StoreMember> {
   checkProtectedKeys('openStore', options, `${MEMBER_KEYS} maxBytes`);
@@ -46,10 +46,10 @@ export type ConnectStoreOptions = Omit<ConnectOptions<typeof storeState>, 'state
 export interface ConnectedStore extends StoreClient, BackupCall {}
 
 /**
- * Connects over TCP with the members that keep a store. Resolves without waiting for a leader: the first request finds
+ * Connects over TCP to the members of an embedded store. Resolves without waiting for a leader: the first request finds
  * the leader.
  *
- * @throws whatever `connect` of `quorate/state/node` throws
+ * @throws whatever `connect` from `quorate/state/node` throws
  */
 export async function connectStore(options: ConnectStoreOptions): Promise<ConnectedStore> {
   checkProtectedKeys('connectStore', options, CONNECT_KEYS);

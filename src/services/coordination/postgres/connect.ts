@@ -14,10 +14,10 @@ import { PostgresEngine } from './engine.js';
 import { databasePool, listeningPool, ownPool } from './own-pool.js';
 import type { Pool, PostgresQuery } from './statements.js';
 
-/** Options of {@link connectPostgres}. Give one of `url`, `database` and `query`. */
+/** Options of {@link connectPostgres}. Pass one of `url`, `database` and `query`. */
 export interface PostgresOptions extends ServerStoreOptions {
   /**
-   * Where the database is, such as `postgres://user:password@host:5432/database`. If you list several hosts, separated
+   * The connection URL, such as `postgres://user:password@host:5432/database`. If you list several hosts, separated
    * by commas, the primary is used.
    */
   readonly url?: string;

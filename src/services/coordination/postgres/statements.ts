@@ -13,7 +13,7 @@ export type PostgresValue = string | Uint8Array | null;
 export type PostgresRow = Readonly<Record<string, unknown>>;
 
 /**
- * Runs one statement in a transaction of its own, and resolves with its rows. With the package `pg`:
+ * Runs one statement in its own transaction, and resolves with its rows. With the package `pg`:
  * `async (text, values) => (await pool.query(text, values)).rows`. Rejects with the error of the server, which has its `code`.
  *
  * @param signal - aborts when the caller has given up. Do not cancel a statement that was sent: a commit that waits for a standby would

@@ -64,7 +64,7 @@ export class Fence {
   /**
    * Checks a request's token. Call it before each read and write, with no `await` between the check and the access.
    *
-   * @param request - a grant, a task or a job, or its JSON form. Tokens of jobs grow along a key, so use one fence per key.
+   * @param request - a grant, a task or a job, or its JSON form. Job tokens increase per key, so use one fence per key.
    * @throws QuorateError with code `stale-token`: the lock has another owner by now; `foreign-token`: the token is from
    * another engine or cluster than earlier tokens, so they cannot be compared
    * @throws InvalidOptionError

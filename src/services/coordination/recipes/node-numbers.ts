@@ -34,7 +34,7 @@ export interface NodeNumber extends Grant {
 const IN_LINE = 'wait-';
 
 /**
- * Gives each process a small number of its own, the lowest that is free: for Snowflake ids, shards or ports.
+ * Gives each process a small unique number, the lowest available, for Snowflake ids, shards or ports.
  *
  * A process that was paused may have lost its number: call `requireHeld()` before you create each id. Another process
  * may get a lost or released number soon afterwards. Ids that contain a time then stay unique only if the clocks of the

@@ -67,7 +67,7 @@ export class QueueLock {
 
   /**
    * Takes the lock if it is free; otherwise resolves with `null`. Throws if the store is unavailable, and retries only
-   * after a lost answer.
+   * after a lost response.
    */
   async tryLock(options?: CallOptions): Promise<Grant | null> {
     const take = async (turn: Turn): Promise<Grant | null> => {

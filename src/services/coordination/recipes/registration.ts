@@ -202,12 +202,12 @@ export class Registration implements AsyncDisposable {
     await this.#store.put(key, value, { session, signal: session.signal }).catch(unlessAway(this.#options.onError));
   }
 
-  /** As {@link Registration.deregister}. */
+  /** Like {@link Registration.deregister}. */
   close(): Promise<void> {
     return this.deregister();
   }
 
-  /** As {@link Registration.deregister}. */
+  /** Like {@link Registration.deregister}. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.deregister();
   }

@@ -87,7 +87,7 @@ export class Registry implements ServiceRegistry {
   }
 
   /**
-   * Returns the instances of a service as a source of servers for `followEndpoints` of `quorate/balancer/layers`.
+   * Returns the instances of a service as a source of servers for `followEndpoints` from `quorate/balancer/layers`.
    * Draining instances have weight 0. The last list stays in use during an outage of the store, and live servers stay
    * listed after the outage.
    *

@@ -59,7 +59,7 @@ export class Semaphore {
     return withLockOptions(this.#store, about, options, wait, (signal) => this.tryAcquire({ signal }));
   }
 
-  /** Takes a permit if one is free; otherwise resolves with null. Retries only after a lost answer. */
+  /** Takes a permit if one is free; otherwise resolves with null. Retries only after a lost response. */
   async tryAcquire(options?: CallOptions): Promise<Grant | null> {
     const take = async (turn: Turn): Promise<Grant | null> => {
       if (await this.#hasPermit(turn)) return turn.place;

@@ -58,7 +58,7 @@ export interface SettingsOptions<Value> extends ReportOptions {
    * @defaultValue none
    */
   readonly cache?: SettingsCache;
-  /** How long to wait for the store before the cache is asked, in milliseconds. @defaultValue 2000 */
+  /** How long to wait for the store before falling back to the cache, in milliseconds. @defaultValue 2000 */
   readonly cacheAfterMs?: number;
 }
 
@@ -117,7 +117,8 @@ export class Settings<Value> {
   /**
    * Returns the current settings.
    *
-   * @throws what `check` throws; QuorateError with code `unavailable` or `timeout` when neither the store nor the cache has an answer
+   * @throws whatever `check` throws; QuorateError with code `unavailable` or `timeout` when neither the store nor the
+   *   cache has an answer
    */
   async get(options?: CallOptions): Promise<SettingsVersion<Value>> {
     const over = new AbortController();
@@ -169,7 +170,7 @@ export class Settings<Value> {
   /**
    * Replaces the settings of all processes, and resolves with the new version.
    *
-   * @throws what `check` throws; QuorateError with code `conflict` when `ifVersion` is not the current version
+   * @throws whatever `check` throws; QuorateError with code `conflict` when `ifVersion` is not the current version
    */
   async set(value: Value, options: SetOptions = {}): Promise<SettingsVersion<Value>> {
     const { signal } = checkOptionKeys('set', checkOptions('options', options), SET_KEYS, this.#owner);

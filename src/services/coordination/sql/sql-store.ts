@@ -28,7 +28,7 @@ export interface SqlStoreOptions extends StoreOptions {
   readonly pollMs?: number;
   /** How long a call may take, in milliseconds. @defaultValue 5000 */
   readonly callTimeoutMs?: number;
-  /** The clock for sessions, pauses and time limits. @defaultValue `systemClock` */
+  /** The clock for sessions, backoff and timeouts. @defaultValue `systemClock` */
   readonly clock?: Clock;
 }
 

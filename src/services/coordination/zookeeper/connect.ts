@@ -10,7 +10,7 @@ import { Paths } from './paths.js';
 
 /** Options of {@link connectZooKeeper}. */
 export interface ZooKeeperOptions extends ServerStoreOptions {
-  /** The servers, with commas between them, such as `'10.0.0.1:2181,10.0.0.2:2181'`. @defaultValue `'127.0.0.1:2181'` */
+  /** A comma-separated list of servers, such as `'10.0.0.1:2181,10.0.0.2:2181'`. @defaultValue `'127.0.0.1:2181'` */
   readonly servers?: string;
   /** The root znode for all data. It is created if it is missing. @defaultValue `'/quorate'` */
   readonly root?: string;

@@ -13,7 +13,7 @@ import { EmbeddedEngine, type JobsAccess } from './engine.js';
 import { jobsState, type JobsLimits, type JobsState } from './state.js';
 
 /**
- * Queues in the memory of this process, for tests: the embedded engine without files and sockets. With a `VirtualClock` as `clock`,
+ * Creates in-memory queues for tests: the embedded engine without files and sockets. With a `VirtualClock` as `clock`,
  * delays, retries and schedules take no time.
  *
  * @throws InvalidOptionError

@@ -37,12 +37,12 @@ export interface MemberJobs extends Jobs {
 
 /** The job queues of an embedded cluster, used from a client process. */
 export interface ClientJobs<Cluster = ClusterCalls> extends Jobs {
-  /** Calls that inspect and change the cluster. */
+  /** Methods that inspect and change the cluster. */
   readonly cluster: Cluster;
 }
 
 /**
- * Opens a member that keeps queues, on your own transport and journal. In Node.js, `openJobs` of `quorate/jobs/node`
+ * Opens a member that hosts queues, on a custom transport and journal. In Node.js, `openJobs` from `quorate/jobs/node`
  * also opens the transport and the journal for you.
  *
  * @throws whatever `openReplica` throws
@@ -54,7 +54,7 @@ export async function openJobsReplica(options: JobsReplicaOptions): Promise<Memb
 }
 
 /**
- * Opens a client of the members that keep queues, on your own transport. In Node.js, `connectJobs` of
+ * Opens a client of the members that host queues, on a custom transport. In Node.js, `connectJobs` from
  * `quorate/jobs/node` also opens the transport for you.
  *
  * @throws whatever `openClient` throws

@@ -31,7 +31,7 @@ export interface ConnectJobsOptions extends Omit<ConnectOptions, 'state'>, JobsO
  * clients. It can also run as the only member. A cluster of three members survives the loss of any one. With
  * `stopOnSignals`, workers drain before the member stops.
  *
- * @throws whatever `openMember` of `quorate/state/node` throws
+ * @throws whatever `openMember` from `quorate/state/node` throws
  */
 export async function openJobs(options: OpenJobsOptions | InStatefulSet<OpenJobsOptions>): Promise<MemberJobs> {
   checkProtectedKeys('openJobs', checkOptions('options', options), `${MEMBER_KEYS} ${LINK_KEYS} maxBytes`);
@@ -41,10 +41,10 @@ export async function openJobs(options: OpenJobsOptions | InStatefulSet<OpenJobs
 }
 
 /**
- * Connects over TCP with the members that keep queues, to add jobs or to work. Resolves without waiting for a leader:
+ * Connects over TCP to the members that host queues, to add or process jobs. Resolves without waiting for a leader:
  * the first request finds the leader.
  *
- * @throws whatever `connect` of `quorate/state/node` throws
+ * @throws whatever `connect` from `quorate/state/node` throws
  */
 export async function connectJobs(options: ConnectJobsOptions): Promise<ClientJobs<ClusterCalls & BackupCall>> {
   checkProtectedKeys('connectJobs', checkOptions('options', options), `${CONNECT_KEYS} ${LINK_KEYS} stopOnSignals`);

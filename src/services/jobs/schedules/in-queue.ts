@@ -22,8 +22,8 @@ import { changeOf, checkSize, readingOf, readPage } from './stored.js';
 export interface Schedule extends AsyncDisposable {
   readonly name: string;
   /**
-   * Stops running the schedule in this process. The schedule stays stored, and other replicas go on. Closing twice is
-   * harmless.
+   * Stops running the schedule in this process. The schedule stays stored, and other replicas continue. Closing twice
+   * is harmless.
    */
   close(): Promise<void>;
 }

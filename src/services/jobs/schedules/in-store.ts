@@ -29,7 +29,7 @@ export interface StoreSchedule<Input = unknown> extends Schedule {
   /** Removes the schedule for all replicas, and closes it in this process. Returns whether it existed. */
   remove(options?: CallOptions): Promise<boolean>;
   /**
-   * Starts no more runs, and waits up to `drainMs` for those under way. Runs that have not finished by then are
+   * Starts no more runs, and waits up to `drainMs` for those in progress. Runs that have not finished by then are
    * aborted, and run again in another replica.
    */
   close(): Promise<void>;

@@ -21,7 +21,7 @@ export interface SlotRun<Input = unknown> {
   /** The input of the stored definition. */
   readonly input: Input;
   /**
-   * The number of this attempt, from 1. It rises when a replica dies while running this slot. The slot is given up
+   * The number of this attempt, from 1. It rises when a replica dies while running this slot. The slot is abandoned
    * after 5 attempts.
    */
   readonly attempt: number;

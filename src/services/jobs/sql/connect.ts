@@ -7,7 +7,7 @@ import { SqlJobs, type SqlJobsOptions } from './sql-jobs.js';
 /** Options of {@link connectPostgresJobs}. */
 export interface PostgresJobsOptions extends Omit<SqlJobsOptions, 'database'> {
   /**
-   * Where the database is, such as `postgres://user:password@host:5432/database`. If you list several hosts, separated
+   * The connection URL, such as `postgres://user:password@host:5432/database`. If you list several hosts, separated
    * by commas, the primary is used.
    */
   readonly url: string;

@@ -37,7 +37,7 @@ import { runUpkeep, type UpkeepParts } from './upkeep.js';
 /** The group of the streams, so that another state can use the same transport and journal. */
 export const GROUP = 'streams';
 
-/** Limits of the members that keep streams. The leader's limits apply, so give all members the same values. */
+/** Limits of the members that host streams. The leader's limits apply, so give all members the same values. */
 export interface StreamsLimits {
   /** How many keys all versioned streams may have together, up to 2^26. A key takes 50 to 100 bytes of memory. @defaultValue 1,000,000 */
   readonly maxKeys?: number;
@@ -76,12 +76,12 @@ export interface MemberStreams extends Streams {
 
 /** Streams as a client uses them: the records are stored by a cluster of other processes. */
 export interface ClientStreams<Cluster = ClusterCalls> extends Streams {
-  /** Calls that inspect and change the cluster. */
+  /** Methods that inspect and change the cluster. */
   readonly cluster: Cluster;
 }
 
 /**
- * Opens a member that keeps streams, on your own transport, journal and files. In Node.js, `openStreams` of
+ * Opens a member that hosts streams, on a custom transport, journal and files. In Node.js, `openStreams` from
  * `quorate/stream/node` also opens those for you.
  *
  * @throws QuorateError with code `journal-missing-file` if the cluster has one member, and all files of its records
@@ -100,7 +100,7 @@ export async function openStreamsReplica(options: StreamsReplicaOptions): Promis
 }
 
 /**
- * Opens a client of the members that keep streams, on your own transport. In Node.js, `connectStreams` of
+ * Opens a client of the members that host streams, on a custom transport. In Node.js, `connectStreams` from
  * `quorate/stream/node` also opens the transport for you.
  *
  * @throws whatever `openClient` throws

@@ -26,7 +26,7 @@ import { Snapshots, type SnapshotOptions } from './snapshots.js';
  * @typeParam Event - the events as parsed by the stream's schema
  */
 export interface AggregateOptions<State, Command, Written, Event = Written> {
-  /** Makes the state of a key without events, a new object each time. */
+  /** Returns the initial state of a key. Must return a new object each time. */
   readonly initial: () => State;
   /**
    * Returns the events that a command causes: one, several, or `[]`. Throw to refuse the command. The function runs
@@ -64,7 +64,7 @@ export interface ExecuteOptions extends CallOptions {
   /**
    * Runs the command only if the key has this version, which is 0 for a new key. Otherwise the call throws `conflict`,
    * with the `actualVersion`.
-   * The repeat of a known `id` succeeds at any version.
+   * A retry with a known `id` succeeds at any version.
    *
    * @defaultValue any version
    */
@@ -179,7 +179,7 @@ export class Aggregate<State, Command, Written, Event = Written> {
    * Runs `decide` for a command on the newest state, and appends its events atomically. After an error with the outcome
    * `unknown` the events may be stored: repeat the command with the same `id`.
    *
-   * @throws what `decide` or `evolve` throws, and then nothing is written
+   * @throws whatever `decide` or `evolve` throws, and then nothing is written
    * @throws QuorateError with code `conflict` if the key does not have the `expected` version or all `maxAttempts`
    * attempts conflicted, `erased` if the key was erased, or any code that the stream's `append` throws
    */

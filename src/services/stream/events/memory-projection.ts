@@ -18,7 +18,7 @@ import { checkEvolved, partsOf, warnIfTrimmed } from './checks.js';
  * `Streams`.
  */
 export interface MemoryProjectionOptions<State, Event> extends CallOptions, ReportOptions {
-  /** Makes the state before the first event. */
+  /** Returns the state before the first event. */
   readonly initial: () => State;
   /**
    * Returns the state after an event. The function may change `state` and return it. Events are in order for each key,
@@ -28,7 +28,7 @@ export interface MemoryProjectionOptions<State, Event> extends CallOptions, Repo
 }
 
 /**
- * Computes a state in this process from all records of a stream, and follows the stream, also through outages. Resolves
+ * Computes a state in this process from all records of a stream, and follows the stream, even through outages. Resolves
  * once the state includes all records that existed when the call began. Keeps the process alive until it is closed.
  *
  * @throws InvalidOptionError; what `evolve` or the schema throws

@@ -180,11 +180,10 @@ export class Projection<Written = unknown, Event = Written> {
   }
 
   /**
-   * Returns the version to read: the highest that is running and has caught up, even if it lags now. If none is running,
-   * or a higher one stopped further ahead, the one that got furthest.
-   * `null` if no version has caught up. A version must catch up again if its database was
-   * restored, or if another version passed it while it was stopped. This costs one request, and with several versions
-   * up to one more for each.
+   * Returns the version to read: the highest that is running and has caught up, even if it lags now. If none is
+   * running, or a higher version stopped further ahead, returns the version that got furthest. Returns `null` if no
+   * version has caught up. A version must catch up again if its database was restored, or if another version passed it
+   * while it was stopped. This costs one request, and with several versions up to one more for each.
    */
   async current(options?: CallOptions): Promise<number | null> {
     const signal = signalOf('current', options, this.#log.link.reporting);
@@ -245,7 +244,7 @@ export class Projection<Written = unknown, Event = Written> {
 
   /**
    * Ends a version permanently, and deletes its consumer group. Delete the version's data yourself afterwards. If you
-   * drop the current version, readers go back to the previous version. Dropping twice is harmless.
+   * drop the current version, readers fall back to the previous version. Dropping twice is harmless.
    *
    * @throws QuorateError with code `conflict` while the version runs in some process
    */

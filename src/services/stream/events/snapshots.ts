@@ -32,7 +32,7 @@ export interface SnapshotOptions {
    * Snapshots with a different version are ignored.
    */
   readonly schemaVersion: number;
-  /** How many events of a key lie between two stored snapshots. @defaultValue 100 */
+  /** The snapshot interval, in events per key. @defaultValue 100 */
   readonly every?: number;
   /**
    * How long a call to the snapshot store may take, in milliseconds. If loading a snapshot takes longer, the state is

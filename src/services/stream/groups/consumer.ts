@@ -49,7 +49,10 @@ export interface ConsumerStatus {
   readonly problems: readonly string[];
 }
 
-/** One process of a consumer group. It goes on after each failure until it is closed, and keeps the process alive. Made by `consume`. */
+/**
+ * One process of a consumer group. It continues after each failure until it is closed, and keeps the process alive.
+ * Made by `consume`.
+ */
 export class Consumer implements AsyncDisposable {
   /** The consumer's group, for the lag, dead letters, `untilCaughtUp`, `pause` and `seek`. */
   readonly group: Group;

@@ -32,10 +32,10 @@ export interface GroupStatus {
     /** The offset at which the group continues; `null` if it has no position yet. */
     readonly offset: number | null;
     readonly end: number;
-    /** How many records it is behind. Erased ones and other gaps between offsets may count. */
+    /** How many records the group is behind. Erased records and other gaps between offsets may count. */
     readonly lag: number;
     readonly owner: string | null;
-    /** Whether retention has removed records that it has not handled. */
+    /** Whether retention has removed records that the group has not handled. */
     readonly isTrimmed: boolean;
   }[];
 }
@@ -134,8 +134,8 @@ export class Group<Data = unknown> {
   }
 
   /**
-   * Moves the group's offsets back or ahead, even while the group runs. If `to` is a position, only the partitions in
-   * that position move.
+   * Moves the group's offsets backward or forward, even while the group runs. If `to` is a position, only the
+   * partitions in that position move.
    */
   async seek(to: From, options?: CallOptions): Promise<void> {
     checkFrom('to', to);

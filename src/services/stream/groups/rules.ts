@@ -53,7 +53,7 @@ export interface ConsumeOptions extends LogOptions {
   readonly from?: From;
   /**
    * How many keys this process handles at once. Keys take turns; with 1, records run in the order of their offsets,
-   * except that other keys pass a record that has failed. Records without a key count as one key in each partition.
+   * except that other keys overtake a record that has failed. Records without a key count as one key in each partition.
    *
    * @defaultValue 16
    */
@@ -67,12 +67,12 @@ export interface ConsumeOptions extends LogOptions {
    */
   readonly maxAttempts?: number;
   /**
-   * The first pause between attempts, in milliseconds. The pause doubles with each further attempt.
+   * The initial backoff between attempts, in milliseconds. It doubles with each further attempt.
    *
    * @defaultValue 1000
    */
   readonly backoffMs?: number;
-  /** The longest pause between attempts, in milliseconds. @defaultValue 60000, or `backoffMs` if that is more */
+  /** The maximum backoff between attempts, in milliseconds. @defaultValue 60000, or `backoffMs` if that is more */
   readonly maxBackoffMs?: number;
   /**
    * How long an attempt may take, in milliseconds. After that time the handler's signal aborts, and the attempt counts
@@ -83,7 +83,7 @@ export interface ConsumeOptions extends LogOptions {
   readonly timeoutMs?: number;
   /**
    * How long a handler that ignores its aborted signal keeps its key, in milliseconds. Then the next attempt may run
-   * beside it. May be `Infinity`. A handler in a transaction is rolled back instead.
+   * concurrently with it. May be `Infinity`. A handler in a transaction is rolled back instead.
    *
    * @defaultValue ten times `timeoutMs`, and at least 600000
    */
@@ -97,7 +97,7 @@ export interface ConsumeOptions extends LogOptions {
   readonly whenTrimmed?: 'stop' | 'skip';
   /** How long partitions stay with a process that died, in milliseconds. @defaultValue 15000 */
   readonly ttlMs?: number;
-  /** How long `close`, `pause`, `seek` and a move of a partition wait for handlers, in milliseconds. @defaultValue 8000 */
+  /** How long `close`, `pause`, `seek` and a rebalance wait for handlers, in milliseconds. @defaultValue 8000 */
   readonly drainMs?: number;
   /** This consumer's name in the status of the group. @defaultValue a random name */
   readonly id?: string;
@@ -120,10 +120,10 @@ export interface ConsumeInOptions extends ConsumeOptions {
   readonly table?: string;
 }
 
-/** Where an exactly-once group or projection has its positions, for a process that only watches it. */
+/** Where an exactly-once group or projection stores its positions, for a process that only watches it. */
 export interface GroupOptions {
   /**
-   * The `database` of the consumers. Statuses and waits then ask it, and so notice a restore at once.
+   * The `database` of the consumers. Status and wait calls then query it, and so notice a restore at once.
    *
    * @defaultValue that of a consumer in this process; without one, the engine's copy of the positions is used
    */

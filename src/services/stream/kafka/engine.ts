@@ -30,8 +30,8 @@ export interface KafkaStreamsOptions extends StreamsOptions {
 }
 
 /**
- * Streams that are topics of Kafka, with Kafka's own consumer groups. This call sends no request. `close` disconnects
- * everything that was created from the client; until then the connections keep the process alive.
+ * Creates streams backed by Kafka topics, with Kafka's own consumer groups. This call sends no request. `close`
+ * disconnects everything that was created from the client; until then the connections keep the process alive.
  *
  * Streams on Kafka cannot be versioned and do not deduplicate by id. Set retention with Kafka's own tools.
  *

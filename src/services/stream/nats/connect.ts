@@ -34,7 +34,7 @@ export interface NatsStreamsOptions
 }
 
 /**
- * Opens the streams in JetStream of NATS 2.9 or newer.
+ * Opens streams on NATS JetStream (NATS 2.9 or newer).
  *
  * NATS acknowledges an append before it is on disk. In a cluster, pass `replicas: 3`.
  *

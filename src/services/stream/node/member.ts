@@ -38,7 +38,7 @@ export interface ConnectStreamsOptions extends Omit<ConnectOptions, 'state'>, St
  * `stopOnSignals`, consumers drain before the member stops.
  *
  * @throws QuorateError with code `journal-missing-file` if the cluster has one member, and all files of its records
- * are missing; whatever `openMember` of `quorate/state/node` throws
+ * are missing; whatever `openMember` from `quorate/state/node` throws
  */
 export async function openStreams(
   options: OpenStreamsOptions | InStatefulSet<OpenStreamsOptions>,
@@ -53,9 +53,10 @@ export async function openStreams(
 }
 
 /**
- * Connects over TCP with the members that keep streams, to append or to read. Resolves at once: the first call finds the leader.
+ * Connects over TCP to the members that host streams, to append or to read. Resolves at once: the first call finds the
+ * leader.
  *
- * @throws whatever `connect` of `quorate/state/node` throws
+ * @throws whatever `connect` from `quorate/state/node` throws
  */
 export async function connectStreams(
   options: ConnectStreamsOptions,

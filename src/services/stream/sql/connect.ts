@@ -7,7 +7,7 @@ import { SqlStreams, type SqlStreamsOptions } from './sql-streams.js';
 /** Options of {@link connectPostgresStreams}. */
 export interface PostgresStreamsOptions extends Omit<SqlStreamsOptions, 'database'> {
   /**
-   * Where the database is, such as `postgres://user:password@host:5432/database`. If you list several hosts, separated
+   * The connection URL, such as `postgres://user:password@host:5432/database`. If you list several hosts, separated
    * by commas, the primary is used.
    */
   readonly url: string;
@@ -18,7 +18,8 @@ export interface PostgresStreamsOptions extends Omit<SqlStreamsOptions, 'databas
    */
   readonly tls?: boolean | EngineTlsOptions;
   /**
-   * The most connections that run statements. While there are readers, one extra connection listens for new records.
+   * The maximum number of connections that run statements. While there are readers, one extra connection listens for
+   * new records.
    *
    * @defaultValue 4
    */
@@ -26,8 +27,8 @@ export interface PostgresStreamsOptions extends Omit<SqlStreamsOptions, 'databas
 }
 
 /**
- * Streams in PostgreSQL 13 or newer, with their own pool from the package `postgres`. Creates the tables if they are
- * missing.
+ * Opens streams in PostgreSQL 13 or newer, with their own pool from the package `postgres`. Creates the tables if they
+ * are missing.
  *
  * @throws InvalidOptionError
  * @throws QuorateError with code `unavailable`, `timeout`, `unauthorized`, `wrong-server` or `missing-package`

@@ -64,8 +64,8 @@ function engineOf(connections: Connections, options: Omit<SqlStreamsOptions, 'da
 }
 
 /**
- * Streams in PostgreSQL 13, MariaDB 10.6, MySQL 8 or SQLite 3.35, or newer ones. Records can be appended inside your
- * own transaction, with the option `query` of `append`. This call sends no request.
+ * Creates streams in PostgreSQL 13, MariaDB 10.6, MySQL 8 or SQLite 3.35, or a newer version. Records can be appended
+ * inside your own transaction, with the option `query` of `append`. This call sends no request.
  *
  * @throws InvalidOptionError
  */

@@ -40,8 +40,8 @@ export interface AtOptions extends LogOptions {
 
 /**
  * Branches that commit their work at once, and undo it automatically if the transaction aborts (known as AT, automatic
- * transactions). Triggers record each row before and after a change, so you write no undo steps. Until the transaction
- * ends, others can read these rows but cannot change them.
+ * transactions). Triggers record each row before and after a change, so you write no compensations. Until the
+ * transaction ends, others can read these rows but cannot change them.
  *
  * For PostgreSQL, MariaDB, MySQL and SQLite. Only changes of installed tables are undone.
  */

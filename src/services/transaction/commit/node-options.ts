@@ -28,7 +28,7 @@ export interface CommitNodeOptions extends NodeOptions, ReportOptions {
    */
   readonly members?: Readonly<Record<NodeId, string | null>>;
   /**
-   * How long a call may take before it is given up with outcome `unknown`, in milliseconds. The transaction goes on.
+   * How long a call may take before it times out with outcome `unknown`, in milliseconds. The transaction continues.
    *
    * @defaultValue 10000
    */

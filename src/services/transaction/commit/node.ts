@@ -172,7 +172,7 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
    * @param reason - who settles the transaction and why, in at most 1000 characters
    * @throws QuorateError with code `not-in-doubt` if the transaction is not in doubt on this node, or `settled` if an
    * operator already chose the opposite decision
-   * @throws what the participant throws; in that case call `settle` again
+   * @throws whatever the participant throws; in that case call `settle` again
    */
   async settle(transaction: string, decision: CommitDecision, reason: string): Promise<void> {
     this.#driver.requireOpen();
@@ -202,7 +202,7 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
     };
   }
 
-  /** Closes the node gracefully: refuses new calls, and waits for open calls, which end within `callTimeoutMs`. */
+  /** Closes the node gracefully: refuses new calls, and waits for pending calls, which end within `callTimeoutMs`. */
   async stop(): Promise<void> {
     this.#stopping = true;
     if (this.#driver.over === null) await whileHeld(this.#options.clock, this.#calls.drained());
@@ -210,7 +210,7 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
   }
 
   /**
-   * Closes the node at once. Open calls reject with outcome `unknown`. The transport and journal stay open, and
+   * Closes the node at once. Pending calls reject with outcome `unknown`. The transport and journal stay open, and
    * unfinished transactions resume when the node is reopened. Closing twice is harmless.
    */
   async close(): Promise<void> {

@@ -28,7 +28,7 @@ export interface CommitOperatorOptions {
   readonly group?: string;
   /** How long a node has to connect and to answer, in milliseconds. @defaultValue 5000 */
   readonly timeoutMs?: number;
-  /** The clock for time limits. @defaultValue `systemClock` */
+  /** The clock for timeouts. @defaultValue `systemClock` */
   readonly clock?: Clock;
 }
 

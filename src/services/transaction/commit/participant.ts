@@ -18,8 +18,8 @@ export type HeuristicOutcome = CommitDecision | 'mixed';
  * all participants. Your program delivers the work to the resource. A restart must discard all work that was not
  * prepared.
  *
- * Each function may be called again for the same transaction, also after it succeeded, and must then do nothing. The calls for one
- * transaction come one after the other.
+ * Each function may be called again for the same transaction, even after it succeeded, and must then do nothing. The
+ * calls for one transaction come one after the other.
  */
 export interface Participant {
   /**

@@ -5,8 +5,8 @@ import type { CommitDecision, HeuristicOutcome, Vote } from './participant.js';
 /** The input from a `CommitNode` to its protocol machine: requests, and answers to the machine's outputs. */
 export type CommitCommand =
   /**
-   * A program wants a transaction committed. The answer is `decided` or `refused`, also for one that is under way or over. The
-   * participants are distinct and in ascending order, at least one.
+   * A program wants a transaction committed. The answer is `decided` or `refused`, even if it is already in progress or
+   * has ended. The participants are distinct and in ascending order, at least one.
    */
   | {
       readonly type: 'commit';
@@ -18,26 +18,28 @@ export type CommitCommand =
       readonly attempt: number;
       readonly participants: readonly NodeId[];
     }
-  /** What the participant here answered to `prepare`. */
+  /** What the local participant answered to `prepare`. */
   | { readonly type: 'voted'; readonly transaction: string; readonly vote: Vote }
-  /** The participant here has done what `end` asked; `heuristic` if it had ended by other means. */
+  /** The local participant has done what `end` asked; `heuristic` if it had ended by other means. */
   | { readonly type: 'ended'; readonly transaction: string; readonly heuristic: HeuristicOutcome | null }
-  /** The decision log has this decision, which may be another one than was to be recorded. */
+  /** The decision log has this decision, which may differ from the one that was proposed. */
   | (DecisionRecord & { readonly type: 'recorded' })
-  /** The participant here had this transaction prepared when the node opened. Comes before all other inputs. */
+  /** The local participant had this transaction prepared when the node opened. Comes before all other inputs. */
   | { readonly type: 'found'; readonly transaction: string };
 
 /** A request from a protocol machine to its `CommitNode`. */
 export type CommitOutput =
-  /** The participant here is to prepare and vote. */
+  /** The local participant must prepare and vote. */
   | { readonly type: 'prepare'; readonly transaction: string }
-  /** The participant here is to commit or abort. Waits by itself for a `prepare` that is under way, whose vote comes first. */
+  /**
+   * The local participant must commit or abort. The node waits for any `prepare` in progress, whose vote comes first.
+   */
   | { readonly type: 'end'; readonly transaction: string; readonly decision: CommitDecision }
   /** The answer to `commit`: this is durable, and will happen everywhere. */
   | { readonly type: 'decided'; readonly transaction: string; readonly decision: CommitDecision }
-  /** The answer to `commit`: it was not begun, since too many are open. */
+  /** The answer to `commit`: the transaction was not started, because too many are open. */
   | { readonly type: 'refused'; readonly transaction: string; readonly limit: number }
-  /** The decision log is to record this, unless it has a decision. The answer is `recorded`. */
+  /** The decision log must record this decision, unless it already has one. The answer is `recorded`. */
   | (DecisionRecord & { readonly type: 'record' })
   /** All participants have committed, so that no node will ask the decision log. */
   | { readonly type: 'forget'; readonly transaction: string }
@@ -90,7 +92,7 @@ export interface WaitingTransaction {
 }
 
 /**
- * A protocol of atomic commitment, as the option `protocol` of a `CommitNode` takes it.
+ * An atomic commit protocol, for the `protocol` option of a `CommitNode`.
  *
  * @typeParam Message - what nodes send each other
  * @typeParam Write - the records of its journal: plain data

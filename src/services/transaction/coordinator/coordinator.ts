@@ -138,12 +138,13 @@ export class Coordinator implements AsyncDisposable {
   }
 
   /**
-   * Starts a transaction, and waits for its end. A call with the same id gets the same result, and does nothing twice.
-   * The input must be plain data that JSON can represent. Omit it if the saga's function takes no input.
+   * Starts a transaction, and waits for it to finish. It is idempotent: a call with the same id gets the same result
+   * and repeats no work. The input must be plain data that JSON can represent. Omit it if the saga's function takes no
+   * input.
    *
    * @param id - the transaction's id, such as an order number; at most 128 characters
    * @returns what the saga's function returned
-   * @throws TransactionAbortedError if the transaction was aborted and undone
+   * @throws TransactionAbortedError if the transaction was aborted and compensated
    * @throws QuorateError with code `needs-attention` and outcome `unknown`, if the transaction cannot finish without an
    * operator. If another process runs it, the call keeps waiting instead, so pass a `signal`.
    * @throws the same errors as {@link start}
@@ -249,7 +250,7 @@ export class Coordinator implements AsyncDisposable {
   }
 
   /**
-   * Waits for the end of a transaction that any process runs.
+   * Waits for a transaction to finish, whichever process runs it.
    *
    * @throws the same errors as {@link run}; QuorateError with code `unknown-transaction` if no transaction has this id
    */
@@ -270,8 +271,8 @@ export class Coordinator implements AsyncDisposable {
   }
 
   /**
-   * Sends an event to a transaction that any process runs. The transaction gets it from `step.event`, now or when it gets
-   * there. A call is safe to repeat. For several events of one name, give each an `id`.
+   * Sends an event to a transaction, whichever process runs it. The transaction gets it from `step.event`, now or when
+   * it reaches that call. A call is safe to repeat. For several events with the same name, give each an `id`.
    *
    * @param value - plain data, of at most a million bytes of JSON
    * @returns `true` if the event is stored. `false` if the transaction has ended or was aborted. Without an `id`, also
@@ -303,7 +304,7 @@ export class Coordinator implements AsyncDisposable {
 
   /**
    * Aborts the signals of running steps, and leaves all transactions to other coordinators or to the next one in this
-   * process. Undoes nothing.
+   * process. Runs no compensations.
    */
   close(): Promise<void> {
     return afterOtherWork(this, () => this.#close());

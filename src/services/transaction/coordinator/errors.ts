@@ -12,13 +12,16 @@ import { storedValue, valueOf, type StoredValue } from '../stored-value.js';
 import type { Effect } from './step.js';
 import type { Thrown } from './thrown.js';
 
-/** The transaction was aborted, and all of it was undone. Code `transaction-aborted`; `cause` is the error that led to it, and `step` says where. */
+/**
+ * The transaction was aborted, and all its steps were compensated. Code `transaction-aborted`; `cause` is the error
+ * that led to it, and `step` names the step that failed.
+ */
 export class TransactionAbortedError extends QuorateError {
   static override get name(): string {
     return 'TransactionAbortedError';
   }
 
-  /** The step that failed; `null` if the transaction was aborted for another reason, such as its time limit. */
+  /** The step that failed; `null` if the transaction was aborted for another reason, such as its timeout. */
   readonly step: string | null;
 
   constructor(id: string, cause: unknown, step: string | null = null) {

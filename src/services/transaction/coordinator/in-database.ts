@@ -13,7 +13,7 @@ import {
 import { BranchFence, type FenceAnswer, type FencedOperation } from '../fence.js';
 import { checkResult } from './results.js';
 
-/** What a branch does in a database. Each function runs in a transaction of its own. */
+/** What a branch does in a database. Each function runs in its own transaction. */
 export interface DatabaseWork<Result> {
   /** Does the work, or reserves the resources that the work needs. */
   readonly run: (query: Query) => Result | Promise<Result>;

@@ -83,8 +83,8 @@ export class TransactionOperator {
   }
 
   /**
-   * Starts the next attempt of a waiting transaction at once. If an attempt is under way and fails, the next one follows
-   * within a second. Does not end a sleep or the wait for an event.
+   * Starts the next attempt of a waiting transaction at once. If an attempt is in progress and fails, the next one
+   * follows within a second. Does not end a sleep or the wait for an event.
    *
    * @throws QuorateError with code `unknown-transaction` if no transaction has this id, as {@link abort} does
    */
@@ -93,8 +93,8 @@ export class TransactionOperator {
   }
 
   /**
-   * Aborts a transaction: no further step begins, and its steps are undone. A step counts as begun once the store has
-   * recorded that, so a coordinator in another process may still be about to call it.
+   * Aborts a transaction: no further step begins, and its steps are compensated. A step counts as begun once the store
+   * has recorded that, so a coordinator in another process may still be about to call it.
    *
    * @param reason - reported to callers that wait for the transaction
    * @throws QuorateError with code `unknown-transaction` if no transaction has this id, or `decided` if the decision to

@@ -20,7 +20,7 @@ export interface CoordinatorOptions extends ReportOptions {
   readonly transactions?: readonly AnySaga[];
   /** How many transactions run at once; the others wait in the store. @defaultValue 1000 */
   readonly maxRunning?: number;
-  /** The most calls that may wait for the end of a transaction at once. @defaultValue 10,000 */
+  /** The maximum number of calls that may wait for the end of a transaction at once. @defaultValue 10,000 */
   readonly maxWaiting?: number;
   /**
    * How long until other coordinators take over the transactions of a process that died, in milliseconds.
@@ -44,7 +44,7 @@ export interface CoordinatorOptions extends ReportOptions {
    * @defaultValue none: problems go to `onError` or `log`
    */
   readonly onProblem?: (problem: { readonly id: string | null; readonly message: string }) => void;
-  /** The clock for pauses and time limits. @defaultValue `systemClock` */
+  /** The clock for backoff and timeouts. @defaultValue `systemClock` */
   readonly clock?: Clock;
   /** The source of randomness for retry jitter and for the coordinator's name. @defaultValue `Math.random` */
   readonly random?: () => number;

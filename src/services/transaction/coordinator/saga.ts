@@ -12,11 +12,11 @@ import { checkName } from '../../../io/sql/table.js';
 import type { Branch, BranchContext } from '../branch.js';
 import { storedName } from '../records.js';
 
-/** What the function of a step gets. */
+/** The context passed to a step's function. */
 export interface StepContext extends BranchContext {
   /**
-   * An idempotency key to send with requests: it stays the same when the step is retried. An undo gets a different key,
-   * but the same `transaction` and `branch` as the step that it undoes.
+   * An idempotency key to send with requests: it stays the same when the step is retried. A compensation (`undo`) gets
+   * a different key, but the same `transaction` and `branch` as the step that it undoes.
    */
   readonly key: string;
 }
@@ -24,8 +24,8 @@ export interface StepContext extends BranchContext {
 /** Options of a step. */
 export interface StepOptions {
   /**
-   * Marks the point of no return. Once this step has succeeded, nothing is undone, and later steps are retried until
-   * they succeed.
+   * Marks the point of no return. Once this step has succeeded, nothing is compensated, and later steps are retried
+   * until they succeed.
    *
    * @defaultValue `false`
    */
@@ -38,9 +38,9 @@ export interface StepOptions {
   readonly maxAttempts?: number;
   /**
    * How long the step may take with all its attempts, in milliseconds, including restarts. Then its signal aborts, and it
-   * rejects with a `TimeoutError`. If it may have had an effect, it is undone before the saga next waits, ends or
+   * rejects with a `TimeoutError`. If it may have had an effect, it is compensated before the saga next waits, ends or
    * repeats a step of this name; other steps may run first. If it ignores the signal and succeeds later, the process
-   * that timed it out calls its undo again, or reports it if the step has been repeated.
+   * that timed it out calls its `undo` again, or reports it if the step has been repeated.
    *
    * @defaultValue no limit
    */
@@ -56,8 +56,8 @@ export interface StepOptions {
 /** Options of a step that is a function. */
 export interface FunctionStepOptions<Result> extends StepOptions {
   /**
-   * Undoes the step when the transaction aborts, and is retried until it succeeds. Also called when it is unknown
-   * whether the step had an effect, so it must do nothing if the step had no effect.
+   * The step's compensation. It runs when the transaction aborts, and is retried until it succeeds. Also called when it
+   * is unknown whether the step had an effect, so it must do nothing if the step had no effect.
    *
    * @param result - what the step returned; `undefined` if that is not known
    */
@@ -79,13 +79,18 @@ export interface Step {
 
 /** Options of {@link SagaStep.event}. */
 export interface EventOptions {
-  /** How long to wait, in milliseconds from the first time that the transaction gets here. @defaultValue no limit */
+  /**
+   * How long to wait, in milliseconds from the first time that the transaction reaches this wait.
+   *
+   * @defaultValue no limit
+   */
   readonly timeoutMs?: number;
 }
 
 /**
- * What the function of a saga gets: a {@link Step} that can also wait. A transaction that only waits, for more than a
- * second, is kept in the store alone. Its deadlines stay the same across restarts.
+ * The `step` argument of a saga's function: a {@link Step} that can also wait. A transaction that does nothing but wait
+ * for more than a second is unloaded from memory and kept only in the store. Its deadlines stay the same across
+ * restarts.
  */
 export interface SagaStep extends Step {
   /** Waits for `ms` milliseconds. A negative time counts as 0. */
@@ -96,12 +101,15 @@ export interface SagaStep extends Step {
    * `Promise.race` leaves its event to the next call. Any other earlier wait for the name must have ended, or have been
    * called together with this one; otherwise the transaction needs attention.
    *
-   * @throws TimeoutError if the time limit comes first. Unless you catch it, the transaction aborts.
+   * @throws TimeoutError if the wait times out. Unless you catch it, the transaction aborts.
    */
   readonly event: <Value = unknown>(name: string, options?: EventOptions) => Promise<Value>;
 }
 
-/** What the function of a saga gets: a {@link SagaStep}, with what a saga needs to outlive releases. */
+/**
+ * The `step` argument of a saga's function: a {@link SagaStep} with versioning and `continueAsNew`, for long-running
+ * sagas.
+ */
 export interface VersionedStep<Input = unknown> extends SagaStep {
   /** The saga's `version` when this transaction started, or when it last called `continueAsNew`. */
   readonly version: number;
@@ -119,7 +127,8 @@ export interface SendEventOptions {
    * Identifies the event, in at most 128 characters, such as the id of a webhook. An event with a new id is queued until
    * the saga waits for it, and one with a known id is ignored.
    *
-   * @defaultValue none: the value identifies the event, and after the first of a name, only an open wait accepts another
+   * @defaultValue none: the value identifies the event, and further events with the same name are accepted only while
+   *   the saga is waiting for one
    */
   readonly id?: string | undefined;
 }
@@ -127,20 +136,20 @@ export interface SendEventOptions {
 /** Options of {@link saga}. */
 export interface SagaOptions {
   /**
-   * The time limit of the transaction from its start, in milliseconds. The transaction aborts after that time.
+   * The transaction's timeout, counted from its start, in milliseconds. The transaction aborts after that time.
    *
    * @defaultValue none
    */
   readonly timeoutMs?: number;
   /**
-   * The pause before the first retry of a step, in milliseconds. It doubles with each retry. Jitter shortens each pause
-   * by up to half.
+   * The backoff before the first retry of a step, in milliseconds. It doubles with each retry. Jitter shortens each
+   * delay by up to half.
    *
    * @defaultValue 100
    */
   readonly firstPauseMs?: number;
   /**
-   * The longest pause between retries of a step, in milliseconds.
+   * The maximum backoff between retries of a step, in milliseconds.
    *
    * @defaultValue 60,000, or `firstPauseMs` if that is more
    */
@@ -185,7 +194,7 @@ export interface SagaVersionOptions {
   readonly version?: number;
 }
 
-/** A kind of transaction. Made by {@link saga}. */
+/** A saga definition. Made by {@link saga}. */
 export interface Saga<Input = unknown, Result = unknown> {
   readonly name: string;
   /** The function that runs the steps. */
@@ -198,9 +207,9 @@ export interface Saga<Input = unknown, Result = unknown> {
 export type AnySaga = Saga<any, any>;
 
 /**
- * Defines a transaction as a function of steps. If the function throws, all steps are undone in reverse order. After a
- * crash it runs again with the stored results of its steps, so it must be deterministic: put all waiting, side effects
- * and values that vary between runs inside steps.
+ * Defines a transaction as a function of steps. If the function throws, all steps are compensated in reverse order.
+ * After a crash it runs again with the stored results of its steps, so it must be deterministic: put all waiting, side
+ * effects and values that vary between runs inside steps.
  *
  * @param name - the name under which transactions are stored; do not change it
  * @throws InvalidOptionError

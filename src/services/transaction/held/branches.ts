@@ -47,7 +47,8 @@ export interface HeldOptions extends ReportOptions {
 }
 
 /**
- * Branches that keep an ordinary transaction open until the decision (known as LCN). They need no settings and no undo, and cost one forced write.
+ * Branches that keep an ordinary transaction open until the decision (known as LCN). They need no settings and no
+ * compensation, and cost one forced write.
  *
  * The branches of a saga vote before its decision or pivot, and the saga aborts if one of them is lost by then.
  *
@@ -107,7 +108,7 @@ export class HeldBranches {
   /**
    * Makes a branch whose work is done by statements in this database. Its `run`, `confirm` and `cancel` must be called in the same process.
    *
-   * Pass the branch itself to `step`: it does not vote behind a `confirm` function of your own.
+   * Pass the branch itself to `step`: it does not vote if you wrap it in a custom `confirm` function.
    *
    * `run` throws `overloaded` when it gets none of the `maxOpen` slots, `branch-ended` if it is called after
    * `cancel`, and `lock-timeout` if it waits longer than `lockTimeoutMs` for a lock, or is in a deadlock over slots.

@@ -9,15 +9,15 @@ import type { FailingMessage } from './message.js';
 /** What happens when messages fail. */
 export interface FailureOptions {
   /**
-   * The pause after each failure of a message, in milliseconds. The last pause repeats for further failures.
+   * The backoff after each failure of a message, in milliseconds. The last delay repeats for further failures.
    *
-   * @defaultValue 1 s at first, doubling up to 10 minutes; jitter shortens each pause by up to half
+   * @defaultValue 1 s at first, doubling up to 10 minutes; jitter shortens each delay by up to half
    */
   readonly pausesMs?: Pauses;
   /**
    * How many times a message must fail before `onAlarm` is called.
    *
-   * @defaultValue 10, which takes about 6 minutes with the default pauses
+   * @defaultValue 10, which takes about 6 minutes with the default backoff
    */
   readonly alarmAfter?: number;
   /**
@@ -66,12 +66,12 @@ export type Pauses = readonly number[];
 
 /** Retry schedules that other services publish for their notifications. Use them as a starting point. */
 export const publishedPauses = {
-  /** 15 pauses in a day, those of WeChat Pay. */
+  /** WeChat Pay's schedule: 15 retries over a day. */
   weChatPay: [
     ...[15 * SECOND, 15 * SECOND, 30 * SECOND, 3 * MINUTE, 10 * MINUTE, 20 * MINUTE, 30 * MINUTE, 30 * MINUTE],
     ...[30 * MINUTE, HOUR, 3 * HOUR, 3 * HOUR, 3 * HOUR, 6 * HOUR, 6 * HOUR],
   ],
-  /** 7 pauses in 28 hours, those of Svix. */
+  /** Svix's schedule: 7 retries over 28 hours. */
   svix: [5 * SECOND, 5 * MINUTE, 30 * MINUTE, 2 * HOUR, 5 * HOUR, 10 * HOUR, 10 * HOUR],
 } as const satisfies Readonly<Record<string, Pauses>>;
 

@@ -19,7 +19,7 @@ import { Relay, RELAY_KEYS, type RelayOptions } from './relay.js';
 export interface HalfMessagesOptions extends ReportOptions {
   /**
    * Names the database in which the local transactions run: 1 to 20 letters, digits and _. Each such database needs a
-   * name of its own, since a check looks for a producer's transactions in only one database.
+   * unique name, since a check looks for a producer's transactions in only one database.
    */
   readonly producer: string;
   /** The outbox that sends the messages. It may be in a different database from the local transactions. */
@@ -85,13 +85,13 @@ export class HalfMessages {
   }
 
   /**
-   * Runs a local transaction with a message that is sent if it commits. Calling it again with the same id does nothing
-   * twice, also while the first call runs. Messages with the same key are sent in the order of their transactions,
-   * if these change a common row or follow each other.
+   * Runs a local transaction with a message that is sent if it commits. Calling it again with the same id repeats no
+   * work, even while the first call runs. Messages with the same key are sent in the order of their transactions, if
+   * these change a common row or follow each other.
    *
    * @returns what `work` returns
-   * @throws what `work` throws, and the same errors as {@link BranchFence.run}. If the transaction committed despite
-   * the error, the message is still sent
+   * @throws whatever `work` throws, and the same errors as {@link BranchFence.run}. If the transaction committed
+   * despite the error, the message is still sent
    * @throws QuorateError with code `checked-too-early`: the transaction began so late that a check had discarded the
    * message; nothing happened
    */

@@ -14,30 +14,30 @@ import { Relay, RELAY_KEYS, type RelayOptions, type RelayWork } from './relay.js
 
 /** Options of {@link Notifications}. */
 export interface NotificationsOptions {
-  /** The table of the notices. @defaultValue `'quorate_notifications'` */
+  /** The table of the notifications. @defaultValue `'quorate_notifications'` */
   readonly table?: string;
 }
 
-/** A notice to add to {@link Notifications}. */
+/** A notification to add to {@link Notifications}. */
 export interface NewNotice<Body = unknown> {
-  /** The receiver of the notice, such as a URL. */
+  /** The receiver of the notification, such as a URL. */
   readonly to: string;
-  /** The subject of the notice, such as the id of an order. At most 128 characters. */
+  /** The subject of the notification, such as the id of an order. At most 128 characters. */
   readonly about: string;
-  /** The content of the notice, sent as JSON. */
+  /** The content of the notification, sent as JSON. */
   readonly body: Body;
-  /** The notice's id. Adding a notice again with the same id does nothing. @defaultValue a random id */
+  /** The notification's id. Adding a notification again with the same id does nothing. @defaultValue a random id */
   readonly id?: string;
 }
 
-/** A notice as it is sent. */
+/** A notification as it is sent. */
 export interface Notice<Body = unknown> extends Required<NewNotice<Body>> {
   /**
-   * A number that increases with each notice. A receiver can ignore a notice that is older than the last one it got
-   * about the same subject.
+   * A number that increases with each notification. A receiver can ignore a notification that is older than the last
+   * one it got about the same subject.
    */
   readonly sequence: number;
-  /** The number of this attempt to send the notice, from 1. */
+  /** The number of this attempt to send the notification, from 1. */
   readonly attempt: number;
   /** The body as a JSON string. The signature covers this string. */
   readonly text: string;
@@ -48,7 +48,10 @@ export interface Notice<Body = unknown> extends Required<NewNotice<Body>> {
   readonly headers: Readonly<Record<string, string>>;
 }
 
-/** The delivery status of a notice. `failed`: its last attempt failed; `retry` starts again from the first attempt. */
+/**
+ * The delivery status of a notification. `failed`: its last attempt failed; `retry` starts again from the first
+ * attempt.
+ */
 export interface NoticeStatus {
   readonly id: string;
   readonly about: string;
@@ -58,33 +61,37 @@ export interface NoticeStatus {
   readonly state: 'waiting' | 'received' | 'failed';
   /** The number of failed attempts. */
   readonly attempts: number;
-  /** Why the last attempt failed; `null` if no attempt failed, or the notice was received since. */
+  /** Why the last attempt failed; `null` if no attempt failed, or the notification was received since. */
   readonly reason: string | null;
 }
 
 /** Options of {@link Notifications.relay}. */
 export interface NotificationRelayOptions extends RelayOptions {
   /**
-   * How long to wait after each failure, in milliseconds. If the attempt after the last pause also fails, the notice is
-   * marked `failed`.
+   * How long to wait after each failure, in milliseconds. If the attempt after the last delay also fails, the
+   * notification is marked `failed`.
    *
-   * @defaultValue 16 pauses that grow from 10 seconds to 8 hours, about three days in total
+   * @defaultValue 16 delays that grow from 10 seconds to 8 hours, about three days in total
    */
   readonly pausesMs?: Pauses;
   /**
-   * Returns the value of the header `webhook-signature`. The first argument is the string to sign: the notice's id, the
-   * timestamp in seconds and the JSON body, joined by dots. Use the second to choose the receiver's secret.
+   * Returns the value of the header `webhook-signature`. The first argument is the string to sign: the notification's
+   * id, the timestamp in seconds and the JSON body, joined by dots. Use the second to choose the receiver's secret.
    *
    * @defaultValue none: no signature
    */
   readonly sign?: (content: string, notice: Omit<Notice, 'headers'>) => string | Promise<string>;
-  /** Called for a notice whose last attempt failed. @defaultValue none: each failure goes to `onError` or `log` */
+  /**
+   * Called for a notification whose last attempt failed.
+   *
+   * @defaultValue none: each failure goes to `onError` or `log`
+   */
   readonly onAlarm?: (notice: FailingMessage) => void;
 }
 
 /**
- * Sends a notice. The notice counts as received unless the function throws, or resolves with a `Response` that is not
- * `ok`. If receivers must reply with a specific string, such as `success`, throw on any other reply.
+ * Sends a notification. The notification counts as received unless the function throws, or resolves with a `Response`
+ * that is not `ok`. If receivers must reply with a specific string, such as `success`, throw on any other reply.
  */
 export type SendNotice<Body = unknown> = (notice: Notice<Body>, options: { readonly signal: AbortSignal }) => unknown;
 
@@ -94,8 +101,9 @@ const THREE_DAYS: Pauses = [
 ];
 
 /**
- * Delivers notices, such as webhooks to customers' servers. Retries with growing pauses, for days, until a notice is
- * received. Notices do not wait for each other, so a later one may arrive first. They are not traced.
+ * Delivers notifications, such as webhooks to customers' servers. Retries with increasing backoff, for days, until a
+ * notification is received. Notifications do not wait for each other, so a later one may arrive first. They are not
+ * traced.
  *
  * A host whose last call took over a second gets an equal share of a relay's slots, and at most half. Hosts that time
  * out share the half that retries use. Waiting for a slot costs no attempt.
@@ -120,10 +128,10 @@ export class Notifications {
   }
 
   /**
-   * Adds a notice, inside the transaction that changes the notice's subject.
+   * Adds a notification, inside the transaction that changes the notification's subject.
    *
    * @param query - runs a statement in that transaction
-   * @returns the id of the notice
+   * @returns the id of the notification
    * @throws InvalidOptionError; QuorateError with code `too-large` or `missing-table`
    */
   async add(query: DriverQuery, notice: NewNotice): Promise<string> {
@@ -136,7 +144,7 @@ export class Notifications {
   }
 
   /**
-   * Starts a relay that sends notices in the background, including notices that other processes added.
+   * Starts a relay that sends notifications in the background, including notifications that other processes added.
    *
    * @throws InvalidOptionError
    */
@@ -174,8 +182,9 @@ export class Notifications {
   }
 
   /**
-   * Lists the notices about one subject, oldest first. Use it to let a receiver catch up on notices that it may have
-   * missed. It returns up to `limit` notices, 100 by default. For the next page, pass the last `sequence` as `after`.
+   * Lists the notifications about one subject, oldest first. Use it to let a receiver catch up on notifications that it
+   * may have missed. It returns up to `limit` notifications, 100 by default. For the next page, pass the last
+   * `sequence` as `after`.
    */
   async about(
     about: string,
@@ -187,30 +196,40 @@ export class Notifications {
     return (await this.#table.ofKey(about, limit, after)).map(toStatus);
   }
 
-  /** Counts the notices that are still to be sent. Those with no attempts left are only listed by `failing`. */
+  /** Counts the notifications that are still to be sent. Those with no attempts left are only listed by `failing`. */
   status(): Promise<MessageCount> {
     return this.#table.count(`due > 0 AND due < ${NEVER}`);
   }
 
-  /** Lists failed notices: first those that will be retried, the next due first; then those with no attempts left. */
+  /**
+   * Lists failed notifications: first those that will be retried, the next due first; then those with no attempts left.
+   */
   failing(options: { readonly limit?: number } = {}): Promise<readonly FailingMessage[]> {
     return this.#table.failing(options);
   }
 
-  /** Resends a failed notice now, and restarts its schedule of pauses. @returns whether a failed notice has this id */
+  /**
+   * Resends a failed notification now, and restarts its retry schedule.
+   *
+   * @returns whether a failed notification has this id
+   */
   retry(id: string): Promise<boolean> {
     return this.#table.retry(id);
   }
 
-  /** Deletes a notice that `failing` lists, and forgets its id. @returns whether a failed notice had this id */
+  /**
+   * Deletes a notification that `failing` lists, and forgets its id.
+   *
+   * @returns whether a failed notification had this id
+   */
   drop(id: string): Promise<boolean> {
     return this.#table.drop(id);
   }
 
   /**
-   * Deletes up to `limit` notices that were received or have failed, and were added at least `olderThanMs` ago.
+   * Deletes up to `limit` notifications that were received or have failed, and were added at least `olderThanMs` ago.
    *
-   * @returns the number of deleted notices; call again while that number equals `limit`
+   * @returns the number of deleted notifications; call again while that number equals `limit`
    */
   clean(olderThanMs: number, limit = 1000): Promise<number> {
     return this.#table.clean(olderThanMs, limit);

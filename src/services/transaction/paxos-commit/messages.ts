@@ -113,9 +113,9 @@ export type PaxosCommitMessage =
 
 /** A journal record of Paxos Commit. */
 export type PaxosCommitRecord =
-  /** The participant here is prepared. */
+  /** The local participant is prepared. */
   | { readonly type: 'voted'; readonly transaction: string; readonly roles: Roles; readonly vote: Vote }
-  /** What the acceptor here must never forget; or, on a node that is none, the highest ballot that it has begun. */
+  /** The local acceptor's durable state. On a node that is not an acceptor, the highest ballot that it has started. */
   | {
       readonly type: 'accepted';
       readonly transaction: string;
@@ -123,7 +123,10 @@ export type PaxosCommitRecord =
       readonly promised: Ballot | null;
       readonly accepted: Accepted;
     }
-  /** The participant here has committed or aborted; or the node that was asked to commit knows that the transaction is committed. */
+  /**
+   * The local participant has committed or aborted; or the node that was asked to commit knows that the transaction is
+   * committed.
+   */
   | {
       readonly type: 'ended';
       readonly transaction: string;

@@ -80,12 +80,12 @@ export interface RabbitMqConsumerOptions extends LogOptions {
    */
   readonly maxAttempts?: number;
   /**
-   * The first pause between attempts, in milliseconds. The pause doubles with each further attempt.
+   * The initial backoff between attempts, in milliseconds. It doubles with each further attempt.
    *
    * @defaultValue 1000
    */
   readonly backoffMs?: number;
-  /** The longest pause between attempts, in milliseconds. @defaultValue 60,000, or `backoffMs` if that is more */
+  /** The maximum backoff between attempts, in milliseconds. @defaultValue 60,000, or `backoffMs` if that is more */
   readonly maxBackoffMs?: number;
   /** How long `close` waits for handlers, in milliseconds. @defaultValue 8000 */
   readonly drainMs?: number;
@@ -95,7 +95,7 @@ export interface RabbitMqConsumerOptions extends LogOptions {
    * @defaultValue none: errors go to `log`
    */
   readonly onError?: ((error: unknown, failed?: FailedDelivery) => void) | undefined;
-  /** The clock for pauses and time limits. @defaultValue `systemClock` */
+  /** The clock for backoff and timeouts. @defaultValue `systemClock` */
   readonly clock?: Clock;
 }
 

@@ -20,7 +20,7 @@ import { asAdapter } from '../messages/target.js';
 import type { AmqpMessage, ConnectAmqp } from './amqp.js';
 import { checkAmqpName, KEY_HEADER, Line, RECONNECTS } from './line.js';
 
-/** Options of {@link toRabbitMq}. Give `queue` or `exchange`. Neither is declared for you. */
+/** Options of {@link toRabbitMq}. Pass `queue` or `exchange`. Neither is declared for you. */
 export interface ToRabbitMqOptions<Body = unknown> {
   /** The queue that gets all messages. @defaultValue none: give `exchange` */
   readonly queue?: string;
@@ -34,11 +34,11 @@ export interface ToRabbitMqOptions<Body = unknown> {
    * @defaultValue 10,000
    */
   readonly timeoutMs?: number;
-  /** The clock for pauses and time limits. @defaultValue `systemClock` */
+  /** The clock for backoff and timeouts. @defaultValue `systemClock` */
   readonly clock?: Clock;
 }
 
-/** A send function for `Outbox.relay`, with a connection of its own. */
+/** A send function for `Outbox.relay`, with its own connection. */
 export interface RabbitMqTarget<Body = unknown> extends AsyncDisposable {
   /**
    * Resolves once the broker has confirmed that a queue has the message.

@@ -28,7 +28,7 @@ import {
 /** Options of {@link MemoryTransactionStore}. */
 export interface MemoryTransactionStoreOptions {
   /**
-   * The most transactions that the store holds, including ended ones. Further ones are refused.
+   * The maximum number of transactions that the store holds, including ended ones. Further ones are refused.
    *
    * @defaultValue 100,000
    */
@@ -111,7 +111,7 @@ export class MemoryTransactionStore implements TransactionStore {
     return this.#update(id, token, change);
   }
 
-  /** As `update`, but the transaction is due at once if it has a step record with a name in `wakeOn`. */
+  /** Like `update`, but the transaction is due at once if it has a step record with a name in `wakeOn`. */
   async suspend(id: string, token: number, change: TransactionChange, wakeOn: readonly string[]): Promise<boolean> {
     if (!this.#update(id, token, change)) return false;
     const { steps } = this.#find(id)!;

@@ -24,7 +24,7 @@ type StateCalls = Omit<AllCalls, NewerCall> &
   Pick<TransactionStore, 'restart' | 'woken'>;
 
 /**
- * Keeps transactions in a replicated state: they need no database, and go on while a majority of the members is up.
+ * Keeps transactions in a replicated state: they need no database, and continue while a majority of the members is up.
  *
  * @param calls - the `state` property of a member or a client that was opened with {@link transactionState}
  */

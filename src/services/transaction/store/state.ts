@@ -91,7 +91,7 @@ export const transactionState = /* @__PURE__ */ defineState(
       put(state, id, { name, input, state: begun, owner, ...rest, began, at: began + dueInMs });
       return true;
     },
-    /** Returns the ids of those that were claimed. */
+    /** Returns the ids of the transactions that were claimed. */
     claim(state, owner: string, names: readonly string[], leaseMs: number, limit: number): readonly string[] {
       const now = state.context.time;
       const claimed: string[] = [];
@@ -109,16 +109,16 @@ export const transactionState = /* @__PURE__ */ defineState(
         if (row?.owner === owner) put(state, id, { ...row, at: state.context.time + leaseMs });
       }
     },
-    /** Returns whether it was changed. */
+    /** Returns whether the transaction was changed. */
     update,
-    /** As `update`, but the transaction is due at once if it has a step record with a name in `wakeOn`. */
+    /** Like `update`, but the transaction is due at once if it has a step record with a name in `wakeOn`. */
     suspend(state, id: string, token: number, change: TransactionChange, wakeOn: readonly string[]): boolean {
       if (!update(state, id, token, change)) return false;
       if (wakeOn.some((name) => state.steps.has(`${id}\0${name}`))) update(state, id, token, { dueInMs: 0 });
       return true;
     },
     ...(untypedCommands as object),
-    /** Returns how many were deleted. */
+    /** Returns how many transactions were deleted. */
     clean(state, olderThanMs: number, limit: number): number {
       let count = 0;
       for (const [place, id] of state.ended.entries(upTo(state.context.time - olderThanMs))) {
@@ -172,7 +172,7 @@ export const transactionState = /* @__PURE__ */ defineState(
       const ids = due.values({ to: placeOf(context.time - overdueMs, '') });
       return [...new Set(Array.from(ids, (id) => rows.get(id)!.name))];
     },
-    /** Counts those that have not ended, by name. */
+    /** Counts the transactions that have not ended, by name. */
     count({ rows, due, context: { time } }): TransactionCount[] {
       const counts = new Counts();
       for (const id of due.values()) {
@@ -181,10 +181,10 @@ export const transactionState = /* @__PURE__ */ defineState(
       }
       return counts.all;
     },
-    /** Returns those that have not ended. */
+    /** Returns the transactions that have not ended. */
     list: (state, stuck: boolean, limit: number): TransactionRecord[] =>
       listIds(state, stuck, limit).map((id) => recordOf(state, id)),
-    /** Returns the ids of those that have not ended. */
+    /** Returns the ids of the transactions that have not ended. */
     listIds,
   },
 );

@@ -43,7 +43,7 @@ export interface TransactionRecord {
   readonly waits?: readonly {
     readonly type: 'sleep' | 'event';
     readonly name: string;
-    /** The time until the wait ends, in milliseconds; `null` for an event without a time limit. */
+    /** The time until the wait ends, in milliseconds; `null` for an event without a timeout. */
     readonly endsInMs: number | null;
   }[];
 }
@@ -93,7 +93,7 @@ export interface ClaimOptions {
   readonly names: readonly string[];
   /** How long the claim holds unless it is renewed, in milliseconds. */
   readonly leaseMs: number;
-  /** The most transactions to claim. */
+  /** The maximum number of transactions to claim. */
   readonly limit: number;
 }
 
@@ -119,7 +119,7 @@ export interface TransactionCount {
   readonly overdueMs: number;
 }
 
-/** Which transactions {@link TransactionStore.list} gives. */
+/** Which transactions {@link TransactionStore.list} returns. */
 export interface ListOptions {
   /** Whether to list only transactions that have a `problem`. @defaultValue `false` */
   readonly stuck?: boolean;
@@ -154,8 +154,8 @@ export interface TransactionStore {
    */
   update(id: string, token: number, change: TransactionChange): Promise<boolean>;
   /**
-   * As {@link update}, for a change that ends the claim to wait for events. If the transaction has a step record with a
-   * name in `wakeOn`, it is due at once, whatever `change.dueInMs` says. This is atomic: an `update` that adds such a
+   * Like {@link update}, for a change that ends the claim to wait for events. If the transaction has a step record with
+   * a name in `wakeOn`, it is due at once, whatever `change.dueInMs` says. This is atomic: an `update` that adds such a
    * record is either seen by this call, or takes effect after it.
    *
    * Without this method, the coordinator reads the records after `update`. A crash between the two could hide an event,

@@ -61,8 +61,8 @@ const UNFORCED = "set_config('synchronous_commit', 'off', true)";
  * Keeps transactions in two tables of a database, which any number of processes share. Needs PostgreSQL, MariaDB 10.6, MySQL 8 or SQLite 3.35, or
  * a later version.
  *
- * Its calls keep to the share of the pool that jobs and streams use, and fail after 30 s without a connection or an answer.
- * Lease renewals go first.
+ * Its calls stay within the share of the pool that jobs and streams use, and fail after 30 s without a connection or an
+ * answer. Lease renewals go first.
  */
 export class TransactionTable implements TransactionStore {
   readonly database: Database;
@@ -205,7 +205,7 @@ export class TransactionTable implements TransactionStore {
     return this.#write({ id, token, change });
   }
 
-  /** As `update`, but the transaction is due at once if it has a step record with a name in `wakeOn`. */
+  /** Like `update`, but the transaction is due at once if it has a step record with a name in `wakeOn`. */
   suspend(id: string, token: number, change: TransactionChange, wakeOn: readonly string[]): Promise<boolean> {
     return this.#write({ id, token, change, wakeOn });
   }

@@ -68,8 +68,8 @@ export interface XaRecoveryOptions {
 export interface RecoveredBranch extends PreparedBranch {
   /**
    * The result of recovery. `open`: the coordinator has not decided. `orphan`: the branch belongs to another
-   * coordinator, which should have ended it by now; call `settle` if that coordinator is gone for good. `failed`: see
-   * `error`; the next recovery tries again.
+   * coordinator, which should have ended it by now; call `settle` if that coordinator is permanently gone. `failed`:
+   * see `error`; the next recovery tries again.
    */
   readonly state: 'committed' | 'rolled-back' | 'open' | 'orphan' | 'failed';
   readonly error?: unknown;
@@ -139,9 +139,9 @@ export class XaBranches {
   /**
    * Makes a branch whose work is done by statements in this database.
    *
-   * Its `run` throws `prepare-disabled` when PostgreSQL has no room for prepared transactions, `branch-prepared` when
-   * an earlier call did the work, `branch-ended` if it is called after `cancel`, and `lock-timeout` if it waits longer
-   * than `lockTimeoutMs` for a lock.
+   * Its `run` throws `prepare-disabled` when PostgreSQL has no free slots for prepared transactions, `branch-prepared`
+   * when an earlier call did the work, `branch-ended` if it is called after `cancel`, and `lock-timeout` if it waits
+   * longer than `lockTimeoutMs` for a lock.
    */
   branch<Result>(work: BranchWork<Result>): Required<Branch<Result>> {
     checkFunction('work', work);
@@ -246,7 +246,7 @@ export class XaBranches {
    * Ends prepared branches that a crash left behind, as the coordinator decided. Call it when a coordinator starts, and then every minute or two,
    * for each database: branches are seen and ended only where they were prepared.
    *
-   * @throws what the store throws; InvalidOptionError; QuorateError with code `database-unavailable`, or
+   * @throws whatever the store throws; InvalidOptionError; QuorateError with code `database-unavailable`, or
    * `no-permission` if the MySQL user lacks `XA_RECOVER_ADMIN`
    */
   async recover(options: XaRecoveryOptions): Promise<readonly RecoveredBranch[]> {

@@ -45,7 +45,10 @@ export interface JobsView extends EngineView {
 
 /** A queue, with its problems, some jobs of each state, and its first schedules. */
 export interface QueueView extends QueueCounts {
-  /** Why its work does not advance. The reasons are `no-worker`, `blocked-key`, `starved`, `overdue-schedule` and `backlog`. */
+  /**
+   * Why the queue is not making progress. The reasons are `no-worker`, `blocked-key`, `starved`, `overdue-schedule` and
+   * `backlog`.
+   */
   readonly problems?: readonly { readonly reason: string; readonly message: string }[];
   /** Running, waiting and done jobs. Long strings are truncated. */
   readonly jobs?: readonly (Pick<JobInfo, 'id' | 'state' | 'key' | 'attempts' | 'runAt' | 'finishedAt'> & {

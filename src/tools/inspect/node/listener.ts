@@ -9,8 +9,8 @@ interface MountedRequest extends IncomingMessage {
 }
 
 /**
- * Adapts an inspection to `node:http`: `createServer(inspectionListener(inspection))`. It also works in Express, at any
- * path and after `express.json()`: `app.use('/cluster', inspectionListener(inspection))`.
+ * Adapts the status page's handler to `node:http`: `createServer(inspectionListener(inspection))`. It also works in
+ * Express, at any path and after `express.json()`: `app.use('/cluster', inspectionListener(inspection))`.
  */
 export function inspectionListener(inspection: Inspection): RequestListener {
   const listener = fetchListener(inspection);

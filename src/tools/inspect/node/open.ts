@@ -24,12 +24,12 @@ export interface OpenInspectionOptions extends Omit<InspectOptions, 'path'> {
   readonly host?: string;
 }
 
-/** An inspection with its own HTTP server. Made by {@link openInspection}. */
+/** A status page with its own HTTP server. Made by {@link openInspection}. */
 export interface OpenInspection extends AsyncDisposable {
   /** The URL of the page. */
   readonly url: string;
   /**
-   * Stops the server and ends all open responses at once. Close the inspection before you close the parts that it
+   * Stops the server and ends all open responses at once. Call this before you close the parts that it
    * shows. Closing twice is harmless.
    */
   close(): Promise<void>;
@@ -45,7 +45,7 @@ const MAX_HEADER_BYTES = 8 * 1024;
 const MAX_CONNECTIONS = 128;
 
 /**
- * Serves an inspection on its own HTTP server: `await openInspection({ member }, { port: 4180 })`. It also shows this
+ * Serves the status page on its own HTTP server: `await openInspection({ member }, { port: 4180 })`. It also shows this
  * process and the disks that hold the members' journals. To use your own server, see `inspectionListener`.
  *
  * `openInspection(app)` shows all parts of an app, and serves their metrics.

@@ -8,7 +8,7 @@ import { gauge, type Metric } from '../metric.js';
 
 /** Options of `appMetrics`, `jobMetrics` and `streamMetrics`. `onError` and `log` get the reason when a count fails. */
 export interface CountingOptions extends ReportOptions {
-  /** The pause between two counts, in milliseconds. @defaultValue 10000 */
+  /** The interval between counts, in milliseconds. @defaultValue 10000 */
   readonly everyMs?: number;
   /** A signal that stops the background counting. @defaultValue none: counting stops when the engine is closed */
   readonly signal?: AbortSignal;

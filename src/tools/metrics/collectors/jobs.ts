@@ -110,7 +110,7 @@ function queueMetrics(): Metric<JobsReading>[] {
 const OUTCOMES = ['done', 'retried', 'dead', 'lost'] as const;
 
 /**
- * Collects metrics of a worker of `quorate/jobs`. Add the queue's name as a label:
+ * Collects metrics of a worker from `quorate/jobs`. Add the queue's name as a label:
  * `metrics.add(workerMetrics(worker), { queue: 'mail' })`.
  */
 export function workerMetrics(worker: Pick<Worker, 'status' | 'durations'>): Collector<WorkerStatus & WorkerDurations> {

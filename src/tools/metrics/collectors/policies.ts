@@ -37,7 +37,7 @@ export function limitMetrics(limit: { status(): LimitStatus }): Collector<LimitS
 
 const BREAKER_STATES = ['closed', 'open', 'half-open'] as const satisfies readonly CircuitBreakerStatus['state'][];
 
-/** Collects metrics of a `CircuitBreaker` of `quorate/resilience`. */
+/** Collects metrics of a `CircuitBreaker` from `quorate/resilience`. */
 export function breakerMetrics(breaker: { status(): CircuitBreakerStatus }): Collector<CircuitBreakerStatus> {
   return collector(
     () => breaker.status(),
@@ -52,7 +52,7 @@ export function breakerMetrics(breaker: { status(): CircuitBreakerStatus }): Col
   );
 }
 
-/** Collects metrics of a `Cache` of `quorate/cache`. */
+/** Collects metrics of a `Cache` from `quorate/cache`. */
 export function cacheMetrics(cache: { status(): CacheStatus }): Collector<CacheStatus> {
   return collector(
     () => cache.status(),
@@ -79,7 +79,7 @@ export function cacheMetrics(cache: { status(): CacheStatus }): Collector<CacheS
   );
 }
 
-/** Collects metrics of a `CommitNode` of `quorate/transaction/commit`. */
+/** Collects metrics of a `CommitNode` from `quorate/transaction/commit`. */
 export function commitMetrics(node: { status(): CommitStatus }): Collector<CommitStatus> {
   return collector(
     () => node.status(),

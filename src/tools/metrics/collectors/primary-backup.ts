@@ -2,7 +2,7 @@ import type { NodeId } from '../../../base/core/node-id.js';
 import { gauge } from '../metric.js';
 import { collector, type Collector } from '../metrics.js';
 
-/** The status fields that a node of `quorate/primary-backup` has beyond those of a log. */
+/** The status fields that a node from `quorate/primary-backup` has beyond those of a log. */
 export interface InSyncReading {
   readonly id: NodeId;
   readonly inSync: readonly NodeId[];
@@ -10,7 +10,7 @@ export interface InSyncReading {
 }
 
 /**
- * Collects metrics of the in-sync set, as a node of `quorate/primary-backup` last saw it in the store. Use
+ * Collects metrics of the in-sync set, as a node from `quorate/primary-backup` last saw it in the store. Use
  * `raftMetrics` for the node's other metrics.
  */
 export function primaryBackupMetrics(node: { status(): InSyncReading }): Collector<InSyncReading> {

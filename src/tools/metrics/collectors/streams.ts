@@ -66,7 +66,7 @@ function ofGroups(name: string, help: string, read: (group: GroupStatus) => numb
 const OUTCOMES = ['handled', 'retried', 'dead'] as const;
 
 /**
- * Collects metrics of a consumer of `quorate/stream`. Add the names of its stream and group as labels:
+ * Collects metrics of a consumer from `quorate/stream`. Add the names of its stream and group as labels:
  * `metrics.add(consumerMetrics(consumer), { stream: 'orders', group: 'mail' })`.
  */
 export function consumerMetrics(consumer: Pick<Consumer, 'status'>): Collector<ConsumerStatus> {

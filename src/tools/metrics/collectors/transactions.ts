@@ -15,7 +15,7 @@ interface Reading extends CoordinatorStatus {
 }
 
 /**
- * Collects metrics of a `Coordinator` of `quorate/transaction`, and of all transactions in its store. It counts these
+ * Collects metrics of a `Coordinator` from `quorate/transaction`, and of all transactions in its store. It counts these
  * in the background until the coordinator closes: every 10 seconds, or one second apart for each 1,000 open
  * transactions if that is longer.
  */

@@ -57,7 +57,7 @@ export class AgentClient {
 
   /**
    * Asks the agent to upgrade all programs to a version: see {@link Agent.deploy}. With `url` and `sha256`, first waits
-   * until the agent has downloaded the version: see {@link Agent.fetch}, also for its errors.
+   * until the agent has downloaded the version: see {@link Agent.fetch}, which also lists the download errors.
    *
    * @throws QuorateError with a code of `Agent.deploy`, or `no-agent` if no agent is running; TimeoutError if the agent
    * does not answer within 10 seconds

@@ -89,9 +89,9 @@ async function lock(directory: string): Promise<() => Promise<void>> {
 
 /** Runs programs on this machine. Made by {@link openAgent}. */
 export class Agent implements AsyncDisposable {
-  /** Identifies this kind of part to the page of `quorate/inspect`. */
+  /** Identifies this kind of part to the `quorate/inspect` status page. */
   readonly kind = 'agent';
-  /** The commands that operators can run on the page of `quorate/inspect`. */
+  /** The commands that operators can run on the `quorate/inspect` status page. */
   readonly commands: Readonly<Record<string, PartCommand>>;
   /** @internal */
   readonly downloads: Downloads;
@@ -399,7 +399,7 @@ export class Agent implements AsyncDisposable {
    * if the version is bad: see `rollout` in {@link Agent.status}.
    *
    * @throws QuorateError with code `no-versions` if the option `versions` is not set, `no-such-version` if the version
-   * has no folder, or `rollout-running` if another upgrade is not yet in `watchMs`
+   * has no folder, or `rollout-running` if another upgrade has not yet reached its `watchMs` period
    */
   deploy(version: string): void {
     this.#assignments.deploy(version, this.#members());

@@ -8,7 +8,7 @@ export interface AgentEvent {
    * `options-changed` or `problem`.
    */
   readonly name: string;
-  /** What happened, in a few words for people. */
+  /** A short, human-readable description of the event. */
   readonly message: string;
 }
 

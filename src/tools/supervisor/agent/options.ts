@@ -57,7 +57,7 @@ export interface AgentOptions extends ReportOptions {
   readonly programs?: Readonly<Record<string, ProgramOptions>>;
   /** Which other programs restart when a program exits. @defaultValue `'one'`: no other program restarts */
   readonly strategy?: RestartStrategy;
-  /** How long to wait before restarts. */
+  /** The backoff between restarts. */
   readonly waits?: GrowingWaitsOptions;
   /**
    * How long a program must run before its restart delay resets to the first value, in milliseconds.

@@ -50,9 +50,9 @@ const BACK_OFF = { backoffMs: 250, maxBackoffMs: 2000 };
  * if elected.
  */
 export class FleetMember implements AsyncDisposable {
-  /** Identifies this kind of part to the page of `quorate/inspect`. */
+  /** Identifies this kind of part to the `quorate/inspect` status page. */
   readonly kind = 'fleet';
-  /** The commands that operators can run on the page of `quorate/inspect`. */
+  /** The commands that operators can run on the `quorate/inspect` status page. */
   readonly commands: Readonly<Record<string, PartCommand>>;
   readonly #joined: Required<Joined>;
   readonly #entries = new Map<string, Entry>();

@@ -118,9 +118,9 @@ export class Fleet {
    * controller then performs the upgrade. With `url` and `sha256`, first waits until all running agents have downloaded
    * the version: see {@link Agent.fetch}.
    *
-   * @throws QuorateError with code `rollout-running` if another upgrade is not yet in `watchMs`, or `no-versions` if there is no
-   * version to roll back to; `no-such-version` if a download fails, or `no-agent` if no agent runs to make it; also
-   * any error of the store
+   * @throws QuorateError with code `rollout-running` if another upgrade has not yet reached its `watchMs` period, or
+   * `no-versions` if there is no version to roll back to; `no-such-version` if a download fails, or `no-agent` if no
+   * agent runs to make it; also any error of the store
    */
   async deploy(version: string, options?: CallOptions & Partial<VersionSource>): Promise<void> {
     checkVersion(version);

@@ -55,8 +55,8 @@ export interface HostRecord {
    */
   readonly changes?: { readonly waitsFor: string | null; readonly stuck: boolean } | null;
   /**
-   * The downloads that deploys wait for and that have ended here, by id: the reason of the failure, or `null`. Missing if
-   * the agent's version is too old to download.
+   * The results of this host's finished downloads for pending deploys, by id: the reason for the failure, or `null`.
+   * Missing if the agent's version is too old to download.
    */
   readonly fetched?: Readonly<Record<string, string | null>>;
   /** The version that the agent must download before it can follow the plan. */

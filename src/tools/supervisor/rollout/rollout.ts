@@ -5,19 +5,20 @@ import { majoritySize } from '../../../base/quorum/majority.js';
 /** The pace and safety limits of an upgrade. */
 export interface RolloutOptions {
   /**
-   * How long the first upgraded program (the canary) must run well before the next one is upgraded, in milliseconds.
+   * How long the first upgraded program (the canary) must stay healthy before the next one is upgraded, in
+   * milliseconds.
    *
    * @defaultValue 60,000
    */
   readonly canaryMs?: number;
   /**
-   * How long each program after the canary must run well before the next one is upgraded, in milliseconds.
+   * How long each program after the canary must stay healthy before the next one is upgraded, in milliseconds.
    *
    * @defaultValue 10,000, as in Nomad
    */
   readonly settleMs?: number;
   /**
-   * How long all programs must run well before the upgrade is complete, in milliseconds. Until then the upgrade can
+   * How long all programs must stay healthy before the upgrade is complete, in milliseconds. Until then the upgrade can
    * roll back automatically.
    *
    * @defaultValue 600,000

@@ -9,7 +9,11 @@ import { onTestTimeout } from './test-timeout.js';
 
 /** Options of {@link exploreFaults}. */
 export interface ExploreFaultsOptions {
-  /** The most runs with a fault. Each point takes two: one with a crash, and one with a freeze. @defaultValue 60 */
+  /**
+   * The maximum number of runs with a fault. Each point takes two: one with a crash, and one with a freeze.
+   *
+   * @defaultValue 60
+   */
   readonly maxRuns?: number;
   /** Runs only this fault. Copy it from the message of a failure. @defaultValue none: all are tried */
   readonly replay?: string;
@@ -60,7 +64,8 @@ const nameOf = (fault: PointFault, { label, pass }: Visit): string => `${fault} 
 /**
  * Finds the bugs that one crash or freeze can cause. It runs a scenario without faults, records its fault points, and
  * runs it again with a fault at each. The points are the start and the end of each handler, step, request and function
- * under a lock, each timer, and both sides of each write to the app. Runs that are left go to later visits of the points.
+ * under a lock, each timer, and both sides of each write to the app. Any remaining runs inject faults at later
+ * occurrences of the same points.
  *
  * @param scenario - creates its fakes, calls `openTestApp`, does its work in `withFaults`, and throws if the result is wrong
  * @throws the scenario's first error. Its message names the fault, the work that ran twice, and the option that replays it

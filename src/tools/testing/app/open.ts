@@ -24,8 +24,8 @@ const KEYS = `${MEMBER_KEYS} ${SHARED_KEYS} wallMs onError state sagas program` 
  * Until you close it, the global timers, clocks and random numbers are virtual. Real I/O in a simulated process fails
  * the test with code `not-deterministic`.
  *
- * An uncaught error in a process fails the test. If no call of the test app is open to throw it, you get a warning, the
- * clients close, and the next call or `close()` throws it. Under faults, do not call a member's objects directly: a
+ * An uncaught error in a process fails the test. If no call of the test app is pending to throw it, you get a warning,
+ * the clients close, and the next call or `close()` throws it. Under faults, do not call a member's objects directly: a
  * crashed process never answers. To save time, `heartbeatIntervalMs` defaults to a quarter of the election timeout.
  *
  * @param main - runs in each process, and again at each restart: see `start` of {@link TestProgram}

@@ -12,7 +12,7 @@ import type { TestTime } from '../state/test-time.js';
 /** A member or a client on the simulated network. */
 export interface TestHost {
   readonly id: NodeId;
-  /** For your own messages, such as RPC. It has the same faults as the app. */
+  /** A transport for custom messages, such as RPC. It has the same faults as the app. */
   readonly transport: Transport;
 }
 
@@ -36,7 +36,7 @@ export interface TestAppOptions<State extends AnyState = AnyState, Result = unkn
   /** How often idle workers and consumers look for work, in milliseconds. @defaultValue that of `openApp` */
   readonly pollMs?: number;
   /**
-   * Makes the program at each start of a process. It gives each process its own option `sagas`. A program that calls
+   * Creates the program each time a process starts. It gives each process its own option `sagas`. A program that calls
    * `app.sagas.work` needs only `main`.
    *
    * @defaultValue `main`, with the option `sagas`
@@ -69,9 +69,9 @@ export interface TestApp<State extends AnyState = AnyState, Result = unknown>
    * @throws QuorateError with code `closed` if the member is down, or ends before `work` does
    */
   runOn<Value>(id: NodeId, work: (app: App<State>, started: Result) => Value | PromiseLike<Value>): Promise<Value>;
-  /** Ends a process as a power cut would: no `finally` block runs, and writes that are not durable are lost. */
+  /** Kills a process as a power cut would: no `finally` block runs, and writes that are not durable are lost. */
   crash(id: NodeId): Promise<void>;
-  /** Ends a process after `app.close()`, as a deploy would. */
+  /** Stops a process gracefully, after `app.close()`, as a deploy would. */
   stop(id: NodeId): Promise<void>;
   /**
    * Starts a process that is down, on its old disk. If it reaches a majority, waits until its program has started.
@@ -82,9 +82,9 @@ export interface TestApp<State extends AnyState = AnyState, Result = unknown>
   /** Pauses a process for `ms` milliseconds, as a long garbage collection would. Resolves when it runs again. */
   freeze(id: NodeId, ms: number): Promise<void>;
   /**
-   * Runs a workload while seeded faults crash, stop, freeze and cut off members. Crashes and freezes also strike inside
-   * handlers, steps and locks, and continue after the workload until the app is idle, for at most two minutes. Then it
-   * repairs the cluster. Within {@link exploreFaults}, it causes only the one fault of that run.
+   * Runs a workload while seeded faults crash, stop, freeze and partition members. Crashes and freezes also strike
+   * inside handlers, steps and locks, and continue after the workload until the app is idle, for at most two minutes.
+   * Then it repairs the cluster. Within {@link exploreFaults}, it causes only the one fault of that run.
    *
    * @throws the first failure of the workload or of a process, with the seed and the last events in its message
    */

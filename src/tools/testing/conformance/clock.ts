@@ -12,7 +12,7 @@ export interface ClockSetup {
    */
   pass?(clock: Clock, ms: number): Promise<unknown>;
   /**
-   * The time limit of a case, in milliseconds of real time.
+   * The timeout for each case, in milliseconds of real time.
    *
    * @defaultValue 10,000, far more than the 60 ms that the longest case waits
    */

@@ -23,7 +23,7 @@ export interface JobEngineSetup {
    * @defaultValue the system clock
    */
   readonly clock?: Clock;
-  /** The time limit of a case, in milliseconds. Each single wait is limited to half of it. @defaultValue 60000 */
+  /** The timeout for each case, in milliseconds. Each single wait is limited to half of it. @defaultValue 60000 */
   readonly timeoutMs?: number;
 }
 

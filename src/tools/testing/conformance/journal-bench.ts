@@ -6,7 +6,7 @@ import { holds, type ConformanceCase } from './case.js';
 export interface JournalSetup {
   /** Creates empty storage for each case, in which a journal can be opened, closed and reopened. */
   place(): JournalPlace | Promise<JournalPlace>;
-  /** The time limit of a case, in milliseconds. @defaultValue 10000: enough for a slow disk */
+  /** The timeout for each case, in milliseconds. @defaultValue 10000: enough for a slow disk */
   readonly timeoutMs?: number;
 }
 

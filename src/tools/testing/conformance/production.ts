@@ -46,7 +46,7 @@ export interface ProductionSetup {
    * @defaultValue 5000
    */
   readonly maxExpiryDelayMs?: number;
-  /** The time limit of a case, including the start of its servers, in milliseconds. @defaultValue 1,800,000 */
+  /** The timeout for each case, including the start of its servers, in milliseconds. @defaultValue 1,800,000 */
   readonly timeoutMs?: number;
 }
 

@@ -17,7 +17,7 @@ export interface StoreSetup {
    * @defaultValue 5000
    */
   readonly maxExpiryDelayMs?: number;
-  /** The time limit of a case, in milliseconds. @defaultValue 30000 */
+  /** The timeout for each case, in milliseconds. @defaultValue 30000 */
   readonly timeoutMs?: number;
 }
 

@@ -15,8 +15,9 @@ export interface MeasureDetectorOptions {
 }
 
 /**
- * How well a detector did on a trace, in the metrics of Chen, Toueg & Aguilera (2002, section 2.2). A mistake starts
- * when the detector suspects a live process (an S-transition), and ends when it trusts the process again.
+ * How well a detector did on a trace, in the metrics of Chen, Toueg & Aguilera (2002, section 2.2). A false positive (a
+ * "mistake" in the paper) starts when the detector suspects a live process (an S-transition), and ends when it trusts
+ * the process again.
  */
 export interface MeasuredDetector {
   /**
@@ -25,13 +26,13 @@ export interface MeasuredDetector {
   readonly heartbeats: number;
   /** How long the measurement lasted, in milliseconds. */
   readonly observedMs: number;
-  /** How many mistakes began during the measurement. */
+  /** How many false positives began during the measurement. */
   readonly mistakes: number;
-  /** E(T_MR): the time from one mistake to the next, in milliseconds; `Infinity` when there was none. */
+  /** E(T_MR): the time from one false positive to the next, in milliseconds; `Infinity` when there was none. */
   readonly mistakeRecurrenceMs: Estimate;
-  /** E(T_M): how long a mistake lasts, in milliseconds; 0 when there was none. */
+  /** E(T_M): how long a false positive lasts, in milliseconds; 0 when there was none. */
   readonly mistakeDurationMs: Estimate;
-  /** lambda_M, the mistake rate: how many mistakes begin per second. */
+  /** lambda_M, the mistake rate: how many false positives begin per second. */
   readonly mistakesPerSecond: Estimate;
   /** P_A: the probability that the detector is right about the process at a random time. */
   readonly queryAccuracy: Estimate;
@@ -52,9 +53,9 @@ export interface MeasuredDetector {
  * one is best depends on the trace.
  *
  * The detector is not polled: the results follow from its `deadline()` after each heartbeat. A heartbeat that arrives
- * exactly at the deadline is in time. Mistakes are counted from the end of the warm-up until the last heartbeat is
- * sent; a mistake still open then ends there. Standard errors come from the means of 100 batches, which allows for
- * correlated mistakes. They are unreliable if there were few mistakes.
+ * exactly at the deadline is in time. False positives are counted from the end of the warm-up until the last heartbeat
+ * is sent; a false positive still open then ends there. Standard errors come from the means of 100 batches, which
+ * allows for correlated false positives. They are unreliable if there were few false positives.
  *
  * Takes O(heartbeats), about 100 ns per heartbeat. Where heartbeats arrive out of order, it also calls `state()` and
  * `restore()`, since only the heartbeats sent before a crash arrive.

@@ -46,9 +46,9 @@ export interface MachineModel<Message, Command, Output, Write, State, History = 
   readonly crashes?: number;
   /**
    * The maximum number of `peer` inputs in a run. Any node may be notified at any moment that any peer connected or
-   * disconnected, even if that is false, since transports give these notices only as hints. A notice that changes
-   * nothing is not a step and does not count. Each notice adds one step per pair of nodes to every state, so allow only
-   * one or two.
+   * disconnected, even if that is false, since transports give these notifications only as hints. A notification that
+   * changes nothing is not a step and does not count. Each notification adds one step per pair of nodes to every state,
+   * so allow only one or two.
    * @defaultValue 0
    */
   readonly peerNotices?: number;

@@ -91,7 +91,7 @@ export function sometimes<State = any>(name: string, holds: (state: State) => bo
 
 /**
  * Liveness: every run reaches a state in which `holds` is true. A run that ends earlier (no step leads to another
- * state) or loops for ever is a counterexample. Fairness is not assumed: a loop in which a deliverable message is never
+ * state) or loops forever is a counterexample. Fairness is not assumed: a loop in which a deliverable message is never
  * delivered counts too. It is checked only if the main search was complete, by a second search over the states before
  * `holds` is true.
  */

@@ -89,7 +89,7 @@ export class SimulationError extends QuorateError {
     return this.#faults;
   }
 
-  /** The last events before the failure, one a line. */
+  /** The last events before the failure, one per line. */
   get recent(): string {
     return this.#recent;
   }

@@ -192,7 +192,7 @@ export class Simulation<Message, Command, Output, Write, State, Application, Che
     this.#nodes.get(node)?.heal();
   }
 
-  /** Ends all cuts of these links early. Messages that a `clog` fault held back are delivered. */
+  /** Restores these links early. Messages that a `clog` fault held back are delivered. */
   mend(links: readonly Link[]): void {
     this.#network.mend(links);
   }
@@ -207,7 +207,7 @@ export class Simulation<Message, Command, Output, Write, State, Application, Che
     this.#conditions = conditionsOver(conditions, this.#conditions);
   }
 
-  /** The last events, oldest first, one a line. */
+  /** The last events, oldest first, one per line. */
   describeRecent(): string {
     return this.#trace.recent.map(formatEvent).join('\n');
   }

@@ -11,7 +11,7 @@ import type { World } from './world.js';
 
 /** The calls of a member or a client in a test. They move the virtual clock as far as they need. */
 export interface TestCaller<State extends AnyState = AnyState> {
-  /** A call for each function of the state: `await seats.state.hold('1A', 'ann')`. */
+  /** The state's commands and queries, as functions to call: `await seats.state.hold('1A', 'ann')`. */
   readonly state: Calls<State>;
   /** Returns the calls of `state` with options: a signal, or local reads. */
   with(settings: CallSettings): Calls<State>;
@@ -22,11 +22,11 @@ export interface TestCaller<State extends AnyState = AnyState> {
   readonly watch: WatchQuery<State>;
 }
 
-/** A client of a {@link TestCluster}, with a session of its own. It closes with the cluster. */
+/** A client of a {@link TestCluster}, with its own session. It closes with the cluster. */
 export interface TestClient<State extends AnyState = AnyState> extends TestCaller<State>, AsyncDisposable {
   /** The client's id, for `partition` and `isolate`. */
   readonly id: NodeId;
-  /** Closes the client; open calls reject. Closing twice is harmless. */
+  /** Closes the client; pending calls reject. Closing twice is harmless. */
   close(): Promise<void>;
 }
 

@@ -13,7 +13,7 @@ export interface Disturbances {
   readonly duplication?: number;
   /** Each message takes a random time up to this, in milliseconds. In a test cluster, messages then overtake each other. */
   readonly maxDelayMs?: number;
-  /** Each write to a journal takes a random time up to this, in milliseconds. A crash loses the writes under way. */
+  /** Each write to a journal takes a random time up to this, in milliseconds. A crash loses pending writes. */
   readonly maxWriteMs?: number;
 }
 

@@ -29,7 +29,8 @@ export interface TestCluster<State extends AnyState = AnyState> extends TestCall
   /** Waits until each member that reaches a majority has applied all acknowledged commands, so that `local` shows them. */
   catchUp(): Promise<void>;
   /**
-   * Ends a member as `kill -9` and a power cut would. Writes that are not durable yet are lost: see `maxWriteMs` of `disturb`.
+   * Kills a member as `kill -9` and a power cut would. Writes that are not durable yet are lost: see `maxWriteMs` of
+   * `disturb`.
    *
    * @throws QuorateError with code `closed` if the member is not running
    */
@@ -64,13 +65,14 @@ export interface TestCluster<State extends AnyState = AnyState> extends TestCall
    */
   setClockOffset(id: NodeId, ms: number): void;
   /**
-   * Runs a workload while seeded random faults crash, stop, restart and cut off members. Then removes all cuts, restarts the members
-   * that are down, and lets all catch up. Faults strike only while the clock moves: during the workload's calls and its `advance`.
+   * Runs a workload while seeded random faults crash, stop, restart and partition members. Then heals all partitions,
+   * restarts the members that are down, and lets all members catch up. Faults strike only while the clock moves: during
+   * the workload's calls and its `advance`.
    *
    * @returns what the workload returns
    * @throws the first failure of the workload or of a restart
    */
   withFaults<Value>(workload: () => Value | PromiseLike<Value>, options?: FaultOptions): Promise<Value>;
-  /** Ends all members and clients; calls under way reject. Closing twice is harmless. */
+  /** Ends all members and clients; pending calls reject. Closing twice is harmless. */
   close(): Promise<void>;
 }

@@ -20,7 +20,7 @@ export interface TestState<State extends AnyState = AnyState> extends TestMember
    * @throws any error from opening the member. You can then restart the member with another definition
    */
   restart<Next extends AnyState = State>(definition?: Next): Promise<TestState<Next>>;
-  /** Closes the member; open calls reject. Closing twice is harmless. */
+  /** Closes the member; pending calls reject. Closing twice is harmless. */
   close(): Promise<void>;
 }
 

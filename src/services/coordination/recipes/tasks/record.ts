@@ -9,7 +9,7 @@ const STATES: readonly TaskState[] = ['waiting', 'running', 'split', 'done', 'fa
 
 /**
  * The state of a task. `waiting`: not yet due, or waiting for a worker. `running`: a worker has it. `split`: waiting
- * for its parts. `done`: it has a result. `failed`: it was given up, and needs an operator.
+ * for its parts. `done`: it has a result. `failed`: it failed permanently, and needs an operator.
  */
 export type TaskState = 'waiting' | 'running' | 'split' | 'done' | 'failed';
 

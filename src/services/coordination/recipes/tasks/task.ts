@@ -47,8 +47,8 @@ export interface Task<Input = unknown, Result = unknown> {
    */
   split(inputs: Iterable<Input>): Promise<void>;
   /**
-   * Returns the results of the parts in order, or `null` if the task has not been split. Parts that were given up are
-   * `rejected`.
+   * Returns the results of the parts in order, or `null` if the task has not been split. Parts that failed permanently
+   * are `rejected`.
    */
   gather(): Promise<readonly PromiseSettledResult<Result>[] | null>;
 }

@@ -26,10 +26,14 @@ export interface TasksOptions extends LogOptions {
    * @defaultValue 15,000
    */
   readonly ttlMs?: number;
-  /** How many attempts a task gets before it is given up. Attempts whose worker died count too. @defaultValue 5 */
+  /**
+   * How many attempts a task gets before it fails permanently. Attempts whose worker died count too.
+   *
+   * @defaultValue 5
+   */
   readonly maxAttempts?: number;
   /**
-   * The longest pause before the first retry, in milliseconds. It doubles with each retry, up to an hour.
+   * The maximum backoff before the first retry, in milliseconds. It doubles with each retry, up to an hour.
    *
    * @defaultValue 1000
    */
@@ -40,7 +44,7 @@ export interface TasksOptions extends LogOptions {
    * @defaultValue 3,600,000: an hour
    */
   readonly keepMs?: number;
-  /** How long a task is kept after it was given up, in milliseconds. @defaultValue 2,592,000,000: 30 days */
+  /** How long a task is kept after it has failed permanently, in milliseconds. @defaultValue 2,592,000,000: 30 days */
   readonly keepFailedMs?: number;
   /**
    * The approximate limit on the number of tasks, including finished tasks that are still kept.
@@ -61,7 +65,7 @@ export interface TasksOptions extends LogOptions {
    * @defaultValue `false`: such an engine is refused
    */
   readonly unsafe?: boolean;
-  /** Returns a uniform random number in [0, 1), for the jitter of pauses. @defaultValue the store's `random` option */
+  /** Returns a uniform random number in [0, 1), for backoff jitter. @defaultValue the store's `random` option */
   readonly random?: () => number;
 }
 
@@ -79,7 +83,7 @@ export interface WorkOptions extends CallOptions {
    * How long a handler may take, in milliseconds. After that time the task's signal aborts, and the attempt counts as
    * failed even if the handler later succeeds.
    *
-   * @defaultValue `Infinity`: no time limit
+   * @defaultValue `Infinity`: no timeout
    */
   readonly timeoutMs?: number;
 }
@@ -210,7 +214,8 @@ export class Tasks<Input = unknown, Result = unknown> {
   }
 
   /**
-   * Lists tasks that were given up: the first 100, unless you set `limit`. Inspect them, then `retry` or `remove` them.
+   * Lists tasks that failed permanently: the first 100, unless you set `limit`. Inspect them, then `retry` or `remove`
+   * them.
    */
   async failed(options: ListOptions = {}): Promise<readonly TaskStatus[]> {
     const { limit = 100, signal } = checkOptionKeys(
@@ -224,7 +229,7 @@ export class Tasks<Input = unknown, Result = unknown> {
     return tasks.filter((task) => task?.state === 'failed') as readonly TaskStatus[];
   }
 
-  /** Restarts a task that was given up, from its last checkpoint. Returns whether the task had been given up. */
+  /** Restarts a task that failed permanently, from its last checkpoint. Returns whether the task was in that state. */
   async retry(id: string, options: CallOptions = {}): Promise<boolean> {
     const signal = signalOf('retry', options, this.#table.owner) ?? new AbortController().signal;
     const task = await this.#table.read(id, signal);

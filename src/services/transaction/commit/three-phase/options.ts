@@ -11,13 +11,13 @@ export interface CommitQuorums {
 
 /** Options of three-phase commit. */
 export interface ThreePhaseOptions {
-  /** How long a node may be silent before the other nodes go on without it, in milliseconds. @defaultValue 5000 */
+  /** How long a node may be silent before the other nodes continue without it, in milliseconds. @defaultValue 5000 */
   readonly prepareTimeoutMs?: number;
   /** How long to wait for an answer before resending, in milliseconds. @defaultValue 500 */
   readonly retryMs?: number;
   /**
-   * The most transactions that a node may coordinate at once. The same limit applies to transactions in which it is a
-   * participant.
+   * The maximum number of transactions that a node may coordinate at once. The same limit applies to transactions in
+   * which it is a participant.
    *
    * @defaultValue 10000
    */

@@ -19,10 +19,10 @@ export type Standing = Exclude<Phase, 'preparing'> | 'unknown';
 export type ThreePhaseMessage =
   | (Attempt & { readonly type: 'prepare'; readonly participants: readonly NodeId[] })
   | (Attempt & { readonly type: 'vote'; readonly vote: 'yes' | 'no' })
-  /** Help towards this decision. */
+  /** Asks the receiver to move toward this decision. */
   | (Attempt & { readonly type: 'pre'; readonly decision: CommitDecision })
   | (Attempt & { readonly type: 'decision'; readonly decision: CommitDecision })
-  /** How far are you? The sender says how far it is. */
+  /** Asks for the receiver's state, and reports the sender's. */
   | (Attempt & { readonly type: 'poll'; readonly participants: readonly NodeId[]; readonly standing: Standing })
   | (Attempt & { readonly type: 'standing'; readonly standing: Standing });
 

@@ -24,9 +24,9 @@ export type TwoPhaseMessage =
     })
   /** A participant in doubt asks the coordinator and the other participants. */
   | (Attempt & { readonly type: 'ask'; readonly coordinator: NodeId })
-  /** A participant asks the coordinator which of these are over everywhere, so that it can forget them. */
+  /** A participant asks the coordinator which transactions have ended everywhere, so that it can forget them. */
   | { readonly type: 'settle'; readonly transactions: readonly string[] }
-  /** These are over. */
+  /** These transactions have ended. */
   | { readonly type: 'settled'; readonly transactions: readonly string[] };
 
 /** A journal record of a node in two-phase commit. */
@@ -41,7 +41,7 @@ export type TwoPhaseRecord =
   | (Attempt & { readonly type: 'committed'; readonly coordinator: NodeId; readonly isAlone: boolean })
   /** A participant that has not voted will not vote yes: others rely on that. */
   | (Attempt & { readonly type: 'refused'; readonly coordinator: NodeId })
-  /** A participant forgets these: they were aborted, or are over everywhere. */
+  /** A participant forgets these transactions: they were aborted, or have ended everywhere. */
   | {
       readonly type: 'forgotten';
       readonly transactions: readonly string[];

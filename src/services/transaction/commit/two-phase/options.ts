@@ -19,8 +19,8 @@ export interface TwoPhaseOptions {
    */
   readonly retryMs?: number;
   /**
-   * The most transactions that a node may coordinate at once. The same limit applies to transactions in which it is a
-   * participant. At the limit, a coordinator refuses new transactions, and a participant votes no.
+   * The maximum number of transactions that a node may coordinate at once. The same limit applies to transactions in
+   * which it is a participant. At the limit, a coordinator refuses new transactions, and a participant votes no.
    * @defaultValue 10000
    */
   readonly maxTransactions?: number;

@@ -43,7 +43,7 @@ export interface TwoPhaseState {
   readonly joined: Record<string, Joined>;
   /** The attempt numbers of the most recent transactions that were committed and have ended. */
   remembered: Remembered<number>;
-  /** Whether the participant here has ever voted read-only. */
+  /** Whether the local participant has ever voted read-only. */
   votesReadOnly: boolean;
   /** The identity of this node's journal. */
   journal?: number;
