@@ -43,7 +43,7 @@ export interface ServedStreams extends AsyncIterable<unknown> {
   fail(reason: unknown): void;
 }
 
-/** A call that arrived over your own protocol. Only needed with `RpcServer.answer`. @group Inner */
+/** A call that arrived over a custom protocol. Only needed with `RpcServer.answer`. @group Inner */
 export interface ArrivedCall {
   /** The id of the caller. */
   readonly from: string;

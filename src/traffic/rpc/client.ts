@@ -15,7 +15,7 @@ import { Servers, type RpcServers } from './servers.js';
 import { serviceClient, type ClientSettings, type ServiceClient } from './service-client.js';
 import { TransportAddresses, TransportSender } from './transport-sender.js';
 
-/** What {@link rpcClient} takes. */
+/** Options of {@link rpcClient}. */
 export interface RpcClientOptions extends LogOptions {
   /** The transport that connects the client to the servers. It stays open when the client closes. */
   readonly transport: Transport;
@@ -32,7 +32,7 @@ export interface RpcClientOptions extends LogOptions {
   /** The maximum number of attempts per call. Attempts that reached no handler do not count. @defaultValue 3 */
   readonly maxAttempts?: number;
   /**
-   * How long to wait for an answer before an idempotent call is also sent to a second server, in milliseconds. Use the
+   * How long to wait for a response before an idempotent call is also sent to a second server, in milliseconds. Use the
    * 95th percentile of your latency.
    *
    * @defaultValue none: calls are not hedged

@@ -20,7 +20,7 @@ export type AnySchema = StandardSchema<any, any>;
 /** Which side sends a stream of values instead of a single one. */
 export type StreamKind = 'none' | 'client' | 'server' | 'both';
 
-/** What {@link method} takes. */
+/** Options of {@link method}. */
 export interface MethodOptions<Input extends AnySchema, Output extends AnySchema, Stream extends StreamKind> {
   /** The schema of the input, which the server validates. @defaultValue none: the method takes no input */
   readonly input?: Input;
@@ -70,8 +70,8 @@ export interface ServiceOptions {
    *
    * The output schema may run several times for one value, so it must have no side effects. `type<T>()` removes no fields.
    *
-   * @defaultValue false: the server sends all that a handler returns, and `undefined` arrives as `null` if the schema
-   * accepts that
+   * @defaultValue false: the server sends everything that a handler returns, and `undefined` arrives as `null` if the
+   * schema accepts that
    */
   readonly exact?: boolean;
 }

@@ -9,7 +9,7 @@ import { parseTraceparent, validTracestate } from './trace-context.js';
  */
 export type Metadata = Record<string, string>;
 
-/** The metadata of an answer over gRPC or Connect. */
+/** The metadata of a response over gRPC or Connect. */
 export interface AnswerMetadata {
   /**
    * The metadata that is sent before the output, or before the first item of a stream. In a bidirectional gRPC stream,

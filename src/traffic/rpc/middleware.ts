@@ -17,7 +17,7 @@ export type Handler<Context extends Call> = (input: unknown, context: Context) =
 
 /**
  * Wraps each call: takes the next handler and returns a new one. The first middleware in a list is the outermost: it
- * sees the input first and the answer last. Servers validate the input after all middleware. On a server, pass
+ * sees the input first and the response last. Servers validate the input after all middleware. On a server, pass
  * `next` the context that you received: a copy fails the call.
  */
 export type Middleware<Context extends Call> = (next: Handler<Context>) => Handler<Context>;

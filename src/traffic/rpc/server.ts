@@ -37,7 +37,7 @@ import { routesOf, type Implementation, type Route } from './routes.js';
 import type { Link } from './streams/link.js';
 import { parseCall, type ParsedCall } from './wire.js';
 
-/** What {@link rpcServer} takes. */
+/** Options of {@link rpcServer}. */
 export interface RpcServerOptions extends LogOptions {
   /** The services to serve, each made by `implement`. */
   readonly services: Iterable<Implementation>;
@@ -68,7 +68,7 @@ export interface CloseOptions {
 
 /** The state and counts of an {@link RpcServer}. */
 export interface RpcServerStatus {
-  /** Calls that have begun and not ended. */
+  /** The number of in-flight calls. */
   readonly running: number;
   /** The state of the server: `open`, then `closing` once `close` is called, and finally `closed`. */
   readonly state: 'open' | 'closing' | 'closed';

@@ -8,7 +8,7 @@ export interface TraceContext {
   readonly spanId: string;
   /** Whether the trace is recorded. */
   readonly sampled: boolean;
-  /** Whether the id of the trace was drawn at random. */
+  /** Whether the trace id was generated randomly. */
   readonly random: boolean;
 }
 

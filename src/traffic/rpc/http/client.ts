@@ -44,7 +44,7 @@ import {
   writeValue,
 } from './wire.js';
 
-/** What {@link httpClient} takes. */
+/** Options of {@link httpClient}. */
 export interface HttpClientOptions {
   /**
    * The function that sends each request. It gets a path, not a full URL. Pass the `fetch` of

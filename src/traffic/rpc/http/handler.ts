@@ -28,7 +28,7 @@ export interface HttpHandlerOptions extends LogOptions {
   readonly challenge?: string;
   /**
    * Called when the handler cannot read a request because of a server-side error, as when a framework has already
-   * read the body, and when it drops an answer that a client does not read. Errors of calls go
+   * read the body, and when it drops a response that a client does not read. Errors of calls go
    * to the `onError` of the server.
    *
    * @defaultValue none: the errors go to `log`

@@ -29,7 +29,7 @@ export interface IdempotencyKeysOptions {
    * Returns the owner of a key, such as the user's id. Calls of different owners never share a response. It must be the
    * same in every retry.
    *
-   * @defaultValue the identity from `authentication` (of an object, its `id` or `sub`), or else the `authorization`
+   * @defaultValue the identity from `authentication` (for an object, its `id` or `sub`), or else the `authorization`
    * metadata. Without a store, calls must also have the same `from` and `authorization`, so a retry with a renewed token
    * runs again
    */
@@ -78,10 +78,12 @@ function ordered(value: unknown): unknown {
 /**
  * Middleware that lets a client retry a call without running it twice. Calls with the same metadata `idempotency-key`
  * share one response, even while the first is still running. A call that failed without an effect runs again; a subclass
- * of `RequestError` must state `outcome: 'failed'` for that. Reusing a key with another input fails with `key-reused`.
+ * of `RequestError` must state `outcome: 'failed'` for that. Reusing a key with a different input fails with
+ * `key-reused`.
  *
- * With a store, a call continues for a minute after its caller has left, and `timeLeftMs` includes that minute. Without
- * one, only a call that timed out continues, for a minute or until the server closes, and `timeLeftMs` is the caller's.
+ * With a store, a call continues for a minute after its caller has stopped waiting, and `timeLeftMs` includes that
+ * minute. Without one, only a call that timed out continues, for a minute or until the server closes, and `timeLeftMs`
+ * is the caller's.
  *
  * A retry fails with `result-not-kept` if the server died during the first call, or if the response is a stream or too
  * large for the store. The items of client streams are not compared.

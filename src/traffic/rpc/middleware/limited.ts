@@ -14,7 +14,7 @@ export interface LimitedOptions {
 }
 
 /**
- * Middleware that runs each call through a policy of `quorate/resilience`, such as a rate limit. Put global limits
+ * Middleware that runs each call through a policy from `quorate/resilience`, such as a rate limit. Put global limits
  * before `authentication`, and per-user limits after it.
  *
  * @throws InvalidOptionError

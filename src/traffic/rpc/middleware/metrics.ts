@@ -6,7 +6,7 @@ import { recorder, whenEnded, type Call, type CommonMiddleware } from '../middle
 
 /** The counters of {@link callMetrics} for one method. */
 export interface MethodMetrics {
-  /** Calls that have begun and not ended. */
+  /** The number of in-flight calls. */
   readonly running: number;
   /** Calls that have ended. */
   readonly calls: number;

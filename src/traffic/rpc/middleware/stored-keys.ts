@@ -15,18 +15,21 @@ import { streamsOutput } from '../contract.js';
 import { errorForCaller } from '../errors.js';
 import { replay, storedError, storedOutput, type StoredResponse } from './stored-response.js';
 
-/** What `idempotencyKeys` uses of a `CoordinationStore`, such as `app.store`. */
+/** The subset of a `CoordinationStore`, such as `app.store`, that `idempotencyKeys` uses. */
 export interface IdempotencyStore {
   readonly clock: Clock;
   /** The limits of its engine. */
   readonly caps: { readonly maxValueBytes: number };
   /** Reads a key. */
   get(key: string): Promise<{ readonly revision: bigint; readonly bytes: Uint8Array } | null>;
-  /** Writes a key. Rejects with the code `conflict` unless it has `ifRevision`, which is `0n` for a new key. */
+  /**
+   * Writes a key. Rejects with the code `conflict` unless the key's revision is `ifRevision`, which is `0n` for a new
+   * key.
+   */
   put(key: string, value: string | Uint8Array, options?: { readonly ifRevision?: bigint }): Promise<bigint>;
   /** Deletes a key, on the same condition. */
   delete(key: string, options?: { readonly ifRevision?: bigint }): Promise<boolean>;
-  /** Lists the first keys under a prefix, in their order. */
+  /** Lists the first keys under a prefix, in sorted order. */
   list(
     prefix: string,
     options: { readonly limit: number },

@@ -24,7 +24,7 @@ export interface Span extends TraceContext {
 
 /** Options of {@link tracing}. */
 export interface TracingOptions {
-  /** Called at the end of each call whose trace is recorded. @defaultValue none: the trace is only passed on */
+  /** Called at the end of each call whose trace is recorded. @defaultValue none: the trace is only propagated */
   readonly onSpan?: (span: Span) => void;
   /**
    * Decides whether to record a new trace. It is called only for calls that do not continue a trace.

@@ -23,7 +23,7 @@ export interface ProtobufRoot {
   lookup(name: string): unknown;
 }
 
-/** What {@link protobufCodec} takes. */
+/** Options of {@link protobufCodec}. */
 export interface ProtobufOptions {
   /**
    * The JavaScript type of received 64-bit integers. With `'number'`, a message is rejected if it has an integer

@@ -26,7 +26,7 @@ import { jsonSchemaOf } from './json/schema.js';
 import { nameOf, prepare, type MessageType, type Service, type ServiceMethod } from './reflected.js';
 import { writeMessage } from './write.js';
 
-/** What {@link protobufService} takes. */
+/** Options of {@link protobufService}. */
 export interface ProtobufServiceOptions<M extends Methods> extends ProtobufOptions {
   /**
    * The methods that you use, with their types, schemas and timeouts, as for `defineService`. `stream` must match the
