@@ -21,7 +21,7 @@ api: [core]
 
 # Error codes
 
-Errors of this library are \`QuorateError\`s. Compare their \`code\`, which is stable across versions. Messages may change. \`cause\` holds the underlying error, if there is one.
+quorate throws \`QuorateError\`s. Compare their \`code\`, which is stable across versions. Messages may change. \`cause\` holds the underlying error, if there is one.
 
 Test for them with \`isQuorateError(error, code?)\`. Unlike \`instanceof\`, it also recognises errors from another copy of the package.
 
@@ -34,23 +34,23 @@ console.log(isTemporary(error)); // true
 console.log(meaningOf(error).outcome); // unknown
 \`\`\`
 
-Before you repeat a call, ask two questions:
+Before you retry a call, ask two questions:
 
-1. **Is it safe?** The \`outcome\` \`failed\` means that the call had no effect. After \`unknown\`, it may have happened, or may still happen. Then repeat only idempotent calls.
-2. **Can it help?** \`isTemporary(error)\` says that the same call may succeed later. \`isFinal(error)\` says that it will fail again. Both are false when neither is known, as for a \`TypeError\` or a code of your own.
+1. **Is it safe?** The \`outcome\` \`failed\` means that the call had no effect. After \`unknown\`, it may have happened, or may still happen. In that case, retry only idempotent calls.
+2. **Can it help?** \`isTemporary(error)\` says that the same call may succeed later. \`isFinal(error)\` says that it will fail again. Both are false when neither is known, as for a \`TypeError\` or a custom code.
 
-| Function of \`quorate/core\` | What it returns |
+| Function from \`quorate/core\` | What it returns |
 | --- | --- |
 | \`meaningOf(error)\` | \`kind\`, \`outcome\`, \`duration\`, \`fault\` and the \`grpc\` status |
-| \`httpStatusOf(error)\` | the status with which an RPC server answers over HTTP; for your own codes, 422 if the outcome is \`failed\`, and 500 otherwise |
-| \`wasNotSent(error)\` | whether the error proves that no request left: a refused connection, a failed DNS lookup or a failed TLS handshake |
+| \`httpStatusOf(error)\` | the HTTP status that an RPC server responds with; for custom codes, 422 if the outcome is \`failed\`, and 500 otherwise |
+| \`wasNotSent(error)\` | whether the error proves that the request was never sent: a refused connection, a failed DNS lookup or a failed TLS handshake |
 | \`reasonOf(error)\` | the message of any thrown value, including all messages of an \`AggregateError\` |
 
-\`meaningOf\`, \`isTemporary\`, \`isFinal\` and \`wasNotSent\` also read wrapped errors through \`cause\`, and know the network errors of Node.js and \`fetch\`. The type \`ErrorCode\` lists all codes.
+\`meaningOf\`, \`isTemporary\`, \`isFinal\` and \`wasNotSent\` also read wrapped errors through \`cause\`, and recognise the network errors of Node.js and \`fetch\`. The type \`ErrorCode\` lists all codes.
 
 ## Kinds
 
-Each code has a kind. Only errors that are the fault of the server say something about its health. An \`OverloadedError\` or \`RefusedError\` comes from a limit in your own process, so it counts as the fault of the caller. A \`MalformedError\` means that your process could not read what it got, so its kind is \`broken\`.
+Each code has a kind. Only errors that are the server's fault count against its health. An \`OverloadedError\` or \`RefusedError\` comes from a limit in your own process, so it counts as the caller's fault. A \`MalformedError\` means that your process could not parse what it received, so its kind is \`broken\`.
 
 `;
 
