@@ -13,13 +13,13 @@ export const guides = {
   raft: { title: 'Raft', page: 'raft', section: 'raft-a-replicated-log' },
   start: { title: 'Raft', page: 'raft', section: 'run-a-server' },
   outcomes: { title: 'Raft', page: 'raft', section: 'propose-commands' },
-  members: { title: 'Raft', page: 'raft', section: 'changing-the-members' },
+  members: { title: 'Raft', page: 'raft', section: 'add-and-remove-members' },
   guarantees: { title: 'Raft', page: 'raft', section: 'what-is-guaranteed' },
   majority: { title: 'The majority is lost', page: 'disasters/lost-majority', section: 'the-majority-is-lost' },
   lostDisk: { title: 'Storage', page: 'storage', section: 'a-member-that-has-lost-data' },
-  simulation: { title: 'Testing', page: 'testing', section: 'simulation' },
-  balancer: { title: 'Load balancers', page: 'balancer', section: 'which-one' },
-  locks: { title: 'Locks and elections', page: 'locks', section: 'a-lock-alone-is-not-safe' },
+  simulation: { title: 'Testing', page: 'testing', section: 'custom-fault-injection' },
+  balancer: { title: 'Load balancers', page: 'balancer', section: 'choose-a-load-balancing-algorithm' },
+  locks: { title: 'Locks and elections', page: 'locks', section: 'protect-writes-with-fencing-tokens' },
   state: { title: 'Replicated state', page: 'state', section: 'replicated-state' },
 } as const satisfies Readonly<Record<string, Guide>>;
 
