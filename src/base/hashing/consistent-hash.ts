@@ -15,7 +15,7 @@ export interface ConsistentHash {
   /**
    * Adds a node, or changes its weight.
    *
-   * @param weight - the node's share of the keys, relative to other nodes. @defaultValue 1
+   * @param weight - the node's share of the keys, relative to other nodes. Default: 1
    * @throws InvalidOptionError for an empty name, or a weight that this algorithm does not support
    */
   add(node: string, weight?: number): void;

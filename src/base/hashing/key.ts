@@ -64,7 +64,7 @@ const views: Uint8Array[] = [];
  * Not for secrets, nor for keys that an attacker chooses: collisions are easy to make. Among 77,000 random keys two
  * collide with a probability of one half; {@link hashKey128} avoids that. Lone surrogates hash as U+FFFD. O(length).
  *
- * @param seed - a 32-bit integer; each gives a different hash function. @defaultValue 0
+ * @param seed - a 32-bit integer; each gives a different hash function. Default: 0
  * @throws InvalidOptionError for an invalid key
  */
 export function hashKey32(key: KeyLike, seed = 0): number {
@@ -81,7 +81,7 @@ export function hashKey32(key: KeyLike, seed = 0): number {
  * A 128-bit hash of a key: MurmurHash3 x64_128 of its UTF-8 bytes, as 32 hexadecimal digits. Has no accidental
  * collisions, and takes about twenty times as long as {@link hashKey32}.
  *
- * @param seed - a 32-bit integer; each gives a different hash function. @defaultValue 0
+ * @param seed - a 32-bit integer; each gives a different hash function. Default: 0
  */
 export function hashKey128(key: KeyLike, seed = 0): string {
   return murmur.x64.hash128(bytesOf(key), checkSeed(seed));

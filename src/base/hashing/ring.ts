@@ -131,6 +131,7 @@ export class HashRing extends Ring {
   readonly #pointsPerNode: number;
   readonly #pointHash: KeyHash;
 
+  /** @param nodes - a list of node names or `[name, weight]` pairs, or an object that maps names to weights */
   constructor(nodes: NodesLike = [], options: HashRingOptions = {}) {
     const { pointsPerNode = 160, hash = hashKey32 } = checkOptions('options', options);
     checkFewKeys('HashRing', options, 'pointsPerNode hash');

@@ -116,7 +116,7 @@ export interface FastPaxosSizes {
  * classic quorum and any two fast quorums together.
  *
  * @param size - how many members there are
- * @param classic - the size of a classic quorum. @defaultValue a majority
+ * @param classic - the size of a classic quorum. Default: a majority
  * @throws InvalidOptionError
  */
 export function fastPaxosSizes(size: number, classic?: number): FastPaxosSizes {

@@ -12,7 +12,7 @@ const MAX_TOTAL_WEIGHT = 0x7fff_ffff;
  * members of unequal strength or trust.
  *
  * @param weights - an object of weights by member, or pairs `[part, weight]`. Weights are whole numbers, 0 or more
- * @param threshold - the weight that a quorum needs. @defaultValue more than half of the total weight
+ * @param threshold - the weight that a quorum needs. Default: more than half of the total weight
  * @throws InvalidOptionError
  */
 export function weighted(
@@ -82,7 +82,7 @@ function checkRows(rows: Rows): Rows {
  * path from each of its children. Quorums are very small while all members are up, but the root is then in all of them.
  *
  * @param members - in breadth-first order: the root, then its children, and so on
- * @param degree - how many children each member has. @defaultValue 2
+ * @param degree - how many children each member has. Default: 2
  * @throws InvalidOptionError
  */
 export function tree(members: readonly NodeId[], degree = 2): QuorumSystem {

@@ -24,8 +24,7 @@ export interface Balancer<Context = void> {
    * Adds a server, or changes its weight, with effect from the next pick. A new server starts as available.
    *
    * @param weight - the server's share of requests relative to other servers, 0 or more. With 0 it gets no new
-   * requests.
-   * @defaultValue 1
+   * requests. Default: 1
    * @throws InvalidOptionError
    */
   add(node: string, weight?: number): void;

@@ -13,8 +13,7 @@ export interface FailureDetector {
    * Records a heartbeat. O(1).
    *
    * @param sequence - the heartbeat's number, which the sender increments at every interval. A duplicate or
-   * out-of-order heartbeat is ignored.
-   * @defaultValue the highest number so far, plus 1
+   * out-of-order heartbeat is ignored. Default: the highest number so far, plus 1
    * @throws InvalidOptionError if `at` is earlier than the last heartbeat
    */
   heartbeat(at: number, sequence?: number): void;

@@ -88,7 +88,7 @@ export class ShardMap {
    * Creates a map of key ranges, at epoch 1, with shard ids from 0 and no nodes assigned. Keys sort by their UTF-8
    * bytes. That is code point order, which differs from `<` on strings.
    *
-   * @param splitKeys - the keys at which a new range starts, in ascending order. @defaultValue none: one range
+   * @param splitKeys - the keys at which a new range starts, in ascending order. Default: a single range
    * @throws InvalidOptionError
    */
   static byRange(splitKeys: Iterable<string> = []): ShardMap {

@@ -79,7 +79,7 @@ function checkCounts({ members, read, write }: PartialQuorums): void {
  * "Probabilistically Bounded Staleness for Practical Partial Quorums", VLDB 2012). It is 0 if read + write exceeds the
  * number of members. If writes are sent to all members, fewer reads are stale: see {@link sampleStaleness}.
  *
- * @param options - `versions`: how many of the latest writes a read must miss to count as stale. @defaultValue 1
+ * @param options - `versions`: how many of the latest writes a read must miss to count as stale. Default: 1
  * @throws InvalidOptionError
  */
 export function staleProbability(options: PartialQuorums & { readonly versions?: number }): number {

@@ -13,7 +13,7 @@ const MAX_BYTES = 259; // TPKT_BYTES + 1 + 254: a sum would stay in every bundle
  * it as a key that returns users to their session, like HAProxy's `balance rdp-cookie`. Returns `'incomplete'` while
  * more of the packet is needed; `cookie` is null when there is none. Pass the packet on to the server.
  *
- * @param name - the cookie's name, case-insensitive. @defaultValue 'mstshash'
+ * @param name - the cookie's name, case-insensitive. Default: 'mstshash'
  * @throws MalformedError if the packet is not a connection request
  */
 export function rdpCookie(bytes: Uint8Array, name = 'mstshash'): { readonly cookie: string | null } | 'incomplete' {

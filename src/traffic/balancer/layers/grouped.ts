@@ -115,8 +115,7 @@ export abstract class Grouped<Key, Context> implements Balancer<Context> {
   /**
    * Adds a server, or changes its weight. Its group is looked up again, and the server moves if that has changed.
    *
-   * @param weight - its share relative to others, from 0.
-   * @defaultValue 1
+   * @param weight - its share relative to others, from 0. Default: 1
    * @throws InvalidOptionError
    */
   add(node: string, weight = 1): void {

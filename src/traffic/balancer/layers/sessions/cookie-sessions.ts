@@ -29,7 +29,7 @@ export interface CookiePick extends Lease {
    *
    * @param setCookies - the server's `Set-Cookie` headers, one per element: `getSetCookie()` with fetch,
    * `headers['set-cookie']` in Node.js
-   * @param node - the server that has answered. @defaultValue the one that was picked
+   * @param node - the server that has answered. Default: the one that was picked
    */
   respond(setCookies?: readonly string[], node?: string): string[];
 }
@@ -131,7 +131,7 @@ export class CookieSessions<Context = void> {
    * Picks the server named in the request's cookie, or starts a new session: `sessions.pick(request)`.
    *
    * @param context - a request with its `headers`, or the context that the inner balancer needs
-   * @param cookies - the request's `Cookie` header, which may be malformed; null if there is none. @defaultValue the
+   * @param cookies - the request's `Cookie` header, which may be malformed; null if there is none. Default: the
    * `Cookie` header in `context.headers`
    * @throws NoNodeError, SessionUnavailableError; InvalidOptionError if `idOf` returns an invalid or duplicate id, or
    * `cookies` is not a string
