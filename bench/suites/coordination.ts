@@ -16,7 +16,7 @@ const ON_MEMBERS = [
   { load: 'lock and unlock, 16 clients', perSecond: 1500 },
 ];
 const ON_POSTGRES = [
-  { load: 'put, 1 caller', perSecond: 400 },
+  { load: 'put, 1 caller', perSecond: 400, priming: 30 },
   { load: 'put, 64 callers', perSecond: 3000 },
   { load: 'lock and unlock, 64 callers', perSecond: 1000 },
 ];

@@ -83,11 +83,14 @@ export class Tables {
     const isKnown = `${this.#incarnationSql} = $${count + 1}`;
     // `OFFSET 0` keeps the planner from merging the parts: the first must have run before the second begins.
     // Only a warning says that the wait for a standby was cancelled. Some drivers read all bytes as hex.
+    // The functions keep their plans, so one that was made for a small table must not scan it. JIT would then compile
+    // each scan of `store`, which has no index.
     const textOf = (
       raises: boolean,
     ): string => `${raises ? raisingToClock(this.#settings.schema, this.#statements.lockTimeoutMs, isKnown) : ''} SELECT server.incarnation, result.* FROM (
         SELECT ${this.#incarnationSql} AS incarnation, set_config('lock_timeout', '${this.#statements.lockTimeoutMs}', true),
           set_config('client_min_messages', 'warning', true), set_config('bytea_output', 'hex', true),
+          set_config('enable_seqscan', 'off', true), set_config('jit', 'off', true),
           CASE WHEN current_setting('synchronous_commit') IN ('off', 'local') THEN set_config('synchronous_commit', 'on', true) END
           ${raises ? 'FROM (SELECT count(*) FROM raised) AS done' : ''}
         OFFSET 0

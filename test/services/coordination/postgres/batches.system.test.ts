@@ -23,6 +23,20 @@ describe.runIf(isInstalled('postgres'))('concurrent writes on PostgreSQL', () =>
     return Number(row!['next']);
   }
 
+  it('use the index during a burst, although the table was analyzed while nearly empty', async () => {
+    const pool = new pg.Pool({ connectionString: postgresUrl(server.port), max: 1 });
+    const query = async (text: string, values?: unknown[]) => (await pool.query(text, values)).rows;
+    const store = await connectPostgres({ query, callTimeoutMs: 60_000, log: () => {} });
+    onTestFinished(() => store.close().then(() => pool.end()));
+    await store.put('first', '');
+    await query('ANALYZE quorate.entries');
+    await query('BEGIN'); // the counter is reset between transactions
+    const scans = () => query("SELECT pg_stat_get_xact_numscans('quorate.entries'::regclass)");
+    const before = await scans();
+    await Promise.all(Array.from({ length: 500 }, (_, at) => store.put(`${at}`, '')));
+    expect(await scans()).toEqual(before);
+  });
+
   describe.each(['connectPostgres', 'sqlStore'])('through %s', (opener) => {
     async function open() {
       const name = `store${places++}`;
