@@ -120,11 +120,11 @@ async function runStage(suite: string, cases: readonly Case[], options: RunOptio
   return comparisons.flatMap((comparison) => resultsOf(suite, comparison, rounds));
 }
 
-/** Each order is followed by its reverse. Then it rotates, so that everyone runs in each position. */
+/** A balanced Latin square: over the rounds, each contender runs in each position, and after each of the others. */
 function inOrder(comparison: readonly Series[], round: number): Series[] {
-  const shift = (round >> 1) % comparison.length;
-  const rotated = [...comparison.slice(shift), ...comparison.slice(0, shift)];
-  return round % 2 === 0 ? rotated : rotated.reverse();
+  const zigzag = (position: number): number => (position % 2 === 0 ? -position / 2 : (position + 1) / 2);
+  const order = comparison.map((_, position) => comparison.at(((round >> 1) + zigzag(position)) % comparison.length)!);
+  return round % 2 === 0 ? order : order.reverse();
 }
 
 /** Whether the last three rounds agree within 5 %. A case with a `total` would count its warm-up, so it gets none. */

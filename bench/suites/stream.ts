@@ -8,14 +8,14 @@ import type { Setup } from '../stream/subject.js';
  * for an fsync, except on NATS, which cannot.
  */
 
-export { SHORT_ROUNDS as defaults } from '../compare/contender.js';
+export const defaults = { seconds: 0.15, rounds: 36 };
 
 const program = new URL('../stream/subject.ts', import.meta.url);
 const other = (name: Setup) => new Contender(program, name, peer(name));
 
 function beside(setup: Setup, client: Contender<Setup>, readsPerSecond: number) {
   const works = [
-    { load: 'append', perSecond: 10_000 },
+    { load: 'append', perSecond: 10_000, priming: 10 },
     { load: 'catch up', perSecond: readsPerSecond },
   ];
   return compare(setup, works, [...builds(program, setup), client]);

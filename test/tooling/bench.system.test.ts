@@ -41,14 +41,14 @@ describe('runSuite', () => {
     expect(theirs!.ratio).toEqual([2, 2, 3]);
   });
 
-  it('reverses and rotates the order of a comparison', async () => {
+  it('runs each contender once in each position, and once after each other one', async () => {
     let order = '';
-    const cases = [...'abc'].map((peer) => ({
+    const cases = [...'abcd'].map((peer) => ({
       ...measured('one', [], [], peer),
       measure: () => (order += peer).length,
     }));
     await runSuite('some', cases, { rounds: 4, seconds: 1 });
-    expect(order.match(/.../g)).toEqual(['abc', 'cba', 'bca', 'acb']);
+    expect(order.match(/..../g)).toEqual(['abdc', 'cdba', 'bcad', 'dacb']);
   });
 
   it.each([
