@@ -100,7 +100,7 @@ export function withoutPreparing<Connection extends object>(connection: Connecti
       if (name === 'notify')
         return async (channel: string, payload: unknown) => sql`SELECT pg_notify(${channel}, ${String(payload)})`;
       const member: unknown = Reflect.get(target, name);
-      return member && (name === 'unsafe' || name === 'file') ? withoutPreparing(member as object) : member;
+      return member && (name === 'unsafe' || name === 'file') ? withoutPreparing(member) : member;
     },
   });
 }

@@ -38,7 +38,12 @@ export function insertInPostgres(
  * As {@link insertInPostgres}, for rows of one queue whose times count from now. It inserts nothing if the queue has more
  * than `maxSize` jobs. Also gives that `size`, and the number of its `parts`. Not for a transaction of the user.
  */
-export async function insertIfRoom(session: Session, queue: string, rows: readonly Columns[], maxSize: number) {
+export async function insertIfRoom(
+  session: Session,
+  queue: string,
+  rows: readonly Columns[],
+  maxSize: number,
+): Promise<{ readonly paths: string[]; readonly size: number; readonly parts: number }> {
   const { typed, names } = COLUMNS.added;
   const sizes = sql`FROM ${session.table('sizes')} WHERE queue = ${queue}`;
   const given = sql`SELECT ${FROM_NOW} FROM ${recordsOf(rows, typed)}, measured ${GIVE_WAY} AND size <= ${varying(maxSize)}`;
