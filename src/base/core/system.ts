@@ -73,7 +73,7 @@ export async function sha256(text: string): Promise<string> {
   return btoa(String.fromCharCode(...new Uint8Array(digest)));
 }
 
-/** SHA-1 of a text, in hexadecimal digits, as Redis names its scripts. */
+/** SHA-1 of a string, in hexadecimal digits, as Redis names its scripts. */
 export async function sha1(text: string): Promise<string> {
   return hexOf(new Uint8Array(await crypto.subtle.digest('SHA-1', encoder.encode(text))));
 }
