@@ -736,4 +736,13 @@ export const ACCEPTED: readonly Accepted[] = [
       ],
     },
   },
+  {
+    reason: 'internal or wording',
+    change: 'The store prepares its writes on direct connections. Behind a pooler they still run unprepared.',
+    tests: {
+      'services/coordination/postgres/connections.test.ts': [
+        'a pool looks for the primary within the time of a call, and checks its certificate',
+      ],
+    },
+  },
 ];

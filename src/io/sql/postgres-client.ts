@@ -32,7 +32,7 @@ const SINCE_VERSION_4 = /^(channel_binding|query_timeout|host|port|user|password
 /** How a {@link PostgresClient} connects. */
 export interface PostgresClientOptions extends ServerSettings {
   readonly url: string;
-  /** Whether reserved connections prepare the statements that are marked for it. @defaultValue false */
+  /** Whether to prepare the statements that are marked for it. @defaultValue false */
   readonly prepares?: boolean;
 }
 
@@ -80,16 +80,20 @@ export class PostgresClient {
 
   /** Runs one statement on any connection. */
   async query(text: string, values: readonly unknown[], signal: AbortSignal): Promise<readonly Row[]> {
-    signal.throwIfAborted();
     const sql = this.#sql;
-    const query = sql.unsafe(text, typed(sql, values));
+    let query: postgres.PendingQuery<Row[]>;
+    const unsafe: Unsafe<readonly Row[]> = (...given) => {
+      signal.throwIfAborted();
+      return (query = sql.unsafe(...given));
+    };
+    const answer = this.#preparer.query(unsafe, text, typed(sql, values));
     const unwatch = onAbort(signal, () => {
       const isQueued = (query as { readonly state?: unknown }).state === null; // it has no connection yet
       if (isQueued) void query.cancel();
       if (isQuorateError(signal.reason, 'timeout')) this.#replace(sql); // it may be cut off without notice
     });
     try {
-      return await this.#answerTo(sql, query);
+      return await this.#answerTo(sql, answer);
     } finally {
       unwatch();
     }

@@ -28,8 +28,8 @@ export const prepared = (text: string): string => text + MARK;
 /** Undoes {@link prepared}. */
 export const unmarked = (text: string): string => (isMarked(text) ? text.slice(0, -MARK.length) : text);
 
-/** A JavaScript caller may pass its driver's query object instead of a string. */
-const isMarked = (text: unknown): boolean => typeof text === 'string' && text.endsWith(MARK);
+/** Whether {@link prepared} has marked it. A JavaScript caller may pass its driver's query object instead of a string. */
+export const isMarked = (text: unknown): boolean => typeof text === 'string' && text.endsWith(MARK);
 
 /** Runs a statement on a client of `pg`, under a name if {@link prepared} has marked it. */
 export function queryPg(pool: object, client: PgClient, text: string, values: unknown[]): Promise<unknown> {

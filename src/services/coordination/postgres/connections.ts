@@ -13,7 +13,7 @@ export interface PoolOptions extends PostgresClientOptions {
 /** Connections by the package `postgres`, each opened when it is needed: one listens, one renews if there are three, the others do the rest. */
 export function createPool(postgres: Postgres, options: PoolOptions): Pool {
   const { maxConnections, channel, hint, report } = options;
-  const usual = new PostgresClient(postgres, options, Math.max(maxConnections - 2, 1));
+  const usual = new PostgresClient(postgres, { ...options, prepares: true }, Math.max(maxConnections - 2, 1));
   const urgent = maxConnections > 2 ? new PostgresClient(postgres, options, 1) : usual;
   let listening: Promise<unknown> | undefined;
   let isOpen = true;

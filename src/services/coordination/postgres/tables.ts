@@ -4,6 +4,7 @@ import type { EngineCalls } from '../../../io/client/engine-calls.js';
 import { MICROS } from '../../../io/sql/time.js';
 import { createUnlessOtherStore } from '../other-store.js';
 import { isUnprepared } from '../../../io/sql/postgres-errors.js';
+import { isMarked, prepared } from '../../../io/sql/prepared.js';
 import { creation, FORMAT, upgrade } from './schema.js';
 import {
   ifAllowed,
@@ -98,7 +99,8 @@ export class Tables {
     const attempt = async (send: Send): Promise<readonly PostgresRow[] | null> => {
       const known = this.#incarnation;
       const raises = kind === 'write' && this.#raised !== known;
-      const rows = await send(textOf(raises), () => [...values(), known ?? null]);
+      const text = textOf(raises);
+      const rows = await send(isMarked(select) && !raises ? prepared(text) : text, () => [...values(), known ?? null]);
       if (rows[0]!['incarnation'] !== known) return null;
       if (raises) this.#raised = known;
       return rows;

@@ -1,5 +1,6 @@
 import { toBase64 } from '../../../base/core/binary-text.js';
 import { Batch, deferred } from '../../../base/waiting/index.js';
+import { prepared } from '../../../io/sql/prepared.js';
 import type { PutConditions } from '../engine.js';
 import type { KeyRange } from '../key-range.js';
 import { sendTogether, type Call } from '../sql/together.js';
@@ -51,9 +52,10 @@ export class Writes {
   async #send(calls: readonly WriteCall[], signal: AbortSignal): Promise<readonly PostgresRow[]> {
     if (calls.length === 1) {
       const [text, values] = single(this.#schema, calls[0]!.write);
-      return this.#tables.selectWithin('write', text, values.length, () => values, signal);
+      return this.#tables.selectWithin('write', prepared(text), values.length, () => values, signal);
     }
-    const rows = await this.#tables.selectWithin('write', batched(this.#schema), 1, () => [jsonOf(calls)], signal);
+    const text = prepared(batched(this.#schema));
+    const rows = await this.#tables.selectWithin('write', text, 1, () => [jsonOf(calls)], signal);
     const byCall = new Map(rows.map((row) => [Number(row['at']), row]));
     return calls.map((_, at) => byCall.get(at) ?? {}); // a call without a row was given up
   }

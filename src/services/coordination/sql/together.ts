@@ -1,3 +1,4 @@
+import type { Cancel } from '../../../base/core/clock.js';
 import { isQuorateError } from '../../../base/core/errors.js';
 import { onAbort, unlessAborted, type Deferred } from '../../../base/waiting/index.js';
 import { asUpkeep, isUpkeep } from '../../../io/client/engine-calls.js';
@@ -22,17 +23,10 @@ export async function sendTogether<Result, Details>(
   request: (calls: readonly Details[], signal: AbortSignal) => Promise<readonly Result[]>,
 ): Promise<void> {
   const calls = all.filter(({ signal }) => !signal.aborted);
-  let waiting = calls.length;
-  if (waiting === 0) return;
-  const left = new AbortController();
-  if (calls.some(({ signal }) => isUpkeep(signal))) asUpkeep(left.signal);
-  const unwatch = calls.map(({ signal }) =>
-    onAbort(signal, () => {
-      if (--waiting === 0) left.abort(signal.reason);
-    }),
-  );
+  if (calls.length === 0) return;
+  const [signal, unwatch] = signalOfAll(calls.map((call) => call.signal));
   try {
-    const results = await unlessAborted(request(calls, left.signal), left.signal);
+    const results = await unlessAborted(request(calls, signal), signal);
     for (const [at, result] of results.entries()) calls[at]!.result.resolve(result);
   } catch (error) {
     if (calls.length > 1 && isPermanent(isQuorateError(error) ? error.cause : error)) {
@@ -42,4 +36,18 @@ export async function sendTogether<Result, Details>(
     } else for (const { result } of calls) result.reject(error);
   }
   for (const end of unwatch) end();
+}
+
+/** A signal that aborts once all of these have, and the functions that stop watching them. */
+function signalOfAll(signals: readonly AbortSignal[]): [AbortSignal, readonly Cancel[]] {
+  if (signals.length === 1) return [signals[0]!, []];
+  const all = new AbortController();
+  if (signals.some(isUpkeep)) asUpkeep(all.signal);
+  let waiting = signals.length;
+  const unwatch = signals.map((signal) =>
+    onAbort(signal, () => {
+      if (--waiting === 0) all.abort(signal.reason);
+    }),
+  );
+  return [all.signal, unwatch];
 }

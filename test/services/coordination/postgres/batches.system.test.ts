@@ -5,7 +5,13 @@ import { connectPostgres } from '../../../../src/entries/coordination/postgres.j
 import { sqlStore } from '../../../../src/entries/coordination/sql.js';
 import { postgresDatabase } from '../../../../src/entries/sql.js';
 import { isInstalled } from '../../../engines/installed.js';
-import { administer, postgresUrl, startPostgres, type PostgresServer } from '../../../engines/postgres.js';
+import {
+  administer,
+  postgresUrl,
+  startPgbouncer,
+  startPostgres,
+  type PostgresServer,
+} from '../../../engines/postgres.js';
 import { until } from '../../../engines/until.js';
 
 const outcomesOf = (calls: Promise<unknown>[]) =>
@@ -36,6 +42,40 @@ describe.runIf(isInstalled('postgres'))('concurrent writes on PostgreSQL', () =>
     await Promise.all(Array.from({ length: 500 }, (_, at) => store.put(`${at}`, '')));
     expect(await scans()).toEqual(before);
   });
+
+  it('are prepared on a direct connection', async () => {
+    await using store = await connectPostgres({ url: postgresUrl(server.port), schema: 'planned', log: () => {} });
+    await store.put('first', '');
+    await administer(
+      server.port,
+      `CREATE FUNCTION is_prepared() RETURNS boolean LANGUAGE sql
+      AS 'SELECT current_query() IN (SELECT statement FROM pg_prepared_statements)';
+      ALTER TABLE planned.entries ADD CHECK (is_prepared()) NOT VALID`,
+    );
+    await expect(store.put('second', '')).resolves.toBeTypeOf('bigint');
+  });
+
+  it.runIf(isInstalled('pgbouncer')).each(['url', 'database'])(
+    'apply once behind PgBouncer, with %s',
+    async (option) => {
+      const pooler = await startPgbouncer(server.port);
+      const url = postgresUrl(pooler.port);
+      const pool = new pg.Pool({ connectionString: url });
+      onTestFinished(() => pool.end().then(() => pooler.stop()));
+      const place = option === 'url' ? { url } : { database: postgresDatabase(pool) };
+      const writer = async (name: string) => {
+        await using store = await connectPostgres({
+          ...place,
+          schema: `pooled_${option}`,
+          callTimeoutMs: 60_000,
+          log: () => {},
+        });
+        for (let at = 0; at < 20; at++) await store.put(name + at, '', { ifRevision: 0n });
+        return (await store.list(name)).entries.length;
+      };
+      expect(await Promise.all([...'abcd'].map(writer))).toEqual([20, 20, 20, 20]);
+    },
+  );
 
   describe.each(['connectPostgres', 'sqlStore'])('through %s', (opener) => {
     async function open() {

@@ -58,7 +58,6 @@ describe('a pool', () => {
     expect(open({ url: 'postgres://a,b', tls: { ca: 'ours' } }).usual.options).toMatchObject({
       target_session_attrs: 'primary',
       connect_timeout: 3,
-      prepare: false,
       ssl: { ca: 'ours', rejectUnauthorized: true },
     });
   });
