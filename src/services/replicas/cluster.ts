@@ -21,8 +21,8 @@ export class Cluster {
   readonly #settings: Settings;
   readonly #pollers = new Map<string, Poller>();
   readonly #report: Report<[server: string]>;
-  /** The servers whose present problem was reported; `undefined` until the start has succeeded. */
-  #reported: Set<string> | undefined;
+  /** The servers whose present problem was reported, and whether they were reachable; `undefined` until started. */
+  #reported: Map<string, boolean> | undefined;
   readonly #closing = new AbortController();
 
   constructor(settings: Settings, { onError, log }: ReportOptions) {
@@ -65,7 +65,7 @@ export class Cluster {
       if (problem?.isWrong === true || isQuorateError(server.failure, 'wrong-server')) throw problem!.error;
     }
     if (this.topology.primary === undefined) throw this.routing.noPrimary();
-    this.#reported = new Set();
+    this.#reported = new Map();
     this.#changed();
   }
 
@@ -132,9 +132,10 @@ export class Cluster {
     for (const server of this.topology.servers.values()) {
       const isDisputed = this.topology.primary === undefined && server.sample?.isWritable === true;
       const error = this.topology.problemOf(server)?.error ?? (isDisputed ? this.routing.noPrimary() : undefined);
+      const isReachable = server.failure === undefined;
       if (error === undefined) reported.delete(server.name);
-      else if (!reported.has(server.name)) {
-        reported.add(server.name);
+      else if (reported.get(server.name) !== isReachable) {
+        reported.set(server.name, isReachable);
         this.#report(error, server.name);
       }
     }

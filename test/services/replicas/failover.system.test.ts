@@ -25,6 +25,16 @@ describe('after a failover', () => {
     expect(errors.map(({ message }) => message)).toEqual([expect.stringContaining('a is a former primary')]);
   });
 
+  it('a former primary is reported when it returns from an outage', async () => {
+    const { a, b, errors, polled } = await openWorld();
+    a.state = 'refusing';
+    b.promote();
+    await polled();
+    a.state = 'up';
+    await polled();
+    expect(errors.at(-1)!.message).toContain('a is a former primary');
+  });
+
   it('a lost write is reported, though the new position has passed it', async () => {
     const { b, c, router, lost, read, polled } = await afterLossyFailover();
     c.catchUp(b);
