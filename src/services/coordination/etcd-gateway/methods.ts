@@ -8,6 +8,8 @@ import type { Guard } from './guard.js';
 export interface Caller {
   /** The host and port under which it has reached this server. */
   readonly host: string;
+  /** Whether `host` may be another member's: etcd's gRPC client names its first endpoint on all connections. */
+  readonly mayNameOther?: boolean;
   /** Gives up a read. */
   readonly signal?: AbortSignal;
   readonly room?: AnswerRoom;

@@ -30,6 +30,7 @@ export class EtcdMember implements MemberAnswers {
   readonly #clusterId: bigint;
   readonly #id: bigint;
   readonly #urls: Urls;
+  #listen: HostPort | undefined;
   #recent: ReplicatedLogStatus | undefined;
 
   constructor(store: StoreMember<ReplicaNode>, cluster: string, urls: Urls) {
@@ -78,6 +79,7 @@ export class EtcdMember implements MemberAnswers {
   publish(listen: HostPort): Cancel {
     const { own } = this.#urls.ofMembers;
     const urlOf = (): string | undefined => this.#urls.advertised ?? this.#urlAt(listen);
+    this.#listen = listen;
     own.add(urlOf);
     return () => void own.delete(urlOf);
   }
@@ -92,14 +94,16 @@ export class EtcdMember implements MemberAnswers {
   }
 
   /** A member that is away and has never told its URL gets one that leads nowhere, so that a health check fails for it. */
-  async list({ host, isAnonymous = false }: Caller): Promise<Answer> {
-    const { scheme, advertised = `${scheme}://${host}`, ofMembers } = this.#urls;
+  async list({ host, mayNameOther = false, isAnonymous = false }: Caller): Promise<Answer> {
+    const { scheme, advertised, ofMembers } = this.#urls;
     const others = await ofMembers.ofOthers();
     const { id, addresses, learners } = this.#store.node.status();
+    const listen = mayNameOther && Object.keys(addresses).length > 1 ? this.#listen : undefined;
+    const own = advertised ?? (listen && this.#urlAt(listen)) ?? `${scheme}://${host}`;
     const members = Object.entries(addresses).map(([name, address]) => {
       const peerURLs = address === null || isAnonymous ? [] : [address];
       const nowhere = `${scheme}://${name.replace(/[^\w-]/g, '-')}.invalid:2379`;
-      const clientURLs = name === id ? [advertised] : (others.get(name) ?? [nowhere]);
+      const clientURLs = name === id ? [own] : (others.get(name) ?? [nowhere]);
       return { ID: numberOf(name), name, peerURLs, clientURLs, isLearner: learners.includes(name) };
     });
     return this.#answer({ members });

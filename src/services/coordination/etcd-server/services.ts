@@ -57,6 +57,7 @@ function serve({ store, calls, ends, needsToken }: ServiceParts, { answer, isRet
     const { metadata } = context;
     const caller = {
       host: metadata['host'] ?? '',
+      mayNameOther: true,
       isAnonymous: needsToken && tokenOf(metadata) === undefined,
       room: context as ServedCall,
     };

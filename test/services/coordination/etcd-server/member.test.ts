@@ -65,6 +65,15 @@ it('a member lists a client URL for each member, also for one that is away', asy
   ]);
 });
 
+it.each([
+  [true, 'http://a:2'],
+  [false, 'http://mapped:9'],
+])('if the caller may name another member (%s), a member lists itself as %s', async (mayNameOther, url) => {
+  const { member } = memberAt('a:1');
+  member.publish({ host: '0.0.0.0', port: 2 });
+  expect(await member.list({ host: 'mapped:9', mayNameOther })).toHaveProperty('members.0.clientURLs', [url]);
+});
+
 it('a member tells no peer address to a caller without the token', async () => {
   const { member } = memberAt('a:1', 'https://given');
   expect((await member.list({ host: 'own', isAnonymous: true }))['members']).toMatchObject(
