@@ -11,6 +11,9 @@ import { parseSettlement, Settlements, type Settlement, type SettlementRecord } 
 /** After how many bytes of records the journal is replaced by the transactions that are open. */
 const CHECKPOINT_EVERY_BYTES = 4 * 1024 * 1024;
 
+/** The names of the built-in protocols. Importing them would put all three into every bundle. */
+const DEFAULT_GROUPS = ['two-phase-commit', 'three-phase-commit', 'paxos-commit'];
+
 /** A record is a MessagePack value; a checkpoint has those that lead to the state as it is then. */
 const codec = messagePackCodec();
 
@@ -38,24 +41,15 @@ export class CommitJournal<Write = unknown, State = unknown> {
     report: Report,
   ): Promise<CommitJournal<Write, State>> {
     const recovered = new CommitJournal(journal, group, protocol, state, report);
-    const replay = (data: Uint8Array): void => {
+    const hasCheckpoint = await replayValues(journal, group, (value) => {
       recovered.wasEmpty = false;
-      const value = codec.decode(data);
       const settlement = parseSettlement(value);
       if (settlement !== undefined) return recovered.settlements.set(settlement);
       const record = protocol.parseRecord(value);
       if (record === undefined) throw foreign(group, protocol.name);
       protocol.replay(state, record);
-    };
-    await replayGroup(
-      journal,
-      group,
-      ({ data }) => replay(data),
-      async (chunks) => {
-        recovered.wasEmpty = false;
-        for await (const block of blocksIn(chunks, 'a checkpoint of transactions')) replay(block);
-      },
-    );
+    });
+    if (hasCheckpoint) recovered.wasEmpty = false;
     return recovered;
   }
 
@@ -94,6 +88,37 @@ export class CommitJournal<Write = unknown, State = unknown> {
       yield codec.encode({ type: 'settlement', ...settlement } satisfies SettlementRecord);
     }
   }
+}
+
+/** Replays the decoded records of a group, and resolves with whether it has a checkpoint. */
+async function replayValues(journal: Journal, group: string, replay: (value: unknown) => void): Promise<boolean> {
+  let hasCheckpoint = false;
+  const restore = async (chunks: AsyncIterable<Uint8Array>): Promise<void> => {
+    hasCheckpoint = true;
+    for await (const block of blocksIn(chunks, 'a checkpoint of transactions')) replay(codec.decode(block));
+  };
+  await replayGroup(journal, group, ({ data }) => replay(codec.decode(data)), restore);
+  return hasCheckpoint;
+}
+
+/**
+ * Refuses a change of protocol while transactions are prepared. Each protocol has its own default group, so the new one
+ * would find no vote, and abort a transaction that may be committed.
+ *
+ * @throws MalformedError
+ */
+export async function requireSameProtocol(journal: Journal, group: string, prepared: readonly string[]): Promise<void> {
+  if (prepared.length === 0 || !DEFAULT_GROUPS.includes(group)) return;
+  const nameOf = (value: unknown): string => (Object(value) as { readonly transaction: string }).transaction;
+  const unknown = new Set(prepared);
+  await replayValues(journal, group, (value) => unknown.delete(nameOf(value)));
+  if (unknown.size === 0) return;
+  for (const other of DEFAULT_GROUPS.filter((name) => name !== group))
+    await replayValues(journal, other, (value) => {
+      if (!unknown.has(nameOf(value))) return;
+      const remedy = `run all nodes with ${other} until it has ended, then change to ${group}`;
+      throw new MalformedError(`the transaction ${nameOf(value)} was prepared by ${other}; ${remedy}`);
+    });
 }
 
 function foreign(group: string, protocol: string): MalformedError {

@@ -11,7 +11,7 @@ import { tell, tellFailure } from '../../../io/driver/node-events.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import { openCall, OpenCalls, type OpenCall } from '../../../io/requests/open-calls.js';
 import type { Requests } from '../../../io/requests/request.js';
-import { CommitJournal } from './journal.js';
+import { CommitJournal, requireSameProtocol } from './journal.js';
 import { checkParticipants, checkTransaction } from './names.js';
 import { resolveCommitNodeOptions, type CommitNodeOptions, type ResolvedCommitNodeOptions } from './node-options.js';
 import { serveOperators } from './operator.js';
@@ -77,7 +77,8 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
    * Opens a node: recovers its state from the journal and the participant, and joins the group.
    *
    * @throws InvalidOptionError naming the option, the value and what is allowed
-   * @throws MalformedError if the journal's records for this `group` were written by another protocol
+   * @throws MalformedError if the journal's records for this `group` were written by another protocol, or if
+   * another protocol left a transaction prepared
    */
   static async open(options: CommitNodeOptions): Promise<CommitNode> {
     const resolved = resolveCommitNodeOptions(options);
@@ -86,6 +87,7 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
     const report = reporter(resolved, 'a checkpoint of the journal failed');
     const journal = await CommitJournal.recover(resolved.journal, group, protocol, state, report);
     const found = [...((await participant.prepared?.()) ?? [])].map(checkTransaction);
+    await requireSameProtocol(resolved.journal, group, found);
     if (journal.wasEmpty && found.length > 0) warn(resolved, 'journal-lost', unknownWork(transport.id, found));
     return new CommitNode(resolved, journal, state, found);
   }
