@@ -170,7 +170,8 @@ export function seePage(
 /** The leader's log contradicts what this member has committed. Code `journal-diverged`. */
 export function divergedError(id: NodeId, leader: NodeId, index: number): QuorateError {
   const found = `${id} has committed entry ${index}, and the log of the leader ${leader} lacks it`;
-  const why = 'a member has run on an old copy of its folder, and acknowledged commands may be lost';
+  const why =
+    'a member has run on an old copy of its folder or was promoted with force, and acknowledged commands may be lost';
   const remedy = `keep a copy of the folder of ${id}, which may hold those commands; then ${rejoinRemedy(id, 'old-copy')}`;
   return new QuorateError('journal-diverged', `${found}: ${why}; ${remedy}`);
 }
