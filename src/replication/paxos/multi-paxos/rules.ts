@@ -108,6 +108,7 @@ export function runCommand(node: Node, command: MultiPaxosCommand): void {
     case 'applied':
       return applying.applied(node, command.index);
     case 'snapshot':
+      applying.applied(node, command.index); // that report may come later
       return snapshotTaken(node, command.index);
     case 'snapshotNotTaken':
       node.state.snapshotAsked = false;

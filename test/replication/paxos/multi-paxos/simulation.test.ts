@@ -7,3 +7,7 @@ import { simulateMultiPaxos } from './simulation.js';
 it.each(seedsFor(2, 2))('a cluster of Multi-Paxos keeps every invariant, and recovers: seed %i', (seed) => {
   expect(() => simulateMultiPaxos({ seed }, paxos, new Seen())).not.toThrow();
 });
+
+it('a follower gets a snapshot that the host reports before it reports the entries as applied', () => {
+  expect(() => simulateMultiPaxos({ seed: 58_989_019 })).not.toThrow();
+});
