@@ -80,7 +80,7 @@ async function answerPost(
   parts: GatewayParts,
   { answer }: Method,
   body: Uint8Array,
-  caller: Required<Caller> & { readonly room: JsonCall },
+  caller: Required<Omit<Caller, 'mayNameOther'>> & { readonly room: JsonCall },
 ): Promise<Response> {
   const { room: call, signal } = caller;
   const objects = parseObjects(decoder.decode(body));

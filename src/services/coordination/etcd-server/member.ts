@@ -8,7 +8,7 @@ import type { ClientUrls } from '../embedded/client-urls.js';
 import type { StoreMember } from '../embedded/replica.js';
 import type { Answer } from '../etcd-gateway/answers.js';
 import type { Caller, MemberAnswers } from '../etcd-gateway/methods.js';
-import { NO_LEADER } from './errors.js';
+import { NO_LEADER, noLeader } from './errors.js';
 
 /**
  * The first version of etcd 3.5 whose answers to a request for progress never overtake events. From it on, the API server of Kubernetes
@@ -98,7 +98,9 @@ export class EtcdMember implements MemberAnswers {
     const { scheme, advertised, ofMembers } = this.#urls;
     const others = await ofMembers.ofOthers();
     const { id, addresses, learners } = this.#store.node.status();
-    const listen = mayNameOther && Object.keys(addresses).length > 1 ? this.#listen : undefined;
+    const count = Object.keys(addresses).length;
+    if (count === 0) throw noLeader(); // it has not joined yet
+    const listen = mayNameOther && count > 1 ? this.#listen : undefined;
     const own = advertised ?? (listen && this.#urlAt(listen)) ?? `${scheme}://${host}`;
     const members = Object.entries(addresses).map(([name, address]) => {
       const peerURLs = address === null || isAnonymous ? [] : [address];

@@ -74,6 +74,12 @@ it.each([
   expect(await member.list({ host: 'mapped:9', mayNameOther })).toHaveProperty('members.0.clientURLs', [url]);
 });
 
+it('a member that has not joined refuses to list the members', async () => {
+  const store = { transport: { id: 'a' }, node: { status: () => ({ id: 'a', addresses: {}, learners: [] }) } };
+  const member = new EtcdMember(store as never, 'shop', { ofMembers: { ofOthers: () => new Map() } } as never);
+  await expect(member.list({ host: 'own' })).rejects.toThrow('no leader');
+});
+
 it('a member tells no peer address to a caller without the token', async () => {
   const { member } = memberAt('a:1', 'https://given');
   expect((await member.list({ host: 'own', isAnonymous: true }))['members']).toMatchObject(
