@@ -71,6 +71,18 @@ describe('two-phase commit with its decisions on a replicated log', () => {
     expect([...cluster.ledgers.b!.committed]).toEqual(['t']);
   });
 
+  it('does not take over a transaction whose coordinator decides outside the log', async () => {
+    const { cluster } = await open();
+    const outside = await cluster.open('p', { protocol: twoPhaseCommit(timing) });
+    const call = outside.commit('t', ['p', 'b']);
+    await cluster.clock.run(2.5); // the decision is on its way
+    cluster.network.disconnect('p', 'b');
+    expect(await cluster.within(5000, call)).toBe('committed');
+    cluster.network.connect('p', 'b');
+    await cluster.clock.run(1000);
+    expect(cluster.ledgers.b!.calls).toEqual(['prepare t', 'commit t']);
+  });
+
   it('answers a program that asks another coordinator again', async () => {
     const { cluster, coordinators, crash } = await open();
     expect(await cluster.within(100, coordinators.c!.commit('t', ['a', 'b']))).toBe('committed');

@@ -19,7 +19,12 @@ export function marked(attempt: number, journal: number | undefined): number {
   return journal === undefined ? attempt : (1 + (journal % MARKS)) * ATTEMPTS + (attempt % ATTEMPTS);
 }
 
+/** Whether an attempt is decided in its coordinator's journal, so that no other node may decide it. */
+export function isMarked(attempt: number): boolean {
+  return attempt >= ATTEMPTS;
+}
+
 /** Whether an attempt has the mark of another journal. */
 export function isOfAnotherJournal(attempt: number, journal: number | undefined): boolean {
-  return attempt >= ATTEMPTS && attempt !== marked(attempt, journal);
+  return isMarked(attempt) && attempt !== marked(attempt, journal);
 }

@@ -14,6 +14,7 @@ import { LoopingMachine } from '../looping-machine.js';
 import { decision, heuristic, participants, transaction, vote, withOptional, type Plain } from '../names.js';
 import { statusOf, type CommitCommand, type CommitProtocol, type WaitingTransaction } from '../protocol.js';
 import { Coordination } from './coordination.js';
+import { isMarked } from './identity.js';
 import type { TwoPhaseMessage, TwoPhaseRecord } from './messages.js';
 import { resolveTwoPhaseOptions, type ResolvedTwoPhaseOptions, type TwoPhaseOptions } from './options.js';
 import { MAX_SETTLED, Participation } from './participation.js';
@@ -113,7 +114,7 @@ class TwoPhaseMachine extends LoopingMachine<TwoPhaseMessage, TwoPhaseRecord, Tw
       case 'ack':
         return this.coordination.acknowledge(from, message);
       case 'ask':
-        if (message.coordinator === this.state().id || this.#options.decisions !== null)
+        if (message.coordinator === this.state().id || (this.#options.decisions !== null && !isMarked(message.attempt)))
           this.coordination.ask(from, message);
         else this.participation.ask(from, message);
         break;
