@@ -11,8 +11,8 @@ import {
   write,
   type PaxosCommit,
 } from './context.js';
-import type { End, Ended, Forget } from './messages.js';
-import { remembers, type Transaction } from './state.js';
+import type { End, Ended, Forget, Roles } from './messages.js';
+import { abortRecord, remembers, replay, type Transaction } from './state.js';
 
 /** The decision is known on this node: answers the calls that wait for it here. */
 export function learn(pc: PaxosCommit, known: Transaction, decision: CommitDecision): void {
@@ -26,6 +26,19 @@ export function learn(pc: PaxosCommit, known: Transaction, decision: CommitDecis
   if (isOver || !roles.participants.includes(pc.id)) return finish(pc, known, null);
   known.work = 'ending';
   output(pc, { type: 'end', transaction, decision });
+}
+
+/**
+ * Has the node that was asked to commit remember an abort, unless it knows the decision already. An acceptor that misses
+ * the abort may still hold a yes from each participant, and gets those chosen once the others have forgotten it. No work
+ * is left to commit by then, but a retry would answer `committed`.
+ */
+export function rememberAbort(pc: PaxosCommit, name: string, { leader }: Roles): void {
+  const { state } = pc;
+  if (leader !== pc.id || state.transactions[name]?.decision || remembers(state, name)) return;
+  const record = abortRecord(name);
+  write(pc, record);
+  replay(state, record);
 }
 
 /** Nothing is left to do here. A node that was asked to commit remembers it for programs that ask again after a crash. */
@@ -67,6 +80,7 @@ export function tellDecision(pc: PaxosCommit, { name: transaction, roles, decisi
 /** Another node tells the decision. */
 export function answerEnd(pc: PaxosCommit, from: NodeId, message: End): void {
   const { transaction, roles, decision } = message;
+  if (decision === 'aborted') rememberAbort(pc, transaction, roles);
   if (pc.state.transactions[transaction] === undefined && !concerns(pc, message)) {
     return sendDurably(pc, from, { type: 'ended', transaction, heuristic: null }); // that it forgot it may not be durable
   }

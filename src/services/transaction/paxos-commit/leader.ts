@@ -12,14 +12,15 @@ import {
   sendDurably,
   type PaxosCommit,
 } from './context.js';
-import { announce, learn } from './ending.js';
+import { announce, learn, rememberAbort } from './ending.js';
 import { areEnough, ballotAfterLoss, checkJournal, currentJournals } from './journals.js';
 import type { Accepted, AcceptedReply, PromiseReply, Refused } from './messages.js';
-import { remembers, type Attempt, type Transaction } from './state.js';
+import { rememberedDecision, type Attempt, type Transaction } from './state.js';
 
 /** A program on this node wants a transaction committed: this node leads it, unless another one does. */
 export function commit(pc: PaxosCommit, transaction: string, participants: readonly NodeId[]): void {
-  if (remembers(pc.state, transaction)) return output(pc, { type: 'decided', transaction, decision: 'committed' });
+  const decision = rememberedDecision(pc.state, transaction);
+  if (decision !== undefined) return output(pc, { type: 'decided', transaction, decision });
   const known = pc.state.transactions[transaction];
   if (known !== undefined) {
     if (known.decision !== null) output(pc, { type: 'decided', transaction, decision: known.decision });
@@ -122,6 +123,7 @@ export function countAccepted(
   attempt.acceptors.push(from);
   checkJournal(pc, known, from, journal);
   if (!areEnough(pc, known, attempt.acceptors)) return;
+  if (votes.includes('no')) rememberAbort(pc, transaction, known.roles);
   learn(pc, known, votes.includes('no') ? 'aborted' : 'committed');
   const done = known.roles.participants.filter((_, i) => votes[i] === 'read-only');
   announce(pc, known, done);

@@ -141,4 +141,6 @@ export type PaxosCommitRecord =
       readonly isCommitted: boolean;
       /** If set, the record only stores the identity of this journal. */
       readonly journal?: number;
+      /** If set, the record only stores that the transaction of this name was aborted. */
+      readonly aborted?: string;
     };

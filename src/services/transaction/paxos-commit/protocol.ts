@@ -81,7 +81,7 @@ export function paxosCommit(
     replay,
     create: (id, state, identity) => new PaxosCommitMachine(id, resolved, state, identity),
     parseMessage: (given) => withOptional(parseKind(given, MESSAGES), given, { journal: count, asks: truth }),
-    parseRecord: (given) => withOptional(parseKind(given, RECORDS), given, { journal: count }),
+    parseRecord: (given) => withOptional(parseKind(given, RECORDS), given, { journal: count, aborted: transaction }),
     recordsOf,
     status: (state) => statusOf(waitingIn(state, resolved.acceptors)),
   };

@@ -66,6 +66,8 @@ export interface PaxosCommitState {
   openCount: number;
   /** The most recent transactions that this node was asked to commit, and that were committed and have ended. */
   remembered: Remembered<true>;
+  /** The most recent transactions that this node was asked to commit, and that the acceptors aborted. */
+  aborted?: Remembered<true>;
   /** The time of each transaction's next timer, by transaction name. */
   readonly timers: Record<string, number>;
   /** The earliest time at which a timer can be due. */
@@ -94,6 +96,11 @@ export const NO_TRANSACTION = '(journal-9c41e7b05d3a)';
 /** The record that stores the identity of a journal. */
 export function identityRecord(journal: number): PaxosCommitRecord {
   return { type: 'forgotten', transaction: NO_TRANSACTION, isCommitted: false, journal };
+}
+
+/** The record that remembers an abort. Version 0.3.0 ignores it. */
+export function abortRecord(aborted: string): PaxosCommitRecord {
+  return { type: 'forgotten', transaction: NO_TRANSACTION, isCommitted: false, aborted };
 }
 
 /** The state of a node whose journal is blank. */
@@ -139,6 +146,8 @@ export function replay(state: PaxosCommitState, record: PaxosCommitRecord): void
   const { transactions, timers } = state;
   const name = record.transaction;
   if (record.type === 'forgotten' && record.journal !== undefined) return void (state.journal = record.journal);
+  if (record.type === 'forgotten' && record.aborted !== undefined)
+    return remember((state.aborted ??= nothingRemembered()), record.aborted, true);
   if (record.type === 'forgotten') return forget(state, name, record.isCommitted);
   if (transactions[name] === undefined) state.openCount++;
   const known = (transactions[name] ??= newTransaction(name, record.roles));
@@ -166,17 +175,31 @@ export function forget(state: PaxosCommitState, name: string, isCommitted: boole
   if (isCommitted && !remembers(state, name)) remember(state.remembered, name, true);
 }
 
-/** Whether this node was asked to commit a transaction, and that is committed and over. */
-export function remembers({ remembered }: PaxosCommitState, name: string): boolean {
-  return recall(remembered, name) === true;
+/** The decision on a transaction that this node was asked to commit, if it remembers one. */
+export function rememberedDecision(
+  { remembered, aborted }: PaxosCommitState,
+  name: string,
+): CommitDecision | undefined {
+  return (recall(aborted, name) && 'aborted') ?? (recall(remembered, name) && 'committed');
+}
+
+/** Whether there is a {@link rememberedDecision}. */
+export function remembers(state: PaxosCommitState, name: string): boolean {
+  return rememberedDecision(state, name) !== undefined;
 }
 
 /** Returns records that rebuild the durable part of the state. */
-export function* recordsOf({ transactions, remembered, journal }: PaxosCommitState): Generator<PaxosCommitRecord> {
+export function* recordsOf({
+  transactions,
+  remembered,
+  aborted,
+  journal,
+}: PaxosCommitState): Generator<PaxosCommitRecord> {
   if (journal !== undefined) yield identityRecord(journal);
   for (const [transaction] of recallAll(remembered)) {
     yield { type: 'forgotten', transaction, isCommitted: true };
   }
+  for (const [transaction] of recallAll(aborted)) yield abortRecord(transaction);
   for (const known of Object.values(transactions)) {
     const { name: transaction, roles, recorded, work, vote, promised, accepted, decision, heuristic } = known;
     if (!recorded) continue;

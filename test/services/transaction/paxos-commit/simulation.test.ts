@@ -12,6 +12,10 @@ it.each([164, 260])('all agree although an acceptor forgets a vote that was chos
   expect(simulatePaxosCommit({ seed }).committed).toBeGreaterThan(0);
 });
 
+it('an abort stands although an acceptor that missed it has the old votes chosen later', () => {
+  expect(simulatePaxosCommit({ seed: 58_988_595 }).aborted).toBeGreaterThan(0);
+});
+
 it('commits at least half of the transactions when few things go wrong: many others have a participant that votes no', () => {
   const { committed, aborted } = simulatePaxosCommit({ seed: 1, nodes: 3, moderate: true });
   expect(committed / (committed + aborted)).toBeGreaterThan(0.5);

@@ -1,0 +1,27 @@
+import { expect, it } from 'vitest';
+import { paxosCommit } from '../../../../src/entries/transaction/commit.js';
+
+const protocol = paxosCommit({ acceptors: ['x', 'y', 'z'] });
+const roles = { leader: 'c', participants: ['a'] };
+const end = (decision: 'aborted' | 'committed') =>
+  ({ type: 'message', from: 'x', message: { type: 'end', transaction: 't', roles, decision } }) as const;
+
+it.each([
+  ['aborted', 'committed', 'journal'],
+  ['aborted', 'committed', 'checkpoint'],
+  ['committed', 'aborted', 'journal'],
+] as const)(
+  'a retry answers %s although a late acceptor says %s, after a restart from the %s',
+  (first, late, source) => {
+    const before = protocol.create('c', protocol.initialState('c'));
+    before.step(end(first), 0);
+    const state = protocol.initialState('c');
+    for (const record of source === 'journal' ? before.take().writes : protocol.recordsOf(before.state()))
+      protocol.replay(state, protocol.parseRecord(record)!);
+
+    const after = protocol.create('c', state);
+    after.step(end(late), 0);
+    after.step({ type: 'command', command: { type: 'commit', transaction: 't', attempt: 0, participants: ['a'] } }, 0);
+    expect(after.take().outputs).toMatchObject([{ output: { type: 'decided', decision: first } }]);
+  },
+);
