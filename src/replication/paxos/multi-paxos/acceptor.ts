@@ -40,6 +40,7 @@ export function handlePrepare(node: Node, from: NodeId, message: Prepare): void 
   const isNews = compareBallots(ballot, state.promised) > 0;
   if (isNews && from !== state.leader && leaderIsAlive(node)) return;
   if (message.from < firstIndex) return send(node, from, { type: 'truncated', ballot, snapshotIndex });
+  if (isNews && isNeedless(node, from, message)) return;
   if (isNews) {
     becomeFollower(node, from === state.leader ? from : null); // the current leader may start a new ballot
     promise(node, ballot);
@@ -66,6 +67,16 @@ function join(node: Node, { chosenIndex: index }: Accept): void {
 function wasRemoved(node: Node, candidate: NodeId, { from }: Prepare): boolean {
   const { index } = currentMembership(node.state);
   return from <= index && index <= node.state.log.snapshotIndex && !isVoter(node, candidate);
+}
+
+/**
+ * Whether a non-voter campaigns although this voter knows as much, and can campaign itself. Non-voters do not hear of
+ * each other, so during a long phase 1 they could outbid each other forever.
+ */
+function isNeedless(node: Node, candidate: NodeId, { from }: Prepare): boolean {
+  const { state, options } = node;
+  if (candidate === state.leader || from > state.chosenIndex + 1) return false;
+  return isVoter(node, options.id) && !isVoter(node, candidate);
 }
 
 /**

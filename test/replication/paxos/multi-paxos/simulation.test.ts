@@ -11,3 +11,7 @@ it.each(seedsFor(2, 2))('a cluster of Multi-Paxos keeps every invariant, and rec
 it('a follower gets a snapshot that the host reports before it reports the entries as applied', () => {
   expect(() => simulateMultiPaxos({ seed: 58_989_019 })).not.toThrow();
 });
+
+it('a voter is elected although several removed members keep campaigning', () => {
+  expect(() => simulateMultiPaxos({ seed: 58_989_203 })).not.toThrow();
+});
