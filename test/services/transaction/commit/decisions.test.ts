@@ -74,9 +74,10 @@ describe('two-phase commit with its decisions on a replicated log', () => {
   it('does not take over a transaction whose coordinator decides outside the log', async () => {
     const { cluster } = await open();
     const outside = await cluster.open('p', { protocol: twoPhaseCommit(timing) });
-    const call = outside.commit('t', ['p', 'b']);
+    const call = outside.commit('t', ['p', 'b', 'c']);
     await cluster.clock.run(2.5); // the decision is on its way
     cluster.network.disconnect('p', 'b');
+    cluster.network.disconnect('p', 'c');
     expect(await cluster.within(5000, call)).toBe('committed');
     cluster.network.connect('p', 'b');
     await cluster.clock.run(1000);

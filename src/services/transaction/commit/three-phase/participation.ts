@@ -82,7 +82,10 @@ export class Participation extends Role<
     if (joined === undefined && remembers(this.state, transaction)) {
       return this.effects.send(from, { type: 'standing', transaction, attempt, standing: 'committed' });
     }
-    if (joined !== undefined && joined.attempt !== attempt) return;
+    if (joined !== undefined && joined.attempt !== attempt) {
+      // The work here belongs to another attempt, so this one can never get all votes.
+      return this.effects.send(from, { type: 'standing', transaction, attempt, standing: 'aborted' });
+    }
     if (isDecided(standing)) this.decided({ transaction, attempt, decision: standing });
     else if (joined === undefined || joined.phase === 'preparing') {
       joined ??= this.state.joined[transaction] = joining({ attempt, participants }, 'preparing');

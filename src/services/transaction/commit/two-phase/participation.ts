@@ -1,6 +1,7 @@
 import type { NodeId } from '../../../../base/core/node-id.js';
 import { Role } from '../looping-machine.js';
 import type { CommitDecision, HeuristicOutcome, Vote } from '../participant.js';
+import { isMarked } from './identity.js';
 import type { TwoPhaseMessage, TwoPhaseRecord } from './messages.js';
 import type { ResolvedTwoPhaseOptions } from './options.js';
 import { joining, type Joined, type TwoPhaseState } from './state.js';
@@ -21,6 +22,7 @@ export class Participation extends Role<TwoPhaseState, ResolvedTwoPhaseOptions, 
   /** The coordinator wants a vote. */
   prepare(coordinator: NodeId, { transaction, attempt, participants }: TwoPhaseMessage & { type: 'prepare' }): void {
     const joined = this.state.joined[transaction];
+    if (joined?.phase === 'preparing' && isAlone(joined)) return; // an earlier attempt may still commit
     if (joined === undefined && !this.#isFull) {
       this.#join(transaction, joining({ attempt, coordinator }, 'preparing', participants));
       this.effects.outputAtOnce({ type: 'prepare', transaction });
@@ -207,7 +209,8 @@ export class Participation extends Role<TwoPhaseState, ResolvedTwoPhaseOptions, 
 
   /** The coordinator, which may only be slow, and the others once it would have given up those who have not voted. */
   #askAround(transaction: string, { attempt, coordinator, participants, rounds }: Joined): void {
-    const { maxRounds, coordinators } = this.options;
+    const { maxRounds } = this.options;
+    const coordinators = isMarked(attempt) ? [] : this.options.coordinators; // version 0.3.0 would abort it
     const others = rounds < maxRounds ? [] : [...participants, ...coordinators];
     const question = { type: 'ask', transaction, attempt, coordinator } as const;
     for (const id of new Set([coordinator, ...others])) {
