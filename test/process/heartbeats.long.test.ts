@@ -206,7 +206,7 @@ describe.concurrent('heartbeats of a real process', () => {
     writeFileSync(go, '');
     await notes.until('trusted again', () => notes.names.length === 3);
 
-    setPriority(child.process.pid!, constants.priority.PRIORITY_LOW);
+    setPriority(child.process.pid!, constants.priority.PRIORITY_BELOW_NORMAL);
     for (let burners = 0; burners < 4; burners++) burn(context);
     await moreBeats(monitor, 12);
     expect(notes.names).toEqual(['trusted', 'suspected', 'trusted']);
