@@ -59,7 +59,7 @@ function copyOf(init: RequestInit): RequestInit {
 }
 
 function copyOfHeaders(headers: NonNullable<RequestInit['headers']>): typeof headers {
-  if (Array.isArray(headers)) return headers.map((pair) => [...pair]);
+  if (Array.isArray(headers)) return headers.map((pair) => [...pair] as typeof pair);
   return Symbol.iterator in headers ? new Headers(headers) : { ...headers };
 }
 

@@ -8,10 +8,11 @@ import { callMetrics, defineService, implement, method, rpcServer, type } from '
 export const port = Number(process.env['PORT'] ?? 8080);
 export const limiter = new RateLimiter({ limit: 100, windowMs: 60_000 });
 
-const greeter = defineService('greeter', {
+const methods = {
   hello: method({ input: type<string>(), output: type<string>() }),
   ticks: method({ output: type<string>(), stream: 'server' }),
-});
+};
+const greeter = defineService('greeter', methods, { exact: true });
 const service = implement(greeter, {
   hello: (name) => `Hello ${name}`,
   ticks: (_, { signal }) => setInterval(1000, 'tick', { signal }),
