@@ -153,8 +153,8 @@ export const clockMutants: readonly Mutant[] = [
     name: 'a restarted member begins where its former run did',
     suite: 'test/replication/broadcast/edges.test.ts',
     file: 'replication/broadcast/machine.ts',
-    find: 'if (isKnown) this.#beginAt(from, first);',
-    replace: 'this.#beginAt(from, first);',
+    find: 'if (isKnown) {\n      this.#takeOffer(from, first);',
+    replace: 'this.#takeOffer(from, first);\n    if (isKnown) {',
   },
   {
     name: 'a second gap is given up at the time of the first',

@@ -10,7 +10,7 @@ const NEVER_LOWER = `compareBallots(register.accepted, accepted) >= 0) return;
 const LOWER_AS_WELL = `register.promised === null) return;
   if (register === undefined) state.registerCount++;
   const promised = register?.promised ?? accepted!;`;
-const HIGHEST_FOUND = 'if (order > 0) {\n    round.found';
+const HIGHEST_FOUND = 'if (order > 0 || (order === 0 && report.replies !== undefined))';
 
 /** Bugs that implementations of Paxos, and of registers on it, have had. */
 export const registerMutants: readonly Mutant[] = [
@@ -68,14 +68,14 @@ export const registerMutants: readonly Mutant[] = [
     suite: suite('proposer'),
     file: file('proposer'),
     find: HIGHEST_FOUND,
-    replace: 'if (accepted !== null && (round.found.accepted === null || order < 0)) {\n    round.found',
+    replace: 'if (accepted !== null && (round.found.accepted === null || order < 0))',
   },
   {
     name: 'registers: takes the lowest accepted ballot (explored)',
     suite: suite('explorer.system'),
     file: file('proposer'),
     find: HIGHEST_FOUND,
-    replace: 'if (accepted !== null && (round.found.accepted === null || order < 0)) {\n    round.found',
+    replace: 'if (accepted !== null && (round.found.accepted === null || order < 0))',
   },
   {
     name: 'registers: answers before it is durable',
@@ -95,9 +95,8 @@ export const registerMutants: readonly Mutant[] = [
     name: 'registers: a promise overwrites the ballot that was accepted',
     suite: suite('acceptor'),
     file: file('state'),
-    find: 'state.registers[key] = { promised, accepted, value, applied };\n}\n\nfunction accept(',
-    replace:
-      'state.registers[key] = { promised, accepted: accepted && promised, value, applied };\n}\n\nfunction accept(',
+    find: '{ promised, accepted: found.accepted,',
+    replace: '{ promised, accepted: found.accepted && promised,',
   },
   {
     name: 'registers: a read tells what may not be chosen',
@@ -278,7 +277,7 @@ export const registerMutants: readonly Mutant[] = [
     name: 'registers: proposes a value that other members do not take',
     suite: suite('unequal-limits.system'),
     file: file('changes'),
-    find: 'fitting(applyChange(options, value, change), value, limit - sizeOf(applied))',
+    find: 'fitting(applyChange(options, value, change), value, limit - clients.reservedBytes)',
     replace: 'fitting(applyChange(options, value, change), value, limit + Infinity)',
   },
   {
