@@ -9,7 +9,7 @@ import { mysqlProbe } from './probes/mysql.js';
 import { postgresProbe, type Timelines } from './probes/postgres.js';
 import { Routing, type Need, type Route } from './routing.js';
 import { NOTHING_SEEN } from './session-entries.js';
-import { Topology } from './topology.js';
+import { Topology, type Problem } from './topology.js';
 
 const FILTERED = 'so reads there can miss writes; remove the filter, or read only tables that it replicates';
 
@@ -21,8 +21,8 @@ export class Cluster {
   readonly #settings: Settings;
   readonly #pollers = new Map<string, Poller>();
   readonly #report: Report<[server: string]>;
-  /** The servers whose present problem was reported, and whether they were reachable; `undefined` until started. */
-  #reported: Map<string, boolean> | undefined;
+  /** The problem that was last reported for each server that still has one; `undefined` until started. */
+  #reported: Map<string, Problem['kind'] | 'disputed'> | undefined;
   readonly #closing = new AbortController();
 
   constructor(settings: Settings, { onError, log }: ReportOptions) {
@@ -131,12 +131,12 @@ export class Cluster {
     if (reported === undefined) return;
     for (const server of this.topology.servers.values()) {
       const isDisputed = this.topology.primary === undefined && server.sample?.isWritable === true;
-      const error = this.topology.problemOf(server)?.error ?? (isDisputed ? this.routing.noPrimary() : undefined);
-      const isReachable = server.failure === undefined;
-      if (error === undefined) reported.delete(server.name);
-      else if (reported.get(server.name) !== isReachable) {
-        reported.set(server.name, isReachable);
-        this.#report(error, server.name);
+      const problem = this.topology.problemOf(server);
+      const kind = problem?.kind ?? (isDisputed ? 'disputed' : undefined);
+      if (kind === undefined) reported.delete(server.name);
+      else if (reported.get(server.name) !== kind) {
+        reported.set(server.name, kind);
+        this.#report(problem?.error ?? this.routing.noPrimary(), server.name);
       }
     }
   }

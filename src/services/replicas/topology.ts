@@ -16,6 +16,7 @@ export interface Follower {
 
 /** Why a server is not used. `isWrong`: it is not what the options say, and time will not mend that. */
 export interface Problem {
+  readonly kind: 'unreachable' | 'writable' | 'foreign' | 'former-primary' | 'diverged' | 'other-timeline';
   readonly error: unknown;
   readonly isWrong?: boolean;
 }
@@ -73,27 +74,37 @@ export class Topology {
   problemOf(server: Server): Problem | undefined {
     const { latest } = this;
     const { name, sample, failure } = server;
-    if (failure !== undefined) return { error: failure };
+    if (failure !== undefined) return { kind: 'unreachable', error: failure };
     if (sample === undefined || server === this.primary) return undefined;
-    const problem = (text: string, isWrong = false): Problem => ({
+    const problem = (kind: Problem['kind'], text: string): Problem => ({
+      kind,
       error: new QuorateError('wrong-server', `${name} ${text}`),
-      isWrong,
+      isWrong: kind === 'writable' || kind === 'foreign',
     });
     if (sample.isWritable && server.isReplicaOnly)
-      return problem('takes writes, though it is in replicaOnly; make it a read-only replica', true);
+      return problem('writable', 'takes writes, though it is in replicaOnly; make it a read-only replica');
     if (latest === undefined) return undefined;
     if (this.#isForeign(sample))
-      return problem('shares no history with the primary: it belongs to another cluster; check its address', true);
+      return problem('foreign', 'shares no history with the primary: it belongs to another cluster; check its address');
     if (sample.isWritable)
-      return this.primary && problem('is a former primary that still takes writes; stop it, or make it a replica');
+      return (
+        this.primary &&
+        problem('former-primary', 'is a former primary that still takes writes; stop it, or make it a replica')
+      );
     const stray = this.#strayMarkOf(server, latest);
     if (stray === undefined) return undefined;
     if (sample.timeline === undefined || stray.writer === latest.writer) {
       const why = 'it took writes, kept writes that a failover lost, or belongs to another cluster';
-      return problem(`has ${describeMark(stray)}, which the primary lacks: ${why}; rebuild it from the primary`);
+      return problem(
+        'diverged',
+        `has ${describeMark(stray)}, which the primary lacks: ${why}; rebuild it from the primary`,
+      );
     }
     const remedy = 'if it does follow the primary, wait for its next restartpoint, or grant pg_read_all_stats';
-    return problem(`shows timeline ${sample.timeline}, and the primary has timeline ${latest.writer}; ${remedy}`);
+    return problem(
+      'other-timeline',
+      `shows timeline ${sample.timeline}, and the primary has timeline ${latest.writer}; ${remedy}`,
+    );
   }
 
   #isForeign(sample: Sample): boolean {

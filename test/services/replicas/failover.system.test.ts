@@ -35,6 +35,14 @@ describe('after a failover', () => {
     expect(errors.at(-1)!.message).toContain('a is a former primary');
   });
 
+  it('a former primary is reported again when it becomes a replica on its old timeline', async () => {
+    const { a, errors, polled } = await afterLossyFailover();
+    a.isPrimary = false;
+    await polled();
+    await polled();
+    expect(errors.slice(1).map(({ message }) => message)).toEqual([expect.stringContaining('a shows timeline 1')]);
+  });
+
   it('a lost write is reported, though the new position has passed it', async () => {
     const { b, c, router, lost, read, polled } = await afterLossyFailover();
     c.catchUp(b);
