@@ -55,7 +55,9 @@ export function withOptional<Value extends object>(
 }
 
 /** Each kind of message or record, without its optional fields. */
-export type Plain<Value> = Value extends unknown ? Omit<Value, 'journal' | 'journals' | 'asks' | 'aborted'> : never;
+export type Plain<Value> = Value extends unknown
+  ? Omit<Value, 'journal' | 'journals' | 'usedLog' | 'asks' | 'aborted'>
+  : never;
 
 // Parsers of the fields that the messages and records of all protocols have.
 export const transaction: Parse<string> = (given) => (isTransactionName(given) ? given : undefined);

@@ -242,6 +242,8 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
         return this.#report(journalLostError(output));
       case 'decisionLost':
         return this.#report(decisionLostError(output));
+      case 'logMissing':
+        return this.#report(logMissingError(output));
       case 'heuristic':
         return tell(() => {
           if (!this.emit('heuristic', output.report)) this.#report(heuristicError(output.report));
@@ -272,6 +274,12 @@ function decisionLostError({ transaction, participant }: JournalLost & { type: '
   const found = `this coordinator has lost its journal, so it tells ${participant} to abort ${transaction}`;
   const remedy = 'if other participants have committed it, repair the data by hand';
   return new QuorateError('journal-lost', `${found}: ${remedy}`, { outcome: 'unknown' });
+}
+
+function logMissingError({ transaction, participant }: JournalLost & { type: 'logMissing' }): QuorateError {
+  const found = `${participant} waits for ${transaction}, which began with a decision log that this coordinator no longer has`;
+  const remedy = 'restore the decisions option until the transaction has ended, or settle it manually';
+  return new QuorateError('journal-lost', `${found}; ${remedy}`, { outcome: 'unknown' });
 }
 
 /** Only a warning: a crash before the node's very first vote looks the same. */

@@ -50,7 +50,9 @@ export type CommitOutput =
 export type JournalLost =
   | { readonly type: 'journalLost'; readonly transaction: string; readonly acceptor: NodeId }
   /** This coordinator began it with another journal, and now tells the participant to abort. */
-  | { readonly type: 'decisionLost'; readonly transaction: string; readonly participant: NodeId };
+  | { readonly type: 'decisionLost'; readonly transaction: string; readonly participant: NodeId }
+  /** This coordinator began it with a decision log, and cannot answer the participant without that log. */
+  | { readonly type: 'logMissing'; readonly transaction: string; readonly participant: NodeId };
 
 /** Reports a participant whose outcome differs from the transaction's decision. An operator must repair the data. */
 export interface HeuristicReport {

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import type { NodeId } from '../../../../src/entries/core.js';
 import { RaftNode } from '../../../../src/entries/raft.js';
 import { MemoryJournal } from '../../../../src/entries/storage/memory.js';
@@ -19,6 +19,7 @@ const timing = { prepareTimeoutMs: 1000, retryMs: 100, coordinators: COORDINATOR
 async function open(): Promise<{
   cluster: Cluster;
   coordinators: Record<NodeId, CommitNode>;
+  participants: Record<NodeId, CommitNode>;
   crash(id: NodeId): Promise<void>;
 }> {
   const cluster = new Cluster();
@@ -34,13 +35,14 @@ async function open(): Promise<{
     const protocol = twoPhaseCommit({ ...timing, decisions: replicatedDecisions(log, table) });
     coordinators[id] = await cluster.open(id, { protocol });
   }
-  for (const id of ['a', 'b']) await cluster.open(id, { protocol: twoPhaseCommit(timing) });
+  const participants: Record<NodeId, CommitNode> = {};
+  for (const id of ['a', 'b']) participants[id] = await cluster.open(id, { protocol: twoPhaseCommit(timing) });
   await cluster.clock.run(5000);
   const crash = async (id: NodeId): Promise<void> => {
     await logs[id]!.close();
     await cluster.crash(coordinators[id]!);
   };
-  return { cluster, coordinators, crash };
+  return { cluster, coordinators, participants, crash };
 }
 
 describe('two-phase commit with its decisions on a replicated log', () => {
@@ -82,6 +84,24 @@ describe('two-phase commit with its decisions on a replicated log', () => {
     cluster.network.connect('p', 'b');
     await cluster.clock.run(1000);
     expect(cluster.ledgers.b!.calls).toEqual(['prepare t', 'commit t']);
+  });
+
+  it('keeps a transaction in doubt when a rollback removes the log that decided it', async () => {
+    const { cluster, coordinators, participants, crash } = await open();
+    const call = coordinators.c!.commit('t', ['a', 'b']);
+    await cluster.clock.run(2.5); // the votes have arrived
+    await cluster.crash(participants.b!);
+    expect(await cluster.within(100, call)).toBe('committed');
+    await cluster.crash(participants.a!);
+    for (const id of COORDINATORS) await crash(id);
+
+    const onError = vi.fn();
+    for (const id of ['c', 'a']) await cluster.open(id, { protocol: twoPhaseCommit(), onError });
+    await cluster.clock.run(5000); // a forgets the transaction
+    const b = await cluster.open('b', { protocol: twoPhaseCommit() });
+    await cluster.clock.run(5000);
+    expect(b.status().inDoubt).toEqual(['t']);
+    expect(onError.mock.lastCall![0].message).toContain('restore the decisions option');
   });
 
   it('answers a program that asks another coordinator again', async () => {

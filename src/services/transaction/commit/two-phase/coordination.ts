@@ -2,10 +2,10 @@ import type { NodeId } from '../../../../base/core/node-id.js';
 import { Role } from '../looping-machine.js';
 import type { CommitDecision } from '../participant.js';
 import type { CommitCommand } from '../protocol.js';
-import { identityRecord, isOfAnotherJournal, marked } from './identity.js';
+import { identityRecord, isOfAnotherJournal, marked, USED_LOG } from './identity.js';
 import type { Attempt, TwoPhaseMessage, TwoPhaseRecord } from './messages.js';
 import type { ResolvedTwoPhaseOptions } from './options.js';
-import { committedBefore, committing, end, type Coordinated, type TwoPhaseState } from './state.js';
+import { committedBefore, committing, end, mayBeInLog, type Coordinated, type TwoPhaseState } from './state.js';
 
 /**
  * The coordinator of two-phase commit with presumed abort (Mohan, Lindsay, Obermarck 1986). It writes down nothing but that it
@@ -21,6 +21,15 @@ export class Coordination extends Role<TwoPhaseState, ResolvedTwoPhaseOptions, T
     if (this.state.journal !== undefined || this.options.decisions !== null) return;
     this.state.journal = identity;
     this.effects.write(identityRecord(identity));
+    this.isStoringIdentity = true;
+  }
+
+  /** Stores that this node relies on a decision log, in case a rollback removes the log from its options. */
+  rememberLog(): void {
+    const { decisions, coordinators } = this.options;
+    if (this.state.usedLog === true || (decisions === null && coordinators.length === 0)) return;
+    this.state.usedLog = true;
+    this.effects.write(USED_LOG);
     this.isStoringIdentity = true;
   }
 
@@ -117,6 +126,9 @@ export class Coordination extends Role<TwoPhaseState, ResolvedTwoPhaseOptions, T
       return this.#record({ transaction, attempt }, 'aborted', [from]);
     }
     const isCommitted = open !== undefined || committedBefore(this.state, transaction) === attempt;
+    if (!isCommitted && mayBeInLog(this.state, attempt)) {
+      return this.effects.outputAtOnce({ type: 'logMissing', transaction, participant: from });
+    }
     if (!isCommitted && isOfAnotherJournal(attempt, this.state.journal)) {
       this.effects.outputAtOnce({ type: 'decisionLost', transaction, participant: from });
     }

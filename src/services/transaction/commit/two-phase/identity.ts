@@ -14,6 +14,9 @@ export function identityRecord(journal: number): TwoPhaseRecord {
   return { type: 'forgotten', transactions: [], journal };
 }
 
+/** The record that says that a node has relied on a decision log. Version 0.3.0 ignores it. */
+export const USED_LOG: TwoPhaseRecord = { type: 'forgotten', transactions: [], usedLog: true };
+
 /** An attempt with the mark of a journal, if that has an identity. */
 export function marked(attempt: number, journal: number | undefined): number {
   return journal === undefined ? attempt : (1 + (journal % MARKS)) * ATTEMPTS + (attempt % ATTEMPTS);

@@ -47,6 +47,8 @@ export type TwoPhaseRecord =
       readonly transactions: readonly string[];
       /** If set, the record only stores the identity of this journal. */
       readonly journal?: number;
+      /** If set, the record only stores that this node has relied on a decision log. */
+      readonly usedLog?: boolean;
     }
   /** This participant votes read-only from now on, which leaves no record: see `Participation`. */
   | { readonly type: 'read-only' };

@@ -4,7 +4,7 @@ import type { CommitDecision, HeuristicOutcome, Vote } from '../participant.js';
 import { isMarked } from './identity.js';
 import type { TwoPhaseMessage, TwoPhaseRecord } from './messages.js';
 import type { ResolvedTwoPhaseOptions } from './options.js';
-import { joining, type Joined, type TwoPhaseState } from './state.js';
+import { joining, mayBeInLog, type Joined, type TwoPhaseState } from './state.js';
 
 /** How many transactions one message asks about. */
 export const MAX_SETTLED = 1000;
@@ -93,6 +93,7 @@ export class Participation extends Role<TwoPhaseState, ResolvedTwoPhaseOptions, 
     const phase = joined?.phase ?? 'preparing';
     if (phase === 'prepared') return;
     if (phase === 'preparing') {
+      if (mayBeInLog(this.state, attempt)) return;
       if (!this.#mayRefuse || (joined === undefined && this.#isFull)) return;
       const refused = joining({ attempt, coordinator }, 'refused');
       if (joined === undefined) this.#join(transaction, refused);

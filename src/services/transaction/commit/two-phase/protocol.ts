@@ -64,7 +64,7 @@ export function twoPhaseCommit(options: TwoPhaseOptions = {}): TwoPhaseCommit {
     replay: replayTwoPhase,
     create: (_, state, identity) => new TwoPhaseMachine(resolved, state, identity),
     parseMessage: (given) => parseKind(given, MESSAGES),
-    parseRecord: (given) => withOptional(parseKind(given, RECORDS), given, { journal: count }),
+    parseRecord: (given) => withOptional(parseKind(given, RECORDS), given, { journal: count, usedLog: truth }),
     recordsOf: recordsOfTwoPhase,
     status: (state) => statusOf(waitingIn(state)),
   };
@@ -93,7 +93,9 @@ class TwoPhaseMachine extends LoopingMachine<TwoPhaseMessage, TwoPhaseRecord, Tw
     this.#options = options;
     this.coordination = new Coordination(state, options, this.effects);
     this.participation = new Participation(state, options, this.effects);
-    if (identity !== undefined) this.coordination.identify(identity);
+    if (identity === undefined) return;
+    this.coordination.identify(identity);
+    this.coordination.rememberLog();
   }
 
   override step(input: Input<TwoPhaseMessage, CommitCommand>, now: number): void {

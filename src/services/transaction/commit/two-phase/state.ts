@@ -1,6 +1,6 @@
 import type { NodeId } from '../../../../base/core/node-id.js';
 import { nothingRemembered, recall, recallAll, remember, type Remembered } from '../remembered.js';
-import { identityRecord } from './identity.js';
+import { identityRecord, isMarked, USED_LOG } from './identity.js';
 import type { Attempt, TwoPhaseRecord } from './messages.js';
 
 /** A transaction that a node coordinates. */
@@ -47,6 +47,8 @@ export interface TwoPhaseState {
   votesReadOnly: boolean;
   /** The identity of this node's journal. */
   journal?: number;
+  /** Whether this node has ever run with `decisions` or `coordinators`. */
+  usedLog?: boolean;
   readonly timers: { round: number };
 }
 
@@ -76,6 +78,7 @@ export function replayTwoPhase(state: TwoPhaseState, record: TwoPhaseRecord): vo
       return;
     case 'forgotten':
       if (record.journal !== undefined) state.journal = record.journal;
+      if (record.usedLog === true) state.usedLog = true;
       for (const transaction of record.transactions) delete joined[transaction];
       return;
     case 'read-only':
@@ -87,6 +90,7 @@ export function replayTwoPhase(state: TwoPhaseState, record: TwoPhaseRecord): vo
 export function* recordsOfTwoPhase(state: TwoPhaseState): Generator<TwoPhaseRecord> {
   const { coordinated, joined, remembered, votesReadOnly, journal } = state;
   if (journal !== undefined) yield identityRecord(journal);
+  if (state.usedLog === true) yield USED_LOG;
   if (votesReadOnly) yield { type: 'read-only' };
   for (const [transaction, attempt] of recallAll(remembered)) {
     yield { type: 'ended', transaction, attempt };
@@ -101,6 +105,11 @@ export function* recordsOfTwoPhase(state: TwoPhaseState): Generator<TwoPhaseReco
       yield { type: 'committed', transaction, attempt, coordinator, isAlone: participants.length === 1 };
     }
   }
+}
+
+/** Whether a decision log may have committed an attempt, even if this node no longer has the options for that log. */
+export function mayBeInLog(state: TwoPhaseState, attempt: number): boolean {
+  return state.usedLog === true && !isMarked(attempt);
 }
 
 /** A coordinator has decided to commit. */
