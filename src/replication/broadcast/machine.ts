@@ -142,6 +142,7 @@ export class CausalBroadcastMachine extends BaseMachine<
     if (run < (peer.run ?? 0)) return this.#tellSeen(from, false);
     const isRestarted = peer.run !== null && run > peer.run;
     if (isRestarted) Object.assign(peer, { known: {}, first: state.seen[state.id]! + 1 });
+    if (isRestarted && state.seen[from] === undefined) peer.start ??= { after: peer.run!, since: now };
     peer.run = run;
     peer.known = pruneVector(mergeVectors(peer.known, seen), [state.id, ...Object.keys(state.peers)]);
     if (this.#outrun(Math.max(knows ?? 0, seen[state.id] ?? 0))) return;
@@ -203,6 +204,7 @@ export class CausalBroadcastMachine extends BaseMachine<
     delete peer.start;
     const skipped = seen[sender] === undefined ? 0 : start.after + 1 - first;
     if (skipped > 0) this.output({ type: 'lost', sender, count: skipped });
+    if (start.after < run!) seen[sender] ??= start.after; // it has restarted since, so the skip must be reported
     this.#beginAt(sender, Math.min(first, Math.max(start.after, run!) + 1));
   }
 

@@ -43,7 +43,7 @@ it('a restarted member does not wait for the numbers between two runs of a sende
   group.start('a', members, 2000);
   group.say('a', 'new');
   group.settle();
-  expect(group.values('c')).toEqual(['new']);
+  expect(group.values('c')).toEqual(['resumed a', 'new']);
 });
 
 it('a member that began without a sender reports the values that were meant for it', () => {
@@ -55,4 +55,19 @@ it('a member that began without a sender reports the values that were meant for 
   withoutA(group, () => group.settle(11_000));
   group.settle();
   expect(group.outputs['c']!.at(-1)).toEqual({ type: 'lost', sender: 'a', count: 1 });
+});
+
+it('a member reports a sender that restarted before their handshake, since it skips its earlier values', () => {
+  const group = new Group(members);
+  withoutA(group, () => {
+    group.start('c', members, 1000);
+    group.settle(1000);
+  });
+  group.say('a', 'question');
+  group.pass((_, to) => to === 'b');
+  group.sent.length = 0;
+  group.say('b', 'reply');
+  group.start('a', members, 2000);
+  group.settle();
+  expect(group.values('c')).toEqual(['resumed a', 'reply']);
 });
