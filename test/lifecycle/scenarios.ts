@@ -87,6 +87,9 @@ const SCALES: Partial<Record<Scenario, number>> = {
   'a month of steady load': budget(3600, 360),
 };
 
+/** With its default timers, a consensus protocol exchanges millions of heartbeats in the long scenarios. */
+const TIMEOUT_MS = budget(120_000, HOUR_MS);
+
 /** Takes a part through all scenarios. @param skipped - the reason for each scenario that does not apply */
 export function lifecycleOf(
   name: string,
@@ -95,7 +98,7 @@ export function lifecycleOf(
 ): void {
   const scenarios = (Object.keys(SCENARIOS) as Scenario[]).filter((scenario) => !(scenario in skipped));
   describe(name, () => {
-    it.each(scenarios)('stays correct through %s', async (scenario) => {
+    it.each(scenarios)('stays correct through %s', { timeout: TIMEOUT_MS }, async (scenario) => {
       const world = new World(SCALES[scenario] ?? 1);
       await using part = await deploy(world);
       for (const instance of INITIAL) await part.start(instance);
