@@ -2,7 +2,7 @@ import { availableParallelism } from 'node:os';
 import { fileURLToPath } from 'node:url';
 import { defineConfig, type UserWorkspaceConfig } from 'vitest/config';
 import { entries } from './scripts/entries.js';
-import { budget } from './test/budget.js';
+import { budget, isThorough } from './test/budget.js';
 import { groupOf, suiteOfFile, suitesOf, testFiles, type Suite } from './test/suites.js';
 
 const suites = suitesOf(process.env['TEST_SUITE']);
@@ -42,7 +42,8 @@ const projectOf = (suite: Suite, group: string): UserWorkspaceConfig => ({
     expect: { poll: { timeout: 30_000 } },
     // Files share the modules of their worker: loading them anew took half of the time. So what a helper keeps, or does before
     // and after the tests of a file, begins when the file calls it, not when it is imported.
-    isolate: false,
+    // With long budgets, each file gets its own worker: in a shared one, hours of virtual time took many times as long.
+    isolate: isThorough,
   },
 });
 

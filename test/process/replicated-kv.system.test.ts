@@ -10,7 +10,7 @@ import { budget, isThorough } from '../budget.js';
 import { bundleExample } from './bundle.js';
 import { startDemo, type Running } from './demo-process.js';
 
-const TIMEOUT_MS = 60_000;
+const TIMEOUT_MS = budget(60_000, 300_000);
 
 let work: string;
 
