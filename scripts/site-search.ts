@@ -46,6 +46,18 @@ export function tokenize(text: string): string[] {
   return [...text.split(/[\s\p{P}]+/u), ...(text.match(/\w+(?:-\w+)+/g) ?? [])];
 }
 
+/**
+ * Removes common endings, so that "debouncing" finds "debounce", and drops stop words. VitePress sends this function's
+ * source to the browser, so it cannot use a library.
+ */
+export function stem(word: string): string | null {
+  if (/^(a|an|and|by|for|in|of|on|the|to|with)$/i.test(word)) return null;
+  return word
+    .toLowerCase()
+    .replace(/(?<=\w{3})ie[sd]$/, 'y')
+    .replace(/(?<=\w{4})(ings?|e[sd]?)$|(?<=\w{2}[^s])s$/, '');
+}
+
 /** VitePress skips a heading that nothing follows, so it ends with a line break. */
 function result(tag: string, title: string, anchor: string): string {
   return `<${tag}>${title}<a href="#${anchor}"></a></${tag}>\n`;

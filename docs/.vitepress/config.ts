@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { defineConfig, type DefaultTheme } from 'vitepress';
-import { searchableCodesOf, searchableOf, slugify, tokenize } from '../../scripts/site-search.js';
+import { searchableCodesOf, searchableOf, slugify, stem, tokenize } from '../../scripts/site-search.js';
 import { readApiIndex } from './api-index.js';
 import { linkToApi } from './api-links.js';
 import { sidebars } from './sidebars.js';
@@ -15,7 +15,7 @@ const search: DefaultTheme.LocalSearchOptions = {
       ? searchableOf(source)
       : markdown.render(source, page) + searchableCodesOf(source),
   miniSearch: {
-    options: { tokenize },
+    options: { tokenize, processTerm: stem },
     searchOptions: { boostDocument: (id: string) => (id.startsWith('/guide/') ? 2 : 1) },
   },
 };
