@@ -61,7 +61,7 @@ describe('the schedule and the queue of the first steps', () => {
   it('run each slot once while a replica is killed', () => expectEachSlot());
 
   it.runIf(isThorough && isInstalled('postgres'))('do so on PostgreSQL, with one line changed', async () => {
-    const server = await startPostgres();
+    const server = await startPostgres(true);
     onTestFinished(() => server.stop());
     await expectEachSlot(onServer, { QUORATE_URL: postgresUrl(server.port) });
   });
@@ -93,7 +93,7 @@ describe('the lock of the first steps', () => {
   it('runs in one process, and in another one when that is killed', () => expectTakeover(store + jobs + lock));
 
   it.runIf(isThorough && isInstalled('postgres'))('does so on PostgreSQL, with one line changed', async () => {
-    const server = await startPostgres();
+    const server = await startPostgres(true);
     onTestFinished(() => server.stop());
     await expectTakeover(onServer + jobs + lock, {
       QUORATE_URL: `postgres://postgres@127.0.0.1:${server.port}/postgres`,
