@@ -6,6 +6,7 @@ import { systemClock } from '../../src/entries/core.js';
 import { createApp } from '../../src/services/app/create-app.js';
 import { openAppReplica } from '../../src/services/app/embedded/member.js';
 import { connectAppMembers } from '../../src/services/app/node/member.js';
+import { KNOWN_MS } from '../../src/services/stream/engine.js';
 import { DirectoryFiles } from '../../src/services/stream/node/files.js';
 import { contentsOfBooks, DELIVERY, type Books } from './books.js';
 import { QUIET, TTL_MS, TUNING, withoutAddresses } from './settings.js';
@@ -62,7 +63,12 @@ export async function openShop(bench: Bench): Promise<Workload> {
     add: (user) => restock().then(() => handlers.order({ user })),
     async contents() {
       const sales: Books['sales'][number][] = [];
-      for await (const { data } of app.streams.stream<(typeof sales)[number]>('sales').read()) sales.push(data);
+      const publishedAt = new Map<string, number>();
+      for await (const { data, time } of app.streams.stream<(typeof sales)[number]>('sales').read()) {
+        // A step may run again after the stream has forgotten its id. Any earlier repeat is an anomaly.
+        if (time - (publishedAt.get(data.order) ?? time) < KNOWN_MS) sales.push(data);
+        publishedAt.set(data.order, time);
+      }
       const summary = await (member?.local ?? app.state).summary();
       return contentsOfBooks({ ...summary, sales, charges: charges.read(), mails: mails.read() });
     },
