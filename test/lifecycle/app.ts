@@ -57,7 +57,12 @@ function deploy(hosting: Hosting): Deployment {
       app.sagas.work([checkout]);
       running.set(id, { app, checkout });
     },
-    stop,
+    async stop(id) {
+      // Without a majority, the last member could not store the result of a running job, so that job would run again.
+      if (hosting.addressOf !== undefined && running.size === 2)
+        await expect.poll(() => mails(newest().app).counts()).toMatchObject({ done: placed.length });
+      await stop(id);
+    },
     crash: () => Promise.reject(new Error('an app cannot crash within this process')),
     async discover(instances) {
       const missing = (from: typeof listed, of: typeof listed) =>
