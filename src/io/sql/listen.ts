@@ -1,8 +1,11 @@
-/** Listens on a channel of PostgreSQL until the function that it resolves with is called. `onEnd`: messages may have been missed. */
+/**
+ * Listens on a PostgreSQL channel, and resolves with a function that stops listening. `onEnd` reports a lost connection,
+ * so messages may have been missed. If `isRestored`, the driver is already listening again.
+ */
 export type Listen = (
   channel: string,
   onMessage: (text: string) => void,
-  onEnd: () => void,
+  onEnd: (isRestored?: boolean) => void,
 ) => Promise<() => Promise<unknown>>;
 
 interface PgClient {
@@ -29,14 +32,14 @@ export function listenerOf(pool: Pool): Listen | undefined {
   if (typeof pool.listen === 'function') {
     return async (channel, onMessage, onEnd) => {
       let starts = 0; // the package connects again by itself
-      const listening = await pool.listen!(channel, onMessage, () => starts++ > 0 && onEnd());
+      const listening = await pool.listen!(channel, onMessage, () => starts++ > 0 && onEnd(true));
       return () => listening.unlisten();
     };
   }
   if (typeof Client !== 'function') return undefined;
   return async (channel, onMessage, onEnd) => {
     const client = new Client(pool.options);
-    client.on('error', onEnd);
+    client.on('error', () => onEnd());
     client.on('notification', ({ payload }) => onMessage(payload));
     try {
       await client.connect();

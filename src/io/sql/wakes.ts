@@ -128,7 +128,11 @@ export class Wakes {
       this.#isHeard = true;
       this.wake();
     };
-    const listening = listen(name, onMessage, () => ((hasEnded = true), pause.wake()));
+    const listening = listen(name, onMessage, (isRestored) => {
+      if (isRestored) return this.wake();
+      hasEnded = true;
+      pause.wake();
+    });
     try {
       await unlessAborted(listening, signal);
       while (hasPassed && !hasEnded && !signal.aborted) {

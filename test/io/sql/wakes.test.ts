@@ -87,3 +87,13 @@ it('closing ends the connection that listens', async () => {
   await wokenIn(100);
   expect(listeners.size).toBe(1);
 });
+
+it('watchers are woken once and keep listening when the driver reconnects by itself', async () => {
+  const { wokenIn, listen, sender } = setUp();
+  await wokenIn(100);
+  const [, , onEnd] = listen.mock.lastCall!;
+  onEnd(true);
+  expect(await wokenIn(10)).toBe('abc');
+  sender.announce('b');
+  expect(await wokenIn(2000)).toBe('b');
+});
