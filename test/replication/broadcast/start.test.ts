@@ -71,3 +71,14 @@ it('a member reports a sender that restarted before their handshake, since it sk
   group.settle();
   expect(group.values('c')).toEqual(['resumed a', 'reply']);
 });
+
+it('a member reports a sender that restarts in the middle of its first handshake', () => {
+  const group = new Group([]);
+  for (const id of ['a', 'c']) group.start(id, ['a', 'c'], 1000);
+  group.pass((from) => from === 'a');
+  group.say('a', 'old');
+  group.sent.length = 0;
+  group.start('a', ['a', 'c'], 2000);
+  group.settle();
+  expect(group.values('c')).toEqual(['resumed a']);
+});
