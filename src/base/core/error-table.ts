@@ -277,6 +277,7 @@ export const ERRORS = /* @__PURE__ */ tableOf(() => ({
   'commit-unknown': unknown(OTHER), // The connection was lost during COMMIT. Check whether the data was written before you retry.
   'database-unavailable': OTHER, // There is no connection to the database. `cause` says why.
   decided: REFUSED, // The decision to commit or abort has already been made. Retry the transaction, or settle it manually.
+  'decision-log-missing': unknown(BROKEN), // An open transaction needs its decision log. Restore the `decisions` option.
   ended: REFUSED, // The transaction has ended, so there is nothing to retry.
   failed: unknown(OTHER), // A step threw an error without a code before a restart. The message is kept.
   final: REFUSED, // A step or job threw `FinalError`. The transaction aborts, or the job is dead.

@@ -279,7 +279,7 @@ function decisionLostError({ transaction, participant }: JournalLost & { type: '
 function logMissingError({ transaction, participant }: JournalLost & { type: 'logMissing' }): QuorateError {
   const found = `${participant} waits for ${transaction}, which began with a decision log that this coordinator no longer has`;
   const remedy = 'restore the decisions option until the transaction has ended, or settle it manually';
-  return new QuorateError('journal-lost', `${found}; ${remedy}`, { outcome: 'unknown' });
+  return new QuorateError('decision-log-missing', `${found}; ${remedy}`, { outcome: 'unknown' });
 }
 
 /** Only a warning: a crash before the node's very first vote looks the same. */

@@ -101,7 +101,7 @@ describe('two-phase commit with its decisions on a replicated log', () => {
     const b = await cluster.open('b', { protocol: twoPhaseCommit() });
     await cluster.clock.run(5000);
     expect(b.status().inDoubt).toEqual(['t']);
-    expect(onError.mock.lastCall![0].message).toContain('restore the decisions option');
+    expect(onError.mock.lastCall![0].code).toBe('decision-log-missing');
   });
 
   it('answers a program that asks another coordinator again', async () => {

@@ -67,6 +67,16 @@ describe('a coordinator of two-phase commit', () => {
     expect(one).not.toMatchObject({ attempt: 5 });
   });
 
+  it('remembers through a checkpoint that it has relied on a decision log', () => {
+    const [before, after] = [protocol.initialState('c'), protocol.initialState('c')];
+    twoPhaseCommit({ coordinators: ['c'] }).create('c', before, 7);
+    for (const record of protocol.recordsOf(before)) protocol.replay(after, protocol.parseRecord(record)!);
+    const machine = protocol.create('c', after, 7);
+    const message = { type: 'ask', transaction: 't', attempt: 5, coordinator: 'c' } as const;
+    machine.step({ type: 'message', from: 'a', message }, 0);
+    expect(machine.take().outputs).toMatchObject([{ output: { type: 'logMissing' } }]);
+  });
+
   it('leaves attempts as they are for a decision log, whose column may have 32 bits', () => {
     const decisions: DecisionLog = { record: async (one) => one, forget: async () => {}, unfinished: async () => [] };
     const state = protocol.initialState('c');
