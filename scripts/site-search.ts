@@ -1,4 +1,6 @@
-/** What the search of the site knows of API pages and error codes. The whole text of all pages would be too large to load. */
+/** What the site's search indexes, and how it ranks. The full text of the API pages would be too large to load. */
+import { readFileSync } from 'node:fs';
+import { parse } from 'yaml';
 
 /** A heading of a member, or the first cell of a row with its anchor, if it has one. */
 const NAME = /^### (?<heading>.+)|^\| (?:<a id="(?<id>[^"]+)"><\/a> )?[*~]*`(?<cell>[\w.-]+)\??`/gm;
@@ -40,6 +42,33 @@ export function searchableCodesOf(markdown: string): string {
   const anchors = markdown.matchAll(/<a id="(code-([a-z-]+))">/g);
   return Array.from(anchors, ([, anchor, code]) => result('h2', code!, anchor!)).join('\n');
 }
+
+/** The keywords of each section in `keywords.yaml`, by the section's address. Throws if a heading does not exist. */
+export function parseKeywords(yaml: string): Map<string, string> {
+  const keywords = new Map<string, string>();
+  for (const [guide, sections] of Object.entries(parse(yaml) as Record<string, Record<string, string>>)) {
+    const headings = readFileSync(`docs/guide/${guide}.md`, 'utf8').match(/(?<=^#+ ).+/gm) ?? [];
+    const anchors = headings.map(slugify);
+    for (const [section, words] of Object.entries(sections)) {
+      const anchor = section === 'top' ? anchors[0]! : section;
+      if (!anchors.includes(anchor)) throw new Error(`${guide}.md has no heading #${anchor}; update keywords.yaml`);
+      keywords.set(`/guide/${guide}.html#${anchor}`, words);
+    }
+  }
+  return keywords;
+}
+
+/** Favours guides, except those that mention every topic, and an export or error code whose whole name matches. */
+export const ranking = {
+  boost: { title: 3, keywords: 3, text: 2, titles: 1 },
+  bm25: { k: 1.2, b: 0.3, d: 0.5 }, // a low b, since thousands of empty API entries make every section look long
+  boostDocument: (id: string, term: string): number => {
+    const name = (/#code-(.+)/.exec(id) ?? /^\/api\/.*\/(\w+)\.html#\1$/i.exec(id))?.[1];
+    const ending = name?.toLowerCase().startsWith(term) ? name.slice(term.length) : undefined; // which `stem` removed
+    if (ending !== undefined && /^(e|e?s|ed|ings?)?$/.test(ending)) return id.includes('#code-') ? 8 : 3;
+    return /^\/guide\/(?!errors|how-it-is-tested)/.test(id) ? 3 : 1;
+  },
+};
 
 /** The words of a text. One with hyphens, such as an error code, also counts whole. VitePress sends this to the browser. */
 export function tokenize(text: string): string[] {

@@ -1,12 +1,29 @@
 import { readFileSync } from 'node:fs';
 import { defineConfig, type DefaultTheme } from 'vitepress';
-import { searchableCodesOf, searchableOf, slugify, stem, tokenize } from '../../scripts/site-search.js';
+import {
+  parseKeywords,
+  ranking,
+  searchableCodesOf,
+  searchableOf,
+  slugify,
+  stem,
+  tokenize,
+} from '../../scripts/site-search.js';
 import { readApiIndex } from './api-index.js';
 import { linkToApi } from './api-links.js';
 import { sidebars } from './sidebars.js';
 
 const index = readApiIndex();
 const fromFolder = readFileSync('docs/.vitepress/from-folder.js', 'utf8');
+const keywords = parseKeywords(readFileSync('docs/.vitepress/keywords.yaml', 'utf8'));
+
+const indexing = {
+  fields: ['title', 'titles', 'text', 'keywords'],
+  extractField: (section: Record<string, string>, field: string): string =>
+    (field === 'keywords' ? keywords.get(section['id']!) : section[field]) ?? '',
+  tokenize,
+  processTerm: stem,
+};
 
 const search: DefaultTheme.LocalSearchOptions = {
   detailedView: true,
@@ -14,10 +31,7 @@ const search: DefaultTheme.LocalSearchOptions = {
     page.relativePath.startsWith('api/')
       ? searchableOf(source)
       : markdown.render(source, page) + searchableCodesOf(source),
-  miniSearch: {
-    options: { tokenize, processTerm: stem },
-    searchOptions: { boostDocument: (id: string) => (id.startsWith('/guide/') ? 2 : 1) },
-  },
+  miniSearch: { options: indexing, searchOptions: ranking },
 };
 
 export default defineConfig({

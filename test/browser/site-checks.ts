@@ -49,6 +49,7 @@ export const siteChecks: Readonly<Record<string, Check>> = {
       'split brain': 'raft',
       'hinted handoff': 'quorum',
       'half-open': 'resilience',
+      obliterate: 'job-reference', // only a keyword
     };
     for (const [term, guide] of Object.entries(guides)) {
       await page.getByRole('searchbox').fill(term);

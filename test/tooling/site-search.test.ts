@@ -1,0 +1,21 @@
+import { readFileSync } from 'node:fs';
+import { expect, it } from 'vitest';
+import { parseKeywords, stem } from '../../scripts/site-search.js';
+
+it.each([
+  ['Debouncing', 'debounce'],
+  ['retries', 'retry'],
+  ['jobs', 'job'],
+  ['processes', 'process'],
+])('a search for %s finds %s', (query, word) => {
+  expect(stem(query)).toBe(stem(word));
+});
+
+it('all search keywords belong to a heading', () => {
+  const keywords = parseKeywords(readFileSync('docs/.vitepress/keywords.yaml', 'utf8'));
+  expect(keywords.get('/guide/storage.html#storage-the-journal')).toContain('write-ahead log');
+});
+
+it('keywords for a missing heading are an error', () => {
+  expect(() => parseKeywords('jobs: { renamed: queue }')).toThrow('jobs.md has no heading #renamed');
+});
