@@ -70,9 +70,14 @@ export const ranking = {
   },
 };
 
-/** The words of a text. One with hyphens, such as an error code, also counts whole. VitePress sends this to the browser. */
-export function tokenize(text: string): string[] {
-  return [...text.split(/[\s\p{P}]+/u), ...(text.match(/\w+(?:-\w+)+/g) ?? [])];
+/**
+ * The words of a text. One with hyphens, such as an error code, counts both whole and in parts. So does a camelCase
+ * name, except in body text. VitePress sends this function's source to the browser.
+ */
+export function tokenize(text: string, field?: string): string[] {
+  const words = text.split(/[\s\p{P}]+/u);
+  const parts = field === 'text' ? [] : words.map((word) => word.split(/(?<=[a-z])(?=[A-Z][a-z])/));
+  return [...words, ...parts.filter(({ length }) => length > 1).flat(), ...(text.match(/\w+(?:-\w+)+/g) ?? [])];
 }
 
 /**

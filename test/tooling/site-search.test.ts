@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
-import { parseKeywords, stem } from '../../scripts/site-search.js';
+import { parseKeywords, stem, tokenize } from '../../scripts/site-search.js';
 
 it.each([
   ['Debouncing', 'debounce'],
@@ -18,4 +18,8 @@ it('all search keywords belong to a heading', () => {
 
 it('keywords for a missing heading are an error', () => {
   expect(() => parseKeywords('jobs: { renamed: queue }')).toThrow('jobs.md has no heading #renamed');
+});
+
+it('a camelCase name is searched whole and in parts', () => {
+  expect(tokenize('lockDuration')).toEqual(['lockDuration', 'lock', 'Duration']);
 });
