@@ -85,7 +85,7 @@ export function tokenize(text: string, field?: string): string[] {
  * source to the browser, so it cannot use a library.
  */
 export function stem(word: string): string | null {
-  if (/^(a|an|and|by|for|in|of|on|the|to|with)$/i.test(word)) return null;
+  if (/^(a|an|and|by|for|how|in|is|of|on|the|to|what|with)$/i.test(word)) return null;
   return word
     .toLowerCase()
     .replace(/(?<=\w{3})ie[sd]$/, 'y')
