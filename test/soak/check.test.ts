@@ -67,3 +67,7 @@ it.each([
   const books = { stock: 4, sold: 1, sales: [SALE], charges: [CHARGE, CHARGE], mails: ['o1', 'o1'], ...change };
   expect(Object.keys(contentsOfBooks(books))).toEqual(['ann', ...keys, 'deliveries']);
 });
+
+it('a run that ended early is reported as unchecked', () => {
+  expect(anomaliesOf({ operations: [], holds: [], ends: {} })).toEqual([expect.stringMatching(/^unchecked/)]);
+});

@@ -16,7 +16,8 @@ export function anomaliesOf(history: SoakHistory): string[] {
 
 /** What is wrong with what the processes have in the end. Some of it may pass: they may still be catching up. */
 export function anomaliesOfEnds({ operations, ends }: SoakHistory): string[] {
-  const [[first, end] = ['', {}], ...others] = Object.entries(ends);
+  const [[first, end] = [], ...others] = Object.entries(ends);
+  if (end === undefined) return ['unchecked: the run ended before any process showed its data'];
   const differences = others.flatMap(([name, other]) => {
     const key = Object.keys({ ...end, ...other }).find((one) => end[one] !== other[one]);
     return key === undefined ? [] : [`differ: ${key} is ${end[key]} on ${first}, and ${other[key]} on ${name}`];

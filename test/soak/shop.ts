@@ -31,7 +31,9 @@ function openEngine(bench: Bench) {
   const options = { ...QUIET, state: shopState };
   if (parts === null) return connectAppMembers({ ...options, members, cluster });
   const files = new DirectoryFiles(directory!);
-  return openAppReplica({ ...options, ...TUNING, ...parts, files, members: withoutAddresses(bench) });
+  // The shop's snapshots grow until sending one takes seconds. The leader must keep the entries written meanwhile.
+  const tuning = { ...TUNING, maxTrailingEntries: 100_000 };
+  return openAppReplica({ ...options, ...tuning, ...parts, files, members: withoutAddresses(bench) });
 }
 
 /** Runs the shop of the examples. Each order has a new user, whose name is its key. */
