@@ -48,8 +48,10 @@ export function adoptImmediate(owner: SimulatedProcess, resource: object): void 
   const real = resource as RealImmediate;
   queueMicrotask(() => {
     if (real._destroyed) return;
-    const timer = new VirtualTimer(owner, IMMEDIATE_MS, real._onImmediate.bind(real), real._argv);
+    const callback = real._onImmediate.bind(real);
+    const timer = new VirtualTimer(owner, IMMEDIATE_MS, callback, real._argv);
     clearRealImmediate(real);
+    Reflect.set(real, '_onImmediate', callback); // Node.js 26 does not clear an immediate without a callback
     // The real clearImmediate reads this field, and does nothing more if it is true.
     Object.defineProperty(real, '_destroyed', { get: () => Boolean(timer.close()) });
   });
