@@ -96,7 +96,8 @@ function deploy(hosting: Hosting): Deployment {
       const paid = unpaid.splice(0);
       for (const order of paid) await app.sagas.send(`o${order}`, 'paid', true);
       for (const order of paid) expect(await app.sagas.result(`o${order}`)).toBe(order);
-      await expect.poll(() => [...mailed].sort((a, b) => a - b)).toEqual(placed);
+      // A member that stopped without a majority keeps its partitions for a TTL, which each election restarts.
+      await expect.poll(() => [...mailed].sort((a, b) => a - b), { timeout: 75_000 }).toEqual(placed);
     },
     verifyBounds() {},
     [Symbol.asyncDispose]: async () => void (await Promise.all([...running.keys()].map(stop))),

@@ -8,7 +8,7 @@ const SLOW = /an owner that|the engine has ended|no increment|seen everywhere/;
 
 export function runQuickCases(place: () => StorePlace | Promise<StorePlace>): void {
   runCases(
-    allStoreCases({ place, maxExpiryDelayMs: 1000 }).filter(({ name }) => !SLOW.test(name)),
+    allStoreCases({ place, ttlMs: 30_000, maxExpiryDelayMs: 1000 }).filter(({ name }) => !SLOW.test(name)),
     it.concurrent,
   );
 }
