@@ -6,9 +6,8 @@ import { systemClock } from '../../src/entries/core.js';
 import { createApp } from '../../src/services/app/create-app.js';
 import { openAppReplica } from '../../src/services/app/embedded/member.js';
 import { connectAppMembers } from '../../src/services/app/node/member.js';
-import { KNOWN_MS } from '../../src/services/stream/engine.js';
 import { DirectoryFiles } from '../../src/services/stream/node/files.js';
-import { contentsOfBooks, DELIVERY, type Books } from './books.js';
+import { contentsOfBooks, DELIVERY, readSales, type Books, type Sale } from './books.js';
 import { QUIET, TTL_MS, TUNING, withoutAddresses } from './settings.js';
 import type { Bench, Workload } from './workloads.js';
 
@@ -64,13 +63,7 @@ export async function openShop(bench: Bench): Promise<Workload> {
     steps: [order, order, () => restock().then(() => pause(systemClock, random() * 2000))],
     add: (user) => restock().then(() => handlers.order({ user })),
     async contents() {
-      const sales: Books['sales'][number][] = [];
-      const publishedAt = new Map<string, number>();
-      for await (const { data, time } of app.streams.stream<(typeof sales)[number]>('sales').read()) {
-        // A step may run again after the stream has forgotten its id. Any earlier repeat is an anomaly.
-        if (time - (publishedAt.get(data.order) ?? time) < KNOWN_MS) sales.push(data);
-        publishedAt.set(data.order, time);
-      }
+      const sales = await readSales(app.streams.stream<Sale>('sales').read());
       const summary = await (member?.local ?? app.state).summary();
       return contentsOfBooks({ ...summary, sales, charges: charges.read(), mails: mails.read() });
     },

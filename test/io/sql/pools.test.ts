@@ -78,6 +78,7 @@ describe('a pool of postgres', () => {
     const listen = listenerOf({ listen: async (_, __, onListen) => ((connected = onListen), { unlisten }) })!;
     const stop = await listen('jobs', vi.fn(), onEnd);
     expect([1, 2].map(() => (connected(), onEnd.mock.calls.length))).toEqual([0, 1]);
+    expect(onEnd).toHaveBeenCalledWith(true);
     await stop();
     expect(unlisten).toHaveBeenCalledOnce();
   });
