@@ -37,6 +37,14 @@ describe('an asynchronous primary', () => {
     expect(cluster.propose('a')()).toBe(false);
   });
 
+  it('applies nothing ahead before its first epoch as the primary has committed', () => {
+    const cluster = Cluster.led('ab', ASYNCHRONOUS);
+    cluster.lose = ({ message }) => message.type === 'appendEntries';
+    cluster.start('a');
+    cluster.promote('b');
+    expect(cluster.propose('b')()).toBe(false);
+  });
+
   it('is the only one to apply ahead', () => {
     const cluster = Cluster.led('abc', ASYNCHRONOUS);
     cluster.cut.add('c');
