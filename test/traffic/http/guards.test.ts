@@ -128,6 +128,17 @@ describe('balancedFetch', () => {
     controller.abort(new Error('enough'));
     await expect(read).rejects.toThrow('enough');
   });
+
+  it('follows the signal in a body whose reader has paused for a long time', async () => {
+    const body = new ReadableStream({ start: (stream) => stream.enqueue(Uint8Array.of(1)) });
+    const { api, clock, sent } = bench(() => new Response(body));
+    const controller = new AbortController();
+    const response = await api.fetch('/', { signal: controller.signal });
+    await response.body!.getReader().read();
+    await clock.run(20_000);
+    controller.abort('enough');
+    expect(sent[0]!.init.signal!.reason).toBe('enough');
+  });
 });
 
 describe('the proxy refuses a request that a lenient parser let through', () => {

@@ -199,7 +199,7 @@ export const httpMutants: readonly Mutant[] = [
     replace: '  attempt.isRead = true;',
   },
   {
-    name: 'a silent stream ignores the signal',
+    name: 'a stream whose reader paused ignores the signal',
     suite: guards,
     file: 'traffic/http/answered.ts',
     find: 'if (!attempt.isRead) attempt.unfollow();',
