@@ -142,7 +142,17 @@ it.each(seeds)('an old image on all members, replaced under faults, reverts noth
   for (const id of cluster.ids) await cluster.crash(id);
   await Promise.allSettled(cluster.ids.map((id) => cluster.restart(id, release(0, 1))));
   await cluster.advance(2000);
-  await cluster.withFaults(() => work(cluster, 'x', history), { definitionFor: () => newer });
+  // An old member is never ready, so the faults continue until they have replaced each one.
+  const replaced = new Set<string>();
+  const workUntilReplaced = async () => {
+    for (let turn = 0; replaced.size < cluster.ids.length; turn++) await work(cluster, `x${turn}`, history);
+  };
+  await cluster.withFaults(workUntilReplaced, {
+    definitionFor(id) {
+      replaced.add(id);
+      return newer;
+    },
+  });
   for (const id of cluster.ids) await cluster.crash(id).then(() => cluster.restart(id, newer));
   expect([revert.mock.calls, (await cluster.state.all()).draws[0]]).toEqual([[], ['first', draw]]);
 });
