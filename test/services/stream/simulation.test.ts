@@ -55,7 +55,7 @@ class Simulation {
     await this.world.sleep(budget(3000, 10_000));
     const stream = this.world.open({ groups: storeGroups(createStore(this.#store)) }).stream('s');
     for (const group of ['plain', 'exact']) await stream.group(group).untilCaughtUp({ timeoutMs: 120_000 });
-    await this.world.sleep(6000); // for followers whose wake was lost
+    await this.world.sleep(16_000); // for followers whose wake was lost, or whose last read must time out
   }
 
   #start(at: number): void {

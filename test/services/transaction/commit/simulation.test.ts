@@ -11,7 +11,7 @@ it.each([
   ['three-phase commit ends transactions alike, or blocks', threePhaseCommit(timing), true],
 ])('%s, whatever fails', (_, protocol, mayBlock) => {
   let [committed, aborted] = [0, 0];
-  for (const seed of seedsFor(2, 300)) {
+  for (const seed of seedsFor(6, 300)) {
     const run = simulateCommits(protocol, { seed }, mayBlock);
     committed += run.committed;
     aborted += run.aborted;

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { seedsFor } from '../../../budget.js';
 import { runHeartbeats, type Tally } from './heartbeat-simulation.js';
 
-const SEEDS = seedsFor(2, 200);
+const SEEDS = seedsFor(40, 200);
 
 describe('heartbeats in simulation', () => {
   it(`say nothing that cannot be, and trust all in the end, for ${SEEDS.length} seeds`, () => {
