@@ -1,0 +1,73 @@
+// Paths and settings of a run: the repository, installed packages, and temporary projects that import them.
+import { cpSync, existsSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join, resolve } from 'node:path';
+import { fileURLToPath } from 'node:url';
+
+/** The folder that holds what was released. */
+export const RELEASED = fileURLToPath(new URL('..', import.meta.url));
+
+/** The root of the repository. */
+export const CHECKOUT = resolve(RELEASED, '../../..');
+
+/** Whether this is the long run. */
+export const IS_THOROUGH = process.env.TEST_BUDGET === 'thorough';
+
+/** Ends the program with exit code 2: the call or its input is wrong. */
+export function exitWithUsageError(message) {
+  process.stderr.write(`${message}\n`);
+  process.exit(2);
+}
+
+/** The package in a folder in which it is installed, or which is the package itself. */
+export function findPackage(folder) {
+  const found = [join(folder, 'node_modules/quorate'), folder].map((path) => resolve(path)).find(isQuorate);
+  return found ?? exitWithUsageError(`quorate is not installed in ${folder}: run "npm install PATH-OF-THE-TGZ" there`);
+}
+
+/** The package.json of a folder. */
+export function manifestOf(folder) {
+  return JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'));
+}
+
+function isQuorate(folder) {
+  return existsSync(join(folder, 'package.json')) && manifestOf(folder).name === 'quorate';
+}
+
+const temporaries = [];
+process.on('exit', () =>
+  temporaries.forEach((folder) => rmSync(folder, { recursive: true, force: true, maxRetries: 3 })),
+);
+
+/** A folder that is removed when the process ends. */
+export function temporaryFolder() {
+  temporaries.push(mkdtempSync(join(tmpdir(), 'quorate-released-')));
+  return temporaries.at(-1);
+}
+
+/** A temporary folder whose programs import the packages that are installed in another one. */
+export function importingFrom(folder, inside = temporaryFolder()) {
+  const modules = dirname(findPackage(folder));
+  if (!modules.endsWith('node_modules')) exitWithUsageError(`${folder} must be a folder in which quorate is installed`);
+  symlinkSync(modules, join(inside, 'node_modules'));
+  return inside;
+}
+
+const copies = new Map();
+
+/** Returns a temporary copy of a subfolder, such as `parts`, whose files import the packages installed in `folder`. */
+export function copyFor(folder, subfolder) {
+  const key = join(folder, subfolder);
+  if (copies.has(key)) return copies.get(key);
+  const project = importingFrom(folder);
+  writeFileSync(join(project, 'package.json'), '{ "type": "module" }');
+  symlinkSync(join(RELEASED, 'lib'), join(project, 'lib'));
+  for (const name of [subfolder, 'program-support'])
+    cpSync(join(RELEASED, name), join(project, name), { recursive: true });
+  return copies.set(key, join(project, subfolder)).get(key);
+}
+
+/** The version of the package that is installed in a folder. */
+export function versionIn(folder) {
+  return manifestOf(findPackage(folder)).version;
+}

@@ -1,0 +1,38 @@
+import { existsSync, readdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { RELEASED } from './environment.mjs';
+
+/**
+ * The releases by commit, oldest first.
+ *
+ * - `hasEarlyData`: its data is checked by `early-data/`, and is not divided into parts.
+ * - `hasExamples`: its package contains the examples of the API reference.
+ * - `allowsRollback`: it must open the data that the new version writes.
+ * - `mixed`: the scripts `mixed-KIND.mjs` that always run with it. A thorough run adds `mixedIfThorough`.
+ */
+export const RELEASES = {
+  d198248: { hasEarlyData: true, mixedIfThorough: ['logs'] },
+  e01c831: { hasEarlyData: true, mixedIfThorough: ['store'] },
+  '8ede0d96': { mixedIfThorough: ['logs', 'state', 'store', 'services'] },
+  '04335d1a': { hasExamples: true, mixed: ['logs', 'state', 'store', 'jobs', 'streams', 'services'] },
+  b0a24604: {
+    hasExamples: true,
+    allowsRollback: true,
+    mixed: ['logs', 'app', 'quota', 'servers', 'services'],
+    mixedIfThorough: ['state', 'store', 'jobs', 'streams'], // `app` runs the same clients
+  },
+};
+
+export const LATEST = Object.keys(RELEASES).at(-1);
+
+/** A path inside the folder of a release. */
+export const releasePath = (release, ...path) => join(RELEASED, 'releases', release, ...path);
+
+/** The names of the parts that a release has stored data for. */
+export const partsOf = (release) => (RELEASES[release].hasEarlyData ? [] : readdirSync(releasePath(release, 'data')));
+
+/** The file names of the programs that were written for a release. */
+export function programsOf(release) {
+  const folder = releasePath(release, 'programs');
+  return existsSync(folder) ? readdirSync(folder).filter((name) => name.endsWith('.js')) : [];
+}

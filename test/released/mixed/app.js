@@ -1,4 +1,0 @@
-// The app that all workloads of a client share, if the check gives a URL. Releases before 0.3.0 have no apps.
-import { settings } from './questions.js';
-
-export const app = settings.url && (await (await import('./shop.js')).openShop());
