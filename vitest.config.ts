@@ -2,11 +2,11 @@ import { availableParallelism } from 'node:os';
 import { fileURLToPath } from 'node:url';
 import { defineConfig, type UserWorkspaceConfig } from 'vitest/config';
 import { entries } from './scripts/entries.js';
-import { budget, isThorough } from './test/budget.js';
-import { groupOf, suiteOfFile, suitesOf, testFiles, type Suite } from './test/suites.js';
+import { budget, isThorough } from './test/support/budget.js';
+import { groupOf, suiteOfFile, suitesOf, testFiles, type Suite } from './test/support/suites.js';
 
 const suites = suitesOf(process.env['TEST_SUITE']);
-// Node.js loads the modules itself, by test/loader. Vite takes much longer to load them, and turns each use of an import into a
+// Node.js loads the modules itself, by test/support/loader. Vite takes much longer to load them, and turns each use of an import into a
 // call of a getter. But only Vite can measure coverage and watch files.
 const needsVite = !process.argv.includes('run') || process.argv.some((argument) => argument.startsWith('--coverage'));
 // Short tests spend a quarter of their time in V8's optimizer, on code that soon stops running. Only Node.js 20 has this flag.
@@ -29,7 +29,7 @@ const projectOf = (suite: Suite, group: string): UserWorkspaceConfig => ({
     include: testFiles().filter((file) => suiteOfFile(file) === suite && groupOf(file) === group),
     env: { TEST_SERVERS: suite === 'quick' ? 'hidden' : (process.env['TEST_SERVERS'] ?? 'required') },
     experimental: { viteModuleRunner: needsVite, nodeLoader: false },
-    setupFiles: [...(needsVite ? [] : ['test/loader/setup.js']), 'test/setup.ts'],
+    setupFiles: [...(needsVite ? [] : ['test/support/loader/setup.js']), 'test/support/setup.ts'],
     sequence: { setupFiles: 'list' },
     // Tests let many things fail to which nobody listens. Those that are about warnings catch them before Node.js prints them.
     // Node.js 26 warns of `module.register` (DEP0205), but Node.js 20 has nothing else.

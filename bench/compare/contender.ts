@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
-import { RELEASE } from '../../test/previous/accepted.js';
+import { RELEASE } from '../../test/compat/previous/accepted.js';
 import { Child } from '../child.js';
 import { SAME_BUILD, type MeasuredCase, type Sample } from '../harness.js';
 import type { Question } from './subject.js';
@@ -67,7 +67,7 @@ function unpackRelease(): URL {
   const folder = new URL(`../../node_modules/.cache/quorate-${RELEASE}/`, import.meta.url);
   const manifest = new URL('package/package.json', folder);
   if (existsSync(manifest)) return manifest;
-  const tarball = new URL(`../../test/released/quorate-${RELEASE}.tgz`, import.meta.url);
+  const tarball = new URL(`../../test/compat/released/releases/${RELEASE}/package.tgz`, import.meta.url);
   mkdirSync(folder, { recursive: true });
   execFileSync('tar', ['-xzf', fileURLToPath(tarball)], { cwd: folder });
   return manifest;

@@ -1,9 +1,9 @@
 /** The private servers of one contender's process. */
 import { join } from 'node:path';
 import pg from 'pg';
-import { postgresUrl, startPostgres } from '../../test/engines/postgres.js';
-import { startRedis } from '../../test/engines/redis.js';
-import type { EngineServer } from '../../test/engines/server.js';
+import { postgresUrl, startPostgres } from '../../test/support/servers/postgres.js';
+import { startRedis } from '../../test/support/servers/redis.js';
+import type { EngineServer } from '../../test/support/servers/server.js';
 import { Child } from '../child.js';
 import { Scratch } from '../cluster/scratch.js';
 import { freePorts } from '../ports.js';

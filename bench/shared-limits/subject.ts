@@ -3,7 +3,7 @@ import { Redis } from 'ioredis';
 import { RedisRateLimiter, SqlRateLimiter } from 'quorate/resilience';
 import { postgresDatabase } from 'quorate/sql';
 import { RateLimiterPostgres, RateLimiterRedis } from 'rate-limiter-flexible';
-import { startRedis } from '../../test/engines/redis.js';
+import { startRedis } from '../../test/support/servers/redis.js';
 import { atEnd, durablePostgres, owned, poolOf } from '../compare/servers.js';
 import { calling, serve } from '../compare/subject.js';
 

@@ -1,5 +1,5 @@
-import { postgresUrl, startPostgres } from '../../test/engines/postgres.js';
-import { startRedis } from '../../test/engines/redis.js';
+import { postgresUrl, startPostgres } from '../../test/support/servers/postgres.js';
+import { startRedis } from '../../test/support/servers/redis.js';
 import { Child } from '../child.js';
 import type { MeasuredCase, Suite, Unit } from '../harness.js';
 import type { Question } from '../jobs/backlog.js';

@@ -1,4 +1,4 @@
-import { postgresUrl, startPostgres } from '../../test/engines/postgres.js';
+import { postgresUrl, startPostgres } from '../../test/support/servers/postgres.js';
 import { Child } from '../child.js';
 import { Scratch } from '../cluster/scratch.js';
 import type { MeasuredCase, Suite } from '../harness.js';

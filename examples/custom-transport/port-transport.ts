@@ -1,7 +1,7 @@
 /**
  * A transport of one's own: nodes in worker threads that talk through message ports, one pair of ports for each pair of
  * nodes. Written against `quorate/core` alone, and held against the conformance kit in
- * test/examples/custom-transport.system.test.ts.
+ * test/e2e/examples/custom-transport.system.test.ts.
  */
 import type { MessagePort } from 'node:worker_threads';
 import { checkNodeId, QuorateError } from 'quorate/core';

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { readExamples } from '../../scripts/api-examples.js';
 import { guides } from '../../scripts/manual.js';
-import { budget } from '../budget.js';
+import { budget } from '../support/budget.js';
 import { calledNames, type CalledName } from './called-names.js';
 import { printedLines, promisedLines } from './example-output.js';
 import { canRun, needsServer, withServers } from './example-servers.js';

@@ -2,8 +2,8 @@ import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { connectZooKeeper } from '../../bench/peers/zookeeper/connection.js';
 import { loadZooKeeper } from '../../src/services/coordination/zookeeper/load.js';
-import { isInstalled } from '../engines/installed.js';
-import { startZooKeeper, type ZooKeeper } from '../engines/zookeeper.js';
+import { isInstalled } from '../support/servers/installed.js';
+import { startZooKeeper, type ZooKeeper } from '../support/servers/zookeeper.js';
 
 describe.runIf(isInstalled('zookeeper'))("the benchmark's client of ZooKeeper", () => {
   let server: ZooKeeper;

@@ -2,7 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { describe, expect, it } from 'vitest';
 import { sideBySide, type Subject } from '../../bench/cluster/cases.js';
 import { runSuite, type MeasuredCase } from '../../bench/harness.js';
-import { isThorough } from '../budget.js';
+import { isThorough } from '../support/budget.js';
 
 /** A case whose rounds give these values, and which notes when it is called. */
 function measured(name: string, values: readonly number[], calls: string[], peer?: string): MeasuredCase {

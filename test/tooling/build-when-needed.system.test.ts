@@ -15,7 +15,7 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { isThorough } from '../budget.js';
+import { isThorough } from '../support/budget.js';
 
 /** When sources were written, and when the package was built from them, in seconds. */
 const [WRITTEN, BUILT] = [1_000_000, 2_000_000];

@@ -1,15 +1,15 @@
-import { startConsul } from '../engines/consul.js';
-import { startEtcd } from '../engines/etcd.js';
-import { isInstalled, type EngineName } from '../engines/installed.js';
-import { buildKafkaMock } from '../engines/kafka.js';
-import { startKubernetes } from '../engines/kubernetes.js';
-import { startMariadb } from '../engines/mariadb.js';
-import { startNats } from '../engines/nats.js';
-import { startPostgres } from '../engines/postgres.js';
-import { startRabbitMq } from '../engines/rabbitmq.js';
-import { startRedis } from '../engines/redis.js';
-import { startZooKeeper } from '../engines/zookeeper.js';
-import { freePorts } from '../process/free-ports.js';
+import { startConsul } from '../support/servers/consul.js';
+import { startEtcd } from '../support/servers/etcd.js';
+import { isInstalled, type EngineName } from '../support/servers/installed.js';
+import { buildKafkaMock } from '../support/servers/kafka.js';
+import { startKubernetes } from '../support/servers/kubernetes.js';
+import { startMariadb } from '../support/servers/mariadb.js';
+import { startNats } from '../support/servers/nats.js';
+import { startPostgres } from '../support/servers/postgres.js';
+import { startRabbitMq } from '../support/servers/rabbitmq.js';
+import { startRedis } from '../support/servers/redis.js';
+import { startZooKeeper } from '../support/servers/zookeeper.js';
+import { freePorts } from '../e2e/process/free-ports.js';
 
 interface Server {
   readonly port: number;

@@ -59,14 +59,14 @@ describe('a missing server', () => {
     });
 
   it('fails the step of the gate, which names its package', () => {
-    expect(withoutServers('test/commands/servers.ts')).toMatchObject({
+    expect(withoutServers('test/support/commands/servers.ts')).toMatchObject({
       status: 1,
       stderr: expect.stringContaining("Install conda-forge's grpcurl"),
     });
   });
 
   it('fails a test file that asks for it', () => {
-    const asking = "import('./test/engines/installed.ts').then(({ isInstalled }) => isInstalled('grpcurl'))";
+    const asking = "import('./test/support/servers/installed.ts').then(({ isInstalled }) => isInstalled('grpcurl'))";
     expect(withoutServers('-e', asking)).toMatchObject({
       status: 1,
       stderr: expect.stringContaining('grpcurl is not installed'),

@@ -1,8 +1,8 @@
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { isThorough } from '../budget.js';
-import { isInstalled } from '../engines/installed.js';
-import { postgresUrl, startPostgres } from '../engines/postgres.js';
-import { startRedis } from '../engines/redis.js';
+import { isThorough } from '../support/budget.js';
+import { isInstalled } from '../support/servers/installed.js';
+import { postgresUrl, startPostgres } from '../support/servers/postgres.js';
+import { startRedis } from '../support/servers/redis.js';
 import { blocksOf, GuideProgram, type RunningProgram } from './guide-program.js';
 
 const ids = ['a', 'b', 'c'];

@@ -2,7 +2,7 @@ import { resolve } from 'node:path';
 import { build } from 'esbuild';
 import { beforeAll, describe, expect, it } from 'vitest';
 import * as root from '../../src/index.js';
-import { isThorough } from '../budget.js';
+import { isThorough } from '../support/budget.js';
 import { run } from './installed-package.js';
 import { portable } from './portable-entries.js';
 import { typeErrors } from './type-errors.js';

@@ -15,21 +15,24 @@ function read<T>(file: string): T {
   return JSON.parse(readFileSync(file, 'utf8')) as T;
 }
 
-describe.each(['', 'bench/', 'test/orms/', 'test/frameworks/', 'test/carriers/'])('the lockfile of ./%s', (folder) => {
-  const { packages } = read<Lockfile>(`${folder}package-lock.json`);
+describe.each(['', 'bench/', 'test/e2e/orms/', 'test/e2e/frameworks/', 'test/e2e/custom-transports/'])(
+  'the lockfile of ./%s',
+  (folder) => {
+    const { packages } = read<Lockfile>(`${folder}package-lock.json`);
 
-  it('names no registry: whoever installs uses their own', () => {
-    expect(Object.values(packages).filter(({ resolved }) => resolved !== undefined)).toEqual([]);
-  });
+    it('names no registry: whoever installs uses their own', () => {
+      expect(Object.values(packages).filter(({ resolved }) => resolved !== undefined)).toEqual([]);
+    });
 
-  if (folder === 'test/orms/') return; // the command line of Prisma has one, which it does not load to generate a client
+    if (folder === 'test/e2e/orms/') return; // the command line of Prisma has one, which it does not load to generate a client
 
-  it('has no package that says it needs a newer major version of Node than 20', () => {
-    const needsNewer = ({ engines }: Lockfile['packages'][string]): boolean =>
-      /^\s*>=?\s*2[1-9]/.test(engines?.node ?? '');
-    expect(Object.keys(packages).filter((name) => needsNewer(packages[name]!))).toEqual([]);
-  });
-});
+    it('has no package that says it needs a newer major version of Node than 20', () => {
+      const needsNewer = ({ engines }: Lockfile['packages'][string]): boolean =>
+        /^\s*>=?\s*2[1-9]/.test(engines?.node ?? '');
+      expect(Object.keys(packages).filter((name) => needsNewer(packages[name]!))).toEqual([]);
+    });
+  },
+);
 
 it('dependencies have exact versions, and rollup the one that installs everywhere', () => {
   const { dependencies, devDependencies, overrides } = read<Manifest>('package.json');

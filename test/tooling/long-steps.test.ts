@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { commandOf, LONG_SCRIPTS, longSteps } from '../commands/long-steps.js';
-import { simulations } from '../commands/simulations.js';
+import { commandOf, LONG_SCRIPTS, longSteps } from '../support/commands/long-steps.js';
+import { simulations } from '../support/commands/simulations.js';
 
 describe('the long run', () => {
   it('calls every script when no folder is named', () => {
@@ -17,7 +17,7 @@ describe('the long run', () => {
   });
 
   it('has no step for a folder without tests', () => {
-    expect(longSteps(7, 'loader')).toEqual([]);
+    expect(longSteps(7, 'support/loader')).toEqual([]);
   });
 
   it('knows the folder of each simulation', () => {

@@ -9,7 +9,7 @@ import { Children } from '../../scripts/matrix/children.js';
 import { runEntry, type Outcome } from '../../scripts/matrix/entry.js';
 import { complaints, isGood, table } from '../../scripts/matrix/report.js';
 import { runtimes } from '../../scripts/matrix/runtimes.js';
-import { isThorough } from '../budget.js';
+import { isThorough } from '../support/budget.js';
 
 const TIMEOUT_MS = 180_000;
 

@@ -1,8 +1,8 @@
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { SuiteRunner } from '../commands/suite-runner.js';
-import { copyProject, plantIn } from '../mutants.js';
+import { SuiteRunner } from '../support/commands/suite-runner.js';
+import { copyProject, plantIn } from '../support/mutants.js';
 
 const suite = 'test/sum.test.ts';
 let folder: string;

@@ -1,11 +1,11 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { findProgram, isInstalled } from '../engines/installed.js';
-import { suiteOfFile, suitesOf, testFiles } from '../suites.js';
+import { findProgram, isInstalled } from '../support/servers/installed.js';
+import { suiteOfFile, suitesOf, testFiles } from '../support/suites.js';
 
 describe('the suites', () => {
   it.each([
-    ['test/examples/system.test.ts', 'quick'],
+    ['test/e2e/examples/system.test.ts', 'quick'],
     ['test/io/tcp.system.test.ts', 'system'],
     ['test/system/kills.long.test.ts', 'long'],
   ])('put %s into %s', (file, suite) => {

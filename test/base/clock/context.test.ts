@@ -13,7 +13,7 @@ import {
   type CausalContext,
 } from 'quorate/clock';
 import { MalformedError } from 'quorate/core';
-import { budget } from '../../budget.js';
+import { budget } from '../../support/budget.js';
 
 const MAX = 12;
 const nodes = ['a', 'b'];

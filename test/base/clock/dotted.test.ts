@@ -9,7 +9,7 @@ import {
   type DottedVersions,
 } from 'quorate/clock';
 import { InvalidOptionError } from 'quorate/core';
-import { budget } from '../../budget.js';
+import { budget } from '../../support/budget.js';
 
 type Versions = DottedVersions<string>;
 

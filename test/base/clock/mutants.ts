@@ -1,4 +1,4 @@
-import type { Mutant } from '../../mutants.js';
+import type { Mutant } from '../../support/mutants.js';
 
 /** Bugs that implementations of logical clocks and causal broadcast have had. Each must be found by its suite. */
 export const clockMutants: readonly Mutant[] = [

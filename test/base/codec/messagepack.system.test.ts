@@ -1,7 +1,7 @@
 import { encode as libraryEncode } from '@msgpack/msgpack';
 import { describe, expect, it } from 'vitest';
 import { messagePackCodec } from '../../../src/entries/codec.js';
-import { budget } from '../../budget.js';
+import { budget } from '../../support/budget.js';
 import { codec } from './messagepack-fixtures.js';
 
 describe('messagePackCodec', () => {

@@ -4,8 +4,8 @@ import { runInNewContext } from 'node:vm';
 import { describe, expect, it } from 'vitest';
 import { messagePackCodec, NotEncodableError } from '../../../src/entries/codec.js';
 import { isQuorateError, MalformedError } from '../../../src/entries/core.js';
-import { budget } from '../../budget.js';
-import { codePoint } from '../../code-point.js';
+import { budget } from '../../support/budget.js';
+import { codePoint } from '../../support/code-point.js';
 import { codec } from './messagepack-fixtures.js';
 
 /** All values of the model. Strings are well-formed Unicode. */

@@ -7,7 +7,7 @@ import {
   type ConfigOptions,
   type ConfigSource,
 } from '../../../src/entries/config.js';
-import { busyClock } from '../../busy-clock.js';
+import { busyClock } from '../../support/busy-clock.js';
 import { ChangingSource } from './changing-source.js';
 import { CountingClock } from './counting-clock.js';
 

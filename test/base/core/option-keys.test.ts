@@ -8,7 +8,7 @@ import {
   pickOptions,
 } from '../../../src/base/core/options.js';
 import { checkOptionNames } from '../../../src/entries/core.js';
-import { catchWarnings } from '../../warnings.js';
+import { catchWarnings } from '../../support/warnings.js';
 
 const KEYS = `id ttlMs timeoutMs callTimeoutMs weight
   secret tls token keys log`;

@@ -3,7 +3,7 @@ import { toLog } from '../../../src/base/core/log.js';
 import { reporter, warn, warner, warningTo, warnOnce } from '../../../src/base/core/report.js';
 import { TimeoutError } from '../../../src/entries/core.js';
 import { VirtualClock } from '../../../src/tools/testing/virtual-clock.js';
-import { catchWarnings } from '../../warnings.js';
+import { catchWarnings } from '../../support/warnings.js';
 import { checkReporting } from '../../../src/io/driver/node-options.js';
 
 const error = new Error('disk 1 is full');

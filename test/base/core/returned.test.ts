@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest';
 import { checkSync, ignoreRejection, isPromise, numberSource, readFlag } from '../../../src/base/core/returned.js';
-import { catchWarnings } from '../../warnings.js';
+import { catchWarnings } from '../../support/warnings.js';
 
 it('a promise is an object with a method then', () => {
   expect([{ then() {} }, { then: 'later' }, null].map(isPromise)).toEqual([true, false, false]);

@@ -12,7 +12,7 @@ import {
   type Nodes,
   RendezvousHash,
 } from 'quorate/hashing';
-import { budget } from '../../budget.js';
+import { budget } from '../../support/budget.js';
 import { names } from './moved.js';
 
 const placements = [

@@ -4,7 +4,7 @@ import { isQuorateError } from 'quorate/core';
 import { AnchorHash, hashKey32, JumpHash, MementoHash } from 'quorate/hashing';
 import { jumpOfHash } from '../../../src/base/hashing/jump.js';
 import { derive32, mix32 } from '../../../src/base/hashing/mix.js';
-import { budget } from '../../budget.js';
+import { budget } from '../../support/budget.js';
 import { consistentHashSuite } from './consistent-hash-suite.js';
 import { moved, names } from './moved.js';
 import { checkBucketState } from '../../../src/base/hashing/bucket-hash.js';

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { hashKey32, type ConsistentHash, type Key, type KeyHash, type Nodes } from 'quorate/hashing';
-import { budget } from '../../budget.js';
+import { budget } from '../../support/budget.js';
 
 /** What an algorithm promises, for {@link consistentHashSuite}. */
 export interface Promises {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { BoundedLoads, hashKey32, HashRing, type Key, NginxRing, type WeightedNode } from 'quorate/hashing';
-import { isThorough } from '../../budget.js';
+import { isThorough } from '../../support/budget.js';
 import { names } from './moved.js';
 
 const weighted = (weight: number, count = 3): WeightedNode[] => names(count).map((node) => [node, weight]);

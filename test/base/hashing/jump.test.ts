@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { isQuorateError } from 'quorate/core';
 import { jump, JumpHash } from 'quorate/hashing';
-import { budget } from '../../budget.js';
+import { budget } from '../../support/budget.js';
 import { consistentHashSuite } from './consistent-hash-suite.js';
 
 consistentHashSuite('JumpHash', {

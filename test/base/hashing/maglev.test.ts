@@ -4,7 +4,7 @@ import xxhash from 'xxhash-wasm';
 import { hashKey32, Maglev, type MaglevPermutation } from 'quorate/hashing';
 import { isPrime } from '../../../src/base/hashing/maglev.js';
 import { mix32 } from '../../../src/base/hashing/mix.js';
-import { budget } from '../../budget.js';
+import { budget } from '../../support/budget.js';
 import { consistentHashSuite } from './consistent-hash-suite.js';
 import { moved, names } from './moved.js';
 

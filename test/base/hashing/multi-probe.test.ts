@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { hashKey32, MultiProbe } from 'quorate/hashing';
 import { derive32 } from '../../../src/base/hashing/mix.js';
-import { budget } from '../../budget.js';
+import { budget } from '../../support/budget.js';
 import { consistentHashSuite } from './consistent-hash-suite.js';
 import { moved, names } from './moved.js';
 

@@ -1,4 +1,4 @@
-import type { Mutant } from '../../mutants.js';
+import type { Mutant } from '../../support/mutants.js';
 
 /** Bugs that implementations of consistent hashing and of sharding have had. Each must be found by its suite. */
 export const hashingMutants: readonly Mutant[] = [
@@ -193,21 +193,21 @@ export const hashingMutants: readonly Mutant[] = [
   },
   {
     name: 'passes a number to a hash of text',
-    suite: 'test/house/mistakes.test.ts',
+    suite: 'test/conventions/mistakes.test.ts',
     file: 'base/hashing/lookup-hash.ts',
     find: 'hash(toKey(key))',
     replace: 'hash(key as Key)',
   },
   {
     name: 'passes text to a hash of numbers',
-    suite: 'test/house/mistakes.test.ts',
+    suite: 'test/conventions/mistakes.test.ts',
     file: 'base/hashing/lookup-hash.ts',
     find: 'hash(key as Key)',
     replace: 'hash(toKey(key))',
   },
   {
     name: 'takes a promise of nodes for an empty object of weights',
-    suite: 'test/house/mistakes.test.ts',
+    suite: 'test/conventions/mistakes.test.ts',
     file: 'base/core/weighted-nodes.ts',
     find: 'isPlain(nodes)',
     replace: 'true',

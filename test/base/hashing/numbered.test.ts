@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { hashKey32 } from 'quorate/hashing';
 import { hashNumbered } from '../../../src/base/hashing/numbered.js';
-import { budget } from '../../budget.js';
+import { budget } from '../../support/budget.js';
 
 const COUNT = budget(1002, 10_002);
 

@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { RendezvousHash } from 'quorate/hashing';
 import { minusLog, unitOf } from '../../../src/base/hashing/rendezvous.js';
-import { budget } from '../../budget.js';
+import { budget } from '../../support/budget.js';
 import { moved, names } from './moved.js';
 import { bits, edges } from './rendezvous-fixtures.js';
 

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { hashKey32, RendezvousHash } from 'quorate/hashing';
 import { mix32 } from '../../../src/base/hashing/mix.js';
 import { minusLog } from '../../../src/base/hashing/rendezvous.js';
-import { budget } from '../../budget.js';
+import { budget } from '../../support/budget.js';
 import { consistentHashSuite } from './consistent-hash-suite.js';
 import { names } from './moved.js';
 import { bits } from './rendezvous-fixtures.js';

@@ -13,7 +13,7 @@ import {
   type PointList,
   Ring,
 } from 'quorate/hashing';
-import { budget } from '../../budget.js';
+import { budget } from '../../support/budget.js';
 import { names } from './moved.js';
 
 let hashed = 0;

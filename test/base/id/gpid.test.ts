@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { InvalidOptionError, MalformedError } from 'quorate/core';
 import { compareGpids, formatGpid, isRestartOf, parseGpid, type Gpid } from 'quorate/id';
-import { budget } from '../../budget.js';
+import { budget } from '../../support/budget.js';
 import { gpids, similarGpids } from './arbitraries.js';
 
 const LONGEST_IP = Array(8).fill('abcd').join(':');

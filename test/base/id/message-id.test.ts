@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { InvalidOptionError, isQuorateError, MalformedError } from 'quorate/core';
 import { compareMessageIds, formatGpid, formatMessageId, messageIds, parseMessageId, type Gpid } from 'quorate/id';
 import { localGpid } from 'quorate/id/node';
-import { budget } from '../../budget.js';
+import { budget } from '../../support/budget.js';
 import { gpids, similarGpids } from './arbitraries.js';
 
 const run: Gpid = { ip: '10.0.0.7', port: 4100, startTimeUs: 1_700_000_000_000_000, pid: 4242 };

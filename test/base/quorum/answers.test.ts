@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { checkResponse } from '../../../src/base/core/answers.js';
-import { catchWarnings } from '../../warnings.js';
+import { catchWarnings } from '../../support/warnings.js';
 
 it.each([302, 400, 422])('a write with status %i succeeds with a warning', (status) => {
   const warnings = catchWarnings();

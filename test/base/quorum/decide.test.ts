@@ -15,7 +15,7 @@ import {
   type VoteResult,
 } from '../../../src/entries/quorum.js';
 import { minimalQuorums } from '../../../src/entries/quorum/analysis.js';
-import { budget } from '../../budget.js';
+import { budget } from '../../support/budget.js';
 import { allSystems } from './all-systems.js';
 import { anySystem, holds, subsets } from './naive.js';
 import { publishedCommits, publishedVotes } from './published-cases.js';

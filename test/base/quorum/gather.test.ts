@@ -15,7 +15,7 @@ import {
 } from '../../../src/entries/quorum.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
 import { Platform } from '../core/platform.js';
-import { budget } from '../../budget.js';
+import { budget } from '../../support/budget.js';
 import { anySystem, holds, subsets } from './naive.js';
 import { broken, failed, Members, script, settled, watch, type Behaviour, type Watched } from './scripted.js';
 

@@ -1,4 +1,4 @@
-import type { Mutant } from '../../mutants.js';
+import type { Mutant } from '../../support/mutants.js';
 
 /** Bugs that implementations of quorums have had. Each must be found by its suite. */
 export const quorumMutants: readonly Mutant[] = [
@@ -109,21 +109,21 @@ export const quorumMutants: readonly Mutant[] = [
   },
   {
     name: 'only false is a refusal',
-    suite: 'test/house/mistakes.test.ts',
+    suite: 'test/conventions/mistakes.test.ts',
     file: 'base/quorum/gather.ts',
     find: 'take(isYes ?',
     replace: 'take(isYes !== false ?',
   },
   {
     name: 'a write to nobody succeeds',
-    suite: 'test/house/mistakes.test.ts',
+    suite: 'test/conventions/mistakes.test.ts',
     file: 'base/quorum/gather.ts',
     find: 'if (lacksMembers(system))',
     replace: 'if (false)',
   },
   {
     name: 'HTTP status 500 proves that nothing was written',
-    suite: 'test/house/mistakes.test.ts',
+    suite: 'test/conventions/mistakes.test.ts',
     file: 'base/core/answers.ts',
     find: 'status < 500',
     replace: 'status <= 500',

@@ -22,7 +22,7 @@ import {
   weighted,
   type QuorumSystem,
 } from '../../../src/entries/quorum.js';
-import { budget } from '../../budget.js';
+import { budget } from '../../support/budget.js';
 import { anySystem, minimalQuorums } from './naive.js';
 
 const letters = (count: number): string[] => Array.from({ length: count }, (_, i) => `n${i}`);

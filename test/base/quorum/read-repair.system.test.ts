@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { gather, readRepair } from '../../../src/entries/quorum.js';
 import { checkLinearizability, registerModel } from '../../../src/entries/testing.js';
-import { budget, seedsFor } from '../../budget.js';
+import { budget, seedsFor } from '../../support/budget.js';
 import { compare, history, type Reader } from './read-repair-fixtures.js';
 
 /** The same without the second half. */

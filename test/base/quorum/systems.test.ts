@@ -24,7 +24,7 @@ import {
   weighted,
   type QuorumSystem,
 } from '../../../src/entries/quorum.js';
-import { budget } from '../../budget.js';
+import { budget } from '../../support/budget.js';
 import { anySystem, holds, minimalQuorums, subsets } from './naive.js';
 
 /** The minimal quorums as texts, sorted. */

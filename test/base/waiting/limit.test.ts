@@ -11,7 +11,7 @@ import {
 import { processHolds } from '../../../src/base/waiting/process-hold.js';
 import { systemClock } from '../../../src/entries/core.js';
 import { VirtualClock } from '../../../src/tools/testing/virtual-clock.js';
-import { busyClock } from '../../busy-clock.js';
+import { busyClock } from '../../support/busy-clock.js';
 
 const never = (): Promise<never> => new Promise(() => {});
 const errorOf = (call: Promise<unknown>): Promise<unknown> => call.catch((error: unknown) => error);

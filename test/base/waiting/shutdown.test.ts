@@ -4,7 +4,7 @@ import { ClosedError, systemClock } from 'quorate/core';
 import { VirtualClock } from 'quorate/testing';
 import type * as Shutdown from '../../../src/base/waiting/shutdown.js';
 import { addWork, afterOtherWork, resetWork } from '../../../src/base/waiting/work.js';
-import { catchWarnings } from '../../warnings.js';
+import { catchWarnings } from '../../support/warnings.js';
 
 const STOP_MS = 700;
 let copies = 0;

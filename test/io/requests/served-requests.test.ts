@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { seededRandom } from '../../../src/entries/core.js';
 import { ServedRequests } from '../../../src/io/requests/served-requests.js';
-import { budget, FIRST_SEED } from '../../budget.js';
+import { budget, FIRST_SEED } from '../../support/budget.js';
 
 it(`finds each request by requester, run and id, as a map of texts does (seed ${FIRST_SEED})`, () => {
   const random = seededRandom(FIRST_SEED);

@@ -6,7 +6,7 @@ import { locate, qualified } from '../../../src/io/sql/locate.js';
 import { ofPool } from '../../../src/io/sql/pools.js';
 import { readPostgresUrl } from '../../../src/io/sql/postgres-url.js';
 import { SqlSession } from '../../../src/io/sql/session.js';
-import { catchWarnings } from '../../warnings.js';
+import { catchWarnings } from '../../support/warnings.js';
 import { mockDatabase } from './mock-database.js';
 
 it.each([

@@ -8,7 +8,7 @@ import { fail, mockDatabase } from './mock-database.js';
 import { borrowed } from '../../../src/io/sql/access.js';
 import { forgetWarnings } from '../../../src/base/core/report.js';
 import { escaperOf } from '../../../src/io/sql/old-drivers.js';
-import { catchWarnings } from '../../warnings.js';
+import { catchWarnings } from '../../support/warnings.js';
 
 describe('a pool of pg', () => {
   it('has one listener for errors, and so has a client while it is lent', async () => {

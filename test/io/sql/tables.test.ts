@@ -5,7 +5,7 @@ import { SqlSession } from '../../../src/io/sql/session.js';
 import { SqlTable } from '../../../src/io/sql/table.js';
 import { sql } from '../../../src/io/sql/template.js';
 import { fail, mockDatabase } from './mock-database.js';
-import { catchWarnings } from '../../warnings.js';
+import { catchWarnings } from '../../support/warnings.js';
 
 const schema = creationOf('postgres', 's.a', {
   columns: 'x, y',

@@ -17,7 +17,7 @@ import { load, withFrozenJournal } from '../../../src/io/storage/file/inspect.js
 import { nodeFileLayer } from '../../../src/io/storage/file/node-file-layer.js';
 import { replay } from '../../../src/io/storage/file/replay.js';
 import { systemError } from './faulty-layer.js';
-import { budget, seedsFor } from '../../budget.js';
+import { budget, seedsFor } from '../../support/budget.js';
 import { ForgetfulFileLayer } from './forgetful-file-layer.js';
 import { entry, loose, replayed, source } from './records.js';
 import { journalOptions, openForTest, temporaryDirectory, withJournal } from './temporary-place.js';

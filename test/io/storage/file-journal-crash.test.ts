@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { SyncPurpose } from '../../../src/entries/storage/file.js';
-import { budget, seedsFor } from '../../budget.js';
+import { budget, seedsFor } from '../../support/budget.js';
 import { crashRun } from './crash-run.js';
 
 /** All purposes: the type makes a new one fail to compile until it is listed here, and so tested. */

@@ -3,7 +3,7 @@ import { isQuorateError } from '../../../src/base/core/errors.js';
 import { seededRandom } from '../../../src/base/core/random.js';
 import { JournalError } from '../../../src/entries/storage/file.js';
 import { encodeFrame } from '../../../src/io/storage/file/record-format.js';
-import { budget } from '../../budget.js';
+import { budget } from '../../support/budget.js';
 import { ForgetfulFileLayer } from './forgetful-file-layer.js';
 import { entry, loose, replayed, source } from './records.js';
 import { forgetClose, journalOptions, withJournal } from './temporary-place.js';

@@ -2,7 +2,7 @@ import { crc32 } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { seededRandom } from '../../../src/base/core/random.js';
 import { openFileJournal } from '../../../src/entries/storage/file.js';
-import { plant, uproot, type Mutant } from '../../mutants.js';
+import { plant, uproot, type Mutant } from '../../support/mutants.js';
 import { ForgetfulFileLayer } from './forgetful-file-layer.js';
 import { entry, loose, replayed, source } from './records.js';
 import { forgetClose, journalOptions, withJournal } from './temporary-place.js';

@@ -8,7 +8,7 @@ import { InvalidOptionError, isQuorateError } from '../../../src/base/core/error
 import { openFileJournal, type FileJournalOptions, type FileLayer } from '../../../src/entries/storage/file.js';
 import { listenFailure } from '../../../src/io/storage/file/lock.js';
 import { nodeFileLayer } from '../../../src/io/storage/file/node-file-layer.js';
-import { budget } from '../../budget.js';
+import { budget } from '../../support/budget.js';
 import { notingLayer } from './faulty-layer.js';
 import { entry, loose, replayed, source } from './records.js';
 import { journalOptions, openForTest, temporaryDirectory, withJournal } from './temporary-place.js';

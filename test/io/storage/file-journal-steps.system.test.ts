@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { isQuorateError } from '../../../src/base/core/errors.js';
 import { seededRandom } from '../../../src/base/core/random.js';
 import { openFileJournal, type FileJournal } from '../../../src/entries/storage/file.js';
-import { seedsFor } from '../../budget.js';
+import { seedsFor } from '../../support/budget.js';
 import { ForgetfulFileLayer, type Fault } from './forgetful-file-layer.js';
 import { contentsOf, describeData, History } from './history.js';
 import { entry, loose, source } from './records.js';

@@ -9,7 +9,7 @@ import {
   openJournalBackup,
 } from '../../../src/entries/storage/file.js';
 import { MemoryJournal } from '../../../src/entries/storage/memory.js';
-import { catchWarnings } from '../../warnings.js';
+import { catchWarnings } from '../../support/warnings.js';
 import { ForgetfulFileLayer } from './forgetful-file-layer.js';
 import { entry, replayed, source } from './records.js';
 import { journalOptions } from './temporary-place.js';

@@ -1,4 +1,4 @@
-import type { Mutant } from '../../mutants.js';
+import type { Mutant } from '../../support/mutants.js';
 
 /** Bugs that journals have had, or might. Each must be found by its suite. */
 export const storageMutants: readonly Mutant[] = [

@@ -6,8 +6,8 @@ import { EncryptedJournal, readKeyFile } from '../../../src/entries/storage/encr
 import { backupFileJournal, openFileJournal, openJournalBackup } from '../../../src/entries/storage/file.js';
 import { MemoryJournal } from '../../../src/entries/storage/memory.js';
 import { nodeFileLayer } from '../../../src/io/storage/file/node-file-layer.js';
-import { FIRST_SEED } from '../../budget.js';
-import { catchWarnings } from '../../warnings.js';
+import { FIRST_SEED } from '../../support/budget.js';
+import { catchWarnings } from '../../support/warnings.js';
 import { entry, loose, replayed, source } from './records.js';
 import { journalOptions, openForTest, temporaryDirectory, withJournal } from './temporary-place.js';
 

@@ -1,7 +1,7 @@
 import { afterEach, describe, expect, it } from 'vitest';
 import { seededRandom } from '../../../src/entries/core.js';
 import type { StreamTransport } from '../../../src/entries/transport/tcp.js';
-import { budget, FIRST_SEED } from '../../budget.js';
+import { budget, FIRST_SEED } from '../../support/budget.js';
 import { Authority } from './certificates.js';
 import { Relay } from './relay.js';
 import { StreamBench, tcp, tls, until, type StreamKind, type StreamOptions } from './stream-bench.js';

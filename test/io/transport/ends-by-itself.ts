@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
-import { bundle } from '../../process/bundle.js';
+import { bundle } from '../../e2e/process/bundle.js';
 
 /** Runs a program, whose imports are relative to the root of the project. Rejects when it does not end within 15 s. */
 export async function endsByItself(program: string): Promise<void> {

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { FrameParser, LENGTH_BYTES } from '../../../src/io/transport/stream/frame.js';
 import { SendBuffer } from '../../../src/io/transport/stream/send-buffer.js';
 import { WINDOW } from '../../../src/traffic/rpc/streams/link.js';
-import { budget } from '../../budget.js';
+import { budget } from '../../support/budget.js';
 import { parse } from './frame-setup.js';
 
 /** The naive twin: looks at the whole stream at once. */

@@ -7,7 +7,7 @@ import { openGossipTransport, type GossipTransportOptions } from '../../../src/e
 import { Envelope } from '../../../src/io/transport/gossip/envelope.js';
 import { Keys } from '../../../src/io/transport/gossip/keyring.js';
 import { encodePacket, parsePacket, type PacketHeader } from '../../../src/io/transport/gossip/packet.js';
-import { freePorts } from '../../process/free-ports.js';
+import { freePorts } from '../../e2e/process/free-ports.js';
 
 const HOST = '127.0.0.1';
 const secret = 'a secret of more than sixteen bytes';

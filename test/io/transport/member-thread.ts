@@ -5,7 +5,7 @@ import { openRequests } from '../../../src/entries/host.js';
 import { RaftNode } from '../../../src/entries/raft.js';
 import { MemoryJournal } from '../../../src/entries/storage/memory.js';
 import { openPortTransport } from '../../../src/entries/transport/worker.js';
-import { Lines } from '../../process/lines.js';
+import { Lines } from '../../e2e/process/lines.js';
 
 /** What the main thread gives a member. */
 export interface MemberData {

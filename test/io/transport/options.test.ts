@@ -11,7 +11,7 @@ import { checkUdpOptions } from '../../../src/io/transport/udp/options.js';
 import { checkUrl } from '../../../src/io/transport/websocket/address.js';
 import { checkWebSocketOptions } from '../../../src/io/transport/websocket/node/options.js';
 import { checkPortOptions } from '../../../src/io/transport/worker/options.js';
-import { catchWarnings } from '../../warnings.js';
+import { catchWarnings } from '../../support/warnings.js';
 
 const listen = { host: '127.0.0.1', port: 0 };
 const options = { id: 'a', cluster: 'test', listen };

@@ -7,7 +7,7 @@ import { keepDialing } from '../../../src/io/transport/stream/dialer.js';
 import { StreamNode } from '../../../src/io/transport/stream/node.js';
 import { checkStreamOptions } from '../../../src/io/transport/stream/options.js';
 import { Target } from '../../../src/io/transport/udp/target.js';
-import { catchWarnings } from '../../warnings.js';
+import { catchWarnings } from '../../support/warnings.js';
 import { controlsIn, helloFrame } from './stream-bench.js';
 import { VirtualWire } from './virtual-wire.js';
 

@@ -1,7 +1,7 @@
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import { expect, it } from 'vitest';
-import { bundledForTests } from '../../process/bundle.js';
+import { bundledForTests } from '../../e2e/process/bundle.js';
 import { endsByItself } from './ends-by-itself.js';
 
 const program = bundledForTests(['test/io/transport/cluster-workers.ts']);

@@ -2,7 +2,7 @@ import { expect } from 'vitest';
 import type { Transport } from '../../../src/entries/core.js';
 import { RaftNode, type RaftNodeOptions } from '../../../src/entries/raft.js';
 import { MemoryJournal } from '../../../src/entries/storage/memory.js';
-import { Lines } from '../../process/lines.js';
+import { Lines } from '../../e2e/process/lines.js';
 
 const LINES = 20;
 const BOUND_MS = 10_000;

@@ -9,7 +9,7 @@ import {
   type StreamTransport,
   type TcpTransportOptions,
 } from '../../../src/entries/transport/tcp.js';
-import { Lines } from '../../process/lines.js';
+import { Lines } from '../../e2e/process/lines.js';
 import { Authority } from './certificates.js';
 import { helloFrame, StreamBench, tcp, until } from './stream-bench.js';
 

@@ -3,7 +3,7 @@ import { systemClock, type Clock, type QuorateError } from '../../../src/entries
 import type { StreamNode } from '../../../src/io/transport/stream/node.js';
 import type { StreamTransportOptions } from '../../../src/io/transport/stream/options.js';
 import { Pulse } from '../../../src/io/transport/stream/pulse.js';
-import { budget } from '../../budget.js';
+import { budget } from '../../support/budget.js';
 import { helloFrame } from './stream-bench.js';
 import { VirtualWire } from './virtual-wire.js';
 

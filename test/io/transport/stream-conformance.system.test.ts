@@ -1,6 +1,6 @@
 import { describe } from 'vitest';
 import { transportCases, type TransportSupports } from '../../../src/entries/testing.js';
-import { isThorough } from '../../budget.js';
+import { isThorough } from '../../support/budget.js';
 import { memorySupports } from '../../tools/testing/conformance/memory-supports.js';
 import { runCases } from '../../tools/testing/conformance/run-cases.js';
 import { Authority } from './certificates.js';

@@ -1,5 +1,5 @@
 import { openTcpTransport } from '../../../src/entries/transport/tcp.js';
-import { isThorough } from '../../budget.js';
+import { isThorough } from '../../support/budget.js';
 import { renewalSuite } from './renewal-suite.js';
 import { tls } from './stream-bench.js';
 import { streamSuite } from './stream-suite.js';

@@ -5,8 +5,8 @@ import { isClusterName } from '../../../src/io/transport/cluster-name.js';
 import { isChannelName } from '../../../src/io/transport/port.js';
 import { Authenticator } from '../../../src/io/transport/udp/authenticator.js';
 import { encodeDatagram, overhead, parseDatagram, TAG_BYTES } from '../../../src/io/transport/udp/datagram.js';
-import { budget } from '../../budget.js';
-import { codePoint } from '../../code-point.js';
+import { budget } from '../../support/budget.js';
+import { codePoint } from '../../support/code-point.js';
 
 const header = { cluster: 'test', from: 'a', to: 'b', channel: 'c', tagged: false };
 const body = Uint8Array.of(7, 8, 9);

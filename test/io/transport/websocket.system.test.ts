@@ -1,5 +1,5 @@
 import { openWebSocketTransport } from '../../../src/entries/transport/websocket/node.js';
-import { isThorough } from '../../budget.js';
+import { isThorough } from '../../support/budget.js';
 import { Authority } from './certificates.js';
 import { renewalSuite } from './renewal-suite.js';
 import { streamSuite } from './stream-suite.js';

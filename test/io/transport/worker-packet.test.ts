@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { isQuorateError } from '../../../src/entries/core.js';
 import { parseHello } from '../../../src/io/transport/worker/hello.js';
 import { packedBytes, PacketReader, PacketWriter } from '../../../src/io/transport/worker/packet.js';
-import { budget } from '../../budget.js';
+import { budget } from '../../support/budget.js';
 
 const messages = fc.array(
   fc.record({

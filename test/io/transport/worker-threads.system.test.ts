@@ -4,7 +4,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import { systemClock } from '../../../src/entries/core.js';
 import { openRequests, type Requests } from '../../../src/entries/host.js';
 import { openPortTransport, type PortTransport } from '../../../src/entries/transport/worker.js';
-import { bundledForTests } from '../../process/bundle.js';
+import { bundledForTests } from '../../e2e/process/bundle.js';
 import { endsByItself } from './ends-by-itself.js';
 import type { MemberData } from './member-thread.js';
 import { watch } from './transport-suite.js';

@@ -9,7 +9,7 @@ import {
   type BroadcastState,
 } from 'quorate/clock/broadcast';
 import { machineCases, type MachineSetup } from 'quorate/testing';
-import { budget } from '../../budget.js';
+import { budget } from '../../support/budget.js';
 import { runCases } from '../../tools/testing/conformance/run-cases.js';
 
 const nodes = ['b', 'c', 'd'];

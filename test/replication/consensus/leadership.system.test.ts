@@ -3,7 +3,7 @@ import { memoryStore } from '../../../src/entries/coordination.js';
 import { PrimaryBackupNode } from '../../../src/entries/primary-backup.js';
 import { RaftNode, type RaftNodeOptions } from '../../../src/entries/raft.js';
 import { ZabNode } from '../../../src/entries/zab.js';
-import { budget } from '../../budget.js';
+import { budget } from '../../support/budget.js';
 import { line, many, startLogCluster, type MemberOptions } from '../log/log-cluster.js';
 
 type Options = RaftNodeOptions<string>;

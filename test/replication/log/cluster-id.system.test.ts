@@ -14,7 +14,7 @@ import { CLUSTER_NOTE } from '../../../src/replication/log/cluster-id.js';
 import { ClientCluster } from '../../../src/replication/log/cluster-requests.js';
 import { internalsOf } from '../../../src/replication/log/node-internals.js';
 import { LeaderRoute, serveClients } from '../../../src/replication/sessions/leader-route.js';
-import { seedsFor } from '../../budget.js';
+import { seedsFor } from '../../support/budget.js';
 import { StateCluster } from '../state/cluster.js';
 import { line, startLogCluster, write } from './log-cluster.js';
 

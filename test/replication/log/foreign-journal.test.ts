@@ -7,7 +7,7 @@ import { MemoryJournal } from '../../../src/entries/storage/memory.js';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
 import { ZabNode } from '../../../src/entries/zab.js';
 import { requireOwn } from '../../../src/io/driver/group.js';
-import { catchWarnings } from '../../warnings.js';
+import { catchWarnings } from '../../support/warnings.js';
 import { line, Notebook, startLogCluster } from './log-cluster.js';
 
 const members = { a: null, b: null, c: null };

@@ -3,8 +3,8 @@ import type { LogNodeOptions, ReplicatedLog, StateMachine } from '../../../src/e
 import type { RaftNode } from '../../../src/entries/raft.js';
 import { MemoryJournal } from '../../../src/entries/storage/memory.js';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
-import type { Row, Scene, Wait, Waiting } from '../../house/table.js';
-import { VirtualTime } from '../../virtual-time.js';
+import type { Row, Scene, Wait, Waiting } from '../../conventions/table.js';
+import { VirtualTime } from '../../support/virtual-time.js';
 
 /** Why the parts of nodes are not tried by themselves. */
 export const PART = 'a part of nodes, made with all options of its node: see RaftNode';

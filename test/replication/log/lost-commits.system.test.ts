@@ -8,7 +8,7 @@ import {
 } from '../../../src/replication/consensus/leader-log/commit-note.js';
 import { replay } from '../../../src/replication/consensus/leader-log/state.js';
 import { initialState } from '../../../src/replication/raft/state.js';
-import { seedsFor } from '../../budget.js';
+import { seedsFor } from '../../support/budget.js';
 import { many, startLogCluster } from './log-cluster.js';
 import { afterMistake, commit, protocols, type Mistake, type Node, type Options } from './lost-commits.js';
 

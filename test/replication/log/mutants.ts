@@ -1,4 +1,4 @@
-import type { Mutant } from '../../mutants.js';
+import type { Mutant } from '../../support/mutants.js';
 
 const driver = 'test/io/driver/driver.test.ts';
 const channelDriver = 'test/io/driver/channel-driver.test.ts';
@@ -9,14 +9,14 @@ const paxosNode = 'test/replication/paxos/multi-paxos/node.';
 export const hostMutants: readonly Mutant[] = [
   {
     name: 'a node that closes forgets its last commits',
-    suite: 'test/house/destroying.system.test.ts',
+    suite: 'test/conventions/destroying.system.test.ts',
     file: 'replication/log/log-host.ts',
     find: 'void storeLastCommit(this.#options);',
     replace: '',
   },
   {
     name: 'a snapshot replaces committed entries that it lacks',
-    suite: 'test/house/destroying.system.test.ts',
+    suite: 'test/conventions/destroying.system.test.ts',
     file: 'replication/consensus/history.ts',
     find: 'index <= snapshot.index &&',
     replace: 'index > snapshot.index &&',

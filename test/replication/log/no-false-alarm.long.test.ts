@@ -5,7 +5,7 @@ import type { LogNodeOptions } from '../../../src/entries/host.js';
 import { MultiPaxosNode } from '../../../src/entries/paxos.js';
 import { RaftNode } from '../../../src/entries/raft.js';
 import { ZabNode } from '../../../src/entries/zab.js';
-import { seedsFor } from '../../budget.js';
+import { seedsFor } from '../../support/budget.js';
 import { line, startLogCluster, write, type LogCluster } from './log-cluster.js';
 
 type Options = LogNodeOptions<string> & {

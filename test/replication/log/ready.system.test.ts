@@ -8,7 +8,7 @@ import {
 import { MultiPaxosNode } from '../../../src/entries/paxos.js';
 import { RaftNode } from '../../../src/entries/raft.js';
 import { ZabNode } from '../../../src/entries/zab.js';
-import { isThorough } from '../../budget.js';
+import { isThorough } from '../../support/budget.js';
 import { line, startLogCluster, type LogCluster, type MemberOptions } from './log-cluster.js';
 
 type Options = LogNodeOptions<string> & { readonly electionTimeoutMs?: number; readonly stalledWriteMs?: number };

@@ -7,7 +7,7 @@ import { MultiPaxosNode } from '../../../src/entries/paxos.js';
 import { RaftNode } from '../../../src/entries/raft.js';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
 import { ZabNode } from '../../../src/entries/zab.js';
-import { catchWarnings } from '../../warnings.js';
+import { catchWarnings } from '../../support/warnings.js';
 import { openOnStore } from '../../services/primary-backup/node-store.js';
 import { partsOf } from './house-scenes.js';
 import { line, many, Notebook, startLogCluster, write, type MemberOptions } from './log-cluster.js';

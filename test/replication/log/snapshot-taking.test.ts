@@ -13,7 +13,7 @@ import { checkpoint, checkpointUnderWay } from '../../../src/io/driver/checkpoin
 import { encodeHeader } from '../../../src/replication/log/snapshot-header.js';
 import { Serial } from '../../../src/replication/log/serial.js';
 import { SnapshotTaking, type SnapshotTakingOptions } from '../../../src/replication/log/snapshot-taking.js';
-import { isThorough } from '../../budget.js';
+import { isThorough } from '../../support/budget.js';
 import { journalOptions, temporaryDirectory } from '../../io/storage/temporary-place.js';
 
 function collectGarbage(): void {

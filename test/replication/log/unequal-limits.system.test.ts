@@ -5,7 +5,7 @@ import { MultiPaxosNode } from '../../../src/entries/paxos.js';
 import { RaftNode } from '../../../src/entries/raft.js';
 import { ZabNode } from '../../../src/entries/zab.js';
 import { openOnStore } from '../../services/primary-backup/node-store.js';
-import { catchWarnings } from '../../warnings.js';
+import { catchWarnings } from '../../support/warnings.js';
 import { line, startLogCluster, write, type LogCluster } from './log-cluster.js';
 
 /** What each protocol calls the size of its messages. */

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { exploreMachines } from '../../../src/entries/testing.js';
-import { budget } from '../../budget.js';
+import { budget } from '../../support/budget.js';
 import { membershipModel, twoSuspicions, type Bounds, type Happening } from './explored.js';
 
 const two = ['a', 'b'];

@@ -1,5 +1,5 @@
 import type { NodeId } from '../../../src/entries/core.js';
-import { budget } from '../../budget.js';
+import { budget } from '../../support/budget.js';
 import { Group } from './group-simulation.js';
 
 // Fixed, since gossip reaches everybody in time only with high probability.

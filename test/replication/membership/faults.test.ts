@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { isThorough } from '../../budget.js';
+import { isThorough } from '../../support/budget.js';
 import { Group } from './group-simulation.js';
 import { SEEDS, settled } from './faults-setup.js';
 

@@ -11,7 +11,7 @@ import {
   type MembershipState,
 } from '../../../src/entries/membership.js';
 import { machineCases, type MachineSetup } from '../../../src/entries/testing.js';
-import { budget } from '../../budget.js';
+import { budget } from '../../support/budget.js';
 import { runCases } from '../../tools/testing/conformance/run-cases.js';
 
 type MembershipInput = Input<MembershipMessage, MembershipCommand>;

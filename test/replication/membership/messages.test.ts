@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { messagePackCodec } from '../../../src/entries/codec.js';
 import { packMessage, parseMessage, type MembershipMessage } from '../../../src/entries/membership.js';
 import { eventBytes, MESSAGE_BYTES, updateBytes } from '../../../src/replication/membership/messages.js';
-import { budget } from '../../budget.js';
+import { budget } from '../../support/budget.js';
 import { memberOf, runOf, Solo } from './solo.js';
 
 const event = { name: 'é', body: new Uint8Array([1]), origin: 'b', run: runOf(1), time: 3, relays: 2 };

@@ -4,7 +4,7 @@ import { blockOften, blockOnce, configurations, lifeguard } from '../../../bench
 import type { Configuration } from '../../../bench/membership/lifeguard.js';
 import * as serf from '../../../bench/membership/serf.js';
 import * as swim from '../../../bench/membership/swim.js';
-import { budget } from '../../budget.js';
+import { budget } from '../../support/budget.js';
 
 function runs<Run>(count: number, run: (seed: number) => Run): Run[] {
   return Array.from({ length: count }, (_, i) => run(i + 1));

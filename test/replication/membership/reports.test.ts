@@ -8,7 +8,7 @@ import {
   type MembershipOptions,
 } from '../../../src/entries/membership.js';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
-import { VirtualTime } from '../../virtual-time.js';
+import { VirtualTime } from '../../support/virtual-time.js';
 
 /** Members on a virtual clock. */
 class Scene extends VirtualTime {

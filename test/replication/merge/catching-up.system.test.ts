@@ -7,7 +7,7 @@ import { MAX_EARLY_BYTES, MAX_EARLY_DELTAS } from '../../../src/replication/merg
 import { recordsOf, replayInto } from '../../../src/replication/merge/replica/records.js';
 import { MAX_REMOVALS, Removals } from '../../../src/replication/merge/replica/removals.js';
 import { IncomingTransfers, OutgoingTransfers } from '../../../src/replication/merge/replica/transfers.js';
-import { budget } from '../../budget.js';
+import { budget } from '../../support/budget.js';
 import { Group } from './group.js';
 
 const newState = (id: string): MergeState<{ tags: ReturnType<typeof set<number>> }> =>

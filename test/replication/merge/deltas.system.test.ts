@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { seededRandom } from '../../../src/entries/core.js';
 import { counter, map, MergeState, register, set } from '../../../src/entries/merge.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
-import { budget } from '../../budget.js';
+import { budget } from '../../support/budget.js';
 
 const shape = { tags: set<number>(), title: register<number>(), counts: map(counter()) };
 const random = seededRandom(2);

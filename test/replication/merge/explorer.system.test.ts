@@ -13,7 +13,7 @@ import {
 } from '../../../src/replication/merge/replica/machine.js';
 import type { MergeMessage } from '../../../src/replication/merge/replica/messages.js';
 import { MergeStore, type Delta } from '../../../src/replication/merge/store.js';
-import { budget } from '../../budget.js';
+import { budget } from '../../support/budget.js';
 
 const nodes = ['a', 'b'];
 const shape = { tags: set() };

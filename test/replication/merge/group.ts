@@ -3,7 +3,7 @@ import { counter, map, register, set } from '../../../src/entries/merge.js';
 import { openMergeReplica, type MergeReplica, type MergeReplicaOptions } from '../../../src/entries/merge/replica.js';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
 import type { MergeMessage } from '../../../src/replication/merge/replica/messages.js';
-import { VirtualTime } from '../../virtual-time.js';
+import { VirtualTime } from '../../support/virtual-time.js';
 import { sorted } from './naive.js';
 
 const shape = { tags: set<string | number>(), title: register<string>(), counts: map(counter()) };

@@ -1,5 +1,5 @@
 import { describe, it } from 'vitest';
-import { seedsFor } from '../../budget.js';
+import { seedsFor } from '../../support/budget.js';
 import { compareWithTwins } from './twins.js';
 
 describe('merged states', () => {

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { Session, SessionReplica } from '../../../src/entries/session-token.js';
 import { MemoryJournal } from '../../../src/entries/storage/memory.js';
-import { budget, seedsFor } from '../../budget.js';
+import { budget, seedsFor } from '../../support/budget.js';
 import { Group, textOf, type Replica } from './group.js';
 
 describe('replicas of merged values', () => {

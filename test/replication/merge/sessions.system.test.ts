@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { SessionReplica, type SessionAnswer } from '../../../src/entries/session-token.js';
 import { MemoryJournal } from '../../../src/entries/storage/memory.js';
-import { seedsFor } from '../../budget.js';
+import { seedsFor } from '../../support/budget.js';
 import { Group, textOf, type Replica } from './group.js';
 import { checkSessions } from './session-twins.js';
 

@@ -1,7 +1,7 @@
 import { afterEach, expect, it, vi } from 'vitest';
 import { seededRandom } from '../../../src/entries/core.js';
 import { MergeState, set } from '../../../src/entries/merge.js';
-import { budget } from '../../budget.js';
+import { budget } from '../../support/budget.js';
 import { Group } from './group.js';
 
 const random = seededRandom(3);

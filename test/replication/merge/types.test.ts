@@ -12,7 +12,7 @@ import {
   type MergeShape,
 } from '../../../src/entries/merge.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
-import { wrongWall, YEAR_MS } from '../../wrong-wall.js';
+import { wrongWall, YEAR_MS } from '../../support/wrong-wall.js';
 import { sorted } from './naive.js';
 
 const random = seededRandom(1);

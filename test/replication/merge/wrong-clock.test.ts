@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import type { QuorateError } from '../../../src/entries/core.js';
-import { wrongWall, YEAR_MS } from '../../wrong-wall.js';
+import { wrongWall, YEAR_MS } from '../../support/wrong-wall.js';
 import { Group } from './group.js';
 
 it.each([

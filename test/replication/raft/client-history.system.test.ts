@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { checkLinearizability, keyValueModel } from '../../../src/entries/testing.js';
-import { isThorough, seedsFor } from '../../budget.js';
+import { isThorough, seedsFor } from '../../support/budget.js';
 import { clientHistory } from './client-history.js';
 import * as raft from '../../../src/entries/raft.js';
 

@@ -12,7 +12,7 @@ import {
 } from '../../../src/replication/consensus/leader-log/configuration.js';
 import { nextConfiguration } from '../../../src/replication/consensus/leader-log/membership.js';
 import { parseConfiguration } from '../../../src/replication/consensus/leader-log/parse.js';
-import { budget } from '../../budget.js';
+import { budget } from '../../support/budget.js';
 import { configurationOf, inShort, membersOf } from './script.js';
 
 type Target = Pick<Configuration, 'voters' | 'learners'>;

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { NOTHING, seededRandom } from '../../../src/entries/core.js';
 import { create, initialState, type RaftOptions, type RaftState } from '../../../src/entries/raft.js';
-import { budget, seedsFor } from '../../budget.js';
+import { budget, seedsFor } from '../../support/budget.js';
 import { hasDefaultSeeds, namingSeed } from '../seeds.js';
 import { NARROW, RandomInputs, votes } from './random-inputs.js';
 import { Server } from './script.js';

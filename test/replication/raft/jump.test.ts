@@ -12,7 +12,7 @@ import { ZabNode } from '../../../src/entries/zab.js';
 import { indexAfterRestore } from '../../../src/replication/log/restored-index.js';
 import { encodeRecord } from '../../../src/replication/consensus/leader-log/record-codec.js';
 import { copyOf } from '../../io/storage/copy.js';
-import { VirtualTime } from '../../virtual-time.js';
+import { VirtualTime } from '../../support/virtual-time.js';
 
 const membersOf = (ids: readonly NodeId[]) => Object.fromEntries(ids.map((id) => [id, null]));
 

@@ -17,7 +17,7 @@ import {
   truncateFrom,
   type LogState,
 } from '../../../src/replication/consensus/leader-log/log.js';
-import { budget } from '../../budget.js';
+import { budget } from '../../support/budget.js';
 
 function command(index: number, term: number, size = 1): Entry {
   return { type: 'command', index, term, data: new Uint8Array(size) };

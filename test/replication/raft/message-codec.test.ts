@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { messagePackCodec } from '../../../src/entries/codec.js';
 import { MalformedError } from '../../../src/entries/core.js';
 import { configurationOf, parseMessage, raftCodec, type RaftMessage } from '../../../src/entries/raft.js';
-import { budget } from '../../budget.js';
+import { budget } from '../../support/budget.js';
 import { message } from './any-message.js';
 
 const codec = raftCodec();

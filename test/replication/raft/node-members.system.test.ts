@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { parseAddress, type NodeId, type Transport } from '../../../src/entries/core.js';
-import { catchWarnings } from '../../warnings.js';
+import { catchWarnings } from '../../support/warnings.js';
 import { line, listen, many, startCluster, write } from './node-cluster.js';
 
 const member = (id: string, address: string | null = null) => ({ id, address });

@@ -1,4 +1,4 @@
-import type { Mutant } from '../../mutants.js';
+import type { Mutant } from '../../support/mutants.js';
 
 /** What simulations and the explorer found in this machine, planted again. */
 export const overlapMutants: readonly Mutant[] = [

@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { messagePackCodec } from '../../../src/entries/codec.js';
 import { configurationOf, parseMessage, type Entry, type RaftMessage } from '../../../src/entries/raft.js';
-import { budget } from '../../budget.js';
+import { budget } from '../../support/budget.js';
 import { message } from './any-message.js';
 
 const voters = [

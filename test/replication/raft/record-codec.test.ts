@@ -9,7 +9,7 @@ import {
   encodeRecord,
   snapshotHeader,
 } from '../../../src/replication/consensus/leader-log/record-codec.js';
-import { budget } from '../../budget.js';
+import { budget } from '../../support/budget.js';
 import { configuration } from './any-message.js';
 
 const codec = messagePackCodec();

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { seededRandom, type NodeId } from '../../../src/entries/core.js';
 import type { LeaderLogOutput } from '../../../src/replication/consensus/leader-log/commands.js';
-import { seedsFor } from '../../budget.js';
+import { seedsFor } from '../../support/budget.js';
 import { hasDefaultSeeds } from '../seeds.js';
 import { scenarioOf, type ClientAction, type MembershipChange, type Scenario } from './raft-scenario.js';
 import { LogCluster, runCluster, type Host, type LogModule } from './raft-simulation.js';

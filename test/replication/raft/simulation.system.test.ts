@@ -1,7 +1,7 @@
 import { afterAll, describe, expect, it } from 'vitest';
-import { isThorough, seedsFor } from '../../budget.js';
+import { isThorough, seedsFor } from '../../support/budget.js';
 import { hasDefaultSeeds } from '../seeds.js';
-import { plant, uproot } from '../../mutants.js';
+import { plant, uproot } from '../../support/mutants.js';
 import { raftMutants } from './mutants.js';
 import { scenarioOf, type Scenario } from './raft-scenario.js';
 import { runScenario, type LogModule, type RunResult } from './raft-simulation.js';

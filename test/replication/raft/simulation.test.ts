@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { hashKey128 } from '../../../src/entries/hashing.js';
 import { formatEvent } from '../../../src/entries/testing.js';
-import { seedsFor } from '../../budget.js';
+import { seedsFor } from '../../support/budget.js';
 import { hasDefaultSeeds } from '../seeds.js';
 import { scenarioOf, withPrimaries } from './raft-scenario.js';
 import { runScenario } from './raft-simulation.js';

@@ -1,4 +1,4 @@
-import type { Mutant } from '../../mutants.js';
+import type { Mutant } from '../../support/mutants.js';
 
 const suite = 'test/replication/raft/too-large.test.ts';
 const file = 'replication/consensus/leader-log/too-large.ts';

@@ -2,7 +2,7 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 import { QuorateError } from '../../../src/entries/core.js';
 import { openSession, type Proposer } from '../../../src/entries/host/sessions.js';
 import { DEFAULT_LIMITS } from '../../../src/replication/sessions/limits.js';
-import { VirtualTime } from '../../virtual-time.js';
+import { VirtualTime } from '../../support/virtual-time.js';
 
 const opened = (session: number) => ({ type: 'opened', session, used: false, limits: DEFAULT_LIMITS }) as const;
 const expired = { type: 'refused', code: 'session-expired' } as const;

@@ -11,7 +11,7 @@ import {
 } from '../../../src/entries/host/sessions.js';
 import { NotLeaderError } from '../../../src/entries/raft.js';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
-import { seedsFor } from '../../budget.js';
+import { seedsFor } from '../../support/budget.js';
 import { line, Notebook, startCluster } from '../raft/node-cluster.js';
 import { collect, Log } from './ledger.js';
 

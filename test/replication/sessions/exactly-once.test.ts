@@ -8,7 +8,7 @@ import {
   type SessionMachine,
 } from '../../../src/entries/host/sessions.js';
 import { encodeSessionCommand, type SessionCommand } from '../../../src/replication/sessions/session-command.js';
-import { budget } from '../../budget.js';
+import { budget } from '../../support/budget.js';
 import { bytes, collect, cut, Ledger } from './ledger.js';
 
 /** What one client does: sends a new command, repeats one, or goes on without an answer to the oldest one. */

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { resultOf, sessionLimits } from '../../../src/entries/host/sessions.js';
 import type { SessionCommand } from '../../../src/replication/sessions/session-command.js';
-import { budget } from '../../budget.js';
+import { budget } from '../../support/budget.js';
 import { Log, refused } from './ledger.js';
 
 const MINUTE = 60_000;

@@ -6,7 +6,7 @@ import {
   parseSessionCommand,
   type SessionCommand,
 } from '../../../src/replication/sessions/session-command.js';
-import { codePoint } from '../../code-point.js';
+import { codePoint } from '../../support/code-point.js';
 import { bytes, Ledger } from './ledger.js';
 
 const count = fc.oneof(fc.nat(300), fc.maxSafeNat());

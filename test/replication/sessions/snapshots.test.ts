@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { messagePackCodec } from '../../../src/entries/codec.js';
 import { sessionLimits, withSessions } from '../../../src/entries/host/sessions.js';
 import { encodeSessionCommand, type SessionCommand } from '../../../src/replication/sessions/session-command.js';
-import { budget } from '../../budget.js';
+import { budget } from '../../support/budget.js';
 import { bytes, collect, cut, Ledger, Log, refused, result } from './ledger.js';
 
 /** A log with sessions that remember something of each kind. */

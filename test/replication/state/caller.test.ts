@@ -3,7 +3,7 @@ import { QuorateError } from '../../../src/entries/core.js';
 import { counter, defineState } from '../../../src/entries/state.js';
 import { DEFAULT_LIMITS } from '../../../src/replication/sessions/limits.js';
 import { Caller } from '../../../src/replication/state/caller.js';
-import { VirtualTime } from '../../virtual-time.js';
+import { VirtualTime } from '../../support/virtual-time.js';
 import { ids, StateCluster } from './cluster.js';
 
 const adds = defineState({ adds: counter() }, { add: ({ adds }) => adds.add() }, { adds: ({ adds }) => adds.value });

@@ -8,7 +8,7 @@ import { answerOperator } from '../../../src/replication/state/cluster/service.j
 import { moveTo } from '../../../src/replication/state/node/moved.js';
 import { hasHistory, regainVote } from '../../../src/replication/state/node/rejoin.js';
 import { StateService } from '../../../src/replication/state/service.js';
-import { VirtualTime } from '../../virtual-time.js';
+import { VirtualTime } from '../../support/virtual-time.js';
 
 const removal = { type: 'remove', member: 'c' } as const;
 

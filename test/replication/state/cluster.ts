@@ -5,7 +5,7 @@ import { openClient, openReplica, type AnyState, type Replica, type StateClient 
 import { MemoryJournal } from '../../../src/entries/storage/memory.js';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
 import { ZabNode } from '../../../src/entries/zab.js';
-import { VirtualTime } from '../../virtual-time.js';
+import { VirtualTime } from '../../support/virtual-time.js';
 
 export const ids: readonly NodeId[] = ['a', 'b', 'c'];
 

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { counter, defineState, map, orderedMap, queue } from '../../../src/entries/state.js';
-import { budget } from '../../budget.js';
+import { budget } from '../../support/budget.js';
 import { StateLog } from './state-log.js';
 
 type Step = readonly [target: string, action: string, key: string, value: number];

@@ -6,7 +6,7 @@ import { counter, defineState, openClient, openReplicaOn, type Replica } from '.
 import { MemoryJournal } from '../../../src/entries/storage/memory.js';
 import { ZabNode } from '../../../src/entries/zab.js';
 import type { NodeParts, ReplicaNode } from '../../../src/replication/state/replica.js';
-import { VirtualTime } from '../../virtual-time.js';
+import { VirtualTime } from '../../support/virtual-time.js';
 import { ids } from './cluster.js';
 import { SilentNetwork } from './silent-network.js';
 

@@ -1,7 +1,7 @@
 import { expect, it, vi } from 'vitest';
 import { sessionLimits } from '../../../src/replication/sessions/session-command.js';
 import { Housekeeping } from '../../../src/replication/state/housekeeping.js';
-import { VirtualTime } from '../../virtual-time.js';
+import { VirtualTime } from '../../support/virtual-time.js';
 
 it('a leader proposes the session limits until the log has both, and reports a failure on the way', async () => {
   const time = new VirtualTime();

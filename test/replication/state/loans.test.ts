@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { defineState, map, orderedMap, queue, type CommandState } from 'quorate/state';
 import { openTestCluster, openTestState } from 'quorate/state/testing';
 import { forgetWarnings } from '../../../src/base/core/report.js';
-import { catchWarnings } from '../../warnings.js';
+import { catchWarnings } from '../../support/warnings.js';
 
 const collections = {
   flat: map<number, Uint8Array>(),

@@ -9,7 +9,7 @@ import { defineState, map, type ReplicaNode } from '../../../src/entries/state.j
 import { connect, openMember, openMemberOn, type MemberOptions } from '../../../src/entries/state/node.js';
 import { openTcpTransport } from '../../../src/entries/transport/tcp.js';
 import { ZabNode } from '../../../src/entries/zab.js';
-import { freePorts } from '../../process/free-ports.js';
+import { freePorts } from '../../e2e/process/free-ports.js';
 
 const state = defineState(
   { values: map<string, number>() },

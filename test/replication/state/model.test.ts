@@ -4,7 +4,7 @@ import { seededRandom } from '../../../src/entries/core.js';
 import { PrimaryBackupNode } from '../../../src/entries/primary-backup.js';
 import { defineState, map, orderedMap, queue, schedule } from '../../../src/entries/state.js';
 import { openTestCluster, type TestCluster, type TestClusterOptions } from '../../../src/entries/state/testing.js';
-import { budget, seedsFor } from '../../budget.js';
+import { budget, seedsFor } from '../../support/budget.js';
 import { logs } from './cluster.js';
 import { Model, play, randomScript, summary, type Data, type Step } from './model.js';
 

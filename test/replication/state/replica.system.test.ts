@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { budget, isThorough } from '../../budget.js';
+import { budget, isThorough } from '../../support/budget.js';
 import { FEW_HEARTBEATS, ids, StateCluster } from './cluster.js';
 import { store } from './replica-setup.js';
 

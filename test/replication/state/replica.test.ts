@@ -3,7 +3,7 @@ import type { QuorateError } from '../../../src/entries/core.js';
 import { NotLeaderError } from '../../../src/entries/host.js';
 import { defineState, map, openClient } from '../../../src/entries/state.js';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
-import { catchWarnings } from '../../warnings.js';
+import { catchWarnings } from '../../support/warnings.js';
 import { CALLS, ids, StateCluster } from './cluster.js';
 import { store } from './replica-setup.js';
 

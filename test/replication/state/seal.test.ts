@@ -4,7 +4,7 @@ import { messagePackCodec } from '../../../src/entries/codec.js';
 import { ByteReader, ByteWriter } from '../../../src/base/codec/bytes.js';
 import { readValue, writeValue } from '../../../src/replication/state/values.js';
 import { seal } from '../../../src/replication/state/seal.js';
-import { budget } from '../../budget.js';
+import { budget } from '../../support/budget.js';
 
 class Money {
   readonly amount = 1;

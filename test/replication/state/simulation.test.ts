@@ -1,7 +1,7 @@
 import { describe, expect, it, vi } from 'vitest';
 import { counter, defineState, map, orderedMap, queue, schedule } from '../../../src/entries/state.js';
 import { openTestCluster, type TestCluster } from '../../../src/entries/state/testing.js';
-import { budget, FIRST_SEED, isThorough } from '../../budget.js';
+import { budget, FIRST_SEED, isThorough } from '../../support/budget.js';
 import { logs } from './cluster.js';
 
 /** What a call has drawn, the release that ran it, and how many came before. */

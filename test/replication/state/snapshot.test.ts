@@ -4,7 +4,7 @@ import { map, type ReplicatedMap } from '../../../src/replication/state/collecti
 import { defineState } from '../../../src/replication/state/define.js';
 import { Store } from '../../../src/replication/state/store.js';
 import { encodeSnapshot, readSnapshot, type NamedCollection } from '../../../src/replication/state/snapshot.js';
-import { budget } from '../../budget.js';
+import { budget } from '../../support/budget.js';
 
 const head = { time: 5, programs: { a: ['put'] } };
 

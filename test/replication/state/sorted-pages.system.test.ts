@@ -3,7 +3,7 @@ import fc from 'fast-check';
 import { describe, expect, it, vi } from 'vitest';
 import { isBefore, type Range } from '../../../src/replication/state/collections/keys.js';
 import { entriesOf, SortedPages } from '../../../src/replication/state/collections/sorted-pages.js';
-import { budget } from '../../budget.js';
+import { budget } from '../../support/budget.js';
 
 /** The same with a plain map, sorted each time. */
 class Twin {

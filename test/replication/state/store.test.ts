@@ -2,7 +2,7 @@ import { expect, it, vi } from 'vitest';
 import { defineState, map, queue, schedule, type CommandState } from '../../../src/entries/state.js';
 import { combineStates } from '../../../src/replication/state/combine.js';
 import { Store } from '../../../src/replication/state/store.js';
-import { catchWarnings } from '../../warnings.js';
+import { catchWarnings } from '../../support/warnings.js';
 
 const collections = {
   values: map<string, { name: string; note: null; bytes: Uint8Array } | number>(),

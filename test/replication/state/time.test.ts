@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { openTestCluster, type TestCluster } from '../../../src/entries/state/testing.js';
-import { budget } from '../../budget.js';
+import { budget } from '../../support/budget.js';
 import { FEW_HEARTBEATS, ids } from './cluster.js';
 import { YEAR_MS, state, errorOf } from './time-setup.js';
 import { restartAll } from './time-setup.js';

@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { defineState, map, orderedMap, type Range, type StateKey } from '../../../src/entries/state.js';
 import { IntervalTree, type Span } from '../../../src/replication/state/watches/interval-tree.js';
-import { budget } from '../../budget.js';
+import { budget } from '../../support/budget.js';
 import { StateLog } from './state-log.js';
 
 const state = defineState(

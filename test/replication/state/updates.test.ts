@@ -9,7 +9,7 @@ import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
 import { stamped } from '../../../src/replication/state/calls/stamp.js';
 import { encodeCall } from '../../../src/replication/state/command.js';
 import { BEGINNING, encodePart } from '../../../src/replication/state/updates/update.js';
-import { budget } from '../../budget.js';
+import { budget } from '../../support/budget.js';
 import { ids, logs, StateCluster } from './cluster.js';
 import { collections, store } from './mixed-store.js';
 import { restoredFrom } from './state-log.js';

@@ -2,7 +2,7 @@ import { describe, expect, it, vi } from 'vitest';
 import type { RaftNode } from '../../../src/entries/raft.js';
 import { defineState, schedule, type AnyState } from '../../../src/entries/state.js';
 import { openTestCluster } from '../../../src/entries/state/testing.js';
-import { seedsFor } from '../../budget.js';
+import { seedsFor } from '../../support/budget.js';
 import { ids, StateCluster } from './cluster.js';
 import { dataVersions, deploy, first, second, type Cluster } from './versions-setup.js';
 

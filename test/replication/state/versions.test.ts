@@ -4,7 +4,7 @@ import { openTestCluster, openTestState } from '../../../src/entries/state/testi
 import { Peers } from '../../../src/replication/state/peers.js';
 import { Outbox } from '../../../src/replication/state/updates/outbox.js';
 import { Versions } from '../../../src/replication/state/versions.js';
-import { budget, seedsFor } from '../../budget.js';
+import { budget, seedsFor } from '../../support/budget.js';
 import { ids, logs, StateCluster } from './cluster.js';
 import { first, type collections } from './versions-setup.js';
 import { dataVersions, deploy, migrations, second, secondWith, type Cluster } from './versions-setup.js';

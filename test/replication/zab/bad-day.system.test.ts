@@ -9,7 +9,7 @@ import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
 import { ZabNode } from '../../../src/entries/zab.js';
 import { runCommand } from '../../../src/tools/cli/run.js';
 import { temporaryDirectory } from '../../io/storage/temporary-place.js';
-import { freePorts } from '../../process/free-ports.js';
+import { freePorts } from '../../e2e/process/free-ports.js';
 
 const state = defineState(
   { indexes: map<string, number>() },

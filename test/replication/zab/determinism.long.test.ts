@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { seededRandom } from '../../../src/entries/core.js';
 import { create, parseMessage, type ElectionMessage, type ZabState } from '../../../src/entries/zab.js';
-import { seedsFor } from '../../budget.js';
+import { seedsFor } from '../../support/budget.js';
 import { hasDefaultSeeds, namingSeed } from '../seeds.js';
 import { NARROW, RandomInputs, type ElectionMessages } from '../raft/random-inputs.js';
 import { Server } from './script.js';

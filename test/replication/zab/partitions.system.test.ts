@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { seedsFor } from '../../budget.js';
+import { seedsFor } from '../../support/budget.js';
 import { Ensemble, FIVE, Server } from './script.js';
 
 const THREE = ['a', 'b', 'c'];

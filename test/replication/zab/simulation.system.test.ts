@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { checkLinearizability, keyValueModel } from '../../../src/entries/testing.js';
-import { seedsFor } from '../../budget.js';
+import { seedsFor } from '../../support/budget.js';
 import { hasDefaultSeeds } from '../seeds.js';
 import { clientHistory } from '../raft/client-history.js';
 import { runScenario, type RunResult } from '../raft/raft-simulation.js';

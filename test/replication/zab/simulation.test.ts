@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { FIRST_SEED } from '../../budget.js';
+import { FIRST_SEED } from '../../support/budget.js';
 import { runScenario } from '../raft/raft-simulation.js';
 import { zabRunOf } from './scenario.js';
 

@@ -2,11 +2,17 @@ import { createRequire } from 'node:module';
 import { build } from 'esbuild';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { openApp } from '../../../src/entries/app.js';
-import { isInstalled } from '../../engines/installed.js';
-import { startMariadb } from '../../engines/mariadb.js';
-import { administer, postgresUrl, startPgbouncer, startPostgres, type PostgresServer } from '../../engines/postgres.js';
-import { writeTlsFiles } from '../../engines/tls-files.js';
-import { freePorts } from '../../process/free-ports.js';
+import { isInstalled } from '../../support/servers/installed.js';
+import { startMariadb } from '../../support/servers/mariadb.js';
+import {
+  administer,
+  postgresUrl,
+  startPgbouncer,
+  startPostgres,
+  type PostgresServer,
+} from '../../support/servers/postgres.js';
+import { writeTlsFiles } from '../../support/servers/tls-files.js';
+import { freePorts } from '../../e2e/process/free-ports.js';
 import { quorate } from '../../tools/cli/in-process.js';
 import type * as Program from './hosted-program.js';
 

@@ -8,9 +8,9 @@ import { Mutex } from '../../../src/entries/coordination.js';
 import { connectPostgres } from '../../../src/entries/coordination/postgres.js';
 import { mysqlDatabase, postgresDatabase, type Database } from '../../../src/entries/sql.js';
 import { Outbox } from '../../../src/entries/transaction.js';
-import { isInstalled } from '../../engines/installed.js';
-import { startMariadb } from '../../engines/mariadb.js';
-import { administer, startPostgres, type PostgresServer } from '../../engines/postgres.js';
+import { isInstalled } from '../../support/servers/installed.js';
+import { startMariadb } from '../../support/servers/mariadb.js';
+import { administer, startPostgres, type PostgresServer } from '../../support/servers/postgres.js';
 import { doubling, RULE } from './all-parts.js';
 import { expectOwnTransactions } from './own-transactions.js';
 

@@ -8,7 +8,7 @@ import { partsOf } from '../../../src/services/app/create-app.js';
 import { requireProtection } from '../../../src/services/app/node/cluster.js';
 import { readAppUrl } from '../../../src/services/app/node/place.js';
 import { temporaryDirectory } from '../../io/storage/temporary-place.js';
-import { freePorts } from '../../process/free-ports.js';
+import { freePorts } from '../../e2e/process/free-ports.js';
 import { doubling, expectSharedParts, expectSharedSagas, RULE, RUNNING } from './all-parts.js';
 
 const state = defineState({ stock: counter() }, { restock: ({ stock }, count: number) => stock.add(count) });

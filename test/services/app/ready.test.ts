@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { openApp } from '../../../src/entries/app.js';
-import { freePorts } from '../../process/free-ports.js';
+import { freePorts } from '../../e2e/process/free-ports.js';
 
 it('an app without an id that finds no member says that it is only a client', async () => {
   const [port] = await freePorts(1);

@@ -8,11 +8,11 @@ import { sqlStore } from '../../../src/entries/coordination/sql.js';
 import { postgresDatabase } from '../../../src/entries/sql.js';
 import { notLoaded } from '../../../src/base/core/optional-package.js';
 import { drivers } from '../../../src/services/app/node/databases.js';
-import { isThorough } from '../../budget.js';
-import { isInstalled } from '../../engines/installed.js';
-import { startMariadb } from '../../engines/mariadb.js';
-import { administer, postgresUrl, startPostgres, type PostgresServer } from '../../engines/postgres.js';
-import { startRedis, startRedisCluster } from '../../engines/redis.js';
+import { isThorough } from '../../support/budget.js';
+import { isInstalled } from '../../support/servers/installed.js';
+import { startMariadb } from '../../support/servers/mariadb.js';
+import { administer, postgresUrl, startPostgres, type PostgresServer } from '../../support/servers/postgres.js';
+import { startRedis, startRedisCluster } from '../../support/servers/redis.js';
 import { expectSharedParts, expectSharedSagas, RUNNING } from './all-parts.js';
 
 /** Both apps create the tables at once. */

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe } from 'vitest';
 import { connectConsul } from '../../../src/entries/coordination/consul.js';
-import { FakeConsul } from '../../engines/fake-consul.js';
+import { FakeConsul } from '../../support/servers/fake-consul.js';
 import { runQuickCases } from './conformance-fixtures.js';
 
 describe('the client of Consul, on a server that is played', () => {

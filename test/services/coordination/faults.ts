@@ -3,8 +3,8 @@ import { createServer, type AddressInfo } from 'node:net';
 import { expect, it } from 'vitest';
 import { Mutex, type CoordinationStore, type WatchEvent } from '../../../src/entries/coordination.js';
 import type { Clock } from '../../../src/entries/core.js';
-import { layCable } from '../../engines/cable.js';
-import { until } from '../../engines/until.js';
+import { layCable } from '../../support/servers/cable.js';
+import { until } from '../../support/servers/until.js';
 import { endsByItself } from '../../io/transport/ends-by-itself.js';
 
 /** How {@link testFaults} connects. */

@@ -5,8 +5,8 @@ import { NatsEngine, type NatsEngineOptions } from '../../../src/services/coordi
 import { startStore } from '../../../src/services/coordination/server.js';
 import { ZooKeeperEngine, type ZooKeeperEngineOptions } from '../../../src/services/coordination/zookeeper/engine.js';
 import { Paths } from '../../../src/services/coordination/zookeeper/paths.js';
-import type { FakeNatsBuckets } from '../../engines/fake-nats-buckets.js';
-import type { FakeZooKeeper } from '../../engines/fake-zookeeper.js';
+import type { FakeNatsBuckets } from '../../support/servers/fake-nats-buckets.js';
+import type { FakeZooKeeper } from '../../support/servers/fake-zookeeper.js';
 
 /** These tests cause failures on purpose. */
 const ignore = (): void => {};

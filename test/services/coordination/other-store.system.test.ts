@@ -4,8 +4,8 @@ import { connectPostgres } from '../../../src/entries/coordination/postgres.js';
 import { sqlStore } from '../../../src/entries/coordination/sql.js';
 import { postgresDatabase } from '../../../src/entries/sql.js';
 import { sqlStreams } from '../../../src/entries/stream/sql.js';
-import { isInstalled } from '../../engines/installed.js';
-import { postgresUrl, startPostgres, type PostgresServer } from '../../engines/postgres.js';
+import { isInstalled } from '../../support/servers/installed.js';
+import { postgresUrl, startPostgres, type PostgresServer } from '../../support/servers/postgres.js';
 
 describe.runIf(isInstalled('postgres'))('two kinds of store in one database', () => {
   let server: PostgresServer;

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { Mutex, Registry } from '../../../src/entries/coordination.js';
-import { budget } from '../../budget.js';
+import { budget } from '../../support/budget.js';
 import { StoreCluster } from './embedded/store-cluster.js';
 import { short, waits } from './outages-fixtures.js';
 

@@ -8,15 +8,15 @@ import { connectRedis } from '../../../src/entries/coordination/redis.js';
 import { connectZooKeeper } from '../../../src/entries/coordination/zookeeper.js';
 import type { Clock } from '../../../src/entries/core.js';
 import { Follower } from '../../../src/tools/testing/conformance/store-bench.js';
-import { layCable } from '../../engines/cable.js';
-import { MIN_TTL_MS, startConsul } from '../../engines/consul.js';
-import { startEtcd } from '../../engines/etcd.js';
-import { isInstalled, type EngineName } from '../../engines/installed.js';
-import { startNats } from '../../engines/nats.js';
-import { startPostgres } from '../../engines/postgres.js';
-import { startRedis } from '../../engines/redis.js';
-import type { EngineServer } from '../../engines/server.js';
-import { startZooKeeper } from '../../engines/zookeeper.js';
+import { layCable } from '../../support/servers/cable.js';
+import { MIN_TTL_MS, startConsul } from '../../support/servers/consul.js';
+import { startEtcd } from '../../support/servers/etcd.js';
+import { isInstalled, type EngineName } from '../../support/servers/installed.js';
+import { startNats } from '../../support/servers/nats.js';
+import { startPostgres } from '../../support/servers/postgres.js';
+import { startRedis } from '../../support/servers/redis.js';
+import type { EngineServer } from '../../support/servers/server.js';
+import { startZooKeeper } from '../../support/servers/zookeeper.js';
 
 interface Engine {
   readonly start: () => Promise<EngineServer & { readonly port: number }>;

@@ -7,7 +7,7 @@ import {
 import type { Clock } from '../../../src/entries/core.js';
 import { createStore } from '../../../src/services/coordination/create-store.js';
 import { MemoryEngine } from '../../../src/services/coordination/memory-engine.js';
-import { VirtualTime } from '../../virtual-time.js';
+import { VirtualTime } from '../../support/virtual-time.js';
 import { SimulatedProcess } from './simulated-process.js';
 
 /** Processes that share a store in memory, on one virtual clock. */

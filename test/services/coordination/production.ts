@@ -1,5 +1,5 @@
 import { productionCases, type ConformanceCase, type ProductionSetup } from '../../../src/entries/testing.js';
-import { budget, isThorough } from '../../budget.js';
+import { budget, isThorough } from '../../support/budget.js';
 
 const isFullLoad = process.env['TEST_LOAD'] === 'full';
 

@@ -12,7 +12,7 @@ import {
   type StoreOptions,
 } from '../../../src/entries/coordination.js';
 import { QuorateError, type ReportOptions } from '../../../src/entries/core.js';
-import { catchWarnings } from '../../warnings.js';
+import { catchWarnings } from '../../support/warnings.js';
 import { Owners } from './owners.js';
 
 /** Keeps the codes of the errors that it gets. */

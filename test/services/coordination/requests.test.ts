@@ -3,7 +3,7 @@ import { connectConsul } from '../../../src/entries/coordination/consul.js';
 import { connectEtcd, type Fetch } from '../../../src/entries/coordination/etcd.js';
 import { connectPostgres, type PostgresRow } from '../../../src/entries/coordination/postgres.js';
 import { readAnswerText, readLines } from '../../../src/services/coordination/requests/fetch.js';
-import { VirtualTime } from '../../virtual-time.js';
+import { VirtualTime } from '../../support/virtual-time.js';
 
 const failure = (code: string): Error =>
   new TypeError('fetch failed', { cause: Object.assign(new Error(code), { code }) });

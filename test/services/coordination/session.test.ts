@@ -1,7 +1,7 @@
 import { describe, expect, it, vi } from 'vitest';
 import { pauseInBackground } from '../../../src/base/waiting/index.js';
 import { unavailableError } from '../../../src/entries/coordination.js';
-import { busyClock } from '../../busy-clock.js';
+import { busyClock } from '../../support/busy-clock.js';
 import { EngineCalls } from '../../../src/io/client/engine-calls.js';
 import { Owners } from './owners.js';
 import { QuorateError } from '../../../src/entries/core.js';

@@ -5,7 +5,7 @@ import { connectJobs, openJobs } from '../../../src/entries/jobs/node.js';
 import { connectRedisJobs } from '../../../src/entries/jobs/redis.js';
 import { connectPostgresJobs, sqlJobs } from '../../../src/entries/jobs/sql.js';
 import { mysqlDatabase } from '../../../src/entries/sql.js';
-import type { KillSetup } from '../../process/replicas.js';
+import type { KillSetup } from '../../e2e/process/replicas.js';
 
 export const SLOT_MS = 2000;
 export const QUEUE = {

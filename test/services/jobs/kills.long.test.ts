@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import type { JobInfo, Queue } from '../../../src/entries/jobs.js';
-import { bundledForTests } from '../../process/bundle.js';
-import { enginesHere, FAULTS, startReplicas } from '../../process/replicas.js';
+import { bundledForTests } from '../../e2e/process/bundle.js';
+import { enginesHere, FAULTS, startReplicas } from '../../e2e/process/replicas.js';
 import { openReplica, SLOT_MS } from './kill-setup.js';
 
 const program = bundledForTests(['test/services/jobs/kill-process.ts']);

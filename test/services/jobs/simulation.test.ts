@@ -4,7 +4,7 @@ import { pauseInBackground } from '../../../src/base/waiting/index.js';
 import { Jobs, type Job, type JobEngine, type JobState, type QueueOptions } from '../../../src/entries/jobs.js';
 import { memoryJobs } from '../../../src/entries/jobs/embedded.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
-import { budget, seedsFor } from '../../budget.js';
+import { budget, seedsFor } from '../../support/budget.js';
 import { drive } from './drive.js';
 import { FaultyLink, freezable, type ProcessClock } from './faults.js';
 import { ModelEngine, overlay } from './model-engine.js';

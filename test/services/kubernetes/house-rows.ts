@@ -1,7 +1,7 @@
 import { deferred } from '../../../src/base/waiting/index.js';
 import { LeaseElection, LeaseMutex, type KubernetesClient } from '../../../src/entries/kubernetes.js';
 import { VirtualClock } from '../../../src/tools/testing/virtual-clock.js';
-import type { Row, Wait, Waiting } from '../../house/table.js';
+import type { Row, Wait, Waiting } from '../../conventions/table.js';
 import { LeaseServer, type LeaseObject, type Method } from './api-server.js';
 import { clientOn } from './world.js';
 

@@ -3,9 +3,9 @@ import { seededRandom } from '../../../src/base/core/random.js';
 import { pause, pauseInBackground } from '../../../src/base/waiting/index.js';
 import { systemClock } from '../../../src/entries/core.js';
 import { connectKubernetes, LeaseMutex, type LeaseOptions } from '../../../src/entries/kubernetes.js';
-import { budget, isThorough } from '../../budget.js';
-import { isInstalled } from '../../engines/installed.js';
-import { startKubernetes, type KubernetesServer } from '../../engines/kubernetes.js';
+import { budget, isThorough } from '../../support/budget.js';
+import { isInstalled } from '../../support/servers/installed.js';
+import { startKubernetes, type KubernetesServer } from '../../support/servers/kubernetes.js';
 import { LeaseServer, type Answer, type LeaseObject, type Method } from './api-server.js';
 import { startGo, startOurs, TTL_MS, type Rival, type Term } from './rivals.js';
 

@@ -2,10 +2,10 @@ import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
-import { layCable, type Cable } from '../../engines/cable.js';
-import { findProgram } from '../../engines/installed.js';
-import type { KubernetesServer } from '../../engines/kubernetes.js';
-import { pause } from '../../process/pause.js';
+import { layCable, type Cable } from '../../support/servers/cable.js';
+import { findProgram } from '../../support/servers/installed.js';
+import type { KubernetesServer } from '../../support/servers/kubernetes.js';
+import { pause } from '../../e2e/process/pause.js';
 
 /** The duration of the Lease on both sides. */
 export const TTL_MS = 5000;

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { budget, FIRST_SEED } from '../../budget.js';
+import { budget, FIRST_SEED } from '../../support/budget.js';
 import { Simulation } from './simulation-fixtures.js';
 
 const SEEDS = Number(process.env['SEEDS'] ?? budget(1, 100));

@@ -11,7 +11,7 @@ import {
   type PrimaryBackupMessage,
   type PrimaryBackupState,
 } from '../../../src/entries/primary-backup.js';
-import { seedsFor } from '../../budget.js';
+import { seedsFor } from '../../support/budget.js';
 import { hasDefaultSeeds, namingSeed } from '../../replication/seeds.js';
 import { NARROW, RandomInputs } from '../../replication/raft/random-inputs.js';
 import { configurationEntry, configurationOf } from '../../replication/raft/script.js';

@@ -1,4 +1,4 @@
-import type { Mutant } from '../../mutants.js';
+import type { Mutant } from '../../support/mutants.js';
 
 /** The source file, what it then does wrong, the passage, and what takes its place. */
 type Row = readonly [file: string, name: string, find: string, replace: string];

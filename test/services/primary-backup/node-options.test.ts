@@ -3,7 +3,7 @@ import { memoryStore } from '../../../src/entries/coordination.js';
 import { AsyncPrimaryBackupNode, PrimaryBackupNode } from '../../../src/entries/primary-backup.js';
 import { RaftNode } from '../../../src/entries/raft.js';
 import { forgetful, partsOf } from '../../replication/log/house-scenes.js';
-import { VirtualTime } from '../../virtual-time.js';
+import { VirtualTime } from '../../support/virtual-time.js';
 import { errorLike, KEY, startSynchronous } from './node-cluster.js';
 import { StoreLink } from './node-store.js';
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { seededRandom } from '../../../src/entries/core.js';
-import { seedsFor } from '../../budget.js';
+import { seedsFor } from '../../support/budget.js';
 import { line } from '../../replication/log/log-cluster.js';
 import { KEY, startSynchronous } from './node-cluster.js';
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { seedsFor } from '../../budget.js';
+import { seedsFor } from '../../support/budget.js';
 import { hasDefaultSeeds } from '../../replication/seeds.js';
 import { scenarioOf } from './simulation-scenario.js';
 import { runScenario, type PrimaryBackupResult } from './simulation.js';

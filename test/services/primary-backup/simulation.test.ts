@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { seedsFor } from '../../budget.js';
+import { seedsFor } from '../../support/budget.js';
 import { runSeed } from './simulation-setup.js';
 
 describe('a primary and its backups in simulation', () => {

@@ -1,8 +1,8 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { budget } from '../../budget.js';
-import { isInstalled } from '../../engines/installed.js';
-import { startMariadb } from '../../engines/mariadb.js';
-import { startMember } from '../../engines/replica-set.js';
+import { budget } from '../../support/budget.js';
+import { isInstalled } from '../../support/servers/installed.js';
+import { startMariadb } from '../../support/servers/mariadb.js';
+import { startMember } from '../../support/servers/replica-set.js';
 import { testPromotion, testReads } from './real-cases.js';
 import { find, insert, newId, realCluster, REPLICAS_ONLY, statusOf, untilRoles, writeNote } from './real-cluster.js';
 

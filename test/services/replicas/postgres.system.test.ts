@@ -2,9 +2,9 @@ import pg from 'pg';
 import postgres from 'postgres';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { postgresDatabase } from '../../../src/entries/sql.js';
-import { isInstalled } from '../../engines/installed.js';
-import { postgresUrl, startPgbouncer } from '../../engines/postgres.js';
-import { startMember, type SetMember } from '../../engines/replica-set.js';
+import { isInstalled } from '../../support/servers/installed.js';
+import { postgresUrl, startPgbouncer } from '../../support/servers/postgres.js';
+import { startMember, type SetMember } from '../../support/servers/replica-set.js';
 import { testPromotion, testReads } from './real-cases.js';
 import { find, insert, newId, realCluster, REPLICAS_ONLY, statusOf, untilRoles, writeNote } from './real-cluster.js';
 

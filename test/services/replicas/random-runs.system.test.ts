@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { seededRandom } from '../../../src/entries/core.js';
-import { seedsFor } from '../../budget.js';
+import { seedsFor } from '../../support/budget.js';
 import { openWorld } from './world.js';
 
 /** Sessions write and read through two routers, while replicas advance, stand still and fail at random. */

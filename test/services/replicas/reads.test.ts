@@ -1,7 +1,7 @@
 import { describe, expect, it, vi } from 'vitest';
 import { deferred } from '../../../src/base/waiting/index.js';
 import { RoundRobin } from '../../../src/entries/balancer.js';
-import { budget } from '../../budget.js';
+import { budget } from '../../support/budget.js';
 import { fakeCluster } from './fake-cluster.js';
 import { openWorld } from './world.js';
 

@@ -2,7 +2,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import { isQuorateError } from '../../../src/entries/core.js';
 import type { ReplicaRouter } from '../../../src/entries/replicas.js';
 import type { Database } from '../../../src/entries/sql.js';
-import { layCable } from '../../engines/cable.js';
+import { layCable } from '../../support/servers/cable.js';
 import {
   find,
   insert,

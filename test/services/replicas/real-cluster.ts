@@ -4,8 +4,8 @@ import { afterAll, beforeAll, expect, onTestFinished } from 'vitest';
 import { openReplicaRouter, type ReplicaRouter, type ReplicaRouterOptions } from '../../../src/entries/replicas.js';
 import type { Session } from '../../../src/entries/session-token.js';
 import { mysqlDatabase, postgresDatabase, type Database, type Query } from '../../../src/entries/sql.js';
-import { startReplicaSet, type ReplicaSet, type ReplicatingEngine } from '../../engines/replica-set.js';
-import { until } from '../../engines/until.js';
+import { startReplicaSet, type ReplicaSet, type ReplicatingEngine } from '../../support/servers/replica-set.js';
+import { until } from '../../support/servers/until.js';
 
 export type Name = 'a' | 'b' | 'c';
 

@@ -6,7 +6,7 @@ import {
   type ReplicaRouterOptions,
 } from '../../../src/entries/replicas.js';
 import type { Session } from '../../../src/entries/session-token.js';
-import { VirtualTime } from '../../virtual-time.js';
+import { VirtualTime } from '../../support/virtual-time.js';
 import { fakeCluster } from './fake-cluster.js';
 
 /** A router on fake servers, in virtual time. */

@@ -7,12 +7,12 @@ import { connectRedis } from '../../../src/entries/coordination/redis.js';
 import { defineService, method, rpcServer, type } from '../../../src/entries/rpc.js';
 import { implementSharded, openShards, shardClient, type Shards } from '../../../src/entries/shards.js';
 import { openTcpTransport } from '../../../src/entries/transport/tcp.js';
-import { budget, isThorough } from '../../budget.js';
-import { startEtcd } from '../../engines/etcd.js';
-import { isInstalled, type EngineName } from '../../engines/installed.js';
-import { startNats } from '../../engines/nats.js';
-import { postgresUrl, startPostgres } from '../../engines/postgres.js';
-import { startRedis } from '../../engines/redis.js';
+import { budget, isThorough } from '../../support/budget.js';
+import { startEtcd } from '../../support/servers/etcd.js';
+import { isInstalled, type EngineName } from '../../support/servers/installed.js';
+import { startNats } from '../../support/servers/nats.js';
+import { postgresUrl, startPostgres } from '../../support/servers/postgres.js';
+import { startRedis } from '../../support/servers/redis.js';
 import { embeddedPlace } from '../coordination/embedded/place.js';
 
 const COUNT = budget(48, 1024);

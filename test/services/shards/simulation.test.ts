@@ -4,7 +4,7 @@ import { pause, pauseInBackground } from '../../../src/base/waiting/index.js';
 import { createStore, unavailableError, type StoreEngine } from '../../../src/entries/coordination.js';
 import { openShards, type OwnedShard, type Shards } from '../../../src/entries/shards.js';
 import type { Session } from '../../../src/services/coordination/session.js';
-import { seedsFor } from '../../budget.js';
+import { seedsFor } from '../../support/budget.js';
 import { Owners } from '../coordination/owners.js';
 import { SimulatedProcess } from '../coordination/simulated-process.js';
 

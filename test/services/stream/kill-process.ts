@@ -4,7 +4,7 @@
 import { appendFileSync } from 'node:fs';
 import { pause } from '../../../src/base/waiting/index.js';
 import { systemClock } from '../../../src/entries/core.js';
-import type { KillSetup } from '../../process/replicas.js';
+import type { KillSetup } from '../../e2e/process/replicas.js';
 import { GROUPS, LAYOUT, openReplica } from './kill-setup.js';
 
 const [id, setup] = [process.argv[2]!, JSON.parse(process.argv[3]!) as KillSetup];

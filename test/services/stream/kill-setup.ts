@@ -6,7 +6,7 @@ import { connectNatsStreams } from '../../../src/entries/stream/nats.js';
 import { connectStreams, openStreams } from '../../../src/entries/stream/node.js';
 import { connectRedisStreams } from '../../../src/entries/stream/redis.js';
 import { connectPostgresStreams, sqlStreams } from '../../../src/entries/stream/sql.js';
-import type { KillSetup } from '../../process/replicas.js';
+import type { KillSetup } from '../../e2e/process/replicas.js';
 
 export const LAYOUT = { partitions: 4 };
 export const GROUPS = ['one', 'two'];

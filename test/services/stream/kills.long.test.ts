@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import type { StreamRecord } from '../../../src/entries/stream.js';
-import { bundledForTests } from '../../process/bundle.js';
-import { enginesHere, FAULTS, startReplicas } from '../../process/replicas.js';
+import { bundledForTests } from '../../e2e/process/bundle.js';
+import { enginesHere, FAULTS, startReplicas } from '../../e2e/process/replicas.js';
 import { GROUPS, LAYOUT, openReplica } from './kill-setup.js';
 import { collect } from './world.js';
 

@@ -7,7 +7,7 @@ import { sqliteDatabase } from '../../../src/entries/sql.js';
 import { storeGroups, Streams, type StreamEngine, type StreamRecord } from '../../../src/entries/stream.js';
 import { createStore } from '../../../src/services/coordination/create-store.js';
 import { MemoryEngine } from '../../../src/services/coordination/memory-engine.js';
-import { budget, seedsFor } from '../../budget.js';
+import { budget, seedsFor } from '../../support/budget.js';
 import { SimulatedProcess } from '../coordination/simulated-process.js';
 import { drive } from '../jobs/drive.js';
 import { away, never, range } from '../jobs/world.js';

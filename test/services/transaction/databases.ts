@@ -12,12 +12,12 @@ import {
   type Database,
   type SqlDialect,
 } from '../../../src/entries/transaction.js';
-import { budget } from '../../budget.js';
-import { isInstalled } from '../../engines/installed.js';
-import { startMariadb } from '../../engines/mariadb.js';
-import { startMysql } from '../../engines/mysql.js';
-import { startPostgres } from '../../engines/postgres.js';
-import type { EngineServer } from '../../engines/server.js';
+import { budget } from '../../support/budget.js';
+import { isInstalled } from '../../support/servers/installed.js';
+import { startMariadb } from '../../support/servers/mariadb.js';
+import { startMysql } from '../../support/servers/mysql.js';
+import { startPostgres } from '../../support/servers/postgres.js';
+import type { EngineServer } from '../../support/servers/server.js';
 
 const drivers = { mysqlDatabase, postgresDatabase, sqliteDatabase };
 

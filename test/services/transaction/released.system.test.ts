@@ -19,7 +19,13 @@ let folder: string;
 const packages = { current, released: current };
 beforeAll(async () => {
   folder = mkdtempSync(join(tmpdir(), 'quorate-released-'));
-  execFileSync('tar', ['-xzf', 'test/released/quorate-8ede0d96.tgz', '-C', folder, '--strip-components=1']);
+  execFileSync('tar', [
+    '-xzf',
+    'test/compat/released/releases/8ede0d96/package.tgz',
+    '-C',
+    folder,
+    '--strip-components=1',
+  ]);
   symlinkSync(resolve('node_modules'), join(folder, 'node_modules'));
   const { exports } = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8')) as {
     exports: Record<string, { default: string }>;

@@ -13,7 +13,7 @@ import {
   type Database,
 } from '../../../src/entries/transaction.js';
 import { twoPhaseCommit } from '../../../src/entries/transaction/commit.js';
-import { catchWarnings, type Warning } from '../../warnings.js';
+import { catchWarnings, type Warning } from '../../support/warnings.js';
 import { Cluster } from './commit/cluster.js';
 
 let clock: VirtualClock;

@@ -2,7 +2,7 @@ import { expect, onTestFinished, vi } from 'vitest';
 import { openApp, type App } from '../../../src/entries/app.js';
 import { IdBlocks, Mutex } from '../../../src/entries/coordination.js';
 import { temporaryDirectory } from '../../io/storage/temporary-place.js';
-import { freePorts } from '../../process/free-ports.js';
+import { freePorts } from '../../e2e/process/free-ports.js';
 import { quorate } from './in-process.js';
 
 /** Runs a command line with `QUORATE_URL`. */

@@ -5,7 +5,7 @@ import { placeOf } from '../../../src/tools/cli/engines.js';
 import { findGroup } from '../../../src/tools/cli/store/groups.js';
 import { parseTransactionCommand } from '../../../src/tools/cli/transactions/arguments.js';
 import { temporaryDirectory } from '../../io/storage/temporary-place.js';
-import { freePorts } from '../../process/free-ports.js';
+import { freePorts } from '../../e2e/process/free-ports.js';
 import { memberUrl, runAt } from './app-cases.js';
 import { hangUpOfLast } from './in-process.js';
 

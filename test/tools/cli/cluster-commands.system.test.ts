@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { isThorough } from '../../budget.js';
-import { bundledForTests } from '../../process/bundle.js';
+import { isThorough } from '../../support/budget.js';
+import { bundledForTests } from '../../e2e/process/bundle.js';
 import { MEMBERS, onCall, Operator, PATIENCE } from './operator.js';
 
 const program = bundledForTests(['src/tools/cli/main.ts']);

@@ -7,7 +7,7 @@ import { systemClock } from '../../../src/entries/core.js';
 import { RaftNode } from '../../../src/replication/raft/node.js';
 import { temporaryDirectory } from '../../io/storage/temporary-place.js';
 import { Authority } from '../../io/transport/certificates.js';
-import { freePorts } from '../../process/free-ports.js';
+import { freePorts } from '../../e2e/process/free-ports.js';
 import { bearer, TOKEN } from '../inspect/ask.js';
 import { hangUpOfLast, quorate, start } from './in-process.js';
 

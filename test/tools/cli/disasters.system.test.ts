@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { isThorough } from '../../budget.js';
-import { bundledForTests } from '../../process/bundle.js';
+import { isThorough } from '../../support/budget.js';
+import { bundledForTests } from '../../e2e/process/bundle.js';
 import { MEMBERS, onCall, PATIENCE, type Operator } from './operator.js';
 
 const program = bundledForTests(['src/tools/cli/main.ts']);

@@ -7,7 +7,7 @@ import { openMember } from '../../../src/entries/state/node.js';
 import { readKeyFile } from '../../../src/entries/storage/encrypted.js';
 import { runCommand } from '../../../src/tools/cli/run.js';
 import { temporaryDirectory } from '../../io/storage/temporary-place.js';
-import { freePorts } from '../../process/free-ports.js';
+import { freePorts } from '../../e2e/process/free-ports.js';
 import { quorate } from './in-process.js';
 
 describe('the backup of an encrypted journal', () => {

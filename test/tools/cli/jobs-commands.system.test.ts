@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import { connectRedisJobs } from '../../../src/entries/jobs/redis.js';
 import { sqlJobs } from '../../../src/entries/jobs/sql.js';
-import { budget } from '../../budget.js';
-import { isInstalled } from '../../engines/installed.js';
-import { startRedis } from '../../engines/redis.js';
-import { bundledForTests } from '../../process/bundle.js';
+import { budget } from '../../support/budget.js';
+import { isInstalled } from '../../support/servers/installed.js';
+import { startRedis } from '../../support/servers/redis.js';
+import { bundledForTests } from '../../e2e/process/bundle.js';
 import { dialectsHere, startDatabase } from '../../services/transaction/databases.js';
 import { quiet, testJobsCommands, type Place } from './jobs-command-cases.js';
 import { Operator } from './operator.js';

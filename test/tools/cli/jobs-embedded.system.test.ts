@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe } from 'vitest';
 import { openJobs } from '../../../src/entries/jobs/node.js';
-import { freePorts } from '../../process/free-ports.js';
+import { freePorts } from '../../e2e/process/free-ports.js';
 import { quiet, testJobsCommands, type Place } from './jobs-command-cases.js';
 
 async function embedded(): Promise<Place> {

@@ -9,7 +9,7 @@ import { QuorateError } from '../../../src/entries/core.js';
 import { accessOf } from '../../../src/services/coordination/embedded/access.js';
 import { parseStoreCommand } from '../../../src/tools/cli/store/arguments.js';
 import { runLocked } from '../../../src/tools/cli/store/locked-command.js';
-import { freePorts } from '../../process/free-ports.js';
+import { freePorts } from '../../e2e/process/free-ports.js';
 import { hangUpOfLast, quorate as run } from './in-process.js';
 
 describe('the commands that run another one', () => {

@@ -1,9 +1,9 @@
 import { readdir } from 'node:fs/promises';
 import { expect, it, onTestFinished } from 'vitest';
-import { budget } from '../../budget.js';
-import { isInstalled } from '../../engines/installed.js';
-import { administer, postgresUrl, startPostgres } from '../../engines/postgres.js';
-import { startRedis } from '../../engines/redis.js';
+import { budget } from '../../support/budget.js';
+import { isInstalled } from '../../support/servers/installed.js';
+import { administer, postgresUrl, startPostgres } from '../../support/servers/postgres.js';
+import { startRedis } from '../../support/servers/redis.js';
 import { temporaryDirectory } from '../../io/storage/temporary-place.js';
 import { dialectsHere, startDatabase } from '../../services/transaction/databases.js';
 import { expectMove, expectOpenWorkMoves, memberUrl, runAt } from './app-cases.js';

@@ -1,8 +1,8 @@
 import { expect, it, onTestFinished } from 'vitest';
-import { isInstalled } from '../../engines/installed.js';
-import { postgresUrl, startPostgres } from '../../engines/postgres.js';
-import { bundledForTests } from '../../process/bundle.js';
-import { freePorts } from '../../process/free-ports.js';
+import { isInstalled } from '../../support/servers/installed.js';
+import { postgresUrl, startPostgres } from '../../support/servers/postgres.js';
+import { bundledForTests } from '../../e2e/process/bundle.js';
+import { freePorts } from '../../e2e/process/free-ports.js';
 import { MEMBERS, Operator, PATIENCE, type Started } from './operator.js';
 
 const program = bundledForTests(['src/tools/cli/main.ts']);

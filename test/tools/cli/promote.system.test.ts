@@ -7,7 +7,7 @@ import { defineState } from '../../../src/entries/state.js';
 import { openMemberOn } from '../../../src/entries/state/node.js';
 import { ZabNode } from '../../../src/entries/zab.js';
 import { temporaryDirectory } from '../../io/storage/temporary-place.js';
-import { freePorts } from '../../process/free-ports.js';
+import { freePorts } from '../../e2e/process/free-ports.js';
 import { quorate } from './in-process.js';
 
 type OpenNode = Parameters<typeof openMemberOn>[1];

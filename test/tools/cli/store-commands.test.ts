@@ -6,7 +6,7 @@ import { Mutex } from '../../../src/entries/coordination.js';
 import type { StoreMember } from '../../../src/entries/coordination/embedded.js';
 import { openStore } from '../../../src/entries/coordination/node.js';
 import { runCommand } from '../../../src/tools/cli/run.js';
-import { freePorts } from '../../process/free-ports.js';
+import { freePorts } from '../../e2e/process/free-ports.js';
 import { quorate as run, start } from './in-process.js';
 
 describe('the commands that use a store', () => {

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { openStreams } from '../../../src/entries/stream/node.js';
-import { freePorts } from '../../process/free-ports.js';
+import { freePorts } from '../../e2e/process/free-ports.js';
 import { quorate } from './in-process.js';
 import { quiet, showAndSteer, type Place } from './stream-command-cases.js';
 

@@ -8,9 +8,9 @@ import { openStore } from '../../../src/entries/coordination/node.js';
 import { AgentClient } from '../../../src/entries/supervisor.js';
 import { runCommand } from '../../../src/tools/cli/run.js';
 import { readProcess } from '../../../src/tools/supervisor/run/processes.js';
-import { budget, isThorough } from '../../budget.js';
-import { bundledForTests } from '../../process/bundle.js';
-import { freePorts } from '../../process/free-ports.js';
+import { budget, isThorough } from '../../support/budget.js';
+import { bundledForTests } from '../../e2e/process/bundle.js';
+import { freePorts } from '../../e2e/process/free-ports.js';
 import { Agents } from '../supervisor/agents.js';
 import { quorate } from './in-process.js';
 

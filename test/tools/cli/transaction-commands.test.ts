@@ -16,7 +16,7 @@ import { parseTransactionCommand } from '../../../src/tools/cli/transactions/arg
 import { openByFirst } from '../../../src/services/app/node/databases.js';
 import { FOR_ONE_COMMAND } from '../../../src/tools/cli/transactions/load.js';
 import { historyText, outcomeText } from '../../../src/tools/cli/transactions/text.js';
-import { freePorts } from '../../process/free-ports.js';
+import { freePorts } from '../../e2e/process/free-ports.js';
 import { onSqlite } from '../../services/transaction/databases.js';
 import { linesOf, quorate, transactionCommandCases } from './transaction-command-cases.js';
 

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { QuorateError } from '../../../src/entries/core.js';
 import { inspect, type CommandRecord, type Inspection, type PartCommand } from '../../../src/entries/inspect.js';
 import { MAX_RUNNING } from '../../../src/tools/inspect/commands.js';
-import { VirtualTime } from '../../virtual-time.js';
+import { VirtualTime } from '../../support/virtual-time.js';
 import { ask, bearer, command, TOKEN } from './ask.js';
 
 /** An inspection with one command, and the records of what it did. */

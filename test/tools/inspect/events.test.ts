@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { inspect, type Inspection, type Part, type PartEvent } from '../../../src/entries/inspect.js';
 import { MAX_QUEUED, MAX_STREAMS } from '../../../src/tools/inspect/event-streams.js';
 import { KEPT_EVENTS } from '../../../src/tools/inspect/events.js';
-import { VirtualTime } from '../../virtual-time.js';
+import { VirtualTime } from '../../support/virtual-time.js';
 import { ask } from './ask.js';
 
 /** A part that tells what the test says. */

@@ -1,7 +1,7 @@
 import { expect, it, vi } from 'vitest';
 import { inspect, type Part } from '../../../src/entries/inspect.js';
 import { MAX_BODY_BYTES } from '../../../src/tools/inspect/handler.js';
-import { VirtualTime } from '../../virtual-time.js';
+import { VirtualTime } from '../../support/virtual-time.js';
 import { ask, bearer, command, TOKEN } from './ask.js';
 
 const part: Part = { status: () => ({ count: 1 }) };

@@ -6,8 +6,8 @@ import { defineState, map, openReplica, type Replica } from '../../../src/entrie
 import { MemoryJournal } from '../../../src/entries/storage/memory.js';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
 import { VERSION } from '../../../src/tools/inspect/version.js';
-import { isThorough } from '../../budget.js';
-import { findProgram, isInstalled } from '../../engines/installed.js';
+import { isThorough } from '../../support/budget.js';
+import { findProgram, isInstalled } from '../../support/servers/installed.js';
 import { Queues, stalledQueues } from '../queues.js';
 import { waitingSagas } from '../sagas.js';
 import { Logs } from '../streams.js';

@@ -3,7 +3,7 @@ import { QuorateError } from '../../../src/entries/core.js';
 import { inspect, type Part } from '../../../src/entries/inspect.js';
 import { defineState, map } from '../../../src/entries/state.js';
 import { StateCluster } from '../../replication/state/cluster.js';
-import { VirtualTime } from '../../virtual-time.js';
+import { VirtualTime } from '../../support/virtual-time.js';
 import { ask } from './ask.js';
 
 const state = defineState({ values: map<string, number>() }, {}, {});

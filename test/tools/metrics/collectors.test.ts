@@ -20,7 +20,7 @@ import {
 import { CircuitBreaker, ConcurrencyLimiter, RateLimiter } from '../../../src/entries/resilience.js';
 import { callMetrics, type CallContext } from '../../../src/entries/rpc.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
-import { freePorts } from '../../process/free-ports.js';
+import { freePorts } from '../../e2e/process/free-ports.js';
 import { groupOf } from '../../replication/membership/members.js';
 import { ids, StoreCluster } from '../../services/coordination/embedded/store-cluster.js';
 import { catalog } from './catalog.js';

@@ -9,7 +9,7 @@ import {
   type Metric,
   type MetricValue,
 } from '../../../src/entries/metrics.js';
-import { catchWarnings } from '../../warnings.js';
+import { catchWarnings } from '../../support/warnings.js';
 
 const OPEN = 'application/openmetrics-text; version=1.0.0; charset=utf-8';
 const TEXT = 'text/plain; version=0.0.4; charset=utf-8';

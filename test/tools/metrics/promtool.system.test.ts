@@ -14,9 +14,9 @@ import {
   storeMetrics,
   transportMetrics,
 } from '../../../src/entries/metrics.js';
-import { isInstalled } from '../../engines/installed.js';
+import { isInstalled } from '../../support/servers/installed.js';
 import { temporaryDirectory } from '../../io/storage/temporary-place.js';
-import { freePorts } from '../../process/free-ports.js';
+import { freePorts } from '../../e2e/process/free-ports.js';
 import { ALERTS, queries } from './operations.js';
 import { promtool } from './promtool.js';
 

@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process';
-import { findProgram } from '../../engines/installed.js';
+import { findProgram } from '../../support/servers/installed.js';
 
 /** Runs `promtool`, and returns what it has to say against its input: nothing if all is well. */
 export function promtool(args: readonly string[], input = ''): string {

@@ -8,7 +8,7 @@ import { AgentRequests } from '../../../src/tools/supervisor/agent/requests.js';
 import { writeJson } from '../../../src/tools/supervisor/agent/state-files.js';
 import { parseNotice } from '../../../src/tools/supervisor/notify.js';
 import { RunFolders } from '../../../src/tools/supervisor/run/run-folders.js';
-import { catchWarnings } from '../../warnings.js';
+import { catchWarnings } from '../../support/warnings.js';
 import { Agents, next } from './agents.js';
 
 const agents = new Agents();

@@ -7,7 +7,7 @@ import {
   type FleetProgram,
   type ProgramOptions,
 } from '../../../src/entries/supervisor.js';
-import { VirtualTime } from '../../virtual-time.js';
+import { VirtualTime } from '../../support/virtual-time.js';
 
 const START_MS = 1000;
 export const HOSTS = ['a', 'b', 'c'];

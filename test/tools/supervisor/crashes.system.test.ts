@@ -3,8 +3,8 @@ import { once } from 'node:events';
 import { existsSync, mkdirSync, readdirSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { budget } from '../../budget.js';
-import { bundledForTests } from '../../process/bundle.js';
+import { budget } from '../../support/budget.js';
+import { bundledForTests } from '../../e2e/process/bundle.js';
 import { Agents } from './agents.js';
 
 const agents = new Agents();

@@ -2,7 +2,7 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { memoryStore } from '../../../src/entries/coordination.js';
 import { QuorateError } from '../../../src/entries/core.js';
 import { Fleet, type Agent, type FleetOptions, type VersionSource } from '../../../src/entries/supervisor.js';
-import { VirtualTime } from '../../virtual-time.js';
+import { VirtualTime } from '../../support/virtual-time.js';
 
 /** A fleet on a virtual clock. Its agents start no process: each program is ready at once. */
 class Scene extends VirtualTime {

@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import { budget } from '../../budget.js';
+import { budget } from '../../support/budget.js';
 import { events, type play } from './balancer-suite.js';
 
 /** Many things that happen, a few thousand at most: what is carried over a change must survive many of them. */

@@ -22,7 +22,7 @@ import {
   NoNodeError,
   RoundRobin,
 } from 'quorate/balancer';
-import { budget } from '../../budget.js';
+import { budget } from '../../support/budget.js';
 import { balancerSuite } from './balancer-suite.js';
 
 type Options = Omit<ConsistentHashingOptions<string | undefined>, 'key'>;

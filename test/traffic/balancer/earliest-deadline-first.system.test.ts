@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { seededRandom } from 'quorate/core';
 import { EarliestDeadlineFirst } from 'quorate/balancer';
 import { sequence, tally } from './active-nodes.js';
-import { budget } from '../../budget.js';
+import { budget } from '../../support/budget.js';
 import { begun, equal } from './earliest-deadline-first-fixtures.js';
 
 describe('EarliestDeadlineFirst', () => {

@@ -13,7 +13,7 @@ import {
 } from './active-nodes.js';
 import { balancerSuite, play } from './balancer-suite.js';
 import { rotationSuite } from './rotation-suite.js';
-import { budget } from '../../budget.js';
+import { budget } from '../../support/budget.js';
 import { begun, equal } from './earliest-deadline-first-fixtures.js';
 
 balancerSuite('EarliestDeadlineFirst', {

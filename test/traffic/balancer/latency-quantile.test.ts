@@ -3,7 +3,7 @@ import { seededRandom } from 'quorate/core';
 import { LatencyQuantile, PeakEwma, type Balancer } from 'quorate/balancer';
 import { VirtualClock } from 'quorate/testing';
 import { learnQuantile } from '../../../src/traffic/balancer/latency-quantile.js';
-import { budget } from '../../budget.js';
+import { budget } from '../../support/budget.js';
 import { latencySuite } from './latency-suite.js';
 
 latencySuite(

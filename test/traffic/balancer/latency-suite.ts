@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { InvalidOptionError, seededRandom } from 'quorate/core';
 import { VirtualClock } from 'quorate/testing';
 import type { Balancer, Lease, Nodes, PeakEwmaOptions } from 'quorate/balancer';
-import { budget } from '../../budget.js';
+import { budget } from '../../support/budget.js';
 import { balancerSuite } from './balancer-suite.js';
 import { heavierOfTwo, noise } from './two-choices.js';
 

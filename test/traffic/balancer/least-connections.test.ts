@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { LeastConnections, type Lease } from 'quorate/balancer';
-import { budget } from '../../budget.js';
+import { budget } from '../../support/budget.js';
 import { balancerSuite, events, play } from './balancer-suite.js';
 import { haproxyLoad, leastBy, playNaive } from './naive-nodes.js';
 import { haproxyRecordings, recordedNodes, replay } from './recordings.js';

@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { seededRandom } from 'quorate/core';
 import { LeastOutstanding, type Balancer } from 'quorate/balancer';
-import { budget } from '../../budget.js';
+import { budget } from '../../support/budget.js';
 import { balancerSuite, events, play } from './balancer-suite.js';
 import { haproxyLoad, leastBy, playNaive } from './naive-nodes.js';
 

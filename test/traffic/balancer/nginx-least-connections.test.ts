@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { NginxLeastConnections } from 'quorate/balancer';
-import { budget } from '../../budget.js';
+import { budget } from '../../support/budget.js';
 import { balancerSuite, events, play } from './balancer-suite.js';
 import { leastBy, playNaive, type NaiveNode } from './naive-nodes.js';
 import { nginxRecordings, recordedNodes, replay } from './recordings.js';

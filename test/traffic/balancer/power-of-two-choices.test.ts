@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { seededRandom } from 'quorate/core';
 import { PowerOfTwoChoices, type Balancer, type Lease } from 'quorate/balancer';
-import { budget } from '../../budget.js';
+import { budget } from '../../support/budget.js';
 import { balancerSuite } from './balancer-suite.js';
 import { heavierOfTwo, noise } from './two-choices.js';
 

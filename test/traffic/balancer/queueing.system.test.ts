@@ -9,8 +9,8 @@ import {
   RoundRobin,
   type Balancer,
 } from 'quorate/balancer';
-import { budget } from '../../budget.js';
-import { catchWarnings } from '../../warnings.js';
+import { budget } from '../../support/budget.js';
+import { catchWarnings } from '../../support/warnings.js';
 import { simulate, type Means, type Queueing, type Waits } from './queueing.js';
 
 const strategies: Readonly<Record<string, (nodes: readonly string[], means: Means) => Balancer>> = {

@@ -4,7 +4,7 @@ import { seededRandom } from 'quorate/core';
 import { Random, WeightedRandom, type Nodes } from 'quorate/balancer';
 import { tally, thousand, thousandTotal } from './active-nodes.js';
 import { balancerSuite } from './balancer-suite.js';
-import { budget } from '../../budget.js';
+import { budget } from '../../support/budget.js';
 
 /** How many picks a distribution is judged by. */
 const PICKS = budget(100_000, 1_000_000);

@@ -2,7 +2,7 @@ import { describe, expect, it, vi } from 'vitest';
 import { AgentWeights, ConsistentHashing, followEndpoints, PeakEwma, RoundRobin } from 'quorate/balancer';
 import { ConnectionLimits, hedged, pickExcept, retrying, SessionTable, TwoLevels } from 'quorate/balancer/layers';
 import { VirtualClock } from 'quorate/testing';
-import { catchWarnings } from '../../warnings.js';
+import { catchWarnings } from '../../support/warnings.js';
 
 describe('AgentWeights', () => {
   it('ignores a server that it does not have', () => {

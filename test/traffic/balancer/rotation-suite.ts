@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { Balancer, Nodes } from 'quorate/balancer';
-import { budget } from '../../budget.js';
+import { budget } from '../../support/budget.js';
 import { longEvents, sequence, tally, thousand, thousandTotal } from './active-nodes.js';
 import { play } from './balancer-suite.js';
 

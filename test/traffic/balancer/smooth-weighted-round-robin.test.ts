@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { SmoothWeightedRoundRobin } from 'quorate/balancer';
-import { budget } from '../../budget.js';
+import { budget } from '../../support/budget.js';
 import { activeAtPicks, longEvents, sequence, type ActiveNode } from './active-nodes.js';
 import { balancerSuite, play } from './balancer-suite.js';
 import { rotationSuite } from './rotation-suite.js';

@@ -3,7 +3,7 @@ import { seededRandom } from 'quorate/core';
 import { Cache, Lru, Sieve, WTinyLfu } from 'quorate/cache';
 import { VirtualClock } from 'quorate/testing';
 import { processHolds } from '../../../src/base/waiting/process-hold.js';
-import { seedsFor } from '../../budget.js';
+import { seedsFor } from '../../support/budget.js';
 import { setUp } from './set-up.js';
 
 describe('types', () => {

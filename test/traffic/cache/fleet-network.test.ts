@@ -1,7 +1,7 @@
 import { expect, it, onTestFinished } from 'vitest';
 import { FleetCache, type FleetCacheOptions } from 'quorate/cache/fleet';
-import { networkOf } from '../../lifecycle/network.js';
-import { INITIAL, World } from '../../lifecycle/deployment.js';
+import { networkOf } from '../../e2e/lifecycle/network.js';
+import { INITIAL, World } from '../../e2e/lifecycle/deployment.js';
 import { owned } from './fleet-fixtures.js';
 
 const key = owned('b');

@@ -1,7 +1,7 @@
 import { describe, expect, it, vi } from 'vitest';
 import { openRequests } from 'quorate/host';
 import { uncaughtDuring } from '../../replication/raft/node-cluster.js';
-import { catchWarnings } from '../../warnings.js';
+import { catchWarnings } from '../../support/warnings.js';
 import { ids, owned, setUp } from './fleet-fixtures.js';
 
 describe('a fleet of caches', () => {

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { Lru, Sieve, WTinyLfu, type EvictionPolicyClass } from 'quorate/cache';
 import { seededRandom } from 'quorate/core';
 import { FrequencySketch } from '../../../src/traffic/cache/w-tiny-lfu.js';
-import { seedsFor } from '../../budget.js';
+import { seedsFor } from '../../support/budget.js';
 import { NaiveLru, NaiveSieve, NaiveWTinyLfu, type NaiveCache } from './naive-policies.js';
 import { setUp } from './policies-fixtures.js';
 

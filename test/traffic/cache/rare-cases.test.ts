@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { FleetCache } from 'quorate/cache/fleet';
-import { catchWarnings } from '../../warnings.js';
+import { catchWarnings } from '../../support/warnings.js';
 import { Scene } from '../rpc/scene.js';
 import { setUp } from './set-up.js';
 

@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { Cache } from 'quorate/cache';
 import { forgetWarnings } from '../../../src/base/core/report.js';
-import { catchWarnings } from '../../warnings.js';
+import { catchWarnings } from '../../support/warnings.js';
 import { ids, owned, setUp } from './fleet-fixtures.js';
 
 beforeEach(forgetWarnings);

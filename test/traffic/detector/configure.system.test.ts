@@ -9,8 +9,8 @@ import {
   qualityOfNfdS,
   type NfdSRequirements,
 } from '../../../src/entries/detector.js';
-import { budget } from '../../budget.js';
-import { catchWarnings } from '../../warnings.js';
+import { budget } from '../../support/budget.js';
+import { catchWarnings } from '../../support/warnings.js';
 import { alike, exponential, smooth, uniform, type Delay } from './naive-quality.js';
 import { refusal, requirements } from './configure-fixtures.js';
 

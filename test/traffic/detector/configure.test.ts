@@ -13,8 +13,8 @@ import {
   type NfdERequirements,
   type NfdSRequirements,
 } from '../../../src/entries/detector.js';
-import { budget } from '../../budget.js';
-import { catchWarnings } from '../../warnings.js';
+import { budget } from '../../support/budget.js';
+import { catchWarnings } from '../../support/warnings.js';
 import { refusal, requirements } from './configure-fixtures.js';
 
 const day = 86_400_000;

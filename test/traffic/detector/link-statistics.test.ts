@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { configureNfdE, LinkStatistics } from '../../../src/entries/detector.js';
-import { budget } from '../../budget.js';
+import { budget } from '../../support/budget.js';
 import { measured, type Heartbeat } from './link-statistics-fixtures.js';
 
 /** What there is to know of all heartbeats that came, each time from the beginning. */

@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { seededRandom } from '../../../src/entries/core.js';
 import { exponentialDelay, qualityOfNfdS } from '../../../src/entries/detector.js';
-import { budget } from '../../budget.js';
+import { budget } from '../../support/budget.js';
 import { exponential, exponentialIntegral, midpointSum, smooth, u, uniform } from './naive-quality.js';
 import { agrees, relative } from './quality-of-service-fixtures.js';
 

@@ -2,8 +2,8 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { seededRandom } from '../../../src/entries/core.js';
 import { empiricalDelay, exponentialDelay, qualityOfNfdE, qualityOfNfdS } from '../../../src/entries/detector.js';
-import { budget } from '../../budget.js';
-import { catchWarnings } from '../../warnings.js';
+import { budget } from '../../support/budget.js';
+import { catchWarnings } from '../../support/warnings.js';
 import {
   alike,
   discrete,

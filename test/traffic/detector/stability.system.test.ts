@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { nextRandom, seededRandom, seedRandom } from 'quorate/core';
 import { Bertier, ChenNfdE, ExponentialPhi, LogisticPhi, TwoWindow, type FailureDetector } from 'quorate/detector';
 import { deviation, mean } from './naive.js';
-import { budget, FIRST_SEED, seedsFor } from '../../budget.js';
+import { budget, FIRST_SEED, seedsFor } from '../../support/budget.js';
 
 const WINDOW = 1000;
 

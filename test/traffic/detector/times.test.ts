@@ -1,7 +1,7 @@
 import { beforeEach, expect, it } from 'vitest';
 import { ChenNfdE, FixedTimeout } from 'quorate/detector';
 import { forgetWarnings } from '../../../src/base/core/report.js';
-import { catchWarnings } from '../../warnings.js';
+import { catchWarnings } from '../../support/warnings.js';
 
 beforeEach(forgetWarnings);
 

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { warnOnce } from '../../../src/base/core/report.js';
 import { checkRandom, failureIn, resultReader } from '../../../src/traffic/health/answers.js';
-import { catchWarnings } from '../../warnings.js';
+import { catchWarnings } from '../../support/warnings.js';
 
 it('false fails from the first pass on, and a failure is no pass', () => {
   catchWarnings();

@@ -7,7 +7,7 @@ import { promisify } from 'node:util';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { dnsEndpoints, type DnsEndpoints, type DnsEndpointsOptions } from 'quorate/health/node';
 import { VirtualClock } from 'quorate/testing';
-import { bundle } from '../../process/bundle.js';
+import { bundle } from '../../e2e/process/bundle.js';
 import { DnsServer, type Zone } from './dns-server.js';
 
 interface Real {

@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { InvalidOptionError } from 'quorate/core';
 import { OutlierDetector, type OutlierDetectorOptions } from 'quorate/health';
-import { budget } from '../../budget.js';
+import { budget } from '../../support/budget.js';
 import { NaiveOutliers, type NaiveOptions } from './naive-outliers.js';
 
 const names = (count: number): string[] => Array.from({ length: count }, (_, i) => `n${i}`);

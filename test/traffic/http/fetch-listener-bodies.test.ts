@@ -6,7 +6,7 @@ import { describe, expect, it, vi } from 'vitest';
 import { deferred } from '../../../src/base/waiting/index.js';
 import { fetchListener, type FetchHandler } from '../../../src/entries/http/node.js';
 import { MAX_DRAINED_BYTES } from '../../../src/traffic/http/node/upload.js';
-import { catchWarnings } from '../../warnings.js';
+import { catchWarnings } from '../../support/warnings.js';
 import { send, serveListener } from './serve-listener.js';
 
 /** Posts on the one connection of an agent. */

@@ -5,7 +5,7 @@ import { balancedFetch, type BalancedFetchOptions, type HttpServer } from 'quora
 import { VirtualClock } from 'quorate/testing';
 import { requestBody, requestHead } from '../../../src/traffic/http/node/request.js';
 import { Authority } from '../../io/transport/certificates.js';
-import { catchWarnings } from '../../warnings.js';
+import { catchWarnings } from '../../support/warnings.js';
 import { SmallServer } from '../health/node/small-server.js';
 import { fakeFetch, refused, type Reply, type Sent } from './fake-fetch.js';
 import { ProxyBench } from './proxy-bench.js';

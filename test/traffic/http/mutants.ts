@@ -1,4 +1,4 @@
-import type { Mutant } from '../../mutants.js';
+import type { Mutant } from '../../support/mutants.js';
 
 const fetching = 'test/traffic/http/balanced-fetch.test.ts';
 const answered = 'test/traffic/http/answered.test.ts';

@@ -4,7 +4,7 @@ import { retrying } from 'quorate/balancer/layers';
 import { balancedFetch } from 'quorate/http';
 import { wasNotSent, wasNotSentTo } from '../../../src/base/core/error-meaning.js';
 import { forgetWarnings } from '../../../src/base/core/report.js';
-import { catchWarnings } from '../../warnings.js';
+import { catchWarnings } from '../../support/warnings.js';
 
 const failure = (fields: object): Error =>
   new TypeError('fetch failed', { cause: Object.assign(new Error('no'), fields) });

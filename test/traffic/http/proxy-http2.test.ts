@@ -4,7 +4,7 @@ import { connect, createServer, type ClientHttp2Stream, type OutgoingHttpHeaders
 import type { AddressInfo } from 'node:net';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { reverseProxy } from 'quorate/http/node';
-import { catchWarnings } from '../../warnings.js';
+import { catchWarnings } from '../../support/warnings.js';
 import { SmallServer } from '../health/node/small-server.js';
 import { saying, until } from './proxy-bench.js';
 

@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { VirtualClock } from 'quorate/testing';
-import { isInstalled } from '../../engines/installed.js';
-import { startNginx, type NginxServer } from '../../engines/nginx.js';
+import { isInstalled } from '../../support/servers/installed.js';
+import { startNginx, type NginxServer } from '../../support/servers/nginx.js';
 import { answerTo, ProxyBench } from './proxy-bench.js';
 
 describe.runIf(isInstalled('nginx'))('the proxy before nginx', () => {

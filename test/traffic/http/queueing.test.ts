@@ -8,7 +8,7 @@ import { reverseProxy } from 'quorate/http/node';
 import { VirtualClock } from 'quorate/testing';
 import { deferred } from '../../../src/base/waiting/index.js';
 import { listen, send, serveListener } from './serve-listener.js';
-import { nextTurn } from '../../next-turn.js';
+import { nextTurn } from '../../support/next-turn.js';
 
 function busyFetch(queueTimeoutMs = 5000) {
   const clock = new VirtualClock();

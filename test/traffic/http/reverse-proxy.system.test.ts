@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { type IncomingMessage } from 'node:http';
 import { describe, expect, it } from 'vitest';
 import { SmallServer } from '../health/node/small-server.js';
-import { budget } from '../../budget.js';
+import { budget } from '../../support/budget.js';
 import { ProxyBench } from './proxy-bench.js';
 import { by, signal, upgrade } from './reverse-proxy-fixtures.js';
 

@@ -9,7 +9,7 @@ import { reverseProxy, type ErrorPage, type ProxyFailure, type ReverseProxyOptio
 import { VirtualClock } from 'quorate/testing';
 import { freePort, SmallServer } from '../health/node/small-server.js';
 import { Authority } from '../../io/transport/certificates.js';
-import { budget } from '../../budget.js';
+import { budget } from '../../support/budget.js';
 import { answerTo, ProxyBench, type Answer } from './proxy-bench.js';
 import { by, signal, upgrade } from './reverse-proxy-fixtures.js';
 

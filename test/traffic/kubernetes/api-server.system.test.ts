@@ -14,9 +14,9 @@ import {
   type KubernetesOptions,
 } from '../../../src/entries/kubernetes.js';
 import { VirtualClock } from '../../../src/tools/testing/virtual-clock.js';
-import { isInstalled } from '../../engines/installed.js';
-import { startKubernetes, type KubernetesServer } from '../../engines/kubernetes.js';
-import { until } from '../../engines/until.js';
+import { isInstalled } from '../../support/servers/installed.js';
+import { startKubernetes, type KubernetesServer } from '../../support/servers/kubernetes.js';
+import { until } from '../../support/servers/until.js';
 import { slice } from './mock-api.js';
 
 const SLICES = '/apis/discovery.k8s.io/v1/namespaces/default/endpointslices';

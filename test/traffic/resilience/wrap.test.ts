@@ -12,7 +12,7 @@ import {
   type Policy,
 } from 'quorate/resilience';
 import { VirtualClock } from 'quorate/testing';
-import { catchWarnings } from '../../warnings.js';
+import { catchWarnings } from '../../support/warnings.js';
 
 const clock = new VirtualClock();
 const fallback = new Fallback({ use: () => 'stored' });

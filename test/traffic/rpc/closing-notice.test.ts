@@ -3,7 +3,7 @@ import { rpcClient, rpcServer } from 'quorate/rpc';
 import { MemoryNetwork } from 'quorate/transport/memory';
 import type { RequestContext } from '../../../src/io/requests/serve.js';
 import { Endpoint } from '../../../src/traffic/rpc/endpoint.js';
-import { VirtualTime } from '../../virtual-time.js';
+import { VirtualTime } from '../../support/virtual-time.js';
 import { math, services } from './guards-fixtures.js';
 
 it('a server that stops waits for a distant client that called before hundreds of others came and went', async () => {

@@ -3,7 +3,7 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import { jsonCodec, protobufCodec, protobufService } from 'quorate/rpc';
 import { forgetWarnings } from '../../../src/base/core/report.js';
 import { toJsonText } from '../../../src/traffic/rpc/json.js';
-import { catchWarnings } from '../../warnings.js';
+import { catchWarnings } from '../../support/warnings.js';
 
 beforeEach(forgetWarnings);
 

@@ -3,7 +3,7 @@ import { forgetWarnings } from '../../../src/base/core/report.js';
 import { answerMetadata, implement, RequestError, type CallContext } from '../../../src/entries/rpc.js';
 import { withMetadata } from '../../../src/traffic/rpc/header-metadata.js';
 import { passOn } from '../../../src/traffic/rpc/metadata.js';
-import { catchWarnings } from '../../warnings.js';
+import { catchWarnings } from '../../support/warnings.js';
 import { echo, messages, scene, streamOf } from './connect/scene.js';
 import { dial, send, serve } from './grpc/scene.js';
 

@@ -13,7 +13,7 @@ import {
   type CallContext,
 } from '../../../src/entries/rpc.js';
 import { httpClient, httpHandler } from '../../../src/entries/rpc/http.js';
-import { catchWarnings } from '../../warnings.js';
+import { catchWarnings } from '../../support/warnings.js';
 import { Scene } from './scene.js';
 import { handlers, math, services } from './guards-fixtures.js';
 

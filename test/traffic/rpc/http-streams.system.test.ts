@@ -15,8 +15,8 @@ import {
   type ServiceClient,
 } from '../../../src/entries/rpc.js';
 import { httpClient, httpHandler, type HttpHandlerOptions } from '../../../src/entries/rpc/http.js';
-import { budget } from '../../budget.js';
-import { VirtualTime } from '../../virtual-time.js';
+import { budget } from '../../support/budget.js';
+import { VirtualTime } from '../../support/virtual-time.js';
 
 const numbers = defineService('numbers', {
   count: method({ input: type<number>(), output: type<number>(), stream: 'server' }),

@@ -10,7 +10,7 @@ import {
   type RpcServerOptions,
 } from '../../../src/entries/rpc.js';
 import { MemoryNetwork, type MemoryNetworkOptions } from '../../../src/entries/transport/memory.js';
-import { VirtualTime } from '../../virtual-time.js';
+import { VirtualTime } from '../../support/virtual-time.js';
 
 /** Servers and clients on a network with a latency of 1 ms and virtual time. */
 export class Scene extends VirtualTime {

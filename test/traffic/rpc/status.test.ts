@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { codePoint } from '../../code-point.js';
+import { codePoint } from '../../support/code-point.js';
 import { ERRORS } from '../../../src/base/core/error-table.js';
 import { RequestError } from '../../../src/entries/rpc.js';
 import { envelope, EnvelopeReader } from '../../../src/traffic/rpc/envelopes.js';

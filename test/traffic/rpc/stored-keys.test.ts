@@ -16,7 +16,7 @@ import {
   type RpcServer,
 } from '../../../src/entries/rpc.js';
 import { replay, storedOutput } from '../../../src/traffic/rpc/middleware/stored-response.js';
-import { budget } from '../../budget.js';
+import { budget } from '../../support/budget.js';
 import { Scene } from './scene.js';
 
 const bank = defineService('bank', { pay: method({ input: type<number>(), output: type<unknown>() }) });

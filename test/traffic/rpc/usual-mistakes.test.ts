@@ -18,7 +18,7 @@ import {
 import { RateLimiter } from 'quorate/resilience';
 import { MemoryNetwork } from 'quorate/transport/memory';
 import { forgetWarnings } from '../../../src/base/core/report.js';
-import { catchWarnings } from '../../warnings.js';
+import { catchWarnings } from '../../support/warnings.js';
 import { messages, scene } from './connect/scene.js';
 
 beforeEach(forgetWarnings);

@@ -20,7 +20,7 @@ import {
 } from '../../../src/entries/rpc.js';
 import { httpClient, httpHandler } from '../../../src/entries/rpc/http.js';
 import { FakeOpenTelemetry } from '../../tools/metrics/fake-opentelemetry.js';
-import { catchWarnings } from '../../warnings.js';
+import { catchWarnings } from '../../support/warnings.js';
 import { Scene } from './scene.js';
 
 const shop = defineService('shop', {

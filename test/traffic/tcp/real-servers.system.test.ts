@@ -3,11 +3,11 @@ import { once } from 'node:events';
 import { promisify } from 'node:util';
 import { createConnection } from 'mysql2/promise';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { findProgram, isInstalled } from '../../engines/installed.js';
-import { startMariadb } from '../../engines/mariadb.js';
-import { startMosquitto } from '../../engines/mosquitto.js';
-import { startNginxStream } from '../../engines/nginx.js';
-import type { EngineServer } from '../../engines/server.js';
+import { findProgram, isInstalled } from '../../support/servers/installed.js';
+import { startMariadb } from '../../support/servers/mariadb.js';
+import { startMosquitto } from '../../support/servers/mosquitto.js';
+import { startNginxStream } from '../../support/servers/nginx.js';
+import type { EngineServer } from '../../support/servers/server.js';
 import { hasIpv6 } from '../../io/transport/ipv6.js';
 import { dial, proxying, received, refusing } from './loopback.js';
 

@@ -2,7 +2,7 @@ import { parseEnv } from 'node:util';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { parseDotenv } from '../../../../src/base/config/node/dotenv.js';
-import { budget } from '../../../budget.js';
+import { budget } from '../../../support/budget.js';
 
 const read = (text: string): Record<string, string> =>
   Object.fromEntries(parseDotenv(text).map(({ name, text }) => [name, text]));

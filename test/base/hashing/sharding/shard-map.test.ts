@@ -4,8 +4,8 @@ import { isQuorateError } from 'quorate/core';
 import { hashKey32, HashRing } from 'quorate/hashing';
 import { Rebalancer, ShardMap, type KeyRange, type ShardMapJson } from 'quorate/hashing/sharding';
 import { compareKeys } from '../../../../src/base/hashing/sharding/partition.js';
-import { budget } from '../../../budget.js';
-import { codePoint } from '../../../code-point.js';
+import { budget } from '../../../support/budget.js';
+import { codePoint } from '../../../support/code-point.js';
 
 const anyKey = fc.oneof(fc.string({ unit: codePoint, maxLength: 8 }), fc.uint8Array({ maxLength: 8 }));
 const splitKeys = fc

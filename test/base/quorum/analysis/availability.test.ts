@@ -14,7 +14,7 @@ import {
 } from '../../../../src/entries/quorum.js';
 import { failureProbability, resilience } from '../../../../src/entries/quorum/analysis.js';
 import { anySystem, holds, subsets } from '../naive.js';
-import { budget } from '../../../budget.js';
+import { budget } from '../../../support/budget.js';
 
 const letters = (count: number): string[] => Array.from({ length: count }, (_, i) => `n${i}`);
 const square = (size: number): string[][] =>

@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { fatalFailures } from '../../../../src/base/quorum/analysis/failures.js';
 import { choose, weighted, type Part, type QuorumSystem } from '../../../../src/entries/quorum.js';
 import { holds, subsets } from '../naive.js';
-import { budget } from '../../../budget.js';
+import { budget } from '../../../support/budget.js';
 
 /** Groups of weighted members in a weighted system, each member once. */
 const groups = fc

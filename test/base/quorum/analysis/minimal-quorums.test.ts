@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { and, choose, grid, hierarchical, majority, or, tree, weighted } from '../../../../src/entries/quorum.js';
 import { minimalQuorums } from '../../../../src/entries/quorum/analysis.js';
-import { budget, isThorough } from '../../../budget.js';
+import { budget, isThorough } from '../../../support/budget.js';
 import { anySystem, minimalQuorums as naiveMinimal } from '../naive.js';
 import { minimal, resilientQuorums } from './naive.js';
 

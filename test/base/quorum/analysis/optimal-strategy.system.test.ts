@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { majority } from '../../../../src/entries/quorum.js';
 import { load, minimalQuorums, optimalStrategy } from '../../../../src/entries/quorum/analysis.js';
 import { anySystem } from '../naive.js';
-import { budget } from '../../../budget.js';
+import { budget } from '../../../support/budget.js';
 import { anyPair, letters, lowerBound, near } from './optimal-strategy-fixtures.js';
 
 describe('optimalStrategy of any system', () => {

@@ -19,7 +19,7 @@ import {
   type OptimalStrategyOptions,
   type StrategyLimits,
 } from '../../../../src/entries/quorum/analysis.js';
-import { budget } from '../../../budget.js';
+import { budget } from '../../../support/budget.js';
 import { latencyMs, resilientQuorums } from './naive.js';
 import { anyPair, letters, lowerBound, near } from './optimal-strategy-fixtures.js';
 

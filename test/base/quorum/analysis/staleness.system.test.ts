@@ -11,7 +11,7 @@ import {
   yammer,
   type Distribution,
 } from '../../../../src/entries/quorum/analysis.js';
-import { budget } from '../../../budget.js';
+import { budget } from '../../../support/budget.js';
 import { one } from './staleness-fixtures.js';
 
 describe('staleProbability', () => {

@@ -4,7 +4,7 @@ import { seededRandom } from '../../../../src/entries/core.js';
 import { and, isQuorum, majority, or, readWrite } from '../../../../src/entries/quorum.js';
 import { quorumLatencyMs, Strategy, uniformStrategy } from '../../../../src/entries/quorum/analysis.js';
 import { anySystem, subsets } from '../naive.js';
-import { budget } from '../../../budget.js';
+import { budget } from '../../../support/budget.js';
 import { latencyMs } from './naive.js';
 
 const rows = readWrite({ read: or(and('a', 'b', 'c'), and('d', 'e', 'f')) });

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { seededRandom } from '../../../../src/entries/core.js';
 import { isCoordinate } from '../../../../src/replication/membership/coordinates/coordinate.js';
 import { NetworkPosition } from '../../../../src/replication/membership/coordinates/position.js';
-import { budget, FIRST_SEED, isThorough } from '../../../budget.js';
+import { budget, FIRST_SEED, isThorough } from '../../../support/budget.js';
 import { settle } from './position-setup.js';
 
 const centre = (all: readonly NetworkPosition[]): number => {

@@ -7,7 +7,7 @@ import {
   type OpenMembershipOptions,
 } from '../../../../src/entries/membership/node.js';
 import { openGossipTransport } from '../../../../src/entries/transport/gossip.js';
-import { catchWarnings } from '../../../warnings.js';
+import { catchWarnings } from '../../../support/warnings.js';
 
 const LOOPBACK = { host: '127.0.0.1', port: 0 };
 let open: { close(): Promise<void> }[] = [];

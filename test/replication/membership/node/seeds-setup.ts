@@ -4,7 +4,7 @@ import { Membership } from '../../../../src/entries/membership.js';
 import type { GossipTransport } from '../../../../src/entries/transport/gossip.js';
 import { MemoryNetwork } from '../../../../src/entries/transport/memory.js';
 import { Seeds } from '../../../../src/replication/membership/node/seeds.js';
-import { VirtualTime } from '../../../virtual-time.js';
+import { VirtualTime } from '../../../support/virtual-time.js';
 
 /** Members on a virtual clock. `web` has one seed, and its random pauses are the longest. */
 export class Scene extends VirtualTime {

@@ -2,7 +2,7 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { pauseInBackground } from '../../../../src/base/waiting/index.js';
 import { QuorateError } from '../../../../src/entries/core.js';
 import { checkSeeds, Seeds } from '../../../../src/replication/membership/node/seeds.js';
-import { catchWarnings } from '../../../warnings.js';
+import { catchWarnings } from '../../../support/warnings.js';
 import { Scene } from './seeds-setup.js';
 
 describe('a member whose seed is gone', () => {

@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { InvalidOptionError, seededRandom } from 'quorate/core';
 import { RangeSet } from 'quorate/merge/ranges';
-import { budget } from '../../../budget.js';
+import { budget } from '../../../support/budget.js';
 
 /** The naive twin: sums up everything each time. */
 function twinOf(set: RangeSet, versions: ReadonlyMap<string, string>, from: string, to: string | null): unknown {

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { exploreMachines } from '../../../../src/entries/testing.js';
-import { budget, isThorough } from '../../../budget.js';
-import { multiPaxos, type MultiPaxosModelOptions } from '../../../models/multi-paxos.js';
+import { budget, isThorough } from '../../../support/budget.js';
+import { multiPaxos, type MultiPaxosModelOptions } from '../../../stress/models/multi-paxos.js';
 
 const cases: [string, MultiPaxosModelOptions][] = [
   ['two ballots, two proposals', { ballots: 2, proposals: 2, network: { maxInFlight: budget(2, 3), lossy: true } }],

@@ -6,7 +6,7 @@ import type { LogEntry } from '../../../../src/replication/paxos/multi-paxos/ent
 import { multiPaxosCodec } from '../../../../src/replication/paxos/multi-paxos/message-codec.js';
 import type { Accept, MultiPaxosMessage } from '../../../../src/replication/paxos/multi-paxos/messages.js';
 import { parseMultiPaxosMessage } from '../../../../src/replication/paxos/multi-paxos/parse.js';
-import { budget } from '../../../budget.js';
+import { budget } from '../../../support/budget.js';
 import { message } from './any-message.js';
 
 const codec = multiPaxosCodec();

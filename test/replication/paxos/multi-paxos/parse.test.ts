@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import type { LogEntry } from '../../../../src/replication/paxos/multi-paxos/entry.js';
 import type { Accept, MultiPaxosMessage, Promised } from '../../../../src/replication/paxos/multi-paxos/messages.js';
 import { parseMultiPaxosMessage } from '../../../../src/replication/paxos/multi-paxos/parse.js';
-import { budget } from '../../../budget.js';
+import { budget } from '../../../support/budget.js';
 import { message } from './any-message.js';
 
 const ballot = { round: 4, proposer: 'b' };

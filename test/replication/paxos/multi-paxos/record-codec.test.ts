@@ -9,7 +9,7 @@ import {
   encodeRecords,
   snapshotHeader,
 } from '../../../../src/replication/paxos/multi-paxos/record-codec.js';
-import { budget } from '../../../budget.js';
+import { budget } from '../../../support/budget.js';
 import { record } from './any-message.js';
 
 const codec = messagePackCodec();

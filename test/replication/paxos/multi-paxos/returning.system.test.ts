@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import type { NodeId } from '../../../../src/entries/core.js';
 import { calmConditions, simulate, type TimedFault } from '../../../../src/entries/testing.js';
-import { seedsFor } from '../../../budget.js';
+import { seedsFor } from '../../../support/budget.js';
 import { MultiPaxosCluster, Seen } from './cluster.js';
 import * as paxos from '../../../../src/entries/paxos/core.js';
 

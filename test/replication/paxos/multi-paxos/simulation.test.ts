@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import * as paxos from '../../../../src/entries/paxos/core.js';
-import { seedsFor } from '../../../budget.js';
+import { seedsFor } from '../../../support/budget.js';
 import { Seen } from './cluster.js';
 import { simulateMultiPaxos } from './simulation.js';
 

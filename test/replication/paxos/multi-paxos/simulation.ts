@@ -7,7 +7,7 @@ import {
   type NemesisWeights,
   type TimedFault,
 } from '../../../../src/entries/testing.js';
-import type { RunResult, SeededRun } from '../../../commands/simulations.js';
+import type { RunResult, SeededRun } from '../../../support/commands/simulations.js';
 import { MultiPaxosCluster, Seen, type PaxosModule, type Setup } from './cluster.js';
 import * as paxos from '../../../../src/entries/paxos/core.js';
 

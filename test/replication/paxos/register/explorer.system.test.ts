@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { exploreMachines } from '../../../../src/entries/testing.js';
-import { budget, isThorough } from '../../../budget.js';
-import { registers } from '../../../models/registers.js';
+import { budget, isThorough } from '../../../support/budget.js';
+import { registers } from '../../../stress/models/registers.js';
 
 describe('two proposers of one register', () => {
   it.each([

@@ -22,7 +22,7 @@ import {
   type SimulatedHost,
   type SimulatedProtocol,
 } from '../../../../src/entries/testing.js';
-import type { RunResult, SeededRun } from '../../../commands/simulations.js';
+import type { RunResult, SeededRun } from '../../../support/commands/simulations.js';
 import { textChanges, textModel, withHindsight, type TextInput, type TextOutput } from './text-model.js';
 
 /** Told apart from those of earlier incarnations, whose answers nobody gets. */

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { seedsFor } from '../../../budget.js';
+import { seedsFor } from '../../../support/budget.js';
 import { hasDefaultSeeds } from '../../seeds.js';
 import { simulateRegisters, type RegisterRun } from './register-simulation.js';
 

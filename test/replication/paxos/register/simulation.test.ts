@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { seedsFor } from '../../../budget.js';
+import { seedsFor } from '../../../support/budget.js';
 import { simulateRegisters } from './register-simulation.js';
 
 it.each(seedsFor(2, 2))('a set of registers with faults of all kinds is linearizable: seed %i', (seed) => {

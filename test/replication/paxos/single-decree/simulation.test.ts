@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { seedsFor } from '../../../budget.js';
+import { seedsFor } from '../../../support/budget.js';
 import { simulateFastPaxos, simulatePaxos } from './simulation.js';
 
 const SEEDS = seedsFor(4, 200);

@@ -23,7 +23,7 @@ import {
   type SimulatedDisk,
   type SimulatedHost,
 } from '../../../../src/entries/testing.js';
-import type { RunResult, SeededRun } from '../../../commands/simulations.js';
+import type { RunResult, SeededRun } from '../../../support/commands/simulations.js';
 
 type Random = () => number;
 type Host = SimulatedHost<PaxosCommand, PaxosRecord, PaxosState, null, null>;

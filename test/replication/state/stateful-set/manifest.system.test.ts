@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { parseAllDocuments } from 'yaml';
-import { isInstalled } from '../../../engines/installed.js';
-import { startKubernetes, type KubernetesServer } from '../../../engines/kubernetes.js';
+import { isInstalled } from '../../../support/servers/installed.js';
+import { startKubernetes, type KubernetesServer } from '../../../support/servers/kubernetes.js';
 
 interface Described {
   readonly apiVersion: string;

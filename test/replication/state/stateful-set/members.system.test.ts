@@ -9,7 +9,7 @@ import { MultiPaxosNode } from '../../../../src/entries/paxos.js';
 import { defineState, map } from '../../../../src/entries/state.js';
 import { openMember, openMemberOn } from '../../../../src/entries/state/node.js';
 import { openStreams } from '../../../../src/entries/stream/node.js';
-import { freePorts } from '../../../process/free-ports.js';
+import { freePorts } from '../../../e2e/process/free-ports.js';
 import { DOMAIN, resolvePodsBy } from './fake-dns.js';
 
 const state = defineState(

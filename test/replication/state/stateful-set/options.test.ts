@@ -9,7 +9,7 @@ import {
 } from '../../../../src/replication/state/node/stateful-set.js';
 import { volumeFile } from '../../../../src/replication/state/node/volume-file.js';
 import { podOf } from '../../../../src/tools/cli/store/stateful-set.js';
-import { catchWarnings } from '../../../warnings.js';
+import { catchWarnings } from '../../../support/warnings.js';
 
 const folder = mkdtempSync(join(tmpdir(), 'quorate-pod-'));
 afterAll(() => rmSync(folder, { recursive: true }));

@@ -7,8 +7,8 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { pause } from '../../../../src/base/waiting/index.js';
 import { connectStore, type ConnectedStore } from '../../../../src/entries/coordination/node.js';
 import { systemClock } from '../../../../src/entries/core.js';
-import { bundledForTests } from '../../../process/bundle.js';
-import { freePorts } from '../../../process/free-ports.js';
+import { bundledForTests } from '../../../e2e/process/bundle.js';
+import { freePorts } from '../../../e2e/process/free-ports.js';
 import { DOMAIN, resolvePodsBy } from './fake-dns.js';
 
 const program = bundledForTests(['test/replication/state/stateful-set/pod-program.ts']);

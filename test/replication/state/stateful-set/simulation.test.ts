@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { seededRandom } from '../../../../src/base/core/random.js';
-import { budget, FIRST_SEED, isThorough } from '../../../budget.js';
+import { budget, FIRST_SEED, isThorough } from '../../../support/budget.js';
 import { Controller, ELECTION_MS, MOST_PODS } from './controller.js';
 
 const FOUNDERS = 3;

@@ -10,7 +10,7 @@ import { openMember } from '../../../../src/entries/state/node.js';
 import { openStreams } from '../../../../src/entries/stream/node.js';
 import { connectAppMembers, openAppMember } from '../../../../src/services/app/node/member.js';
 import { runJournalCommand } from '../../../../src/tools/cli/journal.js';
-import { freePorts } from '../../../process/free-ports.js';
+import { freePorts } from '../../../e2e/process/free-ports.js';
 import { countAll, writeToAll } from './cluster.js';
 
 const folder = mkdtempSync(join(tmpdir(), 'quorate-app-'));

@@ -6,7 +6,7 @@ import { openApp, type AppOptions } from '../../../../src/entries/app.js';
 import { storeChoice } from '../../../../src/tools/cli/store/choice.js';
 import { connectTo } from '../../../../src/tools/cli/store/connect.js';
 import { Authority } from '../../../io/transport/certificates.js';
-import { freePorts } from '../../../process/free-ports.js';
+import { freePorts } from '../../../e2e/process/free-ports.js';
 
 const [a, b, c] = (await freePorts(3)).map((port) => `127.0.0.1:${port}`) as [string, string, string];
 const url = `quorate://a=${a}`;

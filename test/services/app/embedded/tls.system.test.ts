@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
 import { openApp } from '../../../../src/entries/app.js';
 import { authority } from '../../../io/transport/tls-setup.js';
-import { freePorts } from '../../../process/free-ports.js';
+import { freePorts } from '../../../e2e/process/free-ports.js';
 
 const directory = mkdtempSync(join(tmpdir(), 'quorate-app-'));
 afterAll(() => rmSync(directory, { recursive: true, force: true }));

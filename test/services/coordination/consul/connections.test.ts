@@ -4,7 +4,7 @@ import { connectConsul, type Fetch } from '../../../../src/entries/coordination/
 import { QuorateError, TimeoutError } from '../../../../src/entries/core.js';
 import { Lane, MOST_QUEUED } from '../../../../src/services/coordination/consul/lane.js';
 import { MOST_BLOCKING } from '../../../../src/services/coordination/consul/waits.js';
-import { VirtualTime } from '../../../virtual-time.js';
+import { VirtualTime } from '../../../support/virtual-time.js';
 
 const never = (): Promise<never> => new Promise(() => {});
 

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, it } from 'vitest';
 import { connectConsul } from '../../../../src/entries/coordination/consul.js';
-import { FakeConsul } from '../../../engines/fake-consul.js';
+import { FakeConsul } from '../../../support/servers/fake-consul.js';
 import { allStoreCases } from '../store-cases.js';
 
 describe('a store on Consul, which is played', () => {

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { connectConsul, type Fetch } from '../../../../src/entries/coordination/consul.js';
 import { Follower } from '../../../../src/tools/testing/conformance/store-bench.js';
-import { FakeConsul } from '../../../engines/fake-consul.js';
+import { FakeConsul } from '../../../support/servers/fake-consul.js';
 
 describe('Consul, which is played,', () => {
   const consul = new FakeConsul();

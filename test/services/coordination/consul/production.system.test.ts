@@ -4,11 +4,18 @@ import { connectConsul, type ConsulOptions, type Fetch } from '../../../../src/e
 import type { Clock } from '../../../../src/entries/core.js';
 import { type CountedPlace, type DisruptedPlace } from '../../../../src/entries/testing.js';
 import { runCommand } from '../../../../src/tools/cli/run.js';
-import { ACL, ADMIN, createToken, MIN_TTL_MS, startConsul, startConsulCluster } from '../../../engines/consul.js';
-import type { Consul, ConsulCluster } from '../../../engines/consul.js';
-import { isInstalled } from '../../../engines/installed.js';
+import {
+  ACL,
+  ADMIN,
+  createToken,
+  MIN_TTL_MS,
+  startConsul,
+  startConsulCluster,
+} from '../../../support/servers/consul.js';
+import type { Consul, ConsulCluster } from '../../../support/servers/consul.js';
+import { isInstalled } from '../../../support/servers/installed.js';
 import { Authority } from '../../../io/transport/certificates.js';
-import { freePorts } from '../../../process/free-ports.js';
+import { freePorts } from '../../../e2e/process/free-ports.js';
 import { runCases } from '../../../tools/testing/conformance/run-cases.js';
 import { hasClusters, productionCasesOfRun } from '../production.js';
 

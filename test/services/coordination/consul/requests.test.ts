@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest';
 import { connectConsul, type Fetch } from '../../../../src/entries/coordination/consul.js';
-import { VirtualTime } from '../../../virtual-time.js';
+import { VirtualTime } from '../../../support/virtual-time.js';
 
 /** A store on a mock without keys. The next requests about sessions get `refusals`. */
 async function open(...refusals: (readonly [status: number, text: string])[]) {

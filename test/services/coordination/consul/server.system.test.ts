@@ -1,8 +1,8 @@
 import { afterAll, beforeAll, describe, it } from 'vitest';
 import { connectConsul } from '../../../../src/entries/coordination/consul.js';
 import type { Clock } from '../../../../src/entries/core.js';
-import { MIN_TTL_MS as minTtlMs, startConsul } from '../../../engines/consul.js';
-import { isInstalled } from '../../../engines/installed.js';
+import { MIN_TTL_MS as minTtlMs, startConsul } from '../../../support/servers/consul.js';
+import { isInstalled } from '../../../support/servers/installed.js';
 import { runCases } from '../../../tools/testing/conformance/run-cases.js';
 import { testFaults } from '../faults.js';
 import { allStoreCases } from '../store-cases.js';

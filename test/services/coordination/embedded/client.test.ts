@@ -3,7 +3,7 @@ import { QuorateError, TimeoutError } from '../../../../src/base/core/errors.js'
 import { accessOf, storeStatus } from '../../../../src/services/coordination/embedded/access.js';
 import { storeOf } from '../../../../src/services/coordination/embedded/client.js';
 import { EmbeddedEngine } from '../../../../src/services/coordination/embedded/engine.js';
-import { VirtualTime } from '../../../virtual-time.js';
+import { VirtualTime } from '../../../support/virtual-time.js';
 
 const { signal } = new AbortController();
 

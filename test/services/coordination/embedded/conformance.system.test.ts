@@ -1,5 +1,5 @@
 import { describe } from 'vitest';
-import { isThorough } from '../../../budget.js';
+import { isThorough } from '../../../support/budget.js';
 import { runCases } from '../../../tools/testing/conformance/run-cases.js';
 import { allStoreCases } from '../store-cases.js';
 import { embeddedPlace, onMultiPaxos, onZab } from './place.js';

@@ -5,7 +5,7 @@ import { history } from '../../../../src/services/coordination/embedded/history.
 import type { Change } from '../../../../src/services/coordination/embedded/read.js';
 import { collections, type Row } from '../../../../src/services/coordination/embedded/rows.js';
 import { storeState } from '../../../../src/services/coordination/embedded/state.js';
-import { seedsFor } from '../../../budget.js';
+import { seedsFor } from '../../../support/budget.js';
 import { StateLog } from '../../../replication/state/state-log.js';
 
 /** All rows after each revision, and the changes of each. */

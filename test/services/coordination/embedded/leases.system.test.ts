@@ -5,9 +5,9 @@ import { QuorateError, type NodeId } from '../../../../src/entries/core.js';
 import { accessOf } from '../../../../src/services/coordination/embedded/access.js';
 import { LeaseKeeper, type LeaseKeeperOptions } from '../../../../src/services/coordination/embedded/lease-keeper.js';
 import { storeState } from '../../../../src/services/coordination/embedded/state.js';
-import { budget, seedsFor } from '../../../budget.js';
+import { budget, seedsFor } from '../../../support/budget.js';
 import { StateLog } from '../../../replication/state/state-log.js';
-import { VirtualTime } from '../../../virtual-time.js';
+import { VirtualTime } from '../../../support/virtual-time.js';
 import { ids, StoreCluster } from './store-cluster.js';
 
 interface Owner {

@@ -8,7 +8,7 @@ import {
   type KeyValueInput,
   type KeyValueOutput,
 } from '../../../../src/entries/testing.js';
-import { budget, seedsFor } from '../../../budget.js';
+import { budget, seedsFor } from '../../../support/budget.js';
 import { ids, StoreCluster } from './store-cluster.js';
 
 const keys = ['a', 'b', 'c'];

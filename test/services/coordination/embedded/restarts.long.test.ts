@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { pauseInBackground } from '../../../../src/base/waiting/index.js';
 import { Mutex, type CoordinationStore } from '../../../../src/entries/coordination.js';
-import { budget } from '../../../budget.js';
+import { budget } from '../../../support/budget.js';
 import { StoreCluster } from './store-cluster.js';
 
 /** The longest pause between two writes, in milliseconds. */

@@ -11,7 +11,7 @@ import { MemoryJournal } from '../../../../src/entries/storage/memory.js';
 import { accessOf } from '../../../../src/services/coordination/embedded/access.js';
 import { copyOf } from '../../../io/storage/copy.js';
 import { SilentNetwork } from '../../../replication/state/silent-network.js';
-import { VirtualTime } from '../../../virtual-time.js';
+import { VirtualTime } from '../../../support/virtual-time.js';
 
 export const ids: readonly NodeId[] = ['a', 'b', 'c'];
 

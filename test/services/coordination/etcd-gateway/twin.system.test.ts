@@ -1,9 +1,9 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { etcdGateway, type GatewayHandler } from '../../../../src/entries/coordination/etcd-gateway.js';
 import { seededRandom } from '../../../../src/entries/core.js';
-import { budget, FIRST_SEED, isThorough } from '../../../budget.js';
-import { startEtcd } from '../../../engines/etcd.js';
-import { isInstalled } from '../../../engines/installed.js';
+import { budget, FIRST_SEED, isThorough } from '../../../support/budget.js';
+import { startEtcd } from '../../../support/servers/etcd.js';
+import { isInstalled } from '../../../support/servers/installed.js';
 import { embeddedPlace } from '../embedded/place.js';
 import { linesOf } from './lines.js';
 import { LEASES, RandomRequests } from './random-requests.js';

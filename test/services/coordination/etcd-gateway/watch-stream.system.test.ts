@@ -2,7 +2,7 @@ import { describe, expect, it, vi } from 'vitest';
 import { takingTurns } from '../../../../src/services/coordination/embedded/turns.js';
 import { seededRandom, systemClock } from '../../../../src/entries/core.js';
 import { NOTICE_MS } from '../../../../src/services/coordination/etcd-gateway/watch-stream.js';
-import { seedsFor } from '../../../budget.js';
+import { seedsFor } from '../../../support/budget.js';
 import { ALL, create, LARGE, putOf, revisionsIn, scene, shown, type Heard } from './watch-stream-fixtures.js';
 
 describe('progress', () => {

@@ -5,10 +5,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Etcd3, EtcdLeaseInvalidError, EtcdLockFailedError } from 'etcd3';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { findProgram, isInstalled } from '../../../engines/installed.js';
+import { findProgram, isInstalled } from '../../../support/servers/installed.js';
 import { Authority } from '../../../io/transport/certificates.js';
-import { bundledForTests } from '../../../process/bundle.js';
-import { freePorts } from '../../../process/free-ports.js';
+import { bundledForTests } from '../../../e2e/process/bundle.js';
+import { freePorts } from '../../../e2e/process/free-ports.js';
 import { PATIENCE } from '../../../tools/cli/operator.js';
 import { DIRECT, EtcdClient } from './client.js';
 

@@ -3,10 +3,10 @@ import { chown, writeFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import postgres from 'postgres';
 import { expect, it, onTestFinished } from 'vitest';
-import { findProgram, isInstalled } from '../../../engines/installed.js';
-import { postgresUrl, postgresUser } from '../../../engines/postgres.js';
-import { startServer } from '../../../engines/server.js';
-import { freePorts } from '../../../process/free-ports.js';
+import { findProgram, isInstalled } from '../../../support/servers/installed.js';
+import { postgresUrl, postgresUser } from '../../../support/servers/postgres.js';
+import { startServer } from '../../../support/servers/server.js';
+import { freePorts } from '../../../e2e/process/free-ports.js';
 import { MEMBERS, Operator, PATIENCE } from '../../../tools/cli/operator.js';
 
 const TOKEN = 'a-token-of-a-test';

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, it } from 'vitest';
 import { connectEtcd } from '../../../../src/entries/coordination/etcd.js';
-import { startEtcd } from '../../../engines/etcd.js';
-import { isInstalled } from '../../../engines/installed.js';
+import { startEtcd } from '../../../support/servers/etcd.js';
+import { isInstalled } from '../../../support/servers/installed.js';
 import { allStoreCases } from '../store-cases.js';
 
 describe.runIf(isInstalled('etcd'))('a store on etcd', () => {

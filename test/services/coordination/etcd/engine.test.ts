@@ -1,7 +1,7 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { connectEtcd, type Fetch } from '../../../../src/entries/coordination/etcd.js';
 import { Follower } from '../../../../src/tools/testing/conformance/store-bench.js';
-import { VirtualTime } from '../../../virtual-time.js';
+import { VirtualTime } from '../../../support/virtual-time.js';
 
 type Answer = (path: string) => readonly object[];
 

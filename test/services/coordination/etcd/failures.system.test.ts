@@ -4,8 +4,8 @@ import { Mutex, type CoordinationStore } from '../../../../src/entries/coordinat
 import { connectEtcd, type EtcdOptions, type Fetch } from '../../../../src/entries/coordination/etcd.js';
 import { systemClock, type Clock } from '../../../../src/entries/core.js';
 import { Follower } from '../../../../src/tools/testing/conformance/store-bench.js';
-import { startEtcd } from '../../../engines/etcd.js';
-import { isInstalled } from '../../../engines/installed.js';
+import { startEtcd } from '../../../support/servers/etcd.js';
+import { isInstalled } from '../../../support/servers/installed.js';
 import { Network, refused } from '../network.js';
 
 describe.runIf(isInstalled('etcd'))('a store on etcd', () => {

@@ -1,8 +1,8 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { connectEtcd, type EtcdOptions, type Fetch } from '../../../../src/entries/coordination/etcd.js';
 import { Follower } from '../../../../src/tools/testing/conformance/store-bench.js';
-import { enableUsers, ETCD_USER, startEtcd, startEtcdCluster, type EtcdServer } from '../../../engines/etcd.js';
-import { isInstalled } from '../../../engines/installed.js';
+import { enableUsers, ETCD_USER, startEtcd, startEtcdCluster, type EtcdServer } from '../../../support/servers/etcd.js';
+import { isInstalled } from '../../../support/servers/installed.js';
 import { runCases } from '../../../tools/testing/conformance/run-cases.js';
 import { hasClusters, productionCasesOfRun } from '../production.js';
 

@@ -1,5 +1,5 @@
 import { describe, it } from 'vitest';
-import { budget, seedsFor } from '../../../budget.js';
+import { budget, seedsFor } from '../../../support/budget.js';
 import { checkMutex, checkReadWriteLock, checkSemaphore } from './check-histories.js';
 
 describe('locks, judged by their effects', { timeout: budget(120_000, 1_800_000) }, () => {

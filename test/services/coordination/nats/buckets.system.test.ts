@@ -3,9 +3,9 @@ import { connect } from '@nats-io/transport-node';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { Mutex } from '../../../../src/entries/coordination.js';
 import { connectNats, type NatsOptions } from '../../../../src/entries/coordination/nats.js';
-import { isInstalled } from '../../../engines/installed.js';
-import { startNatsWith } from '../../../engines/nats.js';
-import { until } from '../../../engines/until.js';
+import { isInstalled } from '../../../support/servers/installed.js';
+import { startNatsWith } from '../../../support/servers/nats.js';
+import { until } from '../../../support/servers/until.js';
 import { renewalClock } from '../renewal-clock.js';
 
 describe.runIf(isInstalled('nats'))('a store whose buckets an operator manages', () => {

@@ -1,8 +1,8 @@
 import { describe, expect, it, vi } from 'vitest';
 import { VirtualClock } from '../../../../src/entries/testing.js';
 import type { NatsEngineOptions } from '../../../../src/services/coordination/nats/engine.js';
-import { FakeNatsBuckets } from '../../../engines/fake-nats-buckets.js';
-import { VirtualTime } from '../../../virtual-time.js';
+import { FakeNatsBuckets } from '../../../support/servers/fake-nats-buckets.js';
+import { VirtualTime } from '../../../support/virtual-time.js';
 import { onFakeNats } from '../on-mocks.js';
 import { keysOf } from '../store-cases.js';
 

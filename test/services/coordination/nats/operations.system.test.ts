@@ -6,11 +6,11 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { Mutex } from '../../../../src/entries/coordination.js';
 import { connectNats } from '../../../../src/entries/coordination/nats.js';
 import { runCommand } from '../../../../src/tools/cli/run.js';
-import { isThorough } from '../../../budget.js';
-import { isInstalled } from '../../../engines/installed.js';
-import { startNatsWith } from '../../../engines/nats.js';
-import { writeTlsFiles } from '../../../engines/tls-files.js';
-import { until } from '../../../engines/until.js';
+import { isThorough } from '../../../support/budget.js';
+import { isInstalled } from '../../../support/servers/installed.js';
+import { startNatsWith } from '../../../support/servers/nats.js';
+import { writeTlsFiles } from '../../../support/servers/tls-files.js';
+import { until } from '../../../support/servers/until.js';
 
 async function start(config = '') {
   const server = await startNatsWith(config);

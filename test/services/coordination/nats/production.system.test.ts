@@ -4,9 +4,9 @@ import { describe, it } from 'vitest';
 import { connectNats, type NatsOptions } from '../../../../src/entries/coordination/nats.js';
 import type { Clock } from '../../../../src/entries/core.js';
 import { productionCases } from '../../../../src/entries/testing.js';
-import { isInstalled } from '../../../engines/installed.js';
-import { startNats, startNatsCluster, startNatsWith, type NatsServer } from '../../../engines/nats.js';
-import { until } from '../../../engines/until.js';
+import { isInstalled } from '../../../support/servers/installed.js';
+import { startNats, startNatsCluster, startNatsWith, type NatsServer } from '../../../support/servers/nats.js';
+import { until } from '../../../support/servers/until.js';
 import { runCases } from '../../../tools/testing/conformance/run-cases.js';
 import { hasClusters, productionCasesOfRun } from '../production.js';
 

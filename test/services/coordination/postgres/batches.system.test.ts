@@ -4,15 +4,15 @@ import { Mutex } from '../../../../src/entries/coordination.js';
 import { connectPostgres } from '../../../../src/entries/coordination/postgres.js';
 import { sqlStore } from '../../../../src/entries/coordination/sql.js';
 import { postgresDatabase } from '../../../../src/entries/sql.js';
-import { isInstalled } from '../../../engines/installed.js';
+import { isInstalled } from '../../../support/servers/installed.js';
 import {
   administer,
   postgresUrl,
   startPgbouncer,
   startPostgres,
   type PostgresServer,
-} from '../../../engines/postgres.js';
-import { until } from '../../../engines/until.js';
+} from '../../../support/servers/postgres.js';
+import { until } from '../../../support/servers/until.js';
 
 const outcomesOf = (calls: Promise<unknown>[]) =>
   Promise.all(calls.map((call) => call.catch((error: { code: string }) => error.code)));

@@ -1,7 +1,7 @@
 import { expect, it, vi } from 'vitest';
 import { connectPostgres, type PostgresRow } from '../../../../src/entries/coordination/postgres.js';
 import { Follower } from '../../../../src/tools/testing/conformance/store-bench.js';
-import { VirtualTime } from '../../../virtual-time.js';
+import { VirtualTime } from '../../../support/virtual-time.js';
 
 /** A store whose statements all get `row`. `calls` has the name and the values of each function that a server would run. */
 async function open() {

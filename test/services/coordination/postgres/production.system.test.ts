@@ -4,8 +4,8 @@ import { connectPostgres, type PostgresOptions } from '../../../../src/entries/c
 import type { Clock } from '../../../../src/entries/core.js';
 import { productionCases } from '../../../../src/entries/testing.js';
 import { postgresDatabase } from '../../../../src/entries/transaction.js';
-import { layCable } from '../../../engines/cable.js';
-import { isInstalled } from '../../../engines/installed.js';
+import { layCable } from '../../../support/servers/cable.js';
+import { isInstalled } from '../../../support/servers/installed.js';
 import {
   administer,
   postgresUrl,
@@ -13,8 +13,8 @@ import {
   startPostgres,
   startReplicated,
   type PostgresServer,
-} from '../../../engines/postgres.js';
-import { until } from '../../../engines/until.js';
+} from '../../../support/servers/postgres.js';
+import { until } from '../../../support/servers/until.js';
 import { Authority } from '../../../io/transport/certificates.js';
 import { runCases } from '../../../tools/testing/conformance/run-cases.js';
 import { hasClusters, productionCasesOfRun } from '../production.js';

@@ -2,9 +2,9 @@ import pg from 'pg';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { Mutex } from '../../../../src/entries/coordination.js';
 import { connectPostgres } from '../../../../src/entries/coordination/postgres.js';
-import { isInstalled } from '../../../engines/installed.js';
-import { administer, postgresUrl, startPostgres, type PostgresServer } from '../../../engines/postgres.js';
-import { until } from '../../../engines/until.js';
+import { isInstalled } from '../../../support/servers/installed.js';
+import { administer, postgresUrl, startPostgres, type PostgresServer } from '../../../support/servers/postgres.js';
+import { until } from '../../../support/servers/until.js';
 import { renewalClock } from '../renewal-clock.js';
 
 const PATIENT = { callTimeoutMs: 60_000, log: () => {} };

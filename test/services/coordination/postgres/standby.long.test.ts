@@ -3,10 +3,10 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vites
 import { connectPostgres, type PostgresOptions } from '../../../../src/entries/coordination/postgres.js';
 import { isQuorateError } from '../../../../src/entries/core.js';
 import { postgresDatabase } from '../../../../src/entries/transaction.js';
-import { layCable } from '../../../engines/cable.js';
-import { isInstalled } from '../../../engines/installed.js';
-import { administer, postgresUrl, startReplicated } from '../../../engines/postgres.js';
-import { until } from '../../../engines/until.js';
+import { layCable } from '../../../support/servers/cable.js';
+import { isInstalled } from '../../../support/servers/installed.js';
+import { administer, postgresUrl, startReplicated } from '../../../support/servers/postgres.js';
+import { until } from '../../../support/servers/until.js';
 
 const WAITING = "FROM pg_stat_activity WHERE wait_event = 'SyncRep'";
 

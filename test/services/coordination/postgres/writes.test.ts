@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest';
 import { connectPostgres } from '../../../../src/entries/coordination/postgres.js';
-import { VirtualTime } from '../../../virtual-time.js';
+import { VirtualTime } from '../../../support/virtual-time.js';
 
 /** A store that calls `write` for each statement with puts. */
 async function open() {

@@ -8,7 +8,7 @@ import {
   type Grant,
   type StoreEngine,
 } from '../../../../src/entries/coordination.js';
-import { budget } from '../../../budget.js';
+import { budget } from '../../../support/budget.js';
 import { Owners } from '../owners.js';
 
 /** The store of a process whose requests are counted, and the changes that the engine tells it. */

@@ -4,7 +4,7 @@ import { seededRandom } from '../../../../src/entries/core.js';
 import { Membership } from '../../../../src/entries/membership.js';
 import { defineService, implement, method, rpcClient, rpcServer, type } from '../../../../src/entries/rpc.js';
 import { MemoryNetwork } from '../../../../src/entries/transport/memory.js';
-import { VirtualTime } from '../../../virtual-time.js';
+import { VirtualTime } from '../../../support/virtual-time.js';
 
 /** Members on a virtual clock, each with a registry. */
 class Fleet extends VirtualTime {

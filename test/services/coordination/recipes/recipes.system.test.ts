@@ -12,15 +12,15 @@ import { connectEtcd } from '../../../../src/entries/coordination/etcd.js';
 import { connectPostgres } from '../../../../src/entries/coordination/postgres.js';
 import { connectRedis } from '../../../../src/entries/coordination/redis.js';
 import { connectZooKeeper } from '../../../../src/entries/coordination/zookeeper.js';
-import { isThorough } from '../../../budget.js';
-import { startConsul } from '../../../engines/consul.js';
-import { startEtcd } from '../../../engines/etcd.js';
-import { FakeConsul } from '../../../engines/fake-consul.js';
-import { isInstalled, type EngineName } from '../../../engines/installed.js';
-import { startPostgres } from '../../../engines/postgres.js';
-import { startRedis } from '../../../engines/redis.js';
-import { until } from '../../../engines/until.js';
-import { startZooKeeper } from '../../../engines/zookeeper.js';
+import { isThorough } from '../../../support/budget.js';
+import { startConsul } from '../../../support/servers/consul.js';
+import { startEtcd } from '../../../support/servers/etcd.js';
+import { FakeConsul } from '../../../support/servers/fake-consul.js';
+import { isInstalled, type EngineName } from '../../../support/servers/installed.js';
+import { startPostgres } from '../../../support/servers/postgres.js';
+import { startRedis } from '../../../support/servers/redis.js';
+import { until } from '../../../support/servers/until.js';
+import { startZooKeeper } from '../../../support/servers/zookeeper.js';
 import { embeddedPlace } from '../embedded/place.js';
 
 interface Place {

@@ -21,7 +21,7 @@ import {
 import { MemoryNetwork } from '../../../../src/entries/transport/memory.js';
 import { openTcpTransport } from '../../../../src/entries/transport/tcp.js';
 import { fakeFetch } from '../../../traffic/http/fake-fetch.js';
-import { catchWarnings } from '../../../warnings.js';
+import { catchWarnings } from '../../../support/warnings.js';
 import { Owners } from '../owners.js';
 
 const names = defineService('names', { who: method({ output: type<string>() }) });

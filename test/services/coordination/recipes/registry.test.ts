@@ -4,7 +4,7 @@ import { LeastOutstanding } from '../../../../src/entries/balancer.js';
 import { followEndpoints } from '../../../../src/entries/balancer/layers.js';
 import { memoryStore, Registry } from '../../../../src/entries/coordination.js';
 import type { Endpoint } from '../../../../src/entries/health.js';
-import { catchWarnings } from '../../../warnings.js';
+import { catchWarnings } from '../../../support/warnings.js';
 import { Owners } from '../owners.js';
 
 /** The lists that a source has yielded. */

@@ -7,7 +7,7 @@ import {
   type TasksOptions,
 } from '../../../../src/entries/coordination.js';
 import { seededRandom } from '../../../../src/entries/core.js';
-import { seedsFor } from '../../../budget.js';
+import { seedsFor } from '../../../support/budget.js';
 import { Owners } from '../owners.js';
 import { SimulatedProcess } from '../simulated-process.js';
 

@@ -1,7 +1,7 @@
 import { expect, it, vi } from 'vitest';
 import { memoryStore, Tasks } from '../../../../src/entries/coordination.js';
 import { TaskTable } from '../../../../src/services/coordination/recipes/tasks/table.js';
-import { VirtualTime } from '../../../virtual-time.js';
+import { VirtualTime } from '../../../support/virtual-time.js';
 
 it('resumes the tasks of a dead worker whose clock was a day ahead, and leaves no mark', async () => {
   const time = new VirtualTime();

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { pauseInBackground } from '../../../../src/base/waiting/index.js';
 import { Tasks, type CoordinationStore, type Task } from '../../../../src/entries/coordination.js';
 import { seededRandom } from '../../../../src/entries/core.js';
-import { FIRST_SEED } from '../../../budget.js';
+import { FIRST_SEED } from '../../../support/budget.js';
 import { Owners } from '../owners.js';
 
 const upTo = (length: number): number[] => Array.from({ length }, (_, n) => n);

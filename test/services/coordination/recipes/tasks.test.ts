@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { pauseInBackground } from '../../../../src/base/waiting/index.js';
 import { Fence, type Fenced, type Task } from '../../../../src/entries/coordination.js';
 import { reasonOf, seededRandom } from '../../../../src/entries/core.js';
-import { wrongWall, YEAR_MS } from '../../../wrong-wall.js';
+import { wrongWall, YEAR_MS } from '../../../support/wrong-wall.js';
 import { Owners } from '../owners.js';
 import { forever, open, work } from './tasks-fixtures.js';
 

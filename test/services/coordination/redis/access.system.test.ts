@@ -2,10 +2,10 @@ import { inspect } from 'node:util';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { connectRedis } from '../../../../src/entries/coordination/redis.js';
 import { runCommand } from '../../../../src/tools/cli/run.js';
-import { isInstalled } from '../../../engines/installed.js';
-import { startRedis } from '../../../engines/redis.js';
-import { writeTlsFiles } from '../../../engines/tls-files.js';
-import { freePorts } from '../../../process/free-ports.js';
+import { isInstalled } from '../../../support/servers/installed.js';
+import { startRedis } from '../../../support/servers/redis.js';
+import { writeTlsFiles } from '../../../support/servers/tls-files.js';
+import { freePorts } from '../../../e2e/process/free-ports.js';
 
 async function start(...config: readonly string[]) {
   const server = await startRedis(...config);

@@ -5,7 +5,7 @@ import type { RedisClient } from '../../../../src/io/redis/connection.js';
 import { RedisEngine } from '../../../../src/services/coordination/redis/engine.js';
 import { redisError } from '../../../../src/io/redis/errors.js';
 import { Sentinels } from '../../../../src/io/redis/sentinels.js';
-import { VirtualTime } from '../../../virtual-time.js';
+import { VirtualTime } from '../../../support/virtual-time.js';
 
 const CLUSTER = 'redis+cluster://a:1';
 const SENTINELS = 'redis+sentinel://s1,s2,s3/main';

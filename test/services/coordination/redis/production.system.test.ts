@@ -1,11 +1,11 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { connectRedis } from '../../../../src/entries/coordination/redis.js';
 import type { Clock } from '../../../../src/entries/core.js';
-import { isThorough } from '../../../budget.js';
-import { isInstalled } from '../../../engines/installed.js';
-import { startRedis, startRedisCluster, startSentinels, untilCopied } from '../../../engines/redis.js';
-import type { RedisServer } from '../../../engines/redis.js';
-import { until } from '../../../engines/until.js';
+import { isThorough } from '../../../support/budget.js';
+import { isInstalled } from '../../../support/servers/installed.js';
+import { startRedis, startRedisCluster, startSentinels, untilCopied } from '../../../support/servers/redis.js';
+import type { RedisServer } from '../../../support/servers/redis.js';
+import { until } from '../../../support/servers/until.js';
 import { runCases } from '../../../tools/testing/conformance/run-cases.js';
 import { hasClusters, productionCasesOfRun } from '../production.js';
 

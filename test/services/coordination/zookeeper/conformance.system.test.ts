@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, it } from 'vitest';
 import { connectZooKeeper } from '../../../../src/entries/coordination/zookeeper.js';
-import { isInstalled } from '../../../engines/installed.js';
-import { startZooKeeper } from '../../../engines/zookeeper.js';
+import { isInstalled } from '../../../support/servers/installed.js';
+import { startZooKeeper } from '../../../support/servers/zookeeper.js';
 import { allStoreCases } from '../store-cases.js';
 
 describe.runIf(isInstalled('zookeeper'))('a store on ZooKeeper', () => {

@@ -3,8 +3,8 @@ import { Mutex, type CoordinationStore } from '../../../../src/entries/coordinat
 import { VirtualClock } from '../../../../src/entries/testing.js';
 import { ZooKeeperEngine } from '../../../../src/services/coordination/zookeeper/engine.js';
 import { Paths } from '../../../../src/services/coordination/zookeeper/paths.js';
-import { FakeZooKeeper } from '../../../engines/fake-zookeeper.js';
-import { VirtualTime } from '../../../virtual-time.js';
+import { FakeZooKeeper } from '../../../support/servers/fake-zookeeper.js';
+import { VirtualTime } from '../../../support/virtual-time.js';
 import { onFakeZooKeeper } from '../on-mocks.js';
 import { keysOf } from '../store-cases.js';
 

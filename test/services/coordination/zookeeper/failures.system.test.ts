@@ -8,10 +8,10 @@ import { ZooKeeperEngine } from '../../../../src/services/coordination/zookeeper
 import { loadZooKeeper, type ZooKeeperPackage } from '../../../../src/services/coordination/zookeeper/load.js';
 import { Paths } from '../../../../src/services/coordination/zookeeper/paths.js';
 import { Follower } from '../../../../src/tools/testing/conformance/store-bench.js';
-import { layCable, type Cable } from '../../../engines/cable.js';
-import { isInstalled } from '../../../engines/installed.js';
-import { until } from '../../../engines/until.js';
-import { startZooKeeper } from '../../../engines/zookeeper.js';
+import { layCable, type Cable } from '../../../support/servers/cable.js';
+import { isInstalled } from '../../../support/servers/installed.js';
+import { until } from '../../../support/servers/until.js';
+import { startZooKeeper } from '../../../support/servers/zookeeper.js';
 
 describe.runIf(isInstalled('zookeeper'))('a store on ZooKeeper', () => {
   let server: Awaited<ReturnType<typeof startZooKeeper>>;

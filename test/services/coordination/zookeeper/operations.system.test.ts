@@ -4,8 +4,8 @@ import { Mutex } from '../../../../src/entries/coordination.js';
 import { connectZooKeeper } from '../../../../src/entries/coordination/zookeeper.js';
 import { Connection } from '../../../../src/services/coordination/zookeeper/connection.js';
 import { loadZooKeeper } from '../../../../src/services/coordination/zookeeper/load.js';
-import { isInstalled } from '../../../engines/installed.js';
-import { startZooKeeper, type ZooKeeper } from '../../../engines/zookeeper.js';
+import { isInstalled } from '../../../support/servers/installed.js';
+import { startZooKeeper, type ZooKeeper } from '../../../support/servers/zookeeper.js';
 import { renewalClock } from '../renewal-clock.js';
 
 describe.runIf(isInstalled('zookeeper'))('a store on ZooKeeper', () => {

@@ -4,7 +4,7 @@ import { Jobs } from '../../../../src/entries/jobs.js';
 import { openTestCluster, openTestState } from '../../../../src/entries/state/testing.js';
 import { EmbeddedEngine } from '../../../../src/services/jobs/embedded/engine.js';
 import { jobsState } from '../../../../src/services/jobs/embedded/state.js';
-import { budget, seedsFor } from '../../../budget.js';
+import { budget, seedsFor } from '../../../support/budget.js';
 import { claimOf, newJob } from './drafts.js';
 
 it.each(seedsFor(1, 10))(

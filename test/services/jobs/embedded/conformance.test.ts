@@ -1,5 +1,5 @@
 import { describe, it } from 'vitest';
-import { budget } from '../../../budget.js';
+import { budget } from '../../../support/budget.js';
 import { runCases } from '../../../tools/testing/conformance/run-cases.js';
 import { compareWithModel } from '../twin.js';
 import { open } from './open.js';

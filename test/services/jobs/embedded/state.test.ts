@@ -5,7 +5,7 @@ import { memoryJobs } from '../../../../src/entries/jobs/embedded.js';
 import { VirtualClock } from '../../../../src/entries/testing.js';
 import { indexAfterRestore } from '../../../../src/replication/log/restored-index.js';
 import { isEmpty } from '../../../../src/replication/state/store.js';
-import { budget, seedsFor } from '../../../budget.js';
+import { budget, seedsFor } from '../../../support/budget.js';
 import { KEPT_WHEN_FULL, keptWhenFull } from '../full-engine.js';
 import { ModelEngine } from '../model-engine.js';
 import { claimOf, newJob, newJobs } from './drafts.js';

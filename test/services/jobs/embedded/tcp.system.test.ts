@@ -6,7 +6,7 @@ import { inspect } from '../../../../src/entries/inspect.js';
 import type { MemberJobs } from '../../../../src/entries/jobs/embedded.js';
 import { connectJobs, openJobs } from '../../../../src/entries/jobs/node.js';
 import { jobEngineCases } from '../../../../src/entries/testing.js';
-import { freePorts } from '../../../process/free-ports.js';
+import { freePorts } from '../../../e2e/process/free-ports.js';
 import { runCases, sampleOf } from '../../../tools/testing/conformance/run-cases.js';
 
 const folder = mkdtempSync(join(tmpdir(), 'quorate-jobs-'));

@@ -2,9 +2,9 @@ import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe } from 'vitest';
 import { connectRedisJobs } from '../../../../src/entries/jobs/redis.js';
 import { jobEngineCases } from '../../../../src/entries/testing.js';
-import { budget } from '../../../budget.js';
-import { isInstalled } from '../../../engines/installed.js';
-import { startRedis, startRedisCluster } from '../../../engines/redis.js';
+import { budget } from '../../../support/budget.js';
+import { isInstalled } from '../../../support/servers/installed.js';
+import { startRedis, startRedisCluster } from '../../../support/servers/redis.js';
 import { runCases } from '../../../tools/testing/conformance/run-cases.js';
 
 const guide = readFileSync('docs/guide/engines/jobs-redis.md', 'utf8');

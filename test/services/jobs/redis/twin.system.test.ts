@@ -1,8 +1,8 @@
 import { it, onTestFinished } from 'vitest';
 import { connectRedisJobs } from '../../../../src/entries/jobs/redis.js';
-import { budget } from '../../../budget.js';
-import { isInstalled } from '../../../engines/installed.js';
-import { startRedis } from '../../../engines/redis.js';
+import { budget } from '../../../support/budget.js';
+import { isInstalled } from '../../../support/servers/installed.js';
+import { startRedis } from '../../../support/servers/redis.js';
 import { compareWithModel } from '../twin.js';
 
 it.runIf(isInstalled('redis'))('Redis answers random calls as the model does', async () => {

@@ -3,7 +3,7 @@ import { memoryJobs } from '../../../../src/entries/jobs/embedded.js';
 import { z } from 'zod';
 import { QuorateError, seededRandom, type Clock } from '../../../../src/entries/core.js';
 import type { ScheduleDefinition } from '../../../../src/entries/jobs.js';
-import { budget, seedsFor } from '../../../budget.js';
+import { budget, seedsFor } from '../../../support/budget.js';
 import { ModelEngine } from '../model-engine.js';
 import { DAY, HOUR, idOf, MINUTE, SECOND, seconds, START, world } from './world.js';
 

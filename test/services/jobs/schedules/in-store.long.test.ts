@@ -4,12 +4,12 @@ import { connectNats } from '../../../../src/entries/coordination/nats.js';
 import { connectPostgres } from '../../../../src/entries/coordination/postgres.js';
 import { connectRedis } from '../../../../src/entries/coordination/redis.js';
 import { openSchedule, type SlotRun } from '../../../../src/entries/jobs.js';
-import { startEtcd } from '../../../engines/etcd.js';
-import { isInstalled } from '../../../engines/installed.js';
-import { startNats } from '../../../engines/nats.js';
-import { postgresUrl, startPostgres } from '../../../engines/postgres.js';
-import { startRedis } from '../../../engines/redis.js';
-import { until } from '../../../engines/until.js';
+import { startEtcd } from '../../../support/servers/etcd.js';
+import { isInstalled } from '../../../support/servers/installed.js';
+import { startNats } from '../../../support/servers/nats.js';
+import { postgresUrl, startPostgres } from '../../../support/servers/postgres.js';
+import { startRedis } from '../../../support/servers/redis.js';
+import { until } from '../../../support/servers/until.js';
 
 const engines = [
   ['etcd', startEtcd, (port: number) => connectEtcd({ endpoints: `http://127.0.0.1:${port}` })],

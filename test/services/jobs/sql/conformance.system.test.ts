@@ -1,9 +1,9 @@
 import { afterAll, beforeAll, describe, it } from 'vitest';
 import { connectPostgresJobs, sqlJobs } from '../../../../src/entries/jobs/sql.js';
 import { jobEngineCases } from '../../../../src/entries/testing.js';
-import { budget, isThorough } from '../../../budget.js';
-import { isInstalled } from '../../../engines/installed.js';
-import { postgresUrl, startPgbouncer, startPostgres, type PostgresServer } from '../../../engines/postgres.js';
+import { budget, isThorough } from '../../../support/budget.js';
+import { isInstalled } from '../../../support/servers/installed.js';
+import { postgresUrl, startPgbouncer, startPostgres, type PostgresServer } from '../../../support/servers/postgres.js';
 import { runCases, sampleOf } from '../../../tools/testing/conformance/run-cases.js';
 import { onEachServer, onSqlite } from '../../transaction/databases.js';
 import { compareWithModel } from '../twin.js';

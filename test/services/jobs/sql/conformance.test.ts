@@ -1,7 +1,7 @@
 import { it } from 'vitest';
 import { sqlJobs } from '../../../../src/entries/jobs/sql.js';
 import { jobEngineCases } from '../../../../src/entries/testing.js';
-import { budget } from '../../../budget.js';
+import { budget } from '../../../support/budget.js';
 import { runCases } from '../../../tools/testing/conformance/run-cases.js';
 import { onSqlite } from '../../transaction/databases.js';
 import { compareWithModel } from '../twin.js';

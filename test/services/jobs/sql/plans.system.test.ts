@@ -8,8 +8,8 @@ import { connectionOf } from '../../../../src/io/sql/orm-connection.js';
 import { prepared } from '../../../../src/io/sql/prepared.js';
 import type { SqlEngine } from '../../../../src/services/jobs/sql/sql-engine.js';
 import { JobBench } from '../../../../src/tools/testing/conformance/job-bench.js';
-import { isInstalled } from '../../../engines/installed.js';
-import { postgresUrl, startPgbouncer, startPostgres, type PostgresServer } from '../../../engines/postgres.js';
+import { isInstalled } from '../../../support/servers/installed.js';
+import { postgresUrl, startPgbouncer, startPostgres, type PostgresServer } from '../../../support/servers/postgres.js';
 import { claimOf } from '../embedded/drafts.js';
 import { range } from '../world.js';
 

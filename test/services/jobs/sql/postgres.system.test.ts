@@ -4,9 +4,9 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vites
 import { connectPostgresJobs, sqlJobs } from '../../../../src/entries/jobs/sql.js';
 import { postgresDatabase } from '../../../../src/entries/sql.js';
 import { VirtualClock } from '../../../../src/entries/testing.js';
-import { isInstalled } from '../../../engines/installed.js';
-import { administer, postgresUrl, startPostgres, type PostgresServer } from '../../../engines/postgres.js';
-import { until } from '../../../engines/until.js';
+import { isInstalled } from '../../../support/servers/installed.js';
+import { administer, postgresUrl, startPostgres, type PostgresServer } from '../../../support/servers/postgres.js';
+import { until } from '../../../support/servers/until.js';
 import { begin, benchOn } from './bench.js';
 
 describe.runIf(isInstalled('postgres'))('jobs on PostgreSQL', () => {

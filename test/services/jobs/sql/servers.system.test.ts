@@ -1,8 +1,8 @@
 import { expect, it, onTestFinished } from 'vitest';
 import { deferred } from '../../../../src/base/waiting/index.js';
 import { sqlJobs } from '../../../../src/entries/jobs/sql.js';
-import { isThorough } from '../../../budget.js';
-import { until } from '../../../engines/until.js';
+import { isThorough } from '../../../support/budget.js';
+import { until } from '../../../support/servers/until.js';
 import { onEachServer } from '../../transaction/databases.js';
 import { begin, benchOn, intercepted } from './bench.js';
 

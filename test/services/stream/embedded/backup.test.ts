@@ -9,7 +9,7 @@ import { backUpTruncated } from '../../../../src/io/storage/file/backup.js';
 import { DirectoryFiles } from '../../../../src/services/stream/node/files.js';
 import { runJournalCommand } from '../../../../src/tools/cli/journal.js';
 import { reportText } from '../../../../src/tools/cli/text.js';
-import { freePorts } from '../../../process/free-ports.js';
+import { freePorts } from '../../../e2e/process/free-ports.js';
 
 const folder = mkdtempSync(join(tmpdir(), 'quorate-records-'));
 const original = join(folder, 'original');

@@ -6,7 +6,7 @@ import { backupFileJournal } from '../../../../src/entries/storage/file.js';
 import { openStreams } from '../../../../src/entries/stream/node.js';
 import { DirectoryFiles, MOST_OPEN_FILES } from '../../../../src/services/stream/node/files.js';
 import { runJournalCommand } from '../../../../src/tools/cli/journal.js';
-import { freePorts } from '../../../process/free-ports.js';
+import { freePorts } from '../../../e2e/process/free-ports.js';
 
 const folder = mkdtempSync(join(tmpdir(), 'quorate-streams-'));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));

@@ -7,7 +7,7 @@ import type { EncryptedJournal } from '../../../../src/entries/storage/encrypted
 import { backupFileJournal } from '../../../../src/entries/storage/file.js';
 import { openStreams } from '../../../../src/entries/stream/node.js';
 import { runJournalCommand } from '../../../../src/tools/cli/journal.js';
-import { freePorts } from '../../../process/free-ports.js';
+import { freePorts } from '../../../e2e/process/free-ports.js';
 import { append, definition, readAll, record } from './world.js';
 
 const folder = mkdtempSync(join(tmpdir(), 'quorate-streams-'));

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { deferred, pause } from '../../../../src/base/waiting/index.js';
 import { RECLAIM_MS } from '../../../../src/services/stream/embedded/service.js';
-import { budget } from '../../../budget.js';
+import { budget } from '../../../support/budget.js';
 import { append, record } from './world.js';
 import { ids, opened } from './files-fixtures.js';
 

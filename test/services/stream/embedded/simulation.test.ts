@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { nextRandom, seedRandom } from '../../../../src/base/core/random.js';
 import { pause } from '../../../../src/base/waiting/index.js';
 import type { StreamEngine, StreamInfo } from '../../../../src/entries/stream.js';
-import { budget, FIRST_SEED } from '../../../budget.js';
+import { budget, FIRST_SEED } from '../../../support/budget.js';
 import { append, definition, readAll, record, World } from './world.js';
 
 /** What callers were told. */

@@ -10,8 +10,8 @@ import { backupFileJournal } from '../../../../src/entries/storage/file.js';
 import { connectStreams, openStreams } from '../../../../src/entries/stream/node.js';
 import { DirectoryFiles, MOST_OPEN_FILES } from '../../../../src/services/stream/node/files.js';
 import { runJournalCommand } from '../../../../src/tools/cli/journal.js';
-import { isThorough } from '../../../budget.js';
-import { freePorts } from '../../../process/free-ports.js';
+import { isThorough } from '../../../support/budget.js';
+import { freePorts } from '../../../e2e/process/free-ports.js';
 import { append, definition, readAll, record } from './world.js';
 
 const folder = mkdtempSync(join(tmpdir(), 'quorate-streams-'));

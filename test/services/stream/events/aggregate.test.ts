@@ -1,7 +1,7 @@
 import { describe, expect, expectTypeOf, it, vi } from 'vitest';
 import { deferred } from '../../../../src/base/waiting/index.js';
 import { Aggregate, type StreamEngine } from '../../../../src/entries/stream.js';
-import { catchWarnings } from '../../../warnings.js';
+import { catchWarnings } from '../../../support/warnings.js';
 import { away, never, range } from '../../jobs/world.js';
 import { collect, dataIn, World } from '../world.js';
 import { accountsIn, bankOf, type Account, type Moved } from './accounts.js';

@@ -1,8 +1,8 @@
 import { afterAll, beforeAll, describe, it, vi } from 'vitest';
 import { kafkaStreams } from '../../../../src/entries/stream/kafka.js';
 import { streamEngineCases } from '../../../../src/entries/testing.js';
-import { isInstalled } from '../../../engines/installed.js';
-import { buildKafkaMock, type KafkaMock } from '../../../engines/kafka.js';
+import { isInstalled } from '../../../support/servers/installed.js';
+import { buildKafkaMock, type KafkaMock } from '../../../support/servers/kafka.js';
 
 // The mock lets each new group wait for three seconds, and a rebalance for most of a session.
 vi.setConfig({ maxConcurrency: 9 });

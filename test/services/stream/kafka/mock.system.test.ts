@@ -12,9 +12,9 @@ import type {
   Streams,
 } from '../../../../src/entries/stream.js';
 import { kafkaStreams } from '../../../../src/entries/stream/kafka.js';
-import { isInstalled } from '../../../engines/installed.js';
-import { buildKafkaMock, type KafkaMock } from '../../../engines/kafka.js';
-import { until } from '../../../engines/until.js';
+import { isInstalled } from '../../../support/servers/installed.js';
+import { buildKafkaMock, type KafkaMock } from '../../../support/servers/kafka.js';
+import { until } from '../../../support/servers/until.js';
 
 // The mock lets each new group wait for three seconds, and a rebalance for most of a session.
 vi.setConfig({ maxConcurrency: 9 });

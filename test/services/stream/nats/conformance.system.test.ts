@@ -1,8 +1,8 @@
 import { afterAll, beforeAll, describe, it } from 'vitest';
 import { connectNatsStreams } from '../../../../src/entries/stream/nats.js';
 import { streamEngineCases } from '../../../../src/entries/testing.js';
-import { isInstalled } from '../../../engines/installed.js';
-import { startNats, type NatsServer } from '../../../engines/nats.js';
+import { isInstalled } from '../../../support/servers/installed.js';
+import { startNats, type NatsServer } from '../../../support/servers/nats.js';
 import { runCases } from '../../../tools/testing/conformance/run-cases.js';
 import { urlOf } from './setup.js';
 

@@ -8,8 +8,8 @@ import { recordBytes } from '../../../../src/services/stream/engine.js';
 import { Partition } from '../../../../src/services/stream/nats/partition.js';
 import { countStreams } from '../../../../src/services/stream/operate.js';
 import { dataOf, idsOf, numbered } from '../../../../src/tools/testing/conformance/stream/bench.js';
-import { isInstalled } from '../../../engines/installed.js';
-import { startNats, startNatsWith, type NatsServer } from '../../../engines/nats.js';
+import { isInstalled } from '../../../support/servers/installed.js';
+import { startNats, startNatsWith, type NatsServer } from '../../../support/servers/nats.js';
 import { collect } from '../world.js';
 import { bare, benchOf, nameOf, open, urlOf } from './setup.js';
 

@@ -1,8 +1,8 @@
 import { afterAll, beforeAll, describe } from 'vitest';
 import { connectPostgresStreams, sqlStreams } from '../../../../src/entries/stream/sql.js';
 import { streamEngineCases } from '../../../../src/entries/testing.js';
-import { isInstalled } from '../../../engines/installed.js';
-import { postgresUrl, startPgbouncer, startPostgres, type PostgresServer } from '../../../engines/postgres.js';
+import { isInstalled } from '../../../support/servers/installed.js';
+import { postgresUrl, startPgbouncer, startPostgres, type PostgresServer } from '../../../support/servers/postgres.js';
 import { runCases, sampleOf } from '../../../tools/testing/conformance/run-cases.js';
 import { isHeavy } from '../../jobs/sql/bench.js';
 import { onEachServer, onSqlite } from '../../transaction/databases.js';

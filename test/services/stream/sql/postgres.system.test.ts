@@ -3,8 +3,8 @@ import postgres from 'postgres';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { postgresDatabase } from '../../../../src/entries/sql.js';
 import { connectPostgresStreams, sqlStreams } from '../../../../src/entries/stream/sql.js';
-import { isInstalled } from '../../../engines/installed.js';
-import { administer, postgresUrl, startPostgres, type PostgresServer } from '../../../engines/postgres.js';
+import { isInstalled } from '../../../support/servers/installed.js';
+import { administer, postgresUrl, startPostgres, type PostgresServer } from '../../../support/servers/postgres.js';
 import { begin, dataOf, intercepted, newName, streamOn } from './bench.js';
 
 describe.runIf(isInstalled('postgres'))('streams on PostgreSQL', () => {

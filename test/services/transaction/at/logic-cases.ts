@@ -3,7 +3,7 @@ import pg from 'pg';
 import { beforeAll, expect, it, onTestFinished } from 'vitest';
 import { seededRandom } from '../../../../src/base/core/random.js';
 import { AtBranches, mysqlDatabase, postgresDatabase, type Database } from '../../../../src/entries/transaction.js';
-import { budget, isThorough, seedsFor } from '../../../budget.js';
+import { budget, isThorough, seedsFor } from '../../../support/budget.js';
 import type { DatabasesHere } from '../databases.js';
 import { tablesOf } from './tables.js';
 

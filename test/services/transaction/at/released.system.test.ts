@@ -15,7 +15,7 @@ beforeAll(async () => {
   const cache = fileURLToPath(new URL('../../../../node_modules/.cache', import.meta.url));
   await mkdir(cache, { recursive: true });
   folder = await mkdtemp(join(cache, 'released-'));
-  const tarball = fileURLToPath(new URL('../../../released/quorate-8ede0d96.tgz', import.meta.url));
+  const tarball = fileURLToPath(new URL('../../../compat/released/releases/8ede0d96/package.tgz', import.meta.url));
   await promisify(execFile)('tar', ['xzf', tarball, '-C', folder]);
   released = (await import(join(folder, 'package/dist/transaction/index.js'))) as typeof current;
 });

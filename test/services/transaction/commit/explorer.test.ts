@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
 import { exploreMachines } from '../../../../src/entries/testing.js';
 import { twoPhaseCommit } from '../../../../src/entries/transaction/commit.js';
-import { budget, isThorough } from '../../../budget.js';
-import { commitMachines, type CommitModelOptions } from '../../../models/commit-machines.js';
+import { budget, isThorough } from '../../../support/budget.js';
+import { commitMachines, type CommitModelOptions } from '../../../stress/models/commit-machines.js';
 
 /** One timer starts a round, the next one gives up: the fewest states in which everything can happen. */
 const protocol = twoPhaseCommit({ retryMs: 1, prepareTimeoutMs: 1 });

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { threePhaseCommit, twoPhaseCommit } from '../../../../src/entries/transaction/commit.js';
-import { seedsFor } from '../../../budget.js';
+import { seedsFor } from '../../../support/budget.js';
 import { simulateCommits } from './simulation.js';
 
 const timing = { prepareTimeoutMs: 300, retryMs: 50 };

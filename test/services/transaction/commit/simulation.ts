@@ -7,7 +7,7 @@ import type {
   CommitOutput,
 } from '../../../../src/entries/transaction/commit.js';
 import type { JournalLost } from '../../../../src/services/transaction/commit/protocol.js';
-import type { RunResult, SeededRun } from '../../../commands/simulations.js';
+import type { RunResult, SeededRun } from '../../../support/commands/simulations.js';
 
 type Host = SimulatedHost<CommitCommand, unknown, unknown, null, unknown>;
 type Work = 'open' | 'prepared' | CommitDecision;

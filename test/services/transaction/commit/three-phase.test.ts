@@ -6,8 +6,8 @@ import {
   type AnyCommitProtocol,
 } from '../../../../src/entries/transaction/commit.js';
 import { remembers } from '../../../../src/services/transaction/commit/three-phase/state.js';
-import { budget } from '../../../budget.js';
-import { commitMachines, type CommitModelOptions } from '../../../models/commit-machines.js';
+import { budget } from '../../../support/budget.js';
+import { commitMachines, type CommitModelOptions } from '../../../stress/models/commit-machines.js';
 import { Cluster } from './cluster.js';
 
 const timing = { prepareTimeoutMs: 1000, retryMs: 100 };

@@ -8,7 +8,7 @@ import {
   type Step,
   type StepContext,
 } from '../../../../src/entries/transaction.js';
-import { budget } from '../../../budget.js';
+import { budget } from '../../../support/budget.js';
 import { dyingStore, Scene } from './scene.js';
 
 /** A service that does each operation at most once, as with a fence, and whose answers may get lost. */

@@ -3,7 +3,7 @@ import { pauseInBackground } from '../../../../src/base/waiting/index.js';
 import { QuorateError } from '../../../../src/entries/core.js';
 import { RequestError } from '../../../../src/entries/host.js';
 import { FinalError, saga, type Step, type TransactionStore } from '../../../../src/entries/transaction.js';
-import { catchWarnings } from '../../../warnings.js';
+import { catchWarnings } from '../../../support/warnings.js';
 import { dyingStore, Scene } from './scene.js';
 
 let scene: Scene;

@@ -12,7 +12,7 @@ import {
   type Row,
   type Step,
 } from '../../../../src/entries/transaction.js';
-import { budget } from '../../../budget.js';
+import { budget } from '../../../support/budget.js';
 import { cutConnection } from '../cut.js';
 import type { DatabasesHere } from '../databases.js';
 import { intercept, type Interceptor } from '../intercept.js';

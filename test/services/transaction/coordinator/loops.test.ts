@@ -3,8 +3,8 @@ import { forgetWarnings } from '../../../../src/base/core/report.js';
 import { pauseInBackground } from '../../../../src/base/waiting/index.js';
 import { seededRandom, TimeoutError } from '../../../../src/entries/core.js';
 import { saga, type Coordinator, type StepContext, type VersionedStep } from '../../../../src/entries/transaction.js';
-import { seedsFor } from '../../../budget.js';
-import { catchWarnings } from '../../../warnings.js';
+import { seedsFor } from '../../../support/budget.js';
+import { catchWarnings } from '../../../support/warnings.js';
 import { dyingStore, Scene } from './scene.js';
 
 const HOUR = 3_600_000;

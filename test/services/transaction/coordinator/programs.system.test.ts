@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { seededRandom } from '../../../../src/entries/core.js';
 import { TransactionOperator, type TransactionStore } from '../../../../src/entries/transaction.js';
-import { budget, seedsFor } from '../../../budget.js';
+import { budget, seedsFor } from '../../../support/budget.js';
 import { change, expectedWork, generate, Services, waitsOf, type Program } from './programs.js';
 import { dyingStore, Scene } from './scene.js';
 

@@ -2,7 +2,7 @@ import { beforeEach, expect, it, vi } from 'vitest';
 import { pauseInBackground } from '../../../../src/base/waiting/index.js';
 import { FinalError, saga, type AnySaga, type SagaOptions, type Step } from '../../../../src/entries/transaction.js';
 import { decisionOf } from '../../../../src/services/transaction/decision.js';
-import { catchWarnings } from '../../../warnings.js';
+import { catchWarnings } from '../../../support/warnings.js';
 import { dyingStore, Scene } from './scene.js';
 
 let scene: Scene;

@@ -2,8 +2,8 @@ import { fork } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { beforeAll, expect, it } from 'vitest';
 import { AtBranches, TransactionTable, XaBranches } from '../../../../src/entries/transaction.js';
-import { budget } from '../../../budget.js';
-import { bundledForTests } from '../../../process/bundle.js';
+import { budget } from '../../../support/budget.js';
+import { bundledForTests } from '../../../e2e/process/bundle.js';
 import { onEachDatabase } from '../databases.js';
 import type { Orders, Transfer } from './teller.js';
 

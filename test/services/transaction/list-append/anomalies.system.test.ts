@@ -8,7 +8,7 @@ import {
   type BranchContext,
   type Step,
 } from '../../../../src/entries/transaction.js';
-import { budget, FIRST_SEED } from '../../../budget.js';
+import { budget, FIRST_SEED } from '../../../support/budget.js';
 import {
   ALL_SERVERS,
   onDatabases,

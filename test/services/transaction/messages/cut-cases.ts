@@ -8,7 +8,7 @@ import {
   type Database,
   type Message,
 } from '../../../../src/entries/transaction.js';
-import { budget } from '../../../budget.js';
+import { budget } from '../../../support/budget.js';
 import type { DatabasesHere } from '../databases.js';
 import { cut, intercept } from '../intercept.js';
 

@@ -3,8 +3,8 @@ import { beforeEach, expect, it, vi } from 'vitest';
 import { VirtualClock } from '../../../../src/entries/testing.js';
 import { Notifications, Outbox, sqliteDatabase } from '../../../../src/entries/transaction.js';
 import { leaseTable, RangeLeases } from '../../../../src/services/transaction/messages/range-leases.js';
-import { catchWarnings } from '../../../warnings.js';
-import { wrongWall, YEAR_MS } from '../../../wrong-wall.js';
+import { catchWarnings } from '../../../support/warnings.js';
+import { wrongWall, YEAR_MS } from '../../../support/wrong-wall.js';
 import { cut, intercept, withClock } from '../intercept.js';
 import { Moment } from '../moment.js';
 

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { exploreMachines } from '../../../../src/entries/testing.js';
-import { budget, isThorough } from '../../../budget.js';
-import { paxosCommitMachines, type PaxosCommitModelOptions } from '../../../models/paxos-commit-machines.js';
+import { budget, isThorough } from '../../../support/budget.js';
+import { paxosCommitMachines, type PaxosCommitModelOptions } from '../../../stress/models/paxos-commit-machines.js';
 
 const few = { maxInFlight: 4 };
 

@@ -8,7 +8,7 @@ import type {
 } from '../../../../src/services/transaction/paxos-commit/messages.js';
 import { paxosCommit } from '../../../../src/services/transaction/paxos-commit/protocol.js';
 import type { PaxosCommitState } from '../../../../src/services/transaction/paxos-commit/state.js';
-import { budget } from '../../../budget.js';
+import { budget } from '../../../support/budget.js';
 import { runCases } from '../../../tools/testing/conformance/run-cases.js';
 
 const NODES = ['a', 'b', 'c'];

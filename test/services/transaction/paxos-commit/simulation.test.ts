@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { seedsFor } from '../../../budget.js';
+import { seedsFor } from '../../../support/budget.js';
 import { losesJournals, simulatePaxosCommit } from './simulation.js';
 
 it.each(seedsFor(1, 50))('all who decide agree, and nobody waits once faults end: seed %i', (seed) => {

@@ -18,7 +18,7 @@ import type {
 import type { PaxosCommitOptions } from '../../../../src/services/transaction/paxos-commit/options.js';
 import { paxosCommit } from '../../../../src/services/transaction/paxos-commit/protocol.js';
 import type { PaxosCommitState } from '../../../../src/services/transaction/paxos-commit/state.js';
-import type { RunResult, SeededRun } from '../../../commands/simulations.js';
+import type { RunResult, SeededRun } from '../../../support/commands/simulations.js';
 
 type Random = () => number;
 type Host = SimulatedHost<CommitCommand, PaxosCommitRecord, PaxosCommitState, null, null>;

@@ -8,10 +8,10 @@ import {
   type RabbitMqConsumerOptions,
   type RabbitMqHandler,
 } from '../../../../src/entries/transaction/rabbitmq.js';
-import { isThorough } from '../../../budget.js';
-import { layCable } from '../../../engines/cable.js';
-import { isInstalled } from '../../../engines/installed.js';
-import { startRabbitMq, type RabbitMqServer } from '../../../engines/rabbitmq.js';
+import { isThorough } from '../../../support/budget.js';
+import { layCable } from '../../../support/servers/cable.js';
+import { isInstalled } from '../../../support/servers/installed.js';
+import { startRabbitMq, type RabbitMqServer } from '../../../support/servers/rabbitmq.js';
 import { Traces } from '../../../tools/metrics/real-opentelemetry.js';
 import { Moment } from '../moment.js';
 

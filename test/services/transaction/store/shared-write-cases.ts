@@ -9,7 +9,7 @@ import {
 } from '../../../../src/entries/transaction.js';
 import { MAX_BULK_LENGTH, MAX_BULK_STEPS } from '../../../../src/services/transaction/store/bulk-writes.js';
 import { BATCH_SIZE } from '../../../../src/services/transaction/store/shared-writes.js';
-import { seedsFor } from '../../../budget.js';
+import { seedsFor } from '../../../support/budget.js';
 import type { DatabasesHere } from '../databases.js';
 import { cut, intercept } from '../intercept.js';
 

@@ -1,7 +1,7 @@
 import pg from 'pg';
 import { beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { postgresDatabase, XaBranches, type Branch, type Query } from '../../../../src/entries/transaction.js';
-import { isThorough } from '../../../budget.js';
+import { isThorough } from '../../../support/budget.js';
 import { ALL_SERVERS, onDatabases } from '../databases.js';
 import { TestCoordinator } from '../test-coordinator.js';
 

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { seedsFor } from '../../../budget.js';
+import { seedsFor } from '../../../support/budget.js';
 import { runShop } from './shop.js';
 
 it.each(seedsFor(5, 1000))('the books of the shop agree after faults, with seed %i', async (seed) => {

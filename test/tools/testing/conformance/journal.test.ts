@@ -4,7 +4,7 @@ import { EncryptedJournal } from '../../../../src/entries/storage/encrypted.js';
 import { openFileJournal, type FileJournal } from '../../../../src/entries/storage/file.js';
 import { MemoryJournal, MemoryStore } from '../../../../src/entries/storage/memory.js';
 import { journalCases, type JournalPlace } from '../../../../src/entries/testing.js';
-import { FIRST_SEED, isThorough, seedsFor } from '../../../budget.js';
+import { FIRST_SEED, isThorough, seedsFor } from '../../../support/budget.js';
 import { ForgetfulFileLayer } from '../../../io/storage/forgetful-file-layer.js';
 import { runCases } from './run-cases.js';
 

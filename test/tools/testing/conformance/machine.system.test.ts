@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { RaftState } from '../../../../src/entries/raft.js';
 import { machineCases } from '../../../../src/entries/testing.js';
-import { budget } from '../../../budget.js';
+import { budget } from '../../../support/budget.js';
 import { raftSetup } from './raft-setup.js';
 import { runCases } from './run-cases.js';
 

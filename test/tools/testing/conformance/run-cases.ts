@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import type { ConformanceCase } from '../../../../src/entries/testing.js';
-import { budget } from '../../../budget.js';
+import { budget } from '../../../support/budget.js';
 
 /** Runs the cases of a kit as tests. @param test - `it.concurrent` for those that mostly wait */
 export function runCases(cases: readonly ConformanceCase[], test: typeof it.concurrent = it): void {

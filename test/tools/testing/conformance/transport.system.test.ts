@@ -2,7 +2,7 @@ import { describe, it } from 'vitest';
 import { messagePackCodec } from '../../../../src/entries/codec.js';
 import { transportCases, VirtualClock, type TransportSupports } from '../../../../src/entries/testing.js';
 import { MemoryNetwork } from '../../../../src/entries/transport/memory.js';
-import { budget } from '../../../budget.js';
+import { budget } from '../../../support/budget.js';
 import { memorySupports } from './memory-supports.js';
 import { runCases } from './run-cases.js';
 

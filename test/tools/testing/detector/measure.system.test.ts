@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { FixedTimeout, type FailureDetector } from 'quorate/detector';
 import { measureDetector, type HeartbeatTrace } from 'quorate/testing';
-import { budget } from '../../../budget.js';
+import { budget } from '../../../support/budget.js';
 import { detectors } from '../../../traffic/detector/all-detectors.js';
 import { pollDetector } from './poller.js';
 

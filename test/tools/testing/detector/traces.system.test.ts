@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 import { exponentialTrace, wideAreaTrace, type HeartbeatTrace } from 'quorate/testing';
-import { budget, isThorough } from '../../../budget.js';
+import { budget, isThorough } from '../../../support/budget.js';
 
 /** Counts what happened to heartbeats. */
 function summary({ sentAt, arrivedAt }: HeartbeatTrace) {

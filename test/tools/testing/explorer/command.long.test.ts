@@ -1,11 +1,11 @@
 import { spawn, spawnSync, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { describe, expect, it } from 'vitest';
-import { exploreCall } from '../../../commands/explore-call.js';
-import { models } from '../../../models/index.js';
-import { bundledForTests } from '../../../process/bundle.js';
+import { exploreCall } from '../../../support/commands/explore-call.js';
+import { models } from '../../../stress/models/index.js';
+import { bundledForTests } from '../../../e2e/process/bundle.js';
 
-const program = bundledForTests(['test/commands/explore.ts', 'test/commands/explore-worker.ts']);
+const program = bundledForTests(['test/support/commands/explore.ts', 'test/support/commands/explore-worker.ts']);
 
 function run(...args: readonly string[]): { status: number | null; stdout: string; stderr: string } {
   return spawnSync(process.execPath, [program('explore'), ...args], { encoding: 'utf8', timeout: 120_000 });

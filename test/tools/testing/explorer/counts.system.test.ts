@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
 import { explore, type ExploreResult, type Model } from '../../../../src/entries/testing.js';
-import { budget, isThorough } from '../../../budget.js';
-import { atomicCommitment } from '../../../models/atomic-commitment.js';
-import { backupManager } from '../../../models/backup-manager.js';
-import { paxosCommit } from '../../../models/paxos-commit.js';
-import { paxos } from '../../../models/paxos.js';
-import { transactionCommit } from '../../../models/transaction-commit.js';
-import { twoPhaseCommit } from '../../../models/two-phase-commit.js';
+import { budget, isThorough } from '../../../support/budget.js';
+import { atomicCommitment } from '../../../stress/models/atomic-commitment.js';
+import { backupManager } from '../../../stress/models/backup-manager.js';
+import { paxosCommit } from '../../../stress/models/paxos-commit.js';
+import { paxos } from '../../../stress/models/paxos.js';
+import { transactionCommit } from '../../../stress/models/transaction-commit.js';
+import { twoPhaseCommit } from '../../../stress/models/two-phase-commit.js';
 import { naiveExplore } from './naive.js';
 
 type Counts = readonly [distinct: number, generated: number, depth: number];

@@ -10,9 +10,9 @@ import {
   type Model,
   type Property,
 } from '../../../../src/entries/testing.js';
-import { budget, isThorough } from '../../../budget.js';
-import { paxos } from '../../../models/paxos.js';
-import { twoPhaseCommit } from '../../../models/two-phase-commit.js';
+import { budget, isThorough } from '../../../support/budget.js';
+import { paxos } from '../../../stress/models/paxos.js';
+import { twoPhaseCommit } from '../../../stress/models/two-phase-commit.js';
 import { canonical, naiveExplore } from './naive.js';
 
 /** A model that is a graph: state `n` leads to each of `edges[n]`. */

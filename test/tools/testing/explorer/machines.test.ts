@@ -18,12 +18,12 @@ import {
   type MachinesState,
 } from '../../../../src/entries/testing.js';
 import { drawsTaken, scriptedRandom } from '../../../../src/tools/testing/explorer/scripted-random.js';
-import { isThorough } from '../../../budget.js';
-import { ActorMachine, type Actor, type ActorState } from '../../../models/actor.js';
-import { paxosMachines } from '../../../models/paxos-machines.js';
-import { paxosRegister } from '../../../models/paxos-register.js';
-import { pingPong } from '../../../models/ping-pong.js';
-import { singleCopyRegister } from '../../../models/register.js';
+import { isThorough } from '../../../support/budget.js';
+import { ActorMachine, type Actor, type ActorState } from '../../../stress/models/actor.js';
+import { paxosMachines } from '../../../stress/models/paxos-machines.js';
+import { paxosRegister } from '../../../stress/models/paxos-register.js';
+import { pingPong } from '../../../stress/models/ping-pong.js';
+import { singleCopyRegister } from '../../../stress/models/register.js';
 
 const orders: readonly ExploreOptions[] = [{ order: 'breadth-first' }, { order: 'depth-first' }];
 

@@ -1,11 +1,11 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { always, exploreMachines, type MachineModel, type Property } from '../../../../src/entries/testing.js';
-import { budget } from '../../../budget.js';
-import { paxosRegister } from '../../../models/paxos-register.js';
-import { pingPong } from '../../../models/ping-pong.js';
-import { raft } from '../../../models/raft.js';
-import { singleCopyRegister } from '../../../models/register.js';
+import { budget } from '../../../support/budget.js';
+import { paxosRegister } from '../../../stress/models/paxos-register.js';
+import { pingPong } from '../../../stress/models/ping-pong.js';
+import { raft } from '../../../stress/models/raft.js';
+import { singleCopyRegister } from '../../../stress/models/register.js';
 import { naiveMachines, settled, type NaiveMachines, type Plain } from './naive-machines.js';
 import { sorted, type Held, type NaiveModel } from './naive-node.js';
 import { canonical } from './naive.js';

@@ -1,10 +1,10 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
 import * as primaryBackupModule from '../../../../src/entries/primary-backup.js';
 import { exploreMachines } from '../../../../src/entries/testing.js';
-import { budget, isThorough } from '../../../budget.js';
-import type { ExploredPrimaryBackup } from '../../../models/primary-backup-host.js';
-import { primaryBackup, type PrimaryBackupModelOptions as Options } from '../../../models/primary-backup.js';
-import { plant, uproot, type Mutant } from '../../../mutants.js';
+import { budget, isThorough } from '../../../support/budget.js';
+import type { ExploredPrimaryBackup } from '../../../stress/models/primary-backup-host.js';
+import { primaryBackup, type PrimaryBackupModelOptions as Options } from '../../../stress/models/primary-backup.js';
+import { plant, uproot, type Mutant } from '../../../support/mutants.js';
 
 const failover: Options = {
   members: 2,

@@ -1,9 +1,9 @@
 import { describe, it } from 'vitest';
 import { exploreMachines } from '../../../../src/entries/testing.js';
-import { primaryBackup } from '../../../models/primary-backup.js';
-import { raft, serversSymmetry } from '../../../models/raft.js';
-import { zab, zabSymmetry } from '../../../models/zab/broadcast.js';
-import { differentHistories, zabElection } from '../../../models/zab/election.js';
+import { primaryBackup } from '../../../stress/models/primary-backup.js';
+import { raft, serversSymmetry } from '../../../stress/models/raft.js';
+import { zab, zabSymmetry } from '../../../stress/models/zab/broadcast.js';
+import { differentHistories, zabElection } from '../../../stress/models/zab/election.js';
 import { expectAllToHold } from './outcomes.js';
 
 const network = { maxInFlight: 2, lossy: true };

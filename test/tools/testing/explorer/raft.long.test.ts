@@ -1,8 +1,8 @@
 import { afterAll, describe, expect, it } from 'vitest';
 import * as raftModule from '../../../../src/entries/raft.js';
 import { exploreMachines, formatPath } from '../../../../src/entries/testing.js';
-import { budget, isThorough } from '../../../budget.js';
-import { raftRemovals } from '../../../models/index.js';
+import { budget, isThorough } from '../../../support/budget.js';
+import { raftRemovals } from '../../../stress/models/index.js';
 import {
   adding,
   changing,
@@ -12,8 +12,8 @@ import {
   serversSymmetry,
   type ExploredRaft,
   type RaftModelOptions,
-} from '../../../models/raft.js';
-import { plant, uproot, type Mutant } from '../../../mutants.js';
+} from '../../../stress/models/raft.js';
+import { plant, uproot, type Mutant } from '../../../support/mutants.js';
 
 function outcomes(options: RaftModelOptions): readonly string[] {
   return exploreMachines(raft(options)).properties.map(({ outcome }) => outcome);

@@ -4,7 +4,7 @@ import { compareValues } from '../../../../src/tools/testing/explorer/compare.js
 import { FingerprintSet } from '../../../../src/tools/testing/explorer/fingerprint-set.js';
 import { Interner } from '../../../../src/tools/testing/explorer/interner.js';
 import { TupleTable } from '../../../../src/tools/testing/explorer/tuple-table.js';
-import { budget } from '../../../budget.js';
+import { budget } from '../../../support/budget.js';
 import { canonical } from './naive.js';
 
 const words = fc.array(fc.oneof(fc.nat(3), fc.nat(0xffff_ffff)), { maxLength: 6 });

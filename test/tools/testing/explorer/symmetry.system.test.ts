@@ -1,9 +1,9 @@
 import { beforeAll, describe, expect, it } from 'vitest';
 import { always, explore, sometimes, type Model, type Symmetry } from '../../../../src/entries/testing.js';
 import { representative } from '../../../../src/tools/testing/explorer/symmetry.js';
-import { budget, isThorough } from '../../../budget.js';
-import { acceptorsSymmetry, paxos, type PaxosState } from '../../../models/paxos.js';
-import { managersSymmetry, twoPhaseCommit, type TwoPhaseState } from '../../../models/two-phase-commit.js';
+import { budget, isThorough } from '../../../support/budget.js';
+import { acceptorsSymmetry, paxos, type PaxosState } from '../../../stress/models/paxos.js';
+import { managersSymmetry, twoPhaseCommit, type TwoPhaseState } from '../../../stress/models/two-phase-commit.js';
 import { canonical, naiveExplore } from './naive.js';
 
 function permutations(size: number): readonly (readonly number[])[] {

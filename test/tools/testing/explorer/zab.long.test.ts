@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import { exploreMachines, formatPath } from '../../../../src/entries/testing.js';
-import { isThorough } from '../../../budget.js';
-import { zab, zabSymmetry, type ZabModel, type ZabModelOptions } from '../../../models/zab/broadcast.js';
-import { broadcastBugs, electionBugs } from '../../../models/zab/bugs.js';
-import { differentHistories, zabElection, type ElectionModelOptions } from '../../../models/zab/election.js';
-import { invariants, type Sequence } from '../../../models/zab/invariants.js';
+import { isThorough } from '../../../support/budget.js';
+import { zab, zabSymmetry, type ZabModel, type ZabModelOptions } from '../../../stress/models/zab/broadcast.js';
+import { broadcastBugs, electionBugs } from '../../../stress/models/zab/bugs.js';
+import { differentHistories, zabElection, type ElectionModelOptions } from '../../../stress/models/zab/election.js';
+import { invariants, type Sequence } from '../../../stress/models/zab/invariants.js';
 import { expectAllToHold } from './outcomes.js';
 
 const two = { maxInFlight: 2, lossy: true };

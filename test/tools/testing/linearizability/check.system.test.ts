@@ -11,7 +11,7 @@ import {
   type History,
   type SequentialModel,
 } from '../../../../src/entries/testing.js';
-import { budget } from '../../../budget.js';
+import { budget } from '../../../support/budget.js';
 import { whole, kinds, corrupted } from './check-setup.js';
 
 const longer = fc.record({

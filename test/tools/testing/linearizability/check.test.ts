@@ -10,7 +10,7 @@ import {
   type KeyValueOutput,
   type RegisterInput,
 } from '../../../../src/entries/testing.js';
-import { budget } from '../../../budget.js';
+import { budget } from '../../../support/budget.js';
 import { checkNaively, isOrder } from './naive.js';
 import { failed, ok, unknown } from './operations.js';
 import { whole, kinds, corrupted } from './check-setup.js';

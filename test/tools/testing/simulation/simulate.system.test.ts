@@ -10,7 +10,7 @@ import {
   type SimulateOptions,
   type SimulateResult,
 } from '../../../../src/entries/testing.js';
-import { FIRST_SEED } from '../../../budget.js';
+import { FIRST_SEED } from '../../../support/budget.js';
 
 const nodes: readonly NodeId[] = ['n1', 'n2', 'n3'];
 

@@ -9,7 +9,7 @@ import {
   type SimulateOptions,
   type TimedFault,
 } from '../../../../src/entries/testing.js';
-import { catchWarnings } from '../../../warnings.js';
+import { catchWarnings } from '../../../support/warnings.js';
 
 type Options = SimulateOptions & ClusterModel<never, bigint, never, bigint, { restored: bigint[] }>;
 

@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest';
 import { openTestCluster, type Fault, type TestClusterOptions } from '../../../../src/entries/state/testing.js';
-import { seedsFor } from '../../../budget.js';
+import { seedsFor } from '../../../support/budget.js';
 import { booking, DAY_MS, nextBooking } from './programs.js';
 
 /** The tests that a test cluster passes on each protocol. */

@@ -10,7 +10,7 @@ import {
   type ConnectionLimitsOptions,
 } from 'quorate/balancer/layers';
 import { VirtualClock } from 'quorate/testing';
-import { budget } from '../../../budget.js';
+import { budget } from '../../../support/budget.js';
 
 function limitsOf(
   nodes: readonly string[],

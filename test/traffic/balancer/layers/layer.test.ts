@@ -22,7 +22,7 @@ import {
 import { InvalidOptionError, isQuorateError } from 'quorate/core';
 import { allOf, HealthChecks } from 'quorate/health';
 import { VirtualClock } from 'quorate/testing';
-import { catchWarnings } from '../../../warnings.js';
+import { catchWarnings } from '../../../support/warnings.js';
 import { sequence } from '../active-nodes.js';
 import { events, pickable, play } from '../balancer-suite.js';
 

@@ -11,7 +11,7 @@ import { HealthGate, LayerOrderError, OutlierEjection, SlowStart } from 'quorate
 import { seededRandom } from 'quorate/core';
 import type { OutlierDetectorOptions } from 'quorate/health';
 import { sequence } from '../active-nodes.js';
-import { budget } from '../../../budget.js';
+import { budget } from '../../../support/budget.js';
 
 /** Nodes in turn, and a clock that is set by hand. */
 function setUp(nodes: string, options: OutlierDetectorOptions = {}) {

@@ -9,7 +9,7 @@ import {
   type PreferLocalOptions,
 } from 'quorate/balancer/layers';
 import { InvalidOptionError, seededRandom } from 'quorate/core';
-import { budget } from '../../../budget.js';
+import { budget } from '../../../support/budget.js';
 import { events, play } from '../balancer-suite.js';
 import { addNodes, groupsSuite, OneEach, onlyAvailable, shares, sweep } from './groups.js';
 

@@ -12,7 +12,7 @@ import {
 import { InvalidOptionError, seededRandom } from 'quorate/core';
 import { tally } from '../active-nodes.js';
 import { events, play } from '../balancer-suite.js';
-import { budget } from '../../../budget.js';
+import { budget } from '../../../support/budget.js';
 import { addNodes, groupsSuite, onlyAvailable, shares, sweep } from './groups.js';
 
 const priorityOf = (node: string): number => node.charCodeAt(0) - 'a'.charCodeAt(0);

@@ -23,7 +23,7 @@ import {
 } from 'quorate/balancer/layers';
 import { InvalidOptionError } from 'quorate/core';
 import { tally } from '../active-nodes.js';
-import { budget } from '../../../budget.js';
+import { budget } from '../../../support/budget.js';
 import { shares, sweep } from './groups.js';
 
 /** Notes the weights it is told. */

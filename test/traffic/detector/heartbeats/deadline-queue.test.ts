@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { nextRandom, seedRandom } from '../../../../src/entries/core.js';
 import { DeadlineQueue } from '../../../../src/traffic/detector/heartbeats/deadline-queue.js';
-import { budget } from '../../../budget.js';
+import { budget } from '../../../support/budget.js';
 
 /** The same, as a list that is sorted whenever somebody looks at it. */
 class NaiveQueue {

@@ -11,7 +11,7 @@ import { VirtualClock } from '../../../../src/entries/testing.js';
 import { MemoryNetwork } from '../../../../src/entries/transport/memory.js';
 import { CountingClock } from '../../../io/driver/counting-clock.js';
 import { uncaughtDuring } from '../../../replication/raft/node-cluster.js';
-import { catchWarnings } from '../../../warnings.js';
+import { catchWarnings } from '../../../support/warnings.js';
 import { gpidOf, runOf } from './any-message.js';
 
 type Heard = readonly [name: string, value: unknown];

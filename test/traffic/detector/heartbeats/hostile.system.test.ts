@@ -15,8 +15,8 @@ import {
   MAX_METADATA_ENTRIES,
   parseMessage,
 } from '../../../../src/entries/detector/heartbeats.js';
-import { budget } from '../../../budget.js';
-import { catchWarnings } from '../../../warnings.js';
+import { budget } from '../../../support/budget.js';
+import { catchWarnings } from '../../../support/warnings.js';
 import { nearMessage, runOf } from './any-message.js';
 import { MachineRun } from './machine-run.js';
 

@@ -10,7 +10,7 @@ import {
   type HeartbeatState,
 } from '../../../../src/entries/detector/heartbeats.js';
 import { machineCases, type MachineSetup } from '../../../../src/entries/testing.js';
-import { budget } from '../../../budget.js';
+import { budget } from '../../../support/budget.js';
 import { runCases } from '../../../tools/testing/conformance/run-cases.js';
 import { narrow, RandomInputs } from './random-inputs.js';
 

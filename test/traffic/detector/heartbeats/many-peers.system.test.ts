@@ -1,6 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
 import { DeadlineQueue } from '../../../../src/traffic/detector/heartbeats/deadline-queue.js';
-import { budget } from '../../../budget.js';
+import { budget } from '../../../support/budget.js';
 import { runOf } from './any-message.js';
 import { MachineRun } from './machine-run.js';
 

@@ -11,7 +11,7 @@ import {
   type RetryOptions,
 } from 'quorate/resilience';
 import { VirtualClock } from 'quorate/testing';
-import { catchWarnings } from '../../../warnings.js';
+import { catchWarnings } from '../../../support/warnings.js';
 
 const targets = ['a', 'b', 'c'];
 const thrown = (status: number, headers = {}): Error =>

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { memoryStore, Registry } from 'quorate/coordination';
 import { DividedRateLimiter } from 'quorate/resilience';
-import { VirtualTime } from '../../../virtual-time.js';
+import { VirtualTime } from '../../../support/virtual-time.js';
 
 /** How many calls members allow that ask each millisecond, within some seconds after the first burst. */
 function passed(members: readonly DividedRateLimiter[], seconds: number, from = 0): number {

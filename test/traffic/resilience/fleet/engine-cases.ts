@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { SqlRateLimiter, type SharedRateLimiter, type SharedRateLimiterOptions } from 'quorate/resilience';
 import { Database, mysqlDatabase, postgresDatabase, sqliteDatabase } from 'quorate/sql';
-import { until } from '../../../engines/until.js';
+import { until } from '../../../support/servers/until.js';
 import type { DatabasesHere } from '../../../services/transaction/databases.js';
 
 /** An outage fails the test, and a busy machine makes none. */

@@ -4,10 +4,10 @@ import postgres from 'postgres';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { RedisRateLimiter, SqlRateLimiter } from 'quorate/resilience';
 import { postgresDatabase } from 'quorate/sql';
-import { isInstalled } from '../../../engines/installed.js';
-import { postgresUrl, startPgbouncer } from '../../../engines/postgres.js';
-import { startRedis, startRedisCluster, type RedisServer } from '../../../engines/redis.js';
-import { until } from '../../../engines/until.js';
+import { isInstalled } from '../../../support/servers/installed.js';
+import { postgresUrl, startPgbouncer } from '../../../support/servers/postgres.js';
+import { startRedis, startRedisCluster, type RedisServer } from '../../../support/servers/redis.js';
+import { until } from '../../../support/servers/until.js';
 import { onEachDatabase } from '../../../services/transaction/databases.js';
 import { passed, RULE, sharesLimits, sharesLimitsInSql, times } from './engine-cases.js';
 

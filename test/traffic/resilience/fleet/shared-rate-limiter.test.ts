@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { RedisRateLimiter, type RedisRateLimiterOptions } from 'quorate/resilience';
 import { VirtualClock } from 'quorate/testing';
-import { busyClock } from '../../../busy-clock.js';
+import { busyClock } from '../../../support/busy-clock.js';
 import { hanging } from './shared-rate-limiter-fixtures.js';
 
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { deferred } from '../../../../src/base/waiting/index.js';
 import { answerMetadata, RequestError } from '../../../../src/entries/rpc.js';
 import { envelope } from '../../../../src/traffic/rpc/envelopes.js';
-import { VirtualTime } from '../../../virtual-time.js';
+import { VirtualTime } from '../../../support/virtual-time.js';
 import { messages, openBody, scene, streamOf } from './scene.js';
 
 const GZIP = { 'connect-content-encoding': 'gzip' };

@@ -4,7 +4,7 @@ import { deferred } from '../../../../src/base/waiting/index.js';
 import { answerMetadata, callMetrics, jsonCodec, RequestError, type CallContext } from '../../../../src/entries/rpc.js';
 import { httpClient } from '../../../../src/entries/rpc/http.js';
 import { STATUSES } from '../../../../src/traffic/rpc/status.js';
-import { VirtualTime } from '../../../virtual-time.js';
+import { VirtualTime } from '../../../support/virtual-time.js';
 import { echo, openBody, refusalOf, scene } from './scene.js';
 
 const fail = (code: string, options = {}): never => {

@@ -3,7 +3,7 @@ import { promisify } from 'node:util';
 import { describe, expect, it } from 'vitest';
 import { deferred } from '../../../../src/base/waiting/index.js';
 import { implement, protobufCodec } from '../../../../src/entries/rpc.js';
-import { budget, isThorough } from '../../../budget.js';
+import { budget, isThorough } from '../../../support/budget.js';
 import { bare, clientOf, drain, echo, failureOf, kinds } from './client-scene.js';
 import { interop, interopRoot } from './interop.js';
 import { grpcJsServer } from './peer-servers.js';

@@ -1,6 +1,6 @@
 import { execFile } from 'node:child_process';
 import { describe, expect, it } from 'vitest';
-import { findProgram, isInstalled } from '../../../engines/installed.js';
+import { findProgram, isInstalled } from '../../../support/servers/installed.js';
 import { shop } from '../protobuf/shop.js';
 import { guard, SERVICES } from './reflection-scene.js';
 import { serve } from './scene.js';

@@ -4,7 +4,7 @@ import { fromJSON } from '@grpc/proto-loader';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { protobufCodec } from '../../../../src/entries/rpc.js';
 import type { GrpcServerOptions } from '../../../../src/entries/rpc/grpc.js';
-import { isThorough } from '../../../budget.js';
+import { isThorough } from '../../../support/budget.js';
 import { Authority } from '../../../io/transport/certificates.js';
 import { INITIAL, interopHandlers, interopRoot, ofSize, TRAILING, type Message } from './interop.js';
 import { serve } from './scene.js';

@@ -8,7 +8,7 @@ import * as rpc from '../../../../src/entries/rpc.js';
 import { openGrpcServer } from '../../../../src/entries/rpc/grpc.js';
 import { envelope } from '../../../../src/traffic/rpc/envelopes.js';
 import { FIRST_BYTES_MS } from '../../../../src/traffic/rpc/grpc/one-port.js';
-import { layCable } from '../../../engines/cable.js';
+import { layCable } from '../../../support/servers/cable.js';
 import { answerOf, begin, dial, frame, send, serve } from './scene.js';
 import { any, roundTrip, start } from './server-scene.js';
 

@@ -1,5 +1,5 @@
 import { beforeAll, describe, expect, it } from 'vitest';
-import { isInstalled } from '../../../engines/installed.js';
+import { isInstalled } from '../../../support/servers/installed.js';
 import { BehindNginx, clientOf, WAYS } from './ways.js';
 import { failure, promises, shop, UNKNOWN } from './way-suite.js';
 

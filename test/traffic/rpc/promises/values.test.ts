@@ -5,7 +5,7 @@ import { forgetWarnings } from '../../../../src/base/core/report.js';
 import { NotEncodableError } from '../../../../src/entries/codec.js';
 import { protobufCodec } from '../../../../src/entries/rpc.js';
 import { COMMON_CODECS } from '../../../../src/traffic/rpc/codecs.js';
-import { catchWarnings } from '../../../warnings.js';
+import { catchWarnings } from '../../../support/warnings.js';
 
 type LongClass = Record<'fromString', (text: string) => unknown>;
 

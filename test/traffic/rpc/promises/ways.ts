@@ -9,7 +9,7 @@ import { httpClient, httpHandler } from '../../../../src/entries/rpc/http.js';
 import { openTcpTransport } from '../../../../src/entries/transport/tcp.js';
 import { openWebSocketTransport } from '../../../../src/entries/transport/websocket/node.js';
 import { RoundRobin } from '../../../../src/entries/balancer.js';
-import { startNginx } from '../../../engines/nginx.js';
+import { startNginx } from '../../../support/servers/nginx.js';
 
 /** The largest input on each way, in bytes. */
 export const MAX_BYTES = 100_000;

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { catchWarnings } from '../../../warnings.js';
+import { catchWarnings } from '../../../support/warnings.js';
 import { codecsOf } from './shop.js';
 
 it.each(['int32', 'sint32', 'sfixed32', 'uint32', 'fixed32'])('a %s keeps both ends of its range', (type) => {

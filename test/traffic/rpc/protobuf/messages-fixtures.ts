@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import protobuf from 'protobufjs';
-import { codePoint } from '../../../code-point.js';
+import { codePoint } from '../../../support/code-point.js';
 import { messageCodec, type Fields } from '../../../../src/traffic/rpc/protobuf/messages.js';
 
 export const fields: Fields = {

@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { toBytes } from '../../../../src/services/coordination/etcd-server/protobuf.js';
 import { messageCodec } from '../../../../src/traffic/rpc/protobuf/messages.js';
-import { budget } from '../../../budget.js';
+import { budget } from '../../../support/budget.js';
 import { codec, fields, Message, values, written } from './messages-fixtures.js';
 
 const RUNS = { numRuns: budget(40, 300) };

@@ -16,7 +16,7 @@ import {
 import { httpClient, httpHandler } from '../../../../src/entries/rpc/http.js';
 import { Scene } from '../scene.js';
 import { root, shop, stock } from './shop.js';
-import { catchWarnings } from '../../../warnings.js';
+import { catchWarnings } from '../../../support/warnings.js';
 
 const BIG = 2n ** 62n + 1n;
 

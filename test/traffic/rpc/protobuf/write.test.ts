@@ -2,7 +2,7 @@ import protobuf from 'protobufjs';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { forgetWarnings } from '../../../../src/base/core/report.js';
 import { protobufCodec } from '../../../../src/entries/rpc.js';
-import { catchWarnings } from '../../../warnings.js';
+import { catchWarnings } from '../../../support/warnings.js';
 import { codecsOf, stock } from './shop.js';
 
 beforeEach(forgetWarnings);

@@ -11,7 +11,7 @@ import {
   SessionTable,
   type SessionTableOptions,
 } from 'quorate/balancer/layers';
-import { seedsFor } from '../../../../budget.js';
+import { seedsFor } from '../../../../support/budget.js';
 
 type Options = Partial<SessionTableOptions<string | undefined>>;
 

@@ -1,0 +1,42 @@
+import { describe, expect, it } from 'vitest';
+import { catchWarnings } from '../support/warnings.js';
+import type { Wait } from './table.js';
+import { newScene, type Make, made, listen, allRows } from './rules-setup.js';
+
+/** Each warning is printed once in a process, so each test has an option of its own. */
+let unknownOptions = 0;
+const unknownOption = (): string => `zzz${++unknownOptions}`;
+
+function testUnknownOption(make: Make): void {
+  it('warns once of an unknown option, and of no other', async () => {
+    const [warnings, option] = [catchWarnings(), unknownOption()];
+    await made(make, { [option]: 1 });
+    const unknown = warnings.filter(({ code }) => code === 'unknown-option');
+    expect(unknown.map(({ message }) => message.split(' ')[0])).toEqual([option]);
+  });
+}
+
+function testUnknownWaitOption({ prepare }: Wait): void {
+  it('warns of an unknown option', async () => {
+    const { call } = await prepare(newScene());
+    const [warnings, option, controller] = [catchWarnings(), unknownOption(), new AbortController()];
+    const ended = call({ signal: controller.signal, [option]: 1 }).catch(() => {});
+    controller.abort(new Error('given up'));
+    await ended;
+    expect(warnings.map(({ message }) => message.split(' ')[0])).toContain(option);
+  });
+}
+
+for (const { title, make, waits = {}, fails } of allRows) {
+  if (typeof make === 'function') describe(title, () => testUnknownOption(make));
+  if (typeof fails === 'function')
+    describe(title, () => {
+      it('reports a failure to log, without onError', async () =>
+        expect(await listen(fails, ['log'])).toEqual(['log']));
+      it('reports a failure as a warning, without both', async () =>
+        expect(await listen(fails, [])).toEqual(['warning']));
+    });
+  for (const [method, wait] of Object.entries(waits)) {
+    if (typeof wait === 'object') describe(`${title}: ${method}`, () => testUnknownWaitOption(wait));
+  }
+}

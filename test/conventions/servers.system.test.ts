@@ -1,0 +1,163 @@
+import { createPool } from 'mysql2/promise';
+import pg from 'pg';
+import postgres from 'postgres';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { connectPostgres } from '../../src/entries/coordination/postgres.js';
+import { sqlStore } from '../../src/entries/coordination/sql.js';
+import { connectPostgresJobs, sqlJobs } from '../../src/entries/jobs/sql.js';
+import { mysqlDatabase, postgresDatabase, type Database } from '../../src/entries/sql.js';
+import { connectPostgresStreams, sqlStreams } from '../../src/entries/stream/sql.js';
+import type { Jobs } from '../../src/entries/jobs.js';
+import type { Streams } from '../../src/entries/stream.js';
+import type { CoordinationStore } from '../../src/entries/coordination.js';
+import { asUpkeep } from '../../src/io/client/engine-calls.js';
+import { until } from '../support/servers/until.js';
+import { onEachServer } from '../services/transaction/databases.js';
+import { catchWarnings } from '../support/warnings.js';
+
+// The house rule "How do I talk to a server?", for each part and each driver of SQL.
+
+type Call = (signal?: AbortSignal) => Promise<unknown>;
+type Open = (options: { database: Database; prefix: string }) => Call | Promise<Call>;
+
+function ofJobs(jobs: Jobs): Call {
+  onTestFinished(() => jobs.close());
+  return (signal) => jobs.engine.setPaused('mails', true, { signal });
+}
+
+function ofStreams(streams: Streams): Call {
+  onTestFinished(() => streams.close());
+  return (signal) => streams.engine.list({ signal });
+}
+
+function ofStore(store: CoordinationStore): Call {
+  onTestFinished(() => store.close());
+  return (signal) => store.put('key', 'value', { signal });
+}
+
+/** Each part, and a table that its call needs. */
+const PARTS: readonly (readonly [string, table: string, Open])[] = [
+  ['sqlJobs', '_queues', (options) => ofJobs(sqlJobs(options))],
+  ['sqlStreams', '_streams', (options) => ofStreams(sqlStreams(options))],
+  ['sqlStore', '_head', (options) => ofStore(sqlStore(options))],
+];
+
+onEachServer('talking to a server', (here) => {
+  const isPostgres = here.dialect === 'postgres';
+  const run = (text: string) => here.database.connection((query) => query(text));
+  let prefixes = 0;
+  const ending = <Pool extends { end(): Promise<void> }>(pool: Pool): Pool => {
+    onTestFinished(() => pool.end());
+    return pool;
+  };
+  const poolOfOne = (): Database =>
+    isPostgres
+      ? postgresDatabase(ending(new pg.Pool({ connectionString: here.address, max: 1 })))
+      : mysqlDatabase(ending(createPool({ uri: here.address, connectionLimit: 1 })));
+  const byUrl = (prefix: string) => ({ url: `${here.address}?schema=public&connection_limit=3`, prefix });
+  const onlyPostgres: typeof PARTS = [
+    ['connectPostgresJobs', '_queues', async ({ prefix }) => ofJobs(await connectPostgresJobs(byUrl(prefix)))],
+    [
+      'connectPostgresStreams',
+      '_streams',
+      async ({ prefix }) => ofStreams(await connectPostgresStreams(byUrl(prefix))),
+    ],
+    [
+      'connectPostgres',
+      '.store',
+      async ({ database, prefix }) =>
+        ofStore(await connectPostgres({ database, schema: prefix, callTimeoutMs: 600_000, log() {} })),
+    ],
+    [
+      'the package postgres',
+      '_queues',
+      ({ prefix }) =>
+        ofJobs(sqlJobs({ database: postgresDatabase(ending(postgres(here.address, { max: 1 }))), prefix })),
+    ],
+  ];
+  const waiting = isPostgres
+    ? "SELECT 1 FROM pg_stat_activity WHERE wait_event_type = 'Lock'"
+    : "SELECT 1 FROM information_schema.processlist WHERE state LIKE 'Waiting for table%'";
+
+  it.each([...PARTS, ...(isPostgres ? onlyPostgres : [])])(
+    '%s ends a call that is given up',
+    async (_, table, open) => {
+      const prefix = `p${prefixes++}`;
+      const call = await open({ database: poolOfOne(), prefix });
+      await call();
+      await here.database.connection(async (query, discard) => {
+        discard();
+        await query(isPostgres ? `BEGIN; LOCK ${prefix}${table}` : `LOCK TABLES ${prefix}${table} WRITE`);
+        const caller = new AbortController();
+        const result = call(caller.signal).catch((error: unknown) => error);
+        await until(async () => (await run(waiting)).length === 1);
+        caller.abort();
+        expect(await result).toBe(caller.signal.reason);
+        await until(async () => (await run(waiting)).length === 0);
+      });
+      await call();
+    },
+  );
+
+  describe.each(PARTS)('%s', (_, table, open) => {
+    it('renews while the application holds the whole pool', async () => {
+      const database = poolOfOne();
+      const call = await open({ database, prefix: `p${prefixes++}` });
+      await call();
+      const renewal = database.connection(() => call(asUpkeep(new AbortController().signal)));
+      await expect(renewal.then(() => 'answered')).resolves.toBe('answered');
+    });
+
+    it('uses the tables of each tenant that the connection is switched to', async () => {
+      catchWarnings();
+      const options = { database: poolOfOne(), prefix: `p${prefixes++}` };
+      const { database, prefix } = options;
+      const call = await open(options);
+      for (const tenant of ['a', 'b', 'c'].map((name) => prefix + name)) {
+        await run(`CREATE SCHEMA ${tenant}`);
+        const migrate = await open({ database, prefix: `${tenant}.${prefix}` });
+        await migrate();
+        await database.connection((query) => query(isPostgres ? `SET search_path = ${tenant}` : `USE ${tenant}`));
+        await expect(call().then(() => 'answered')).resolves.toBe('answered');
+        await run(`DROP TABLE ${tenant}.${prefix}${table}`); // so the next call fails if it stays with this tenant
+      }
+    });
+
+    it('creates no tables in the schema of a tenant', async () => {
+      catchWarnings();
+      const options = { database: poolOfOne(), prefix: `p${prefixes++}` };
+      const { database, prefix } = options;
+      const call = await open(options);
+      await Promise.all([call(), run(`CREATE SCHEMA ${prefix}`)]);
+      await database.connection((query) => query(isPostgres ? `SET search_path = ${prefix}` : `USE ${prefix}`));
+      await call();
+      if (isPostgres) {
+        await database.connection((query) => query(`SET search_path = ${prefix}, public`));
+        const callAnew = await open(options);
+        await callAnew();
+      }
+      expect(await run(`SELECT 1 FROM information_schema.tables WHERE table_schema = '${prefix}'`)).toEqual([]);
+    });
+  });
+
+  it("sqlStore does not take another tenant's lower revision for lost data", async () => {
+    const [database, errors] = [poolOfOne(), [] as unknown[]];
+    for (const tenant of ['older', 'newer']) {
+      await run(`CREATE SCHEMA ${tenant}`);
+      await ofStore(sqlStore({ database, prefix: `${tenant}.own`, log() {} }))();
+    }
+    await using store = sqlStore({ database, prefix: 'own', log() {}, onError: (error) => errors.push(error) });
+    for (const tenant of ['newer', 'older']) {
+      await database.connection((query) => query(isPostgres ? `SET search_path = ${tenant}` : `USE ${tenant}`));
+      await store.get('key');
+    }
+    expect(errors).toEqual([]);
+  });
+
+  it.runIf(isPostgres)('keeps the tables in the schema of the url', async () => {
+    await run('CREATE SCHEMA "Shop"');
+    for (let starts = 0; starts < 2; starts++)
+      await ofJobs(await connectPostgresJobs({ url: `${here.address}?schema=Shop` }))();
+    expect(await run('SELECT queue FROM "Shop".quorate_jobs_queues')).toEqual([{ queue: 'mails' }]);
+  });
+});

@@ -1,0 +1,413 @@
+import { unlessAborted } from '../../../src/base/waiting/index.js';
+import { connectConsul } from '../../../src/entries/coordination/consul.js';
+import { connectEtcd, type Fetch } from '../../../src/entries/coordination/etcd.js';
+import { etcdGateway } from '../../../src/entries/coordination/etcd-gateway.js';
+import { openEtcdServer } from '../../../src/entries/coordination/etcd-server.js';
+import { connectNats } from '../../../src/entries/coordination/nats.js';
+import { connectStore, openStore } from '../../../src/entries/coordination/node.js';
+import { connectPostgres, type PostgresRow } from '../../../src/entries/coordination/postgres.js';
+import { connectRedis } from '../../../src/entries/coordination/redis.js';
+import { sqlStore } from '../../../src/entries/coordination/sql.js';
+import { connectZooKeeper } from '../../../src/entries/coordination/zookeeper.js';
+import { isQuorateError, type ReportOptions } from '../../../src/entries/core.js';
+import { RaftNode } from '../../../src/entries/raft.js';
+import { Database } from '../../../src/entries/sql.js';
+import { MemoryJournal } from '../../../src/entries/storage/memory.js';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
+import { MemoryEngine } from '../../../src/services/coordination/memory-engine.js';
+import { VirtualClock } from '../../../src/tools/testing/virtual-clock.js';
+import { freePorts } from '../../e2e/process/free-ports.js';
+import type { Row, Scene, Tables, Wait, Waiting } from '../table.js';
+import * as embedded from '../../../src/entries/coordination/embedded.js';
+import * as c from '../../../src/entries/coordination.js';
+
+type Store = c.CoordinationStore;
+type Options = Parameters<Waiting['call']>[0];
+type Call = (store: Store, options: Options) => Promise<unknown>;
+type Open = (more: object, scene: Scene, isSilent?: () => boolean) => Store | Promise<Store>;
+
+const never = (signal?: AbortSignal | null): Promise<never> =>
+  unlessAborted(new Promise<never>(() => {}), signal ?? undefined);
+
+const freeAddress = async (): Promise<string> => `127.0.0.1:${(await freePorts(1))[0]!}`;
+
+/** Answers requests until it falls silent. */
+function server(answer: () => Response, isSilent?: () => boolean): { endpoints: string; fetch: Fetch } {
+  return {
+    endpoints: 'store.invalid',
+    fetch: async (_, { signal }) => (isSilent?.() === true ? never(signal) : answer()),
+  };
+}
+
+const onEtcd: Open = (more, { clock }, isSilent) =>
+  connectEtcd({
+    ...server(() => Response.json({ header: { revision: '1' } }), isSilent),
+    clock,
+    callTimeoutMs: 60_000,
+    ...more,
+  });
+
+const onConsul: Open = (more, { clock }, isSilent) =>
+  connectConsul({
+    ...server(() => new Response('[]', { headers: { 'x-consul-index': '1' } }), isSilent),
+    clock,
+    ...more,
+  });
+
+const onPostgres: Open = (more, { clock }, isSilent) => {
+  const query = async (): Promise<PostgresRow[]> => (isSilent?.() === true ? never() : [{ is_there: true, format: 1 }]);
+  return connectPostgres({ query, clock, ...more });
+};
+
+const inTables: Open = (more, { clock }) =>
+  sqlStore({ database: new Database({ dialect: 'postgres', connect: () => never() }), clock, ...more });
+
+const parts = ({ clock }: Scene) => ({ transport: new MemoryNetwork({ clock }).transport('a'), clock });
+const members = { a: null, b: null };
+const asClient: Open = (more, scene) => embedded.openStoreClient({ ...parts(scene), members: ['b'], ...more });
+const asReplica: Open = (more, scene) =>
+  embedded.openStoreReplica({ ...parts(scene), journal: new MemoryJournal(), members, ...more });
+
+/** A call on a store that does not answer. */
+function unanswered(call: Call, open = onEtcd): Wait {
+  return {
+    async prepare(scene) {
+      let isSilent = false;
+      const store = await open({}, scene, () => isSilent);
+      isSilent = true;
+      scene.keep(store);
+      return { call: (options) => call(store, options) };
+    },
+  };
+}
+
+/** As {@link unanswered}. The session or block that it asks for is for other calls too, so only closing ends that request. */
+const sharing = (call: Call): Wait => unanswered((store, options) => call(store, options).finally(() => store.close()));
+
+/** A call that waits for another process, which `hold` plays. */
+function behind(hold: (store: Store) => Promise<() => unknown>, call: Call): Wait {
+  return {
+    timesOut: 'timeout',
+    async prepare({ clock, keep }) {
+      const store = keep(c.memoryStore({ clock }));
+      const answer = await hold(store);
+      await new Promise(setImmediate); // what it releases in the background
+      return { answer, call: (options) => call(store, options) };
+    },
+  };
+}
+
+function behindGrant(take: (store: Store) => Promise<c.Grant>, call: Call): Wait {
+  return behind((store) => take(store).then((grant) => () => grant.release()), call);
+}
+
+const storeCalls: Readonly<Record<string, Call>> = {
+  openSession: (store, options) => store.openSession(options),
+  get: (store, options) => store.get('a', options),
+  put: (store, options) => store.put('a', '', options),
+  delete: (store, options) => store.delete('a', options),
+  list: (store, options) => store.list('', options),
+  previous: (store, options) => store.previous('', 5n, options),
+  enqueue: (store, options) => store.enqueue('', 'a', '', options),
+  untilGone: (store, options) => store.untilGone('a', options),
+};
+
+const waitsOf = (calls: Readonly<Record<string, Call>>, open?: Open): Record<string, Wait> =>
+  Object.fromEntries(Object.entries(calls).map(([name, call]) => [name, unanswered(call, open)]));
+const excused = (why: string, names = Object.keys(storeCalls)): Record<string, string> =>
+  Object.fromEntries(names.map((name) => [name, why]));
+
+const AS_ETCD = 'the same store and EngineCalls as of connectEtcd';
+const AS_CREATED = 'passes onError and log to createStore';
+const OF_OPERATORS = ['clusterStatus', 'changeMembers', 'transferLeadership'];
+const SAME_MEMBER = [...Object.keys(storeCalls), ...OF_OPERATORS, 'ready'];
+
+/** Lets what `hold` takes outlive its session: the engine's time runs, and its answer to a renewal is that it is over. */
+function losing(
+  hold: (store: Store, options: ReportOptions) => Promise<unknown>,
+  isOfStore = false,
+): Required<Row>['fails'] {
+  return async (options, { keep }) => {
+    const clock = new VirtualClock();
+    const engine = new MemoryEngine(clock);
+    await hold(keep(c.createStore(engine, isOfStore ? options : {})), options);
+    await engine.close();
+    await clock.run(6000);
+  };
+}
+
+const inMemory = ({ keep }: Scene): Store => keep(c.memoryStore());
+const lock = (store: Store, options?: Options): Promise<c.Grant> => new c.Mutex(store, 'a').lock(options);
+const permits = (store: Store, options?: object): c.Semaphore => new c.Semaphore(store, 'a', 1, options);
+const settings = (store: Store, more?: object): c.Settings<number> =>
+  new c.Settings(store, 'a', { initial: 0, ...more });
+const tasks = (store: Store, more?: object): c.Tasks => new c.Tasks(store, 'a', more);
+const instance = { address: 'a:1' };
+
+/** Connects with a port of the test at which nothing listens: the options are checked before. */
+const withoutServer = (connect: (address: string, more: object) => Promise<Store>): Row => ({
+  async make(more) {
+    try {
+      return await connect(await freeAddress(), { callTimeoutMs: 20, ...more });
+    } catch (error) {
+      if (!isQuorateError(error, 'unavailable') && !isQuorateError(error, 'timeout')) throw error;
+      return null;
+    }
+  },
+  waits: excused(AS_ETCD),
+  fails: AS_CREATED,
+});
+
+export default {
+  'quorate/coordination': {
+    plain: `Fence HeldLocks SessionLostError StoredEntry conflictError notHeldError unavailableError`,
+    rows: {
+      createStore: {
+        make: (more, { clock }) => c.createStore(new MemoryEngine(clock), more),
+        waits: excused('tried by connectEtcd: the engine follows the signal'),
+        fails: losing((store) => store.openSession(), true),
+      },
+      memoryStore: {
+        make: (more) => c.memoryStore(more),
+        waits: excused('waits only for its own process'),
+        fails: AS_CREATED,
+      },
+      Mutex: {
+        make: (more, scene) => new c.Mutex(inMemory(scene), 'a', more),
+        waits: {
+          lock: behindGrant(lock, lock),
+          run: behindGrant(lock, (store, options) => new c.Mutex(store, 'a').run(() => {}, options)),
+          tryLock: sharing((store, options) => new c.Mutex(store, 'a').tryLock(options)),
+          holder: unanswered((store, options) => new c.Mutex(store, 'a').holder(options)),
+        },
+        fails: losing((store, options) => new c.Mutex(store, 'a', options).lock()),
+      },
+      QueueLock: { make: 'only recipes make it', waits: excused('Mutex is one', ['lock', 'tryLock', 'run']) },
+      ReadWriteLock: {
+        make: (more, scene) => new c.ReadWriteLock(inMemory(scene), 'a', more),
+        fails: losing((store, options) => new c.ReadWriteLock(store, 'a', options).read.lock()),
+      },
+      lockAll: {
+        waits: { call: behindGrant(lock, (store, options) => c.lockAll([new c.Mutex(store, 'a')], options)) },
+      },
+      Semaphore: {
+        make: (more, scene) => permits(inMemory(scene), more),
+        waits: {
+          acquire: behindGrant(
+            (store) => permits(store).acquire(),
+            (store, options) => permits(store).acquire(options),
+          ),
+          run: behindGrant(
+            (store) => permits(store).acquire(),
+            (store, options) => permits(store).run(() => {}, options),
+          ),
+          tryAcquire: sharing((store, options) => permits(store).tryAcquire(options)),
+        },
+        fails: losing((store, options) => permits(store, options).acquire()),
+      },
+      Election: {
+        make: (more, scene) => new c.Election(inMemory(scene), 'a', more),
+        waits: {
+          run: sharing((store, options) => new c.Election(store, 'a').run(() => {}, options)),
+          campaign: behindGrant(
+            (store) => new c.Election(store, 'a').campaign(),
+            (store, options) => new c.Election(store, 'a').campaign(options),
+          ),
+        },
+        fails: losing((store, options) => new c.Election(store, 'a', options).campaign()),
+      },
+      Barrier: {
+        make: (more, scene) => new c.Barrier(inMemory(scene), 'a', 2, more),
+        waits: {
+          wait: behind(
+            async (store) => () => new c.Barrier(store, 'a', 2).wait(),
+            (store, options) => new c.Barrier(store, 'a', 2).wait(options),
+          ),
+        },
+        fails: 'has the places of a Mutex',
+      },
+      IdBlocks: {
+        make: (more, scene) => new c.IdBlocks(inMemory(scene), 'a', more),
+        waits: {
+          take: unanswered((store, options) => new c.IdBlocks(store, 'a').take(options)),
+          next: sharing((store, options) => new c.IdBlocks(store, 'a').next(options)),
+        },
+      },
+      NodeNumbers: {
+        make: (more, scene) => new c.NodeNumbers(inMemory(scene), 'a', more),
+        waits: { take: sharing((store, options) => new c.NodeNumbers(store, 'a').take(options)) },
+        fails: losing((store, options) => new c.NodeNumbers(store, 'a', options).take()),
+      },
+      Registry: {
+        make: (more, scene) => new c.Registry(inMemory(scene), more).register('api', instance),
+        waits: waitsOf({
+          register: (store, options) => new c.Registry(store).register('api', instance, options),
+          list: (store, options) => new c.Registry(store).list('api', options),
+        }),
+        fails: losing((store, options) => new c.Registry(store, options).register('api', instance)),
+      },
+      MemberRegistry: { waits: excused('waits only for its own member', ['register', 'list']) },
+      Settings: {
+        make: (more, scene) => settings(inMemory(scene), more),
+        waits: waitsOf({
+          get: (store, options) => settings(store).get(options),
+          set: (store, options) => settings(store).set(1, options),
+          history: (store, options) => settings(store).history(options),
+          rollback: (store, options) => settings(store).rollback(1, options),
+        }),
+        async fails(options, scene) {
+          const cache = { load: () => null, save: () => Promise.reject(new Error('the disk is full')) };
+          const shared = settings(inMemory(scene), { ...options, cache });
+          await shared.set(1);
+          await shared.get();
+        },
+      },
+      Tasks: {
+        make: (more, scene) => tasks(inMemory(scene), more),
+        waits: {
+          ...waitsOf({
+            add: (store, options) => tasks(store).add('a', 1, options),
+            get: (store, options) => tasks(store).get('a', options),
+            failed: (store, options) => tasks(store).failed(options),
+            retry: (store, options) => tasks(store).retry('a', options),
+            remove: (store, options) => tasks(store).remove('a', options),
+          }),
+          work: 'its signal is the way to stop, after which it resolves',
+        },
+        async fails(options, scene) {
+          const queue = tasks(inMemory(scene), options);
+          await queue.add('a', 1);
+          queue.work(() => Promise.reject(new Error('a bug'))).catch(() => {}); // it ends with the store
+        },
+      },
+    },
+  },
+  'quorate/coordination/embedded': {
+    plain: ``,
+    rows: {
+      storeStatus: { waits: { call: unanswered(embedded.storeStatus, asClient) } },
+      listAt: { waits: { call: unanswered((store, options) => embedded.listAt(store, '', 1n, options), asClient) } },
+      transact: {
+        waits: { call: unanswered((store, options) => embedded.transact(store, { then: [] }, options), asClient) },
+      },
+      openStoreClient: {
+        make: asClient,
+        waits: { ...waitsOf(storeCalls, asClient), ...excused('those of openClient', OF_OPERATORS) },
+        fails: AS_CREATED,
+      },
+      openStoreReplica: {
+        make: asReplica,
+        waits: excused('the calls of openStoreClient, and ready of openReplica', SAME_MEMBER),
+        fails: AS_CREATED,
+      },
+      openStoreReplicaOn: {
+        make: (more, scene) =>
+          embedded.openStoreReplicaOn({ ...parts(scene), journal: new MemoryJournal(), ...more }, (given) =>
+            RaftNode.open({ ...given, members }),
+          ),
+        waits: excused('as openStoreReplica', SAME_MEMBER),
+        fails: AS_CREATED,
+      },
+    },
+  },
+  'quorate/coordination/node': {
+    plain: ``,
+    rows: {
+      connectStore: {
+        make: async (more) => connectStore({ members: { a: await freeAddress() }, ...more }),
+        protects: ['secret', 'tls'],
+        waits: { ...excused('as openStoreClient'), ...excused('those of connect', [...OF_OPERATORS, 'backUp']) },
+        fails: AS_CREATED,
+      },
+      openStore: {
+        make: async (more, { folder }) =>
+          openStore({ id: 'a', members: { a: await freeAddress() }, directory: folder(), ...more }),
+        protects: ['secret', 'tls', 'encryption'],
+        waits: excused('as openStoreReplica', SAME_MEMBER),
+        fails: AS_CREATED,
+      },
+    },
+  },
+  'quorate/coordination/etcd': {
+    plain: ``,
+    rows: {
+      connectEtcd: { make: onEtcd, protects: ['password', 'tls'], waits: waitsOf(storeCalls), fails: AS_CREATED },
+    },
+  },
+  'quorate/coordination/etcd-gateway': {
+    plain: ``,
+    rows: {
+      etcdGateway: {
+        make: async (more, scene) => etcdGateway(scene.keep(await asClient({}, scene)), more),
+        protects: ['token'],
+      },
+    },
+  },
+  'quorate/coordination/etcd-server': {
+    plain: ``,
+    rows: {
+      openEtcdServer: {
+        make: async (more, scene) =>
+          openEtcdServer(scene.keep(await asReplica({}, scene)) as embedded.StoreMember, {
+            listen: { host: '127.0.0.1', port: 0 },
+            ...more,
+          }),
+        protects: ['token', 'tls'],
+        fails: 'as openGrpcServer, which gets onError and log',
+      },
+    },
+  },
+  'quorate/coordination/consul': {
+    plain: ``,
+    rows: {
+      connectConsul: {
+        make: onConsul,
+        protects: ['token', 'tls'],
+        waits: waitsOf(storeCalls, onConsul),
+        fails: AS_CREATED,
+      },
+    },
+  },
+  'quorate/coordination/zookeeper': {
+    plain: ``,
+    rows: {
+      connectZooKeeper: {
+        ...withoutServer((servers, more) => connectZooKeeper({ servers, ...more })),
+        protects: ['password', 'tls'],
+      },
+    },
+  },
+  'quorate/coordination/redis': {
+    plain: ``,
+    rows: {
+      connectRedis: {
+        ...withoutServer((address, more) => connectRedis({ url: `redis://${address}`, ...more })),
+        protects: ['password', 'tls'],
+      },
+    },
+  },
+  'quorate/coordination/nats': {
+    plain: ``,
+    rows: {
+      connectNats: {
+        ...withoutServer((servers, more) => connectNats({ servers, ...more })),
+        protects: ['token', 'password', 'tls'],
+      },
+    },
+  },
+  'quorate/coordination/postgres': {
+    plain: ``,
+    rows: {
+      connectPostgres: {
+        make: onPostgres,
+        protects: ['tls'],
+        waits: waitsOf(storeCalls, onPostgres),
+        fails: AS_CREATED,
+      },
+    },
+  },
+  'quorate/coordination/sql': {
+    plain: ``,
+    rows: { sqlStore: { make: inTables, waits: waitsOf(storeCalls, inTables), fails: AS_CREATED } },
+  },
+} satisfies Tables;

@@ -1,0 +1,45 @@
+import { memoryJobs, openJobsClient, openJobsReplica } from '../../../src/entries/jobs/embedded.js';
+import { connectJobs, openJobs } from '../../../src/entries/jobs/node.js';
+import { MemoryJournal } from '../../../src/entries/storage/memory.js';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
+import { freePorts } from '../../e2e/process/free-ports.js';
+import type { Scene, Tables } from '../table.js';
+
+const freeAddress = async (): Promise<string> => `127.0.0.1:${(await freePorts(1))[0]!}`;
+const parts = ({ clock }: Scene) => ({ transport: new MemoryNetwork({ clock }).transport('a'), clock });
+
+const AS_JOBS = { waits: { queues: 'that of Jobs' }, fails: 'passes onError and log to Jobs' };
+
+export default {
+  'quorate/jobs/embedded': {
+    plain: ``,
+    rows: {
+      memoryJobs: { make: (more, { clock }) => memoryJobs({ clock, ...more }), ...AS_JOBS },
+      openJobsClient: {
+        make: (more, scene) => openJobsClient({ ...parts(scene), members: ['b'], ...more }),
+        ...AS_JOBS,
+      },
+      openJobsReplica: {
+        make: (more, scene) =>
+          openJobsReplica({ ...parts(scene), journal: new MemoryJournal(), members: { a: null, b: null }, ...more }),
+        ...AS_JOBS,
+      },
+    },
+  },
+  'quorate/jobs/node': {
+    plain: ``,
+    rows: {
+      connectJobs: {
+        make: async (more) => connectJobs({ members: { a: await freeAddress() }, ...more }),
+        protects: ['secret', 'tls'],
+        ...AS_JOBS,
+      },
+      openJobs: {
+        make: async (more, { folder }) =>
+          openJobs({ id: 'a', members: { a: await freeAddress() }, directory: folder(), ...more }),
+        protects: ['secret', 'tls', 'encryption'],
+        ...AS_JOBS,
+      },
+    },
+  },
+} satisfies Tables;

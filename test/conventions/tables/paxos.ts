@@ -1,0 +1,69 @@
+import { MultiPaxosNode, PaxosNode, RegisterNode } from '../../../src/entries/paxos.js';
+import { MemoryJournal } from '../../../src/entries/storage/memory.js';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
+import { logRow, MACHINE, partsOf } from '../../replication/log/house-scenes.js';
+import { VirtualTime } from '../../support/virtual-time.js';
+import type { Tables, Wait, Waiting } from '../table.js';
+
+const both = ['a', 'b'];
+const changes = { set: () => 1 };
+const openPaxos = (more: object = {}) => PaxosNode.open({ ...partsOf('a', both), ...more });
+const openRegisters = (more: object = {}) => RegisterNode.open({ ...partsOf('a', both), changes, ...more });
+
+/** A call on a node whose only peer is missing. */
+function alone<Node extends { close(): unknown }>(
+  open: () => Promise<Node>,
+  call: (node: Node) => Waiting['call'],
+): Wait {
+  return { prepare: async ({ keep }) => ({ call: call(keep(await open())) }) };
+}
+
+export default {
+  'quorate/paxos': {
+    plain: `ChangeRejectedError ballotAbove compareBallots isRegisterKey multiPaxosCodec parseBallot parseFastPaxosMessage
+      parsePaxosMessage parseRegisterMessage recordsOf replayMultiPaxos replayMultiPaxosSnapshot replayPaxos
+      replayRegister`,
+    rows: {
+      MultiPaxosNode: logRow((options) => MultiPaxosNode.open(options)),
+      PaxosNode: {
+        make: openPaxos,
+        async fails(options, { keep }) {
+          const [time, network] = [new VirtualTime(), new MemoryNetwork()];
+          const [a, b] = both.map((id) => ({ ...partsOf(id, both, network), clock: time.clock }));
+          keep(await openPaxos(b));
+          const first = await openPaxos(a);
+          await time.until(() => first.status().admitted);
+          await first.close();
+          keep(await openPaxos({ ...a, ...options, journal: new MemoryJournal() }));
+          await time.clock.run(2000);
+        },
+        waits: {
+          propose: alone(openPaxos, (node) => (options) => node.propose(Uint8Array.of(1), options)),
+          learn: alone(openPaxos, (node) => (options) => node.learn(options)),
+        },
+      },
+      RegisterNode: {
+        make: openRegisters,
+        async fails(options, { keep }) {
+          const parts = partsOf('a');
+          parts.journal.checkpoint = () => Promise.reject(new Error('no room'));
+          await keep(await openRegisters({ ...parts, ...options, checkpointEveryBytes: 1 })).change('k', 'set');
+        },
+        waits: {
+          change: alone(openRegisters, (node) => (options) => node.change('k', 'set', undefined, options)),
+          read: alone(openRegisters, (node) => (options) => node.read('k', options)),
+          delete: alone(openRegisters, (node) => (options) => node.delete('k', options)),
+        },
+      },
+      createMultiPaxos: { make: MACHINE },
+      MultiPaxosMachine: { make: MACHINE },
+      initialMultiPaxosState: { make: MACHINE },
+      createFastPaxos: { make: MACHINE },
+      createPaxos: { make: MACHINE },
+      PaxosMachine: { make: MACHINE },
+      initialPaxosState: { make: MACHINE },
+      RegisterMachine: { make: MACHINE },
+      initialRegisterState: { make: MACHINE },
+    },
+  },
+} satisfies Tables;

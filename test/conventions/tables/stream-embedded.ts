@@ -1,0 +1,47 @@
+import { MemoryJournal } from '../../../src/entries/storage/memory.js';
+import { memorySegmentFiles, openStreamsClient, openStreamsReplica } from '../../../src/entries/stream/embedded.js';
+import { connectStreams, openStreams } from '../../../src/entries/stream/node.js';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
+import { freePorts } from '../../e2e/process/free-ports.js';
+import type { Scene, Tables } from '../table.js';
+
+const freeAddress = async (): Promise<string> => `127.0.0.1:${(await freePorts(1))[0]!}`;
+const parts = ({ clock }: Scene) => ({ transport: new MemoryNetwork({ clock }).transport('a'), clock });
+
+const AS_STREAMS = { waits: { streams: 'that of Streams' }, fails: 'passes onError and log to Streams' };
+
+export default {
+  'quorate/stream/embedded': {
+    plain: ``,
+    rows: {
+      memorySegmentFiles: { make: 'it has no options, and nothing to close' },
+      openStreamsClient: {
+        make: (more, scene) => openStreamsClient({ ...parts(scene), members: ['b'], ...more }),
+        ...AS_STREAMS,
+      },
+      openStreamsReplica: {
+        make: (more, scene) => {
+          const stored = { journal: new MemoryJournal(), files: memorySegmentFiles() };
+          return openStreamsReplica({ ...parts(scene), ...stored, members: { a: null, b: null }, ...more });
+        },
+        ...AS_STREAMS,
+      },
+    },
+  },
+  'quorate/stream/node': {
+    plain: ``,
+    rows: {
+      connectStreams: {
+        make: async (more) => connectStreams({ members: { a: await freeAddress() }, ...more }),
+        protects: ['secret', 'tls'],
+        ...AS_STREAMS,
+      },
+      openStreams: {
+        make: async (more, { folder }) =>
+          openStreams({ id: 'a', members: { a: await freeAddress() }, directory: folder(), ...more }),
+        protects: ['secret', 'tls', 'encryption'],
+        ...AS_STREAMS,
+      },
+    },
+  },
+} satisfies Tables;

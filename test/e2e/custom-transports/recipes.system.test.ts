@@ -1,0 +1,102 @@
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
+import { build } from 'esbuild';
+import { beforeAll, expect, it, onTestFinished } from 'vitest';
+import { installPackages } from '../../../scripts/bench-packages.js';
+import { startRedis } from '../../support/servers/redis.js';
+import { freePorts } from '../process/free-ports.js';
+import { blocksOf } from '../../tooling/guide-program.js';
+
+const GUIDE = 'docs/guide/custom-transports.md';
+const SECRET = 'only-for-this-test';
+
+beforeAll(() => installPackages(new URL('./', import.meta.url)), 300_000);
+
+const blockWith = (text: string): string => blocksOf(GUIDE).find((block) => block.includes(text))!;
+
+/** Only the ports of a recipe are changed. */
+async function withOwnPorts(recipe: string): Promise<string> {
+  if (!recipe.includes(':6379')) {
+    const ports = await freePorts(3);
+    return recipe.replace(/:410(\d)/g, (_, digit) => `:${ports[digit - 1]}`);
+  }
+  const [user] = /^user notes .*/m.exec(readFileSync(GUIDE, 'utf8'))!;
+  const redis = await startRedis(user.replace('SECRET', SECRET), 'user default on nopass resetchannels +ping +info');
+  onTestFinished(() => redis.stop());
+  return recipe.replace(':6379', `:${redis.port}`);
+}
+
+/** Returns a folder with the guide's server on a recipe. It is bundled, so that its many starts are quick. */
+async function projectOn(carrier: string): Promise<string> {
+  const folder = mkdtempSync(join(tmpdir(), 'quorate-recipe-'));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  writeFileSync(join(folder, 'server.mjs'), blockWith('./transport.mjs'));
+  writeFileSync(join(folder, 'transport.mjs'), await withOwnPorts(blockWith(`from '${carrier}'`)));
+  await build({
+    entryPoints: [join(folder, 'server.mjs')],
+    outfile: join(folder, 'bundle.mjs'),
+    bundle: true,
+    platform: 'node',
+    format: 'esm',
+    target: 'node20',
+    tsconfig: 'tsconfig.json',
+    nodePaths: [resolve('test/e2e/custom-transports/node_modules'), resolve('node_modules')],
+    banner: { js: "const require = (await import('node:module')).createRequire(import.meta.url);" },
+  });
+  return folder;
+}
+
+function start(cwd: string, id: string, secret = SECRET) {
+  const child = spawn(process.execPath, ['bundle.mjs', id], { cwd, env: { SECRET: secret } });
+  const exited = once(child, 'exit');
+  let printed = '';
+  for (const output of [child.stdout, child.stderr]) output.on('data', (text: Buffer) => (printed += String(text)));
+  const kill = async (): Promise<void> => {
+    child.kill('SIGKILL');
+    await exited;
+  };
+  onTestFinished(kill);
+  return {
+    kill,
+    type: (text: string) => child.stdin.write(text),
+    printed: () => printed,
+    said: async (text: string) => await expect.poll(() => printed).toContain(text),
+  };
+}
+
+it.each([
+  ['express', 'HTTP status 401'],
+  ['ioredis', 'WRONGPASS'],
+  ['socket.io', 'check the secret'],
+])('the recipe on %s lets a member catch up, but only with the secret', async (carrier, refusal) => {
+  const folder = await projectOn(carrier);
+  const founders = ['a', 'b', 'c'].map((id) => start(folder, id));
+  for (const founder of founders) await founder.said('ready with 0 lines');
+  // Restart a as well: it is ready once there is a leader without c.
+  await founders[2]!.kill();
+  await founders[0]!.kill();
+  const a = start(folder, 'a');
+  await a.said('ready');
+
+  const large = `${'x'.repeat(60_000)}\n`.repeat(20); // more than a message of any recipe
+  a.type(large);
+  await a.said('line 20\n');
+  const byLog = start(folder, 'c');
+  await byLog.said('ready with 20 lines');
+  expect(byLog.printed()).not.toContain('got a snapshot');
+  await byLog.kill();
+
+  const stranger = start(folder, 'c', 'another secret');
+  await stranger.said(refusal);
+  expect(stranger.printed()).not.toContain('ready with');
+  await stranger.kill();
+
+  a.type('short\n'.repeat(30));
+  await a.said('line 50\n');
+  const bySnapshot = start(folder, 'c');
+  await bySnapshot.said('ready with 50 lines');
+  expect(bySnapshot.printed()).toContain('got a snapshot');
+});

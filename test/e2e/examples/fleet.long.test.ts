@@ -1,0 +1,33 @@
+import { readdirSync } from 'node:fs';
+import { describe, expect, it } from 'vitest';
+import { parseOptions } from '../../../examples/fleet/options.js';
+import { brief, picture } from '../../../examples/fleet/picture.js';
+import { exampleForTests } from '../process/example.js';
+
+const start = exampleForTests('fleet', 'member');
+
+describe('the example of a fleet', () => {
+  // `ended` resolves when all processes that hold its standard error have ended: that is, all its children.
+  it('notices who is killed and cut off, and leaves nothing behind', async () => {
+    const { ended, temporary } = start('--processes', '6', '--kill', '1', '--cut', '--json');
+    const { code, stdout, stderr } = await ended;
+    expect({ code, stderr }).toEqual({ code: 0, stderr: '' });
+    const events = stdout.trimEnd().split('\n').map((line) => JSON.parse(line) as { event: string }); // prettier-ignore
+    expect(events.map(({ event }) => event)).toEqual(['step', 'step', 'step', 'step', 'summary']);
+    expect(events.at(-1)).toEqual({ event: 'summary', processes: 6, noticed: 4, missed: 0 });
+    expect(readdirSync(temporary)).toEqual([]);
+  });
+
+  it('says what is wrong with its options', () => {
+    expect(() => parseOptions(['--processes', '3'])).toThrow(/--processes.*whole number from 4 to 200/);
+    expect(() => parseOptions(['--processes', '9', '--kill', '8'])).toThrow('at least 2 more than --kill');
+    expect(parseOptions([])).toMatchObject({ processes: 50, kill: 0, pause: 0, cut: false, json: false });
+  });
+
+  it('draws two rows in a line', () => {
+    const ship = { condition: 'running', side: 0 } as const;
+    const ships = ['m1', 'm2', 'm3'].map((name) => ({ ...ship, name, opinions: 'aaf' }));
+    expect(picture(ships).filter((line) => line.includes('▀'))).toHaveLength(2);
+    expect(brief(ships)).toBe('3 of 3 run, and see 2.0 alive, 0.0 suspect, 1.0 failed on average');
+  });
+});

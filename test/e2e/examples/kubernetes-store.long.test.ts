@@ -1,0 +1,123 @@
+import { once } from 'node:events';
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { parseOptions } from '../../../examples/kubernetes-store/options.js';
+import { findProgram, isInstalled } from '../../support/servers/installed.js';
+import { bundle, bundleExample } from '../process/bundle.js';
+import { startDemo, type Running } from '../process/demo-process.js';
+
+/** With `DROPPED_KEY` in their environment, the members leave that key out of all watches. */
+const BUG = {
+  file: 'etcd-gateway/watch-events.ts',
+  find: 'const [key, revision, row] = event;',
+  more: "if (key === process.env['DROPPED_KEY']) continue;",
+};
+
+let work: string;
+let runs = 0;
+
+beforeAll(async () => {
+  work = mkdtempSync(join(tmpdir(), 'quorate-kubernetes-store-'));
+  await bundleExample(work, 'kubernetes-store', null, {
+    change: (source) => source.replace('../../dist/cli/main.js', './cli/main.mjs'),
+  });
+  await bundle(join(work, 'cli'), ['src/tools/cli/main.ts'], {
+    change: (source, path) => (path.endsWith(BUG.file) ? source.replace(BUG.find, `$&${BUG.more}`) : source),
+  });
+});
+
+afterAll(() => rmSync(work, { recursive: true, force: true }));
+
+function start(...args: string[]): Running {
+  const temporary = join(work, `run-${++runs}`);
+  mkdirSync(temporary);
+  const running = startDemo(work, temporary, args);
+  onTestFinished(async () => void (running.child.kill(), await running.ended));
+  return running;
+}
+
+function linesOf(stdout: string): Record<string, unknown>[] {
+  const lines = stdout.trimEnd().split('\n');
+  return lines.map((line) => JSON.parse(line) as Record<string, unknown>);
+}
+
+/** A program that says that it is kube-apiserver, and then runs a line of the shell. */
+function imitation(line: string): string {
+  const file = join(work, `imitation-${runs}`);
+  writeFileSync(file, `#!/bin/sh\n[ "$1" = --version ] && echo Kubernetes v1 && exit\n${line}\n`, { mode: 0o755 });
+  return file;
+}
+
+describe.runIf(isInstalled('kubernetes'))('kube-apiserver on three members', { timeout: 300_000 }, () => {
+  it('loses no write and misses no event while the leader is killed', async () => {
+    const { ended, temporary } = start('--api-server', findProgram('kube-apiserver')!, '--json', '--kills', '2');
+    const { code, stdout, stderr } = await ended;
+    const lines = linesOf(stdout);
+    expect({ code, stderr, findings: lines.filter(({ event }) => event === 'finding') }).toEqual({
+      code: 0,
+      stderr: '',
+      findings: [],
+    });
+    expect(lines.filter(({ event }) => event === 'kill')).toHaveLength(2);
+    expect(lines.at(-1)).toMatchObject({ event: 'summary', kills: 2, lost: 0, missed: 0, outOfOrder: 0 });
+    expect(lines.at(-1)!['eventsExpected']).toBeGreaterThan(250);
+    expect(readdirSync(temporary)).toEqual([]);
+  });
+
+  it('ends with 1 on a store that drops an event, and names it', async () => {
+    process.env['DROPPED_KEY'] = '/registry/configmaps/default/object-4'; // it is written once
+    const { ended } = start('--api-server', findProgram('kube-apiserver')!, '--json', '--kills', '0');
+    delete process.env['DROPPED_KEY'];
+    const { code, stdout } = await ended;
+    expect(linesOf(stdout).flatMap(({ text }) => text ?? [])).toEqual([
+      'write 1 of object-4 is not in the cache',
+      'the watch of the cache never got write 1 of object-4',
+      'the watch of the store never got write 1 of object-4',
+    ]);
+    expect({ code, ...linesOf(stdout).at(-1) }).toMatchObject({ code: 1, lost: 1, missed: 2 });
+  });
+});
+
+describe('the example kubernetes-store', () => {
+  it('says where to get kube-apiserver, and ends with 2', async () => {
+    const { code, stdout, stderr } = await start('--api-server', join(work, 'missing')).ended;
+    expect({ code, stdout }).toEqual({ code: 2, stdout: '' });
+    expect(stderr).toContain("install conda-forge's kubernetes-server");
+  });
+
+  it('ends with the last words of a server that fails', async () => {
+    const { ended, temporary } = start('--api-server', imitation('echo no such flag >&2; exit 3'));
+    expect(await ended).toMatchObject({ code: 1, stderr: 'kube-apiserver ended with 3: no such flag\n' });
+    expect(readdirSync(temporary)).toEqual([]);
+  });
+
+  it('leaves no process and no file after Ctrl-C', async () => {
+    const log = join(work, 'log');
+    const { child, ended, temporary } = start(
+      '--json',
+      '--log',
+      log,
+      '--api-server',
+      imitation('echo $$; exec sleep 600'),
+    );
+    const [first] = (await once(child.stdout!, 'data')) as [Buffer];
+    const pidInLog = (): number => Number(/^kube-apiserver: (\d+)$/m.exec(readFileSync(log, 'utf8'))?.[1]);
+    await expect.poll(pidInLog).toBeGreaterThan(0);
+    child.kill('SIGINT');
+    expect(await ended).toMatchObject({ code: 130, stderr: '' });
+    expect(() => process.kill(pidInLog(), 0)).toThrow('ESRCH');
+    const answers = await Promise.allSettled((linesOf(String(first))[0]!['urls'] as string[]).map((url) => fetch(url)));
+    expect(answers.map(({ status }) => status)).toEqual(['rejected', 'rejected', 'rejected']);
+    expect(readdirSync(temporary)).toEqual([]);
+  });
+
+  it.each([
+    [['--kills', '501'], 'It must be a whole number from 0 to 500.'],
+    [['--compact-every', '0'], 'It must be a whole number from 1 to 3600.'],
+    [['--api-server', ''], 'It must be the name or the path of a program.'],
+  ])('refuses %j', (args, message) => {
+    expect(() => parseOptions(args)).toThrow(message);
+  });
+});

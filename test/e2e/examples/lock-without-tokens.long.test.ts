@@ -1,0 +1,42 @@
+import { execFileSync } from 'node:child_process';
+import { describe, expect, it } from 'vitest';
+import { ExpiringLock } from '../../../examples/lock-without-tokens/lock.js';
+import { runHistory, type LockMaker } from '../../services/coordination/histories/document-history.js';
+import { bundledForTests } from '../process/bundle.js';
+
+const program = bundledForTests(['examples/lock-without-tokens/main.ts']);
+
+/** What 100 histories lose with a lock. */
+async function lostUpdates(makeLock: LockMaker): Promise<number> {
+  let lost = 0;
+  for (let seed = 0; seed < 100; seed++) lost += (await runHistory(seed, makeLock)).lostUpdates.length;
+  return lost;
+}
+
+describe('a lock without tokens', () => {
+  it('loses a sale, which the same lock with tokens does not', () => {
+    const output = execFileSync(process.execPath, [program('main')], { encoding: 'utf8' });
+    expect(output.split('\n')).toEqual([
+      'Without tokens:',
+      '  Ann has the lock, and sees 10 tickets',
+      '  Ben has the lock, and sees 10 tickets',
+      '  Ben sells 3, and writes that 7 are left',
+      '  Ann sells 1, and writes that 9 are left',
+      'With tokens:',
+      '  Ann has the lock, and sees 10 tickets',
+      '  Ben has the lock, and sees 10 tickets',
+      '  Ben sells 3, and writes that 7 are left',
+      '  Ann is refused: the token 1 is too old: the lock has had another owner since, with token 2; take the lock again',
+      '',
+    ]);
+  });
+
+  it('fails the test of locks, which the same lock with tokens does not', async () => {
+    const lock: LockMaker = (store, ttlMs) => new ExpiringLock(store, 'document', ttlMs);
+    const withoutTokens: LockMaker = (store, ttlMs) => ({
+      lock: async () => ({ release: (await lock(store, ttlMs).lock()).release }),
+    });
+    expect(await lostUpdates(withoutTokens)).toBeGreaterThan(10);
+    expect(await lostUpdates(lock)).toBe(0);
+  });
+});

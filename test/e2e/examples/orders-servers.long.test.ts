@@ -1,0 +1,24 @@
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { isInstalled } from '../../support/servers/installed.js';
+import { startNats } from '../../support/servers/nats.js';
+import { postgresUrl, startPostgres } from '../../support/servers/postgres.js';
+import { startRedis } from '../../support/servers/redis.js';
+import { exampleForTests } from '../process/example.js';
+import { endsWell, KILLS } from './orders.js';
+
+const SERVERS = {
+  postgres: { open: () => startPostgres(), urlOf: (port: number) => postgresUrl(port) },
+  nats: { open: () => startNats(), urlOf: (port: number) => `nats://127.0.0.1:${port}` },
+  redis: { open: () => startRedis(), urlOf: (port: number) => `redis://127.0.0.1:${port}` },
+} as const;
+
+describe('the example orders', { timeout: 300_000 }, () => {
+  const start = exampleForTests('orders', 'service');
+
+  it.each((['postgres', 'nats', 'redis'] as const).filter(isInstalled))('has the right totals on %s', async (name) => {
+    const server = await SERVERS[name].open();
+    onTestFinished(() => server.stop());
+    const events = await endsWell(start('--json', '--kills', KILLS, '--engine', SERVERS[name].urlOf(server.port)));
+    expect(events).toContainEqual({ event: 'open', engine: name });
+  });
+});

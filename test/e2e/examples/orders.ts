@@ -1,0 +1,31 @@
+import { readdirSync } from 'node:fs';
+import { createInterface } from 'node:readline';
+import { expect } from 'vitest';
+import { budget } from '../../support/budget.js';
+import type { Running } from '../process/demo-process.js';
+
+/** How many kills at random follow those of the rebuild. */
+export const KILLS = `${budget(1, 30)}`;
+
+interface Event {
+  readonly event: string;
+  readonly orders?: number;
+  readonly pid?: number;
+}
+
+export function onEvent({ child }: Running, listener: (event: Event) => void): void {
+  createInterface({ input: child.stdout! }).on('line', (line) => listener(JSON.parse(line) as Event));
+}
+
+export async function endsWell({ ended, temporary }: Running): Promise<readonly Event[]> {
+  const { code, stdout, stderr } = await ended;
+  expect(code, stdout + stderr).toBe(0);
+  expect(readdirSync(temporary)).toEqual([]);
+  const events = stdout
+    .trimEnd()
+    .split('\n')
+    .map((line) => JSON.parse(line) as Event);
+  expect(events.at(-1)).toMatchObject({ event: 'end', wrong: 0 });
+  expect(events.at(-1)!.orders).toBeGreaterThan(12);
+  return events;
+}

@@ -1,0 +1,56 @@
+import { readdirSync } from 'node:fs';
+import { describe, expect, it } from 'vitest';
+import { budget } from '../../support/budget.js';
+import { parseOptions } from '../../../examples/reverse-proxy/options.js';
+import { exampleForTests } from '../process/example.js';
+
+const TIMEOUT_MS = 90_000;
+
+interface Summary {
+  readonly event: string;
+  readonly requests: number;
+  readonly failures: number;
+  readonly restarts: number;
+  readonly answers: Readonly<Record<string, number>>;
+}
+
+const start = exampleForTests('reverse-proxy', 'server');
+
+describe.concurrent('the example of a reverse proxy', () => {
+  // `ended` resolves when all processes that hold its standard error have ended: that is, all its children.
+  it('serves all requests while servers are killed and come back', { timeout: TIMEOUT_MS }, async () => {
+    const running = start('--json', '--rate', '50', '--seconds', budget('1', '10'));
+    const { code, stdout, stderr } = await running.ended;
+    expect({ code, stderr }).toEqual({ code: 0, stderr: '' });
+    const events = stdout
+      .trimEnd()
+      .split('\n')
+      .map((line) => JSON.parse(line) as Summary);
+    const summary = events.at(-1)!;
+    expect(summary).toMatchObject({ event: 'summary', failures: 0 });
+    expect(summary.restarts).toBeGreaterThan(0);
+    expect(summary.requests).toBeGreaterThan(30);
+    expect(Object.keys(summary.answers).sort()).toEqual(['a', 'b', 'c']);
+    expect(events.filter(({ event }) => event === 'back')).toHaveLength(summary.restarts);
+    expect(readdirSync(running.temporary)).toEqual([]);
+  });
+
+  it('ends with all its servers at Ctrl-C', { timeout: TIMEOUT_MS }, async () => {
+    const { child, ended } = start();
+    await new Promise<void>((resolve) => {
+      child.stdout!.on('data', (chunk: Buffer) => {
+        if (chunk.toString().includes('gone')) resolve();
+      });
+    });
+    child.kill('SIGINT');
+    expect((await ended).code).toBe(130);
+  });
+
+  it.each([
+    [['--rate', '0'], "option '--rate <n>' argument '0' is invalid. It must be a whole number from 1 to 1000."],
+    [['--second'], "unknown option '--second'"],
+    [['now'], 'too many arguments'],
+  ])('refuses %j', (args, message) => {
+    expect(() => parseOptions(args)).toThrow(message);
+  });
+});

@@ -1,0 +1,69 @@
+import { readdirSync } from 'node:fs';
+import { describe, expect, it } from 'vitest';
+import { parseOptions } from '../../../examples/rpc-shop/options.js';
+import { exampleForTests } from '../process/example.js';
+
+const TIMEOUT_MS = 90_000;
+
+interface Event {
+  readonly event: string;
+  readonly paid: number;
+  readonly unpaid: number;
+  readonly limited: number;
+  readonly failed: number;
+  readonly story: readonly string[];
+}
+
+const start = exampleForTests('rpc-shop', 'service');
+
+/** Runs the shop with these faults, one after the other, and returns what it printed. */
+async function withFaults(...faults: readonly string[]): Promise<readonly Event[]> {
+  const running = start('--json', '--seconds', '1', '--faults', faults.join());
+  const { code, stdout, stderr } = await running.ended;
+  expect({ code, stderr }).toEqual({ code: 0, stderr: '' });
+  expect(readdirSync(running.temporary)).toEqual([]);
+  return stdout
+    .trimEnd()
+    .split('\n')
+    .map((line) => JSON.parse(line) as Event);
+}
+
+function sum(events: readonly Event[], what: 'paid' | 'unpaid' | 'limited' | 'failed'): number {
+  return events.filter(({ event }) => event === 'second').reduce((total, counts) => total + counts[what], 0);
+}
+
+describe('the example of a shop', () => {
+  it('sells on while processes are killed and stopped', { timeout: TIMEOUT_MS }, async () => {
+    const events = await withFaults('crash', 'deploy', 'store');
+    expect(sum(events, 'paid')).toBeGreaterThan(50);
+  });
+
+  it(
+    'lets customers pay later while payments are slow, and shows where the time went',
+    { timeout: TIMEOUT_MS },
+    async () => {
+      const events = await withFaults('slow');
+      expect(sum(events, 'unpaid')).toBeGreaterThan(10);
+      const { story } = events.find(({ event }) => event === 'off')!;
+      expect(story.join('\n')).toMatch(/^ {2}front\/order .*\n(.*\n)* {4}payment\/pay .* failed/m);
+    },
+  );
+
+  it('limits a guest who orders too much', { timeout: TIMEOUT_MS }, async () => {
+    expect(sum(await withFaults('rush'), 'limited')).toBeGreaterThan(0);
+  });
+
+  it('ends with all its processes at Ctrl-C', { timeout: TIMEOUT_MS }, async () => {
+    const { child, ended } = start('--faults', 'slow', '--seconds', '60');
+    child.stdout!.once('data', () => child.kill('SIGINT'));
+    expect((await ended).code).toBe(130);
+  });
+
+  it.each([
+    [['--faults', 'fire'], 'It must be all, or some of slow, broken, crash, deploy, rush, store, with commas.'],
+    [['--seconds', '0'], 'It must be a number from 1 to 600.'],
+    [['now'], 'too many arguments'],
+  ])('refuses %j', (args, message) => {
+    expect(() => parseOptions(args)).toThrow(message);
+  });
+});

@@ -1,0 +1,28 @@
+import { openTestCluster, openTestState } from 'quorate/state/testing';
+import { expect, it } from 'vitest';
+import { booking2 } from '../../../examples/seats/booking-2.js';
+import { booking } from '../../../examples/seats/booking.js';
+
+it('release 2 refuses a third seat, and takes none away', async () => {
+  await using seats = await openTestState(booking);
+  for (const seat of ['A1', 'A2', 'A3']) await seats.state.hold(seat, 'ann', 60_000);
+  const next = await seats.restart(booking2);
+  await expect(next.state.hold('A4', 'ann', 60_000)).rejects.toMatchObject({ code: 'too-many' });
+  await next.state.buy('A3', 'ann');
+  await next.advance(61_000);
+  expect(await next.state.taken()).toEqual({ A3: { user: 'ann', isSold: true } });
+});
+
+it('a hold stays through a release and a rollback, and still expires', async () => {
+  await using cluster = await openTestCluster(booking);
+  await cluster.state.hold('A1', 'ann', 600_000);
+  for (const release of [booking2, booking]) {
+    for (const id of cluster.ids) {
+      await cluster.stop(id);
+      await cluster.restart(id, release);
+    }
+    expect(await cluster.state.taken()).toEqual({ A1: { user: 'ann', isSold: false } });
+  }
+  await cluster.advance(600_000);
+  expect(await cluster.state.taken()).toEqual({});
+});

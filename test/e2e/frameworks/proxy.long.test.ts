@@ -1,0 +1,53 @@
+import { createRequire } from 'node:module';
+import type { RequestHandler } from 'express';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { reverseProxy } from '../../../src/entries/http/node.js';
+import { SmallServer } from '../../traffic/health/node/small-server.js';
+import { installFrameworks } from './install.js';
+
+installFrameworks();
+const load = createRequire(import.meta.url);
+const cors = load('cors') as (options: { origin: string }) => RequestHandler;
+
+describe.each(['express', 'express-4'])('the proxy in %s', (name) => {
+  const express = load(name) as typeof import('express');
+  const json = { method: 'POST', headers: { 'content-type': 'application/json' }, body: '{ "a": 1 }' };
+
+  /** Mounts the proxy at `/api`, behind some middleware. Its server answers with the path and the body. */
+  async function behind(...middleware: RequestHandler[]): Promise<{ url: string; errors: unknown[] }> {
+    const server = await SmallServer.http((request, response) => {
+      response.setHeader('access-control-allow-origin', '*').write(`${request.url} `);
+      request.pipe(response);
+    });
+    const errors: unknown[] = [];
+    const proxy = reverseProxy({ servers: [server.node], onError: (error) => errors.push(error) });
+    onTestFinished(() => proxy.close());
+    const front = await SmallServer.http(express().use('/api', ...middleware, proxy));
+    return { url: `http://${front.node}/api/users?a=1`, errors };
+  }
+
+  it('passes on the path below its mount path, and the body', async () => {
+    const { url } = await behind();
+    expect(await (await fetch(url, json)).text()).toBe('/users?a=1 { "a": 1 }');
+  });
+
+  it('passes on the whole path when the program restores it', async () => {
+    const { url } = await behind((request, _, next) => {
+      request.url = request.originalUrl;
+      next();
+    });
+    expect(await (await fetch(url)).text()).toBe('/api/users?a=1 ');
+  });
+
+  it('refuses only a body that express.json() has read, and says what to do', async () => {
+    const { url, errors } = await behind(express.json());
+    expect((await fetch(url, json)).status).toBe(503);
+    expect(await (await fetch(url, { method: 'POST', body: 'text' })).text()).toBe('/users?a=1 text');
+    expect(errors).toMatchObject([{ message: expect.stringContaining('before any body parser') }]);
+  });
+
+  it('leaves the allowed origin to cors()', async () => {
+    const { url } = await behind(cors({ origin: 'https://shop.example' }));
+    expect((await fetch(url)).headers.get('access-control-allow-origin')).toBe('https://shop.example');
+  });
+});

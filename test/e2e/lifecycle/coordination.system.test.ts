@@ -1,0 +1,23 @@
+import { vi } from 'vitest';
+import { connectStore, openStore } from 'quorate/coordination/node';
+import { temporaryDirectory } from '../../io/storage/temporary-place.js';
+import { freePorts } from '../process/free-ports.js';
+import { deploy, type Hosting } from './coordination.js';
+import { lifecycleOf } from './scenarios.js';
+
+async function overTcp(): Promise<Hosting> {
+  const members = { store: `127.0.0.1:${(await freePorts(1))[0]}` };
+  const member = await openStore({ id: 'store', members, directory: await temporaryDirectory() });
+  return {
+    connect: () => connectStore({ members }),
+    settle: (promise) => promise,
+    eventually: (check) => vi.waitFor(check, 30_000),
+    [Symbol.asyncDispose]: () => member.close(),
+  };
+}
+
+lifecycleOf('a registry, settings, an election and shards over TCP', async (world) => deploy(world, await overTcp()), {
+  'a partition of six hours, with a restart on each side': 'the store runs on the real clock',
+  'a month of steady load': 'the store runs on the real clock',
+  'a restore from backup': 'outgrowing.long.test.ts restores members',
+});

@@ -1,0 +1,192 @@
+import { execFileSync } from 'node:child_process';
+import { readdirSync, readFileSync } from 'node:fs';
+import { openApp } from 'quorate/app';
+import { affectedRows, connectionOf, mysqlDatabase, postgresDatabase, type Query } from 'quorate/sql';
+import {
+  BranchFence,
+  inDatabase,
+  Inbox,
+  MemoryTransactionStore,
+  openCoordinator,
+  Outbox,
+  saga,
+} from 'quorate/transaction';
+import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { onEachDatabase, serversHere } from '../../services/transaction/databases.js';
+import { Moment } from '../../services/transaction/moment.js';
+import { installOrms } from './install.js';
+import type { Orm } from './orms.js';
+
+installOrms();
+const { orms } = await import('./orms.js');
+
+const ignore = (): void => {};
+const refuse = () => Promise.reject(new Error('refused'));
+const ODD = `it's "odd" \\ $1 ?`;
+
+function catchWarnings() {
+  const spy = vi.spyOn(process, 'emitWarning').mockImplementation(ignore);
+  onTestFinished(() => spy.mockRestore());
+  return spy.mock.calls;
+}
+
+it.each(readdirSync('test/e2e/orms/recipes'))('the guide shows the recipe %s', (file) => {
+  const recipe = readFileSync(`test/e2e/orms/recipes/${file}`, 'utf8');
+  expect(readFileSync('docs/guide/orms.md', 'utf8')).toContain(`\`\`\`ts\n${recipe}\`\`\``);
+});
+
+it('the recipes have types that fit', { timeout: 300_000 }, () => {
+  const command = ['node_modules/typescript/bin/tsc', '-p', 'test/e2e/orms'];
+  expect(execFileSync(process.execPath, command, { encoding: 'utf8' })).toBe('');
+});
+
+onEachDatabase(
+  'ORMs and drivers',
+  (here) => {
+    const run = (text: string) => here.database.connection((query) => query(text));
+    const money = async () => (await run('SELECT money FROM accounts ORDER BY id')).map((row) => row['money']);
+    const keys = async () => (await run('SELECT message_key FROM quorate_outbox')).map((row) => row['message_key']);
+    let outbox: Outbox, inbox: Inbox, fence: BranchFence;
+    beforeAll(async () => {
+      outbox = new Outbox(here.database, { notify: here.dialect === 'postgres' });
+      [inbox, fence] = [new Inbox(here.database), new BranchFence(here.database)];
+      for (const table of [outbox, inbox, fence]) await table.createTable();
+      await run('CREATE TABLE accounts (id integer PRIMARY KEY, money integer NOT NULL CHECK (money >= 0))');
+    });
+    beforeEach(async () => {
+      for (const table of ['accounts', 'quorate_outbox', 'quorate_inbox', 'quorate_fence'])
+        await run(`DELETE FROM ${table}`);
+      await run('INSERT INTO accounts VALUES (1, 100), (2, 100)');
+    });
+
+    describe.each(Object.entries(orms[here.dialect]!))('%s', (name, open) => {
+      let orm: Orm;
+      beforeAll(() => void (orm = open(here.address)));
+      afterAll(() => orm.close());
+
+      it('commits and rolls back with an inbox, and counts rows', async () => {
+        const message = { consumer: 'bank', id: 'm1' };
+        await expect(inbox.run(message, (query) => orm.payIn(query)(1, 7).then(refuse))).rejects.toThrow('refused');
+        const work = async (query: Query) => [await orm.payIn(query)(1, 5), await orm.payIn(query)(3, 5)];
+        expect([(await inbox.run(message, work)).result, await money()]).toEqual([
+          [1, 0],
+          [105, 100],
+        ]);
+      });
+
+      it('has savepoints for its own transactions', async () => {
+        await here.database.transaction(async (query) => {
+          await orm.nested(query, (pay) => pay(1, 5));
+          await orm.nested(query, (pay) => pay(2, 5).then(() => pay(2, -500))).catch(ignore);
+        });
+        await here.database.transaction((query) => orm.nested(query, (pay) => pay(2, 5)).then(refuse)).catch(ignore);
+        expect(await money()).toEqual([105, 100]);
+      });
+
+      it('aborts a saga by a step that the database refuses', async () => {
+        const debit = inDatabase(fence, { run: (query) => orm.payIn(query)(1, -500) });
+        const kind = saga('debit', (step) => step('debit', debit));
+        await using coordinator = openCoordinator({ store: new MemoryTransactionStore(), transactions: [kind] });
+        await expect(coordinator.run(kind, 't1')).rejects.toMatchObject({ code: 'transaction-aborted' });
+      });
+
+      it('changes each row once in spite of a deadlock', async () => {
+        const paid = [new Moment(), new Moment()];
+        const cross = (id: number) =>
+          here.database.transaction((query) =>
+            orm.nested(query, async (pay) => {
+              await pay(id, 1);
+              paid[id - 1]!.come();
+              await paid[2 - id]!.comes;
+              await Promise.all([pay(3 - id, 1), pay(id, 10)]);
+            }),
+          );
+        await Promise.all([cross(1), cross(2)]);
+        expect(await money()).toEqual([112, 112]);
+      });
+
+      it('is refused after the end of the transaction', async () => {
+        const pay = await here.database.transaction((query) => orm.payIn(query));
+        await expect(pay(1, 5)).rejects.toThrow();
+        expect(await money()).toEqual([100, 100]);
+      });
+
+      it('lends its transaction to an outbox, an inbox and a fence', async () => {
+        const verdicts: unknown[] = [];
+        const handle = (end: () => unknown) =>
+          orm.transaction(async (query, pay) => {
+            verdicts.push(await fence.enter(query, { transaction: ODD, branch: 'a', operation: 'run' }));
+            if (!(await inbox.enter(query, { consumer: 'bank', id: ODD }))) return;
+            await pay(1, 5);
+            await outbox.add(query, { key: ODD, body: ODD });
+            await end();
+          });
+        await expect(handle(refuse)).rejects.toThrow('refused');
+        for (let i = 0; i < 2; i++) await handle(ignore);
+        expect([verdicts, await money(), await keys()]).toEqual([['first', 'first', 'repeated'], [105, 100], [ODD]]);
+      });
+
+      it("adds an app's job in its own transaction, and a rollback leaves neither job nor change", async () => {
+        await using app = await openApp(here.database);
+        const mails = app.jobs.queue(name);
+        const order = (end: () => unknown) =>
+          orm.transaction((query, pay) =>
+            pay(1, 5)
+              .then(() => mails.add(ODD, { query }))
+              .then(end),
+          );
+        await expect(order(refuse)).rejects.toThrow('refused');
+        await order(ignore);
+        expect([await money(), (await mails.counts()).waiting]).toEqual([[105, 100], 1]);
+      });
+    });
+
+    if (here.dialect === 'postgres') {
+      it.each([
+        ['postgres', 0],
+        ['postgres-3.4', 1],
+      ])('%s lends its connection, and is warned of %d times', async (name, times) => {
+        const warnings = catchWarnings();
+        const sql = ((await import(name)) as typeof import('postgres')).default(here.address);
+        onTestFinished(() => sql.end());
+        const database = postgresDatabase(sql);
+        const { late } = await database.transaction(async (query) => {
+          const own = connectionOf<typeof sql>(query);
+          expect((await own`UPDATE ${own('accounts')} SET money = ${5} ${own`WHERE id = ${1}`}`).count).toBe(1);
+          expect(affectedRows(await query('UPDATE accounts SET money = money + 1'))).toBe(2);
+          return { late: own`DELETE FROM accounts` };
+        });
+        await expect(async () => await late).rejects.toMatchObject({ code: 'transaction-over' });
+        expect([await money(), warnings.length]).toEqual([[6, 101], times]);
+      });
+      return;
+    }
+
+    it('mariadb lends its connection', async () => {
+      const { createPool } = await import('mariadb');
+      const pool = createPool({ host: '127.0.0.1', port: here.server!.port, user: 'root', database: 'test' });
+      onTestFinished(() => pool.end());
+      const ended = mysqlDatabase(pool).transaction(async (query) => {
+        const own = connectionOf<import('mariadb').PoolConnection>(query);
+        await own.beginTransaction();
+        expect(await own.execute('DELETE FROM accounts WHERE id = ?', [1])).toMatchObject({ affectedRows: 1 });
+        await own.commit();
+        expect(affectedRows(await query('DELETE FROM accounts'))).toBe(1);
+        await query('SELECT nonsense').catch(refuse);
+      });
+      await expect(ended).rejects.toThrow('refused');
+      expect(await money()).toEqual([100, 100]);
+    });
+
+    it.each(['mysql2', 'mysql2-3.14'])('%s keeps texts as they are under NO_BACKSLASH_ESCAPES', async (name) => {
+      catchWarnings();
+      const { createPool } = (await import(`${name}/promise`)) as typeof import('mysql2/promise');
+      const pool = createPool(here.address);
+      onTestFinished(() => pool.end());
+      pool.pool.on('connection', (connection) => connection.query("SET sql_mode = 'NO_BACKSLASH_ESCAPES'"));
+      await mysqlDatabase(pool).transaction((query) => outbox.add(query, { key: ODD, body: 1 }));
+      expect(await keys()).toEqual([ODD]);
+    });
+  },
+  serversHere,
+);

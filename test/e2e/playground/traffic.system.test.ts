@@ -1,0 +1,10 @@
+import { expect, it } from 'vitest';
+import { Traffic } from '../../../examples/playground/balancing/traffic.js';
+
+it('shows what it says of the balancers: a slow server hurts round robin most, and peak EWMA least', () => {
+  const traffic = new Traffic(1);
+  traffic.run(20_000);
+  const [roundRobin, leastOutstanding, peakEwma] = traffic.services.map((service) => service.measure().p99Ms);
+  expect(roundRobin).toBeGreaterThan(2 * leastOutstanding!);
+  expect(leastOutstanding).toBeGreaterThan(2 * peakEwma!);
+});

@@ -1,0 +1,75 @@
+import { fork, type ChildProcess } from 'node:child_process';
+import { expect, it, onTestFinished } from 'vitest';
+import { openStore } from '../../../src/entries/coordination/node.js';
+import { isQuorateError } from '../../../src/entries/core.js';
+import { budget } from '../../support/budget.js';
+import { temporaryDirectory } from '../../io/storage/temporary-place.js';
+import { SharedDocument } from '../../services/coordination/histories/document.js';
+import { bundledForTests } from './bundle.js';
+import { freePorts } from './free-ports.js';
+import type { DocumentAnswer, DocumentRequest } from './lock-owner.js';
+import { pause } from './pause.js';
+
+const program = bundledForTests(['test/e2e/process/lock-owner.ts']);
+
+/** A document that stops owners between reading and writing, until others have written. */
+class PausingServer {
+  readonly document = new SharedDocument();
+  /** What became of the writes of owners that had been stopped. */
+  readonly late: string[] = [];
+  #stopped: { readonly owner: ChildProcess; readonly version: number; readonly goOn: () => Promise<void> } | null =
+    null;
+
+  async answer(owner: ChildProcess, request: DocumentRequest): Promise<void> {
+    const isWrite = request.seen !== undefined;
+    const wasStopped = this.#stopped?.owner === owner;
+    const outcome = this.#carryOut(request);
+    if (isWrite && wasStopped) {
+      this.late.push(typeof outcome === 'string' ? outcome : 'accepted');
+      this.#stopped = null;
+    }
+    if (!isWrite && this.#stopped === null) {
+      this.#stopped = { owner, version: this.document.version, goOn: await pause(owner.pid!) };
+    }
+    if (owner.connected) owner.send(outcome);
+    if (this.#stopped !== null && this.document.version > this.#stopped.version + 2) await this.#stopped.goOn();
+  }
+
+  #carryOut(request: DocumentRequest): DocumentAnswer {
+    try {
+      if (request.seen === undefined) return this.document.read(request);
+      this.document.write(request.seen, request);
+      return this.document.version;
+    } catch (error) {
+      if (!isQuorateError(error)) throw error;
+      return error.code;
+    }
+  }
+
+  /** Lets the one go on that stands still. */
+  async close(): Promise<void> {
+    await this.#stopped?.goOn();
+  }
+}
+
+it('an owner that SIGSTOP stops longer than its lock lasts changes nothing after SIGCONT', async () => {
+  const [port] = await freePorts(1);
+  const directory = await temporaryDirectory();
+  const store = await openStore({ id: 'a', members: { a: `127.0.0.1:${port}` }, directory });
+  onTestFinished(() => store.close());
+  const server = new PausingServer();
+  onTestFinished(() => server.close());
+  const pauses = budget(1, 10);
+  await new Promise<void>((resolve, reject) => {
+    for (let started = 0; started < 3; started++) {
+      const owner = fork(program('lock-owner'), [`${port}`]);
+      onTestFinished(() => void owner.disconnect());
+      owner.once('exit', () => reject(new Error('an owner has ended')));
+      owner.on('message', (request: DocumentRequest) => {
+        server.answer(owner, request).then(() => server.late.length === pauses && resolve(), reject);
+      });
+    }
+  });
+  expect(server.late).toEqual(Array.from({ length: pauses }, () => 'stale-token'));
+  expect(server.document.lostUpdates).toEqual([]);
+});

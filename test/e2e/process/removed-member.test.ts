@@ -1,0 +1,56 @@
+import { expect, it, onTestFinished, vi } from 'vitest';
+import type { ReplicatedLog } from '../../../src/entries/host.js';
+import { MultiPaxosNode } from '../../../src/entries/paxos.js';
+import { RaftNode } from '../../../src/entries/raft.js';
+import { MemoryJournal } from '../../../src/entries/storage/memory.js';
+import { openTcpTransport, type TcpTransport } from '../../../src/entries/transport/tcp.js';
+import { Notebook } from '../../replication/log/log-cluster.js';
+
+/** How long anything here may take: far more than it does. */
+const PATIENCE = { timeout: 60_000, interval: 5 };
+
+/** Nodes of a group on all transports. */
+function openAll(open: (options: object) => Promise<ReplicatedLog>, transports: readonly TcpTransport[]) {
+  const members = Object.fromEntries(transports.map(({ id, address }) => [id, address!]));
+  return Promise.all(
+    transports.map(async (transport) => {
+      const parts = { transport, journal: new MemoryJournal(), stateMachine: new Notebook() };
+      const node = await open({ ...parts, members, electionTimeoutMs: 300 });
+      onTestFinished(() => node.close());
+      return node;
+    }),
+  );
+}
+
+/** Removes a member, and waits until the others know. */
+async function remove(nodes: readonly ReplicatedLog[], member: string): Promise<void> {
+  await vi.waitFor(async () => {
+    const leader = nodes.find((node) => node.status().leader === node.status().id);
+    await leader!.changeMembers({ type: 'remove', member });
+  }, PATIENCE);
+  const others = nodes.filter((node) => node.status().id !== member);
+  await vi.waitFor(() => expect(others.map((node) => node.status().members.length)).toEqual([2, 2]), PATIENCE);
+}
+
+it('a removed member is dialled until no group on the transport has it, and stays connected', async () => {
+  const open = (id: string): Promise<TcpTransport> =>
+    openTcpTransport({ id, cluster: 'test', listen: { host: '127.0.0.1', port: 0 } });
+  const transports = await Promise.all(['a', 'b', 'c'].map(open));
+  onTestFinished(async () => {
+    for (const transport of transports) await transport.close();
+  });
+  const [a, b, c] = transports as [TcpTransport, TcpTransport, TcpTransport];
+  const raft = await openAll((options) => RaftNode.open(options as never), transports);
+  const paxos = await openAll((options) => MultiPaxosNode.open(options as never), transports);
+  /** Where the others dial c. */
+  const dialed = () => [a, b].map((transport) => transport.status().peers.find(({ id }) => id === 'c')?.address);
+
+  await remove(raft, 'c');
+  expect(dialed()).toEqual([c.address, c.address]);
+  await remove(paxos, 'c');
+  await vi.waitFor(() => expect(dialed()).toEqual([null, null]), PATIENCE);
+  expect(a.status().peers.find(({ id }) => id === 'c')).toMatchObject({ connected: true });
+  expect(c.status().peers).toMatchObject([{ address: a.address }, { address: b.address }]); // it may have to ask them yet
+  await c.close();
+  await vi.waitFor(() => expect(dialed()).toEqual([undefined, undefined]), PATIENCE);
+});

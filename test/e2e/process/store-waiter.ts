@@ -1,0 +1,60 @@
+/** Waits for what its argument names. Only the wait can keep it alive: timers of the system clock do not, and it has no socket. */
+import { once } from 'node:events';
+import {
+  createStore,
+  Election,
+  memoryStore,
+  Mutex,
+  Registry,
+  Semaphore,
+  Settings,
+  unavailableError,
+  type StoreEngine,
+} from '../../../src/entries/coordination.js';
+import { systemClock as clock } from '../../../src/entries/core.js';
+import { EngineCalls } from '../../../src/io/client/engine-calls.js';
+import { MemoryEngine } from '../../../src/services/coordination/memory-engine.js';
+import { clientOf } from '../../services/coordination/owners.js';
+
+const engine = clientOf(new MemoryEngine(clock), clock);
+const store = createStore(engine);
+const end = new AbortController();
+const { signal } = end;
+const away = (): Promise<never> => Promise.reject(unavailableError('memory', 'it is away'));
+
+async function readAll(source: AsyncIterable<unknown>): Promise<void> {
+  for await (const _ of source);
+}
+
+/** Has a session that ends at once, and gets no other. */
+function losingSession(): StoreEngine {
+  let sessions = 0;
+  return {
+    ...engine,
+    openSession: async (ttlMs) =>
+      sessions++ > 0 ? away() : { ...(await engine.openSession(ttlMs)), ttlMs: 20, renew: away },
+    put: away,
+  };
+}
+
+const waits: Readonly<Record<string, () => Promise<unknown>>> = {
+  'a lock whose session is lost': () => new Mutex(createStore(losingSession()), 'a').lock({ signal }),
+  'an action under a lock': () => new Mutex(store, 'a').run(() => once(signal, 'abort')),
+  'an action with a permit': () => new Semaphore(store, 'a', 1).run(() => once(signal, 'abort')),
+  'a watch': () => readAll(store.watch('', { signal })),
+  'a watch of a service': () => readAll(new Registry(store).watch('a', { signal })),
+  'a watch of settings': () => readAll(new Settings(store, 'a', { initial: 1 }).watch({ signal })),
+  'an observer in an outage': () =>
+    readAll(new Election(createStore({ ...engine, list: away }), 'a').observe({ signal })),
+  'the end of a key': () =>
+    createStore({ ...engine, untilGone: async () => void (await once(signal, 'abort')) }).untilGone('a'),
+  'an answer': () =>
+    new EngineCalls({ engine: 'etcd', clock, timeoutMs: 60_000 }).run(signal, () => new Promise(() => {})),
+  'a watch that is not read': () => store.watch('')[Symbol.asyncIterator]().next(),
+  'a watch of its own memory': async () => void readAll(memoryStore().watch('')),
+};
+
+clock.after(200, () => end.abort());
+await waits[process.argv[2]!]!().catch((error: unknown) => {
+  if (!signal.aborted) throw error;
+});

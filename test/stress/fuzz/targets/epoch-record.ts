@@ -1,0 +1,33 @@
+import { formatRecord, parseRecord, type EpochRecord } from '../../../../src/services/primary-backup/record.js';
+import type { Random } from '../random.js';
+import { ensure, ensureSame, type Target } from '../target.js';
+import { mutateValue } from '../values.js';
+
+const [encoder, decoder] = [new TextEncoder(), new TextDecoder()];
+
+function record(random: Random): EpochRecord {
+  const position = () => ({ term: random.count(), index: random.count() });
+  const inSync = ['a', 'b', 'c'].slice(random.below(3));
+  const [primary, copies] = [random.pick(inSync), 1 + random.below(inSync.length)];
+  return { epoch: random.count(), primary, inSync, copies, start: position(), ends: random.list(4, position) };
+}
+
+/** The record of a primary and its backups, as a store may give it back. */
+export const epochRecord: Target = {
+  name: 'primary-backup-record',
+  valid: (random) => encoder.encode(formatRecord(record(random))),
+  generate(random) {
+    const value = mutateValue(random, JSON.parse(formatRecord(record(random))));
+    return encoder.encode(
+      JSON.stringify(value, (_, part: unknown) => (typeof part === 'bigint' ? Number(part) : part)),
+    );
+  },
+  check(input) {
+    const parsed = parseRecord(decoder.decode(input));
+    if (parsed === undefined) return 'rejected';
+    ensureSame('parsed, formatted, parsed', formatRecord(parsed), formatRecord(parseRecord(formatRecord(parsed))!));
+    const { primary, inSync, copies } = parsed;
+    ensure(inSync.includes(primary) && copies >= 1 && copies <= new Set(inSync).size, 'nobody could commit by it');
+    return 'accepted';
+  },
+};

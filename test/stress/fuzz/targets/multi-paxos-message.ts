@@ -1,0 +1,40 @@
+import { messagePackCodec } from '../../../../src/entries/codec.js';
+import type { Codec } from '../../../../src/entries/core.js';
+import { multiPaxosCodec } from '../../../../src/replication/paxos/multi-paxos/message-codec.js';
+import { parseMultiPaxosMessage } from '../../../../src/replication/paxos/multi-paxos/parse.js';
+import { multiPaxosMessage } from '../multi-paxos-messages.js';
+import { decoded, ensure, ensureSame, isWellFormed, type Target, type Verdict } from '../target.js';
+import { mutateValue } from '../values.js';
+
+const general = messagePackCodec();
+const compact = multiPaxosCodec();
+
+/** The encoding of phase 2 that Multi-Paxos has of its own, then the parser of all messages. */
+export const multiPaxosMessageBytes: Target = {
+  name: 'multi-paxos-codec',
+  valid: (random) => compact.encode(multiPaxosMessage(random)),
+  check: (input) => check(compact, input),
+};
+
+/** Values of any shape at the parser of Multi-Paxos messages: fields left out, of another type, beyond their range. */
+export const multiPaxosMessageValue: Target = {
+  name: 'multi-paxos-message',
+  valid: (random) => general.encode(multiPaxosMessage(random)),
+  generate: (random) => general.encode(mutateValue(random, multiPaxosMessage(random))),
+  check: (input) => check(general, input),
+};
+
+function check(codec: Codec, input: Uint8Array): Verdict {
+  const result = decoded(() => codec.decode(input));
+  if (result === undefined) return 'rejected';
+  // Entries of one ballot share the object: what they take in memory is counted by their number.
+  const { entries } = Object(result.value) as { entries?: unknown };
+  ensure(!Array.isArray(entries) || entries.length <= input.length, `many entries came out of ${input.length} bytes`);
+  const message = parseMultiPaxosMessage(result.value);
+  if (message === undefined) return 'rejected';
+  ensureSame('parsed, parsed', message, parseMultiPaxosMessage(message));
+  if (isWellFormed(message)) {
+    ensureSame('encoded, decoded', message, parseMultiPaxosMessage(compact.decode(compact.encode(message))));
+  }
+  return 'accepted';
+}

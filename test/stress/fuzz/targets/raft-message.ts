@@ -1,0 +1,57 @@
+import { messagePackCodec } from '../../../../src/entries/codec.js';
+import type { Codec } from '../../../../src/entries/core.js';
+import { parseMessage as parsePrimaryBackupMessage } from '../../../../src/entries/primary-backup.js';
+import { parseMessage, raftCodec } from '../../../../src/entries/raft.js';
+import { parseMessage as parseZabMessage } from '../../../../src/entries/zab.js';
+import { primaryBackupMessage } from '../primary-backup-messages.js';
+import { raftMessage } from '../raft-messages.js';
+import { decoded, ensure, ensureSame, isWellFormed, sizeOf, type Target, type Verdict } from '../target.js';
+import { mutateValue } from '../values.js';
+import { zabMessage } from '../zab-messages.js';
+
+const general = messagePackCodec();
+const compact = raftCodec();
+
+/** Raft's own encoding of the messages that replicate, then the parser of all messages. */
+export const raftMessageBytes: Target = {
+  name: 'raft-codec',
+  valid: (random) => compact.encode(raftMessage(random)),
+  check: (input) => check(compact, input),
+};
+
+/** Values of any shape at the parser of Raft messages: fields left out, of another type, beyond their range. */
+export const raftMessageValue: Target = {
+  name: 'raft-message',
+  valid: (random) => general.encode(raftMessage(random)),
+  generate: (random) => general.encode(mutateValue(random, raftMessage(random))),
+  check: (input) => check(general, input),
+};
+
+/** The same for Zab, which has the encoding of Raft. */
+export const zabMessageValue: Target = {
+  name: 'zab-message',
+  valid: (random) => general.encode(zabMessage(random)),
+  generate: (random) => general.encode(mutateValue(random, zabMessage(random))),
+  check: (input) => check(general, input, parseZabMessage),
+};
+
+/** And for a primary and its backups. */
+export const primaryBackupMessageValue: Target = {
+  name: 'primary-backup-message',
+  valid: (random) => general.encode(primaryBackupMessage(random)),
+  generate: (random) => general.encode(mutateValue(random, primaryBackupMessage(random))),
+  check: (input) => check(general, input, parsePrimaryBackupMessage),
+};
+
+function check(codec: Codec, input: Uint8Array, parse: (value: unknown) => unknown = parseMessage): Verdict {
+  const result = decoded(() => codec.decode(input));
+  if (result === undefined) return 'rejected';
+  // A command without data takes 5 bytes, and is an object with four fields.
+  ensure(sizeOf(result.value) <= 40 * input.length + 200, `much came out of ${input.length} bytes`);
+  const message = parse(result.value);
+  if (message === undefined) return 'rejected';
+  ensureSame('parsed, parsed', message, parse(message));
+  if (isWellFormed(message))
+    ensureSame('decoded, encoded, decoded', message, parse(compact.decode(compact.encode(message))));
+  return 'accepted';
+}

@@ -1,0 +1,62 @@
+import type { JournalRecord } from '../../../../src/entries/core.js';
+import type { RaftRecord } from '../../../../src/entries/raft.js';
+import {
+  decodeRecord,
+  encodeRecord,
+  snapshotHeader,
+} from '../../../../src/replication/consensus/leader-log/record-codec.js';
+import { concatenate } from '../mutate.js';
+import { configuration } from '../raft-messages.js';
+import type { Random } from '../random.js';
+import { checkSnapshot } from '../snapshots.js';
+import { decoded, ensure, ensureSame, isCount, isWellFormed, type Target } from '../target.js';
+
+/** Records of a Raft group. The first byte of an input says which index the journal has for it. */
+export const raftRecord: Target = {
+  name: 'raft-record',
+  valid(random) {
+    const { index, data } = encodeRecord('raft', record(random));
+    return concatenate([Uint8Array.of(Math.min(index, 255)), data]);
+  },
+  check(input) {
+    const stored: JournalRecord = { group: 'raft', index: input[0] ?? 0, data: input.subarray(1) };
+    const result = decoded(() => decodeRecord(stored));
+    if (result === undefined) return 'rejected';
+    const again = encodeRecord('raft', result.value);
+    ensure(again.index === stored.index, `index ${stored.index} became ${again.index}`);
+    if (isWellFormed(result.value)) ensureSame('decoded, encoded, decoded', result.value, decodeRecord(again));
+    return 'accepted';
+  },
+};
+
+function record(random: Random): RaftRecord {
+  const index = 1 + random.below(255);
+  const term = random.count();
+  switch (random.below(6)) {
+    case 0:
+      return { type: 'hardState', term, votedFor: random.oneIn(2) ? null : random.name() };
+    case 1:
+      return { type: 'identity', identity: random.name(), admitted: random.oneIn(2), introduced: random.oneIn(2) };
+    case 2:
+      return { type: 'introduced', member: random.name(), identity: random.name() };
+    case 3:
+      return { type: 'configuration', index, term, data: configuration(random) };
+    case 4:
+      return { type: 'noop', index, term, data: null };
+    default:
+      return { type: 'command', index, term, data: random.bytes(random.length(16)) };
+  }
+}
+
+/** What a checkpoint of Raft begins with, in chunks. */
+export const raftSnapshot: Target = {
+  name: 'raft-snapshot',
+  valid(random) {
+    const header = { index: 1 + random.below(1e9), term: random.count(), configuration: configuration(random) };
+    return concatenate([snapshotHeader.encode(header), random.bytes(random.length(40))]);
+  },
+  check: (input) =>
+    checkSnapshot(input, snapshotHeader, ({ index, term }) => {
+      ensure(isCount(index) && index > 0 && isCount(term), 'index and term are counts');
+    }),
+};

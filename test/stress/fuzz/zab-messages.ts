@@ -1,0 +1,34 @@
+import type { ZabMessage } from '../../../src/entries/zab.js';
+import type { LeaderLogMessage } from '../../../src/replication/consensus/leader-log/messages.js';
+import { raftMessage } from './raft-messages.js';
+import type { Random } from './random.js';
+
+/** A message that a Zab server may send. */
+export function zabMessage(random: Random, count: () => number = () => random.count()): ZabMessage {
+  const zxid = { epoch: count(), index: count() };
+  switch (random.below(10)) {
+    case 0:
+    case 1:
+    case 2: {
+      const state = random.pick(['looking', 'following', 'leading'] as const);
+      const leader = random.oneIn(4) ? random.name() : random.pick(['a', 'b', 'c']);
+      return { type: 'notification', round: count(), state, leader, ...zxid };
+    }
+    case 3:
+      return { type: 'followerInfo', acceptedEpoch: count() };
+    case 4:
+      return { type: 'leaderInfo', newEpoch: count(), isHandover: random.oneIn(2), ...zxid };
+    case 5:
+      return { type: 'ackEpoch', newEpoch: count(), ...zxid };
+    case 6:
+      return { type: 'observerInfo' };
+    default:
+      return logMessage(random, count);
+  }
+}
+
+/** Any message of Raft but its votes. */
+export function logMessage(random: Random, count: () => number): LeaderLogMessage {
+  const message = raftMessage(random, count);
+  return message.type.includes('Vote') ? logMessage(random, count) : (message as LeaderLogMessage);
+}

@@ -1,0 +1,169 @@
+import { always, sometimes, type Model } from '../../../src/entries/testing.js';
+
+type Decision = 'commit' | 'abort';
+
+/** What the model of a participant knows; nothing is taken back, and who is dead stays so. */
+interface Participant {
+  readonly vote: 'yes' | 'no';
+  readonly alive: boolean;
+  readonly hasVoted: boolean;
+  readonly decision: Decision | null;
+  /** To whom it has passed the decision on; for itself: that it received it. Empty without forwarding. */
+  readonly forwarded: readonly (Decision | null)[];
+}
+
+interface Coordinator {
+  readonly alive: boolean;
+  readonly asked: readonly boolean[];
+  readonly votes: readonly ('yes' | 'no' | null)[];
+  readonly decision: Decision | null;
+  readonly sent: readonly (Decision | null)[];
+}
+
+/** A state of {@link atomicCommitment}. */
+export interface AtomicCommitmentState {
+  readonly participants: readonly Participant[];
+  readonly coordinator: Coordinator;
+}
+
+/**
+ * How a decision reaches those whom the coordinator did not tell before it died. `none`: not at all, and they block. `first`: each
+ * participant passes it on to all others, and then follows it. `afterwards`: it follows the decision, and then passes it on, which is
+ * the mistake in it.
+ */
+export type Forwarding = 'none' | 'first' | 'afterwards';
+
+type To = (action: string, state: AtomicCommitmentState) => void;
+
+/**
+ * Atomic commitment after Babaoğlu and Toueg (1993), with a simple broadcast (module ACP_SB of Charpentier) or one that is passed on
+ * (ACP_NB, ACP_NB_WRONG). Failures are noticed at once and for certain, as no network lets them be.
+ */
+export function atomicCommitment(size: number, forwarding: Forwarding = 'none'): Model<AtomicCommitmentState> {
+  const isForwarding = forwarding !== 'none';
+  return {
+    initial: initialStates(size, isForwarding),
+    next(state, to) {
+      stepCoordinator(state, to);
+      for (let i = 0; i < size; i++) {
+        // Where a step may concern another participant, the published numbers count every step once for each of them.
+        for (let times = isForwarding ? size : 1; times > 0; times--) {
+          stepParticipant(state, i, to);
+          if (forwarding !== 'first') followCoordinator(state, i, to);
+          if (forwarding === 'first') decideWhenForwarded(state, i, to);
+          if (isForwarding) abortWithoutNews(state, i, to);
+        }
+        if (isForwarding) for (let j = 0; j < size; j++) if (i !== j) passOn(state, [i, j], forwarding === 'first', to);
+      }
+    },
+    properties: [
+      always('all who decide agree', ({ participants }) => {
+        return !has(participants, 'commit') || !has(participants, 'abort');
+      }),
+      always('commit only if all voted yes', ({ participants }) => {
+        return !has(participants, 'commit') || participants.every(({ vote }) => vote === 'yes');
+      }),
+      always('abort only after a no or a fault', ({ participants, coordinator }) => {
+        const isClean = coordinator.alive && participants.every(({ vote, alive }) => vote === 'yes' && alive);
+        return !has(participants, 'abort') || !isClean;
+      }),
+      sometimes('all commit', ({ participants }) => participants.every(({ decision }) => decision === 'commit')),
+    ],
+  };
+}
+
+function has(participants: readonly Participant[], decision: Decision): boolean {
+  return participants.some((participant) => participant.decision === decision);
+}
+
+function initialStates(size: number, isForwarding: boolean): AtomicCommitmentState[] {
+  const none = Array<null>(size).fill(null);
+  const forwarded = isForwarding ? none : [];
+  const coordinator = { alive: true, asked: Array<boolean>(size).fill(false), votes: none, decision: null, sent: none };
+  return Array.from({ length: 2 ** size }, (_, votes) => ({
+    coordinator,
+    participants: none.map((_, i) => {
+      const vote = (votes >> i) & 1 ? 'yes' : 'no';
+      return { vote, alive: true, hasVoted: false, decision: null, forwarded } as const;
+    }),
+  }));
+}
+
+function stepCoordinator(state: AtomicCommitmentState, to: To): void {
+  const { coordinator, participants } = state;
+  const { alive, asked, votes, decision, sent } = coordinator;
+  if (!alive) return;
+  const become = (action: string, change: Partial<Coordinator>): void =>
+    to(`the coordinator ${action}`, { ...state, coordinator: { ...coordinator, ...change } });
+  become('dies', { alive: false });
+  participants.forEach((participant, i) => {
+    if (!asked[i]) become(`asks ${i + 1}`, { asked: asked.with(i, true) });
+    if (decision !== null && sent[i] === null) become(`tells ${i + 1}`, { sent: sent.with(i, decision) });
+    if (decision !== null || asked.includes(false) || votes[i] !== null) return;
+    if (participant.hasVoted) become(`hears ${i + 1}`, { votes: votes.with(i, participant.vote) });
+    else if (!participant.alive) become(`misses ${i + 1}`, { decision: 'abort' });
+  });
+  if (decision !== null || votes.includes(null)) return;
+  if (!votes.includes('no')) become('commits', { decision: 'commit' });
+  for (const vote of votes) if (vote === 'no') become('aborts', { decision: 'abort' });
+}
+
+function changed(state: AtomicCommitmentState, i: number, change: Partial<Participant>): AtomicCommitmentState {
+  return { ...state, participants: state.participants.with(i, { ...state.participants[i]!, ...change }) };
+}
+
+function stepParticipant(state: AtomicCommitmentState, i: number, to: To): void {
+  const { vote, alive, hasVoted, decision } = state.participants[i]!;
+  const { coordinator } = state;
+  if (!alive) return;
+  to(`${i + 1} dies`, changed(state, i, { alive: false }));
+  if (coordinator.asked[i]) to(`${i + 1} votes`, changed(state, i, { hasVoted: true }));
+  if (decision !== null) return;
+  const abort = (why: string): void => to(`${i + 1} aborts: ${why}`, changed(state, i, { decision: 'abort' }));
+  if (hasVoted && vote === 'no') abort('it voted no');
+  if (!coordinator.alive && !coordinator.asked[i]) abort('it was not asked');
+}
+
+function followCoordinator(state: AtomicCommitmentState, i: number, to: To): void {
+  const { alive, decision } = state.participants[i]!;
+  const told = state.coordinator.sent[i]!;
+  if (alive && decision === null && told !== null) to(`${i + 1}: ${told}`, changed(state, i, { decision: told }));
+}
+
+/** It receives the decision, and follows it once it has passed it on to all. */
+function decideWhenForwarded(state: AtomicCommitmentState, i: number, to: To): void {
+  const { alive, forwarded } = state.participants[i]!;
+  const told = state.coordinator.sent[i]!;
+  if (!alive) return;
+  if (forwarded[i] === null && told !== null) {
+    to(`${i + 1} receives ${told}`, changed(state, i, { forwarded: forwarded.with(i, told) }));
+  }
+  if (!forwarded.includes(null)) to(`${i + 1}: ${forwarded[i]}`, changed(state, i, { decision: forwarded[i]! }));
+}
+
+/** The coordinator died, and nobody who is alive can hear from it, nor from those who are dead. */
+function abortWithoutNews(state: AtomicCommitmentState, i: number, to: To): void {
+  const { participants, coordinator } = state;
+  const { alive, decision } = participants[i]!;
+  if (!alive || decision !== null || coordinator.alive) return;
+  const isCutOff = participants.every((one, j) => {
+    if (one.alive) return coordinator.sent[j] === null;
+    return one.forwarded.every((told, k) => !participants[k]!.alive || told === null);
+  });
+  if (isCutOff) to(`${i + 1} aborts: there is no news`, changed(state, i, { decision: 'abort' }));
+}
+
+/** One passes on what it knows to another, or hears that from it. */
+function passOn(state: AtomicCommitmentState, [i, j]: readonly [number, number], isFirst: boolean, to: To): void {
+  const one = state.participants[i]!;
+  const other = state.participants[j]!;
+  if (!one.alive) return;
+  const known = isFirst ? one.forwarded[i]! : one.decision;
+  if (known !== null && one.forwarded[j] === null) {
+    to(`${i + 1} passes ${known} on to ${j + 1}`, changed(state, i, { forwarded: one.forwarded.with(j, known) }));
+  }
+  const heard = other.forwarded[i]!;
+  if (known !== null || heard === null) return;
+  const change = isFirst ? { forwarded: one.forwarded.with(i, heard) } : { decision: heard };
+  to(`${i + 1} hears ${heard} from ${j + 1}`, changed(state, i, change));
+}

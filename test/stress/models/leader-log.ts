@@ -1,0 +1,63 @@
+import type { NodeId } from '../../../src/entries/core.js';
+import type { LeaderLogCommand, LeaderLogOutput } from '../../../src/replication/consensus/leader-log/commands.js';
+import { configurationOf } from '../../../src/replication/consensus/leader-log/configuration.js';
+import type { Entry } from '../../../src/replication/consensus/leader-log/entry.js';
+import type { LeaderLogState } from '../../../src/replication/consensus/leader-log/state.js';
+
+/* What the models of all protocols on `consensus/leader-log` have in common. */
+
+/** The members are founded in term 1; the first election is about the next. */
+export const FIRST_TERM = 1;
+
+/** `n1`, `n2` and so on. */
+export function serverIds(size: number): readonly NodeId[] {
+  return Array.from({ length: size }, (_, i) => `n${i + 1}`);
+}
+
+/** The entry with which the log of each founding member begins. */
+export function foundingEntry(voters: readonly NodeId[]): Entry {
+  const data = configurationOf(voters.map((id) => ({ id, address: null })));
+  return { type: 'configuration', index: 1, term: FIRST_TERM, data };
+}
+
+/** A state machine that takes no time. */
+export function applyAtOnce(_: NodeId, output: LeaderLogOutput): readonly LeaderLogCommand[] {
+  return output.type === 'apply' ? [{ type: 'applied', index: output.entries.at(-1)!.index }] : [];
+}
+
+/** Whether the server has applied a command. */
+export function hasApplied({ log, lastApplied }: LeaderLogState): boolean {
+  return log.entries.some(({ type, index }) => type === 'command' && index <= lastApplied);
+}
+
+/** When something was heard or issued matters to rules about time only. */
+export function normalize(state: LeaderLogState): void {
+  state.leaderContact = -Infinity;
+  state.askedAt = 0;
+  for (const progress of state.change?.catchUp ?? []) progress.startedAt = 0;
+  for (const peer of state.peers) peer.heardAt = 0;
+  state.unstored = state.unstored.map((entries) => ({ ...entries, at: 0 }));
+}
+
+/** Takes what is durable out of the numbers of writes. */
+export function renumber(state: LeaderLogState, by: number): void {
+  state.writeCount -= by;
+  state.hardStateWrite = Math.max(0, state.hardStateWrite - by);
+  for (const entries of state.unstored) entries.write -= by;
+}
+
+/** A message in words. */
+export function describe({ type, ...fields }: { readonly type: string }): string {
+  return `${type} ${JSON.stringify(fields)}`;
+}
+
+/** Sorts each list, at any depth, of things that have the id of a node. */
+export function sortById<T>(value: T): T {
+  if (typeof value !== 'object' || value === null || value instanceof Uint8Array) return value;
+  if (!Array.isArray(value)) {
+    return Object.fromEntries(Object.entries(value).map(([name, part]) => [name, sortById<unknown>(part)])) as T;
+  }
+  const items = value.map(sortById<unknown>) as { id?: unknown }[];
+  const isSorted = !items.every((item) => typeof item?.id === 'string');
+  return (isSorted ? items : items.sort((a, b) => ((a.id as string) < (b.id as string) ? -1 : 1))) as T;
+}

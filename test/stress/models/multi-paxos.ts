@@ -1,0 +1,151 @@
+import type { NodeId } from '../../../src/entries/core.js';
+import { always, sometimes, type MachineModel, type NetworkModel } from '../../../src/entries/testing.js';
+import type * as Paxos from '../../../src/entries/paxos/core.js';
+import * as paxosModule from '../../../src/entries/paxos/core.js';
+
+/** The module under test: the sources, or a copy with a bug planted in it. */
+export type ExploredMultiPaxos = Pick<typeof Paxos, 'createMultiPaxos' | 'initialMultiPaxosState' | 'replayMultiPaxos'>;
+
+/** What a {@link multiPaxos} model allows. */
+export interface MultiPaxosModelOptions {
+  /** How many ballots there may be: the lowest ones, of the two members that may lead in turns. */
+  readonly ballots: number;
+  /** How many commands are proposed. @defaultValue 1 */
+  readonly proposals?: number;
+  /** How many heartbeats a leader may send: they have it send again what was lost. @defaultValue 0 */
+  readonly heartbeats?: number;
+  /** @defaultValue 0 */
+  readonly crashes?: number;
+  /** @defaultValue `'atOnce'` */
+  readonly storage?: 'atOnce' | 'later';
+  /** @defaultValue unordered, nothing lost or repeated, at most three messages in flight */
+  readonly network?: NetworkModel;
+  /** @defaultValue the sources */
+  readonly module?: ExploredMultiPaxos;
+}
+
+/** What a run is remembered by. */
+export interface MultiPaxosHistory {
+  /** Who has led. */
+  readonly leaders: readonly NodeId[];
+  /** What was applied first at each place, by anyone. */
+  readonly applied: Readonly<Record<number, string>>;
+  /** What went wrong. */
+  readonly problem: string | null;
+}
+
+/** The real machine of Multi-Paxos. */
+export type MultiPaxosModel = MachineModel<
+  Paxos.MultiPaxosMessage,
+  Paxos.MultiPaxosCommand,
+  Paxos.MultiPaxosOutput,
+  Paxos.MultiPaxosRecord,
+  Paxos.MultiPaxosState,
+  MultiPaxosHistory
+>;
+
+const MEMBERS: readonly NodeId[] = ['n1', 'n2', 'n3'];
+const CANDIDATES: readonly NodeId[] = ['n1', 'n2'];
+
+/** Multi-Paxos as it is, in a small world: three members who know each other's journals, two of whom may lead. */
+export function multiPaxos(options: MultiPaxosModelOptions): MultiPaxosModel {
+  const { ballots, proposals = 1, heartbeats = 0, module = paxosModule } = options;
+  return {
+    nodes: MEMBERS,
+    initialState: (id) => found(module, id),
+    create: (id, state) => module.createMultiPaxos({ id }, state),
+    replay: module.replayMultiPaxos,
+    network: options.network ?? { maxInFlight: 3 },
+    crashes: options.crashes ?? 0,
+    storage: options.storage ?? 'atOnce',
+    mayFire: (id, timer, state) => {
+      if (timer === 'election') return CANDIDATES.includes(id) && placeOf(nextBallot(id, state)) <= ballots;
+      if (timer === 'heartbeat') return state.role === 'leader' && state.round < heartbeats;
+      return timer === 'quorum';
+    },
+    maxCommands: proposals,
+    commands: (_, { role }, given) => {
+      return role === 'leader' ? [{ type: 'propose', id: given, payloads: [Uint8Array.of(given)] }] : [];
+    },
+    answer: (_, output) => (output.type === 'apply' ? [{ type: 'applied', index: output.entries.at(-1)!.index }] : []),
+    normalize,
+    renumber,
+    history: { initial: { leaders: [], applied: {}, problem: null }, output: remember },
+    properties: [
+      always('one value is chosen for each place', ({ history }) => history.problem === null),
+      always('what is chosen was proposed', ({ history, commands }) => {
+        return Object.values(history.applied).every(
+          (text) => Number(/^command (\d+)/.exec(text)?.[1] ?? -1) < commands,
+        );
+      }),
+      sometimes('all apply a command', ({ nodes }) => Object.values(nodes).every(({ state }) => hasApplied(state))),
+      sometimes('both have led', ({ history }) => history.leaders.length === CANDIDATES.length),
+    ],
+    within: ({ nodes }) =>
+      Object.values(nodes).every(({ state: { begun } }) => begun === null || placeOf(begun) <= ballots),
+    describe: ({ type, ...fields }) => `${type} ${JSON.stringify(fields)}`,
+  };
+}
+
+function found(module: ExploredMultiPaxos, id: NodeId): Paxos.MultiPaxosState {
+  const state = module.initialMultiPaxosState({ id });
+  const voters = MEMBERS.map((voter) => ({ id: voter, address: null }));
+  const membership = { voters, learners: [] };
+  module.replayMultiPaxos(state, { type: 'founding', membership, identity: id, admitted: true });
+  module.replayMultiPaxos(state, { type: 'introduced' });
+  return state;
+}
+
+function nextBallot(id: NodeId, { promised, begun, heardOf }: Paxos.MultiPaxosState): Paxos.Ballot {
+  return paxosModule.ballotAbove(id, promised, begun, heardOf)!;
+}
+
+/** The place of a ballot among all that there can be, from 1. */
+function placeOf({ round, proposer }: Paxos.Ballot): number {
+  return (round - 1) * CANDIDATES.length + CANDIDATES.indexOf(proposer) + 1;
+}
+
+function hasApplied({ log, lastApplied }: Paxos.MultiPaxosState): boolean {
+  return log.entries.some((entry) => entry?.type === 'command' && entry.index <= lastApplied);
+}
+
+/**
+ * When something was heard or written matters to rules about time only: nobody was heard of lately, so that a leader may give
+ * way at any moment. Where the journal has which vote does not matter while all are in memory.
+ */
+function normalize(state: Paxos.MultiPaxosState): void {
+  state.leaderContact = -Infinity;
+  for (const peer of state.peers) peer.heardAt = -Infinity;
+  state.unstored = state.unstored.map((votes) => ({ ...votes, at: 0, bytes: 0 }));
+  const { log } = state;
+  log.voteCount = log.entries.length;
+  log.runs = log.runs
+    .filter(({ ballot }, i) => i === 0 || paxosModule.compareBallots(ballot, log.runs[i - 1]!.ballot) !== 0)
+    .map(({ index, ballot }) => ({ index, number: index, ballot }));
+}
+
+function renumber(state: Paxos.MultiPaxosState, by: number): void {
+  state.writeCount -= by;
+  state.ballotsWrite = Math.max(0, state.ballotsWrite - by);
+  for (const votes of state.unstored) votes.write -= by;
+}
+
+/** Agreement, as far as it can be told from what nodes say: also across crashes. */
+function remember(history: MultiPaxosHistory, id: NodeId, output: Paxos.MultiPaxosOutput): MultiPaxosHistory {
+  if (output.type === 'role' && output.role === 'leader' && !history.leaders.includes(id)) {
+    return { ...history, leaders: [...history.leaders, id].sort() };
+  }
+  if (output.type !== 'apply') return history;
+  const applied = { ...history.applied };
+  let { problem } = history;
+  for (const entry of output.entries) {
+    const text = textOf(entry);
+    const known = (applied[entry.index] ??= text);
+    if (known !== text) problem = `${id} applied ${text} at ${entry.index}, not ${known}`;
+  }
+  return { ...history, applied, problem };
+}
+
+function textOf({ type, data, ballot }: Paxos.LogEntry): string {
+  return `${type} ${type === 'command' ? data.join() : ''} of ${ballot.round}.${ballot.proposer}`;
+}

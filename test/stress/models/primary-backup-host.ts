@@ -1,0 +1,215 @@
+import { NOTHING, seedRandom, type Effects, type Input, type Machine, type NodeId } from '../../../src/entries/core.js';
+import type * as PrimaryBackup from '../../../src/entries/primary-backup.js';
+import type { Entry, LeaderLogRecord } from '../../../src/replication/consensus/leader-log/entry.js';
+import { normalize } from './leader-log.js';
+import { STORE, type StoreAnswer, type StoreRequest } from './record-store.js';
+
+/*
+ * What a node does around a `PrimaryBackupMachine`, as a machine for the explorer: it carries requests to the store, and keeps a state
+ * machine. It also stands for time. Each deadline of the member is a timer here, and at each review any backups may seem to keep up.
+ * Polls are not sent, and all seem to agree: safety must not depend on them.
+ */
+
+/** The module under test: the sources, or a copy with a bug planted in it. */
+export type ExploredPrimaryBackup = Pick<typeof PrimaryBackup, 'create' | 'initialState' | 'replay'>;
+
+/** What travels between members, and between a member and the store. */
+export type HostMessage = PrimaryBackup.PrimaryBackupMessage | StoreRequest | StoreAnswer;
+
+/** An `update` adds its id to the list that the primary has, and replicates the result. That is right only in primary order. */
+export type HostCommand = PrimaryBackup.PrimaryBackupCommand | { readonly type: 'update'; readonly id: number };
+
+/** What a run has a limited number of. */
+export type Allowance = 'timeouts' | 'reviews';
+
+/** What the history is told. `ahead` is of entries that are applied before they are committed. */
+export type HostOutput =
+  | PrimaryBackup.PrimaryBackupOutput
+  | { readonly type: 'spent'; readonly on: Allowance }
+  | { readonly type: 'asked'; readonly id: number }
+  | { readonly type: 'committed'; readonly epoch: number; readonly entries: readonly Entry[] }
+  | { readonly type: 'ahead'; readonly isPrimary: boolean; readonly last: Entry };
+
+/** Each run begins with a record of its own, so that the next one has another number. */
+export type HostRecord = LeaderLogRecord | { readonly type: 'started' };
+
+/** A member and its state machine. */
+export interface HostState {
+  member: PrimaryBackup.PrimaryBackupState;
+  /** How often it was restarted. */
+  run: number;
+  /** The state machine: the last update that it applied. */
+  list: number[];
+  /** On the primary: its last update. */
+  sent: number[] | null;
+  timers: Record<string, number>;
+}
+
+/** The read with which a member starts gets no answer. Nothing depends on it, and each state would be there with and without one. */
+const FIRST_READ = 1;
+
+/** A deadline that is not reached. */
+const LATER = 1e15;
+const LONG_AGO = -LATER;
+
+type HostEffects = Effects<HostMessage, HostOutput, HostRecord>;
+
+/** Runs one member. */
+export class Host implements Machine<HostMessage, HostCommand, HostOutput, HostRecord, HostState> {
+  readonly #state: HostState;
+  readonly #machine: PrimaryBackup.PrimaryBackupMachine;
+  readonly #isFounder: boolean;
+  readonly #writes: HostRecord[] = [];
+  readonly #outputs: HostOutput[] = [];
+  #commitIndex: number;
+
+  /** @param isFounder - whether it tries to become the primary as soon as it starts */
+  constructor(machine: PrimaryBackup.PrimaryBackupMachine, state: HostState, isFounder: boolean) {
+    this.#machine = machine;
+    this.#state = state;
+    this.#isFounder = isFounder;
+    this.#commitIndex = state.member.commitIndex;
+  }
+
+  get wakeAt(): number {
+    return this.#state.member.timers.election === -Infinity ? 0 : LATER;
+  }
+
+  state(): HostState {
+    return this.#state;
+  }
+
+  step(input: Input<HostMessage, HostCommand>): void {
+    if (input.type === 'wake') return this.wakeAt === 0 ? this.#start() : this.#fire();
+    if (input.type === 'command') return this.#run(input.command);
+    if (input.type !== 'message') return this.#machine.step(input, 0);
+    const { from, message } = input;
+    if (message.type !== 'answer' && message.type !== 'request')
+      this.#machine.step({ type: 'message', from, message }, 0);
+    else if (message.type === 'answer' && message.run === this.#state.run) this.#answered(message);
+  }
+
+  #answered({ answer }: StoreAnswer): void {
+    const { promotion, store, configurations } = this.#state.member;
+    this.#run(answer);
+    if (promotion?.step !== 'poll') return;
+    const message = {
+      type: 'pollReply',
+      id: store.requests,
+      granted: true,
+      hearsPrimary: false,
+      isPrimary: false,
+    } as const;
+    const voters = configurations.at(-1)!.configuration.voters.map(({ id }) => id);
+    for (const from of [...voters, ...(store.record?.inSync ?? [])])
+      this.#machine.step({ type: 'message', from, message }, 0);
+  }
+
+  #start(): void {
+    const { member } = this.#state;
+    member.writeCount += this.#writes.push({ type: 'started' });
+    this.#wake();
+    if (!this.#isFounder) return;
+    member.timers.election = 0;
+    this.#wake();
+  }
+
+  #wake(): void {
+    this.#machine.step({ type: 'wake' }, 0);
+  }
+
+  #fire(): void {
+    const { member, timers } = this.#state;
+    const [timer, ...backups] = Object.keys(timers)
+      .find((name) => timers[name] === 0)!
+      .split(' ');
+    if (timer === 'review') return this.#review(member.office!, backups);
+    if (timer === 'election' || timer === 'quorum') this.#outputs.push({ type: 'spent', on: 'timeouts' });
+    if (timer === 'quorum') for (const peer of member.peers) peer.heardAt = LONG_AGO;
+    if (timer === 'readAt') member.store.readAt = 0;
+    else if (timer === 'endAt') member.promotion!.endAt = 0;
+    else member.timers[timer as 'election' | 'quorum' | 'heartbeat'] = 0;
+    this.#wake();
+  }
+
+  #review(office: PrimaryBackup.Office, keepingUp: readonly NodeId[]): void {
+    const { next } = office;
+    for (const { id } of this.#state.member.peers) {
+      const isClose = keepingUp.includes(id);
+      office.lags[id] = { index: Infinity, since: isClose ? 0 : LONG_AGO, isClose, goneUntil: -Infinity };
+    }
+    office.reviewAt = 0;
+    this.#wake();
+    if (office.next !== next && office.next !== null) this.#outputs.push({ type: 'spent', on: 'reviews' });
+  }
+
+  #run(command: HostCommand): void {
+    if (command.type === 'read') this.#outputs.push({ type: 'asked', id: command.id });
+    if (command.type !== 'update') return this.#machine.step({ type: 'command', command }, 0);
+    const state = this.#state;
+    const { id } = command;
+    const order = { term: state.member.currentTerm, after: state.sent?.at(-1) ?? 0 };
+    state.sent = [...(state.sent ?? state.list), id];
+    this.#run({ type: 'proposeInOrder', id, payloads: [Uint8Array.from(state.sent)], order });
+  }
+
+  take(): HostEffects {
+    const effects = this.#machine.take();
+    const state = this.#state;
+    const { commitIndex, currentTerm: epoch, log, role } = state.member;
+    const entries = log.entries.slice(this.#commitIndex, commitIndex);
+    if (entries.length > 0) this.#outputs.push({ type: 'committed', epoch, entries });
+    this.#commitIndex = commitIndex;
+    if (role !== 'leader') state.sent = null;
+    state.timers = Object.fromEntries(armedTimers(state.member).map((name) => [name, LATER]));
+    const messages: HostEffects['messages'][number][] = effects.messages.filter(
+      ({ message }) => message.type !== 'poll',
+    );
+    for (const { output, after } of effects.outputs) {
+      if (output.type === 'apply') this.#apply(output.entries);
+      if ((output.type === 'readRecord' || output.type === 'writeRecord') && output.id > FIRST_READ)
+        messages.push({ to: STORE, message: { type: 'request', run: state.run, request: output }, after });
+    }
+    const writes = [...this.#writes.splice(0), ...effects.writes];
+    const outputs = [...this.#outputs.splice(0).map((output) => ({ output, after: 0 })), ...effects.outputs];
+    return writes.length + messages.length + outputs.length === 0 ? NOTHING : { writes, messages, outputs };
+  }
+
+  #apply(entries: readonly Entry[]): void {
+    const { commitIndex, role } = this.#state.member;
+    for (const entry of entries) if (entry.type === 'command') this.#state.list = [...entry.data];
+    const last = entries.at(-1)!;
+    if (last.index > commitIndex) this.#outputs.push({ type: 'ahead', isPrimary: role === 'leader', last });
+  }
+}
+
+/** Named as the deadlines are. `review n2` is a review at which `n2` keeps up, and no other backup. */
+function armedTimers({ timers, promotion, store, role, peers }: PrimaryBackup.PrimaryBackupState): string[] {
+  const armed = {
+    election: timers.election < Infinity && promotion === null,
+    quorum: role === 'leader',
+    heartbeat: role === 'leader',
+    readAt: role === 'leader' && store.hasFailed && store.request === null,
+    endAt: promotion?.step === 'fence',
+  };
+  const reviews = peers.reduce((all, { id }) => all.flatMap((name) => [name, `${name} ${id}`]), ['review']);
+  return [
+    ...Object.entries(armed).flatMap(([name, isArmed]) => (isArmed ? name : [])),
+    ...(role === 'leader' ? reviews : []),
+  ];
+}
+
+/** Keeps of the deadlines only which are armed, and forgets what is only counted. */
+export function normalizeHost({ member }: HostState): void {
+  const { timers, store, promotion, office } = member;
+  const armed = (at: number): number => (at < Infinity ? LATER : at);
+  normalize(member);
+  member.random = seedRandom(1);
+  member.electionTimeout = 1;
+  for (const name of Object.keys(timers) as (keyof typeof timers)[]) timers[name] = armed(timers[name]);
+  store.readAt = armed(store.readAt);
+  if (store.request === null) store.requests = FIRST_READ; // answers come in order, so none is under way
+  if (promotion !== null)
+    Object.assign(promotion, { resendAt: armed(promotion.resendAt), endAt: armed(promotion.endAt) });
+  if (office !== null) Object.assign(office, { lags: {}, reviewAt: LATER });
+}

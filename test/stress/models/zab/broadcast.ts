@@ -1,0 +1,205 @@
+import { NOTHING, type Decision, type NodeId } from '../../../../src/entries/core.js';
+import { always, sometimes, type NetworkModel } from '../../../../src/entries/testing.js';
+import { replay, type ZabOutput, type ZabState } from '../../../../src/entries/zab.js';
+import { payloadBytes } from '../../../../src/replication/consensus/entry-size.js';
+import type { LeaderLogCommand } from '../../../../src/replication/consensus/leader-log/commands.js';
+import type { Entry } from '../../../../src/replication/consensus/leader-log/entry.js';
+import { newElection } from '../../../../src/replication/zab/state.js';
+import { applyAtOnce, describe, FIRST_TERM, normalize, renumber, serverIds, sortById } from '../leader-log.js';
+import { ARMED, founded, server, type Bug, type ModelOf, type Server, type StateOf, type Timed } from './harness.js';
+import {
+  invariants,
+  withSequence,
+  type Broadcast,
+  type Sequence,
+  type Transaction,
+  type ZabHistory,
+} from './invariants.js';
+
+/** What a {@link zab} model allows. */
+export interface ZabModelOptions {
+  readonly servers: number;
+  /** How many epochs may be proposed. */
+  readonly epochs: number;
+  /** How many updates primaries send in all. */
+  readonly updates: number;
+  readonly network: NetworkModel;
+  /** How many updates may be uncommitted before the next is refused. @defaultValue all */
+  readonly window?: number;
+  /** @defaultValue 0 */
+  readonly crashes?: number;
+  /** With `later`, a crash may fall between any two writes. @defaultValue `'atOnce'` */
+  readonly storage?: 'atOnce' | 'later';
+  /** Whether the oracle may name `leader` to a server that has promised `epoch`. @defaultValue always */
+  readonly mayName?: (id: NodeId, leader: NodeId, epoch: number) => boolean;
+  /** When a leader may begin its turn as the primary. @defaultValue when `lead()` would resolve */
+  readonly mayBegin?: (state: ZabState) => boolean;
+  readonly bug?: Bug | undefined;
+}
+
+/** A server with its host. A crash takes the state machine and the turn. */
+interface Hosted extends Timed {
+  delivered: Sequence;
+  /** The last update of its last turn as the primary. */
+  sent: Broadcast | null;
+}
+
+type Command = LeaderLogCommand | { readonly type: 'send'; readonly update: Broadcast };
+
+type Output =
+  | ZabOutput
+  | { readonly type: 'sent'; readonly update: Broadcast }
+  | { readonly type: 'delivered'; readonly sequence: Sequence };
+
+/** The real Zab machine, without its election. */
+export type ZabModel = ModelOf<Command, Output, Hosted, ZabHistory>;
+
+type All = StateOf<ZabModel>;
+
+/**
+ * Discovery, synchronisation and broadcast. As in the paper, the election is an oracle. It has a timer for each name, and may tell any
+ * server that does not lead any name at any time, whatever the histories are. A leader may find its quorum silent at any time.
+ */
+export function zab(options: ZabModelOptions): ZabModel {
+  const { servers, epochs, updates, window = updates, mayName = () => true, mayBegin = isSettled, bug } = options;
+  const nodes = serverIds(servers);
+  const lastEpoch = FIRST_TERM + epochs;
+  const maxUncommittedBytes = Math.max(1, window * payloadBytes(payloadOf({ epoch: 0, id: 0 })));
+  return {
+    nodes,
+    initialState: (id) => {
+      const state = founded(id, nodes);
+      const timers = { ...state.timers, ...Object.fromEntries(nodes.map((name) => [name, ARMED])) };
+      return { ...state, timers, delivered: [], sent: null };
+    },
+    create: (id, state) => hosted(server({ id, maxUncommittedBytes }, state, bug), state, nodes),
+    replay,
+    network: options.network,
+    crashes: options.crashes ?? 0,
+    storage: options.storage ?? 'atOnce',
+    mayFire: (id, timer, { role, currentTerm, hardStateWrite }) => {
+      if (currentTerm >= lastEpoch) return false;
+      if (role === 'leader') return timer === 'quorum';
+      // While a promise is being written nothing leaves, so the oracle can as well speak afterwards.
+      return nodes.includes(timer) && hardStateWrite === 0 && mayName(id, timer, currentTerm);
+    },
+    within: (all) => Object.values(all.nodes).every(({ state }) => state.currentTerm <= lastEpoch) && isAwaited(all),
+    maxCommands: updates,
+    commands: (_, state, given) => nextUpdates(state, given + 1, mayBegin).map((update) => ({ type: 'send', update })),
+    answer: (id, output) => (output.type === 'apply' ? applyAtOnce(id, output) : []),
+    normalize: forgetDetails,
+    renumber,
+    history: { initial: { leaders: {}, broadcasts: [], sequences: [] }, output: remember },
+    properties: [
+      ...Object.entries(invariants).map(([name, holds]) => always<All>(name, ({ history }) => holds(history))),
+      ...expectations(options),
+    ],
+    describe,
+  };
+}
+
+/** Without the election, no rule prefers a server. */
+export function zabSymmetry(servers: number): NonNullable<ZabModel['symmetry']> {
+  const renamed = <T>(value: T, rename: <Part>(part: Part) => Part): T => sortById(rename(value));
+  return { groups: [serverIds(servers)], state: renamed, message: renamed, write: renamed };
+}
+
+/** What must come about: else there was nothing to check. */
+function expectations({ epochs, updates }: ZabModelOptions): NonNullable<ZabModel['properties']> {
+  return [
+    sometimes<All>('all deliver every update', ({ nodes }) =>
+      Object.values(nodes).every(({ state }) => state.delivered.length > updates),
+    ),
+    sometimes<All>('every epoch is established', ({ history }) =>
+      history.sequences.some((sequence) => sequence.filter(({ id }) => id === 0).length === epochs),
+    ),
+  ];
+}
+
+/** The oracle would fill the network with FOLLOWERINFO. One is in flight at a time, to a server that may count it. */
+function isAwaited({ nodes, messages }: All): boolean {
+  const [first, second] = messages.filter(({ message }) => message.type === 'followerInfo');
+  return (
+    first === undefined || (second === undefined && ['elected', 'prospective'].includes(nodes[first.to]!.state.role))
+  );
+}
+
+/** The leader has committed its NEWLEADER and applied its whole log. */
+function isSettled({ lastApplied, log }: ZabState): boolean {
+  return lastApplied === log.lastIndex;
+}
+
+/** The first update of a new turn, or the next of the last one: the primary may not have heard yet that it is over. */
+function nextUpdates(state: Hosted, id: number, mayBegin: (state: ZabState) => boolean): readonly Broadcast[] {
+  const { role, currentTerm: epoch, sent, delivered } = state;
+  if (role !== 'leader') return [];
+  const first = sent?.epoch !== epoch && mayBegin(state) ? [{ epoch, id, basis: delivered }] : [];
+  return sent === null ? first : [...first, { ...sent, id }];
+}
+
+function hosted(machine: Server, state: Hosted, names: readonly NodeId[]): ReturnType<ZabModel['create']> {
+  const notes: Decision<Output>[] = [];
+  return {
+    wakeAt: machine.wakeAt,
+    state: () => state,
+    step: (input, now) => {
+      const named = names.find((name) => state.timers[name] === 0);
+      if (named !== undefined) settleOn(state, named);
+      if (input.type !== 'command') return machine.step(input, now);
+      const { command } = input;
+      if (command.type === 'send') notes.push({ output: { type: 'sent', update: command.update }, after: 0 });
+      machine.step({ type: 'command', command: command.type === 'send' ? bind(state, command.update) : command }, now);
+    },
+    take: () => {
+      const effects = machine.take();
+      if (effects === NOTHING) return NOTHING;
+      for (const { output, after } of effects.outputs) {
+        if (output.type !== 'apply') continue;
+        state.delivered = [...state.delivered, ...output.entries.flatMap(transactionOf)];
+        notes.push({ output: { type: 'delivered', sequence: state.delivered }, after });
+      }
+      const messages = effects.messages.filter(({ message }) => message.type !== 'notification');
+      return { ...effects, messages, outputs: [...notes.splice(0), ...effects.outputs] };
+    },
+  };
+}
+
+/** The oracle speaks: the server finds its election at an end, with this result. */
+function settleOn(state: Hosted, leader: NodeId): void {
+  state.timers[leader] = ARMED;
+  state.role = 'looking';
+  state.election = { ...newElection(0), vote: { leader, epoch: 0, index: 0 }, decideAt: 0 };
+}
+
+/** Binds an update to the one before it in its turn, as `lead()` does. */
+function bind(state: Hosted, update: Broadcast): LeaderLogCommand {
+  const order = { term: update.epoch, after: state.sent?.epoch === update.epoch ? state.sent.id : 0 };
+  state.sent = update;
+  return { type: 'proposeInOrder', id: update.id, payloads: [payloadOf(update)], order };
+}
+
+function payloadOf({ epoch, id }: Transaction): Uint8Array {
+  return Uint8Array.of(epoch, id);
+}
+
+function transactionOf(entry: Entry): readonly Transaction[] {
+  if (entry.type === 'command') return [{ epoch: entry.data[0]!, id: entry.data[1]! }];
+  return entry.type === 'noop' ? [{ epoch: entry.term, id: 0 }] : [];
+}
+
+/** Followers were last heard long ago. A server that waits for a leader differs from a follower without one only in elections. */
+function forgetDetails(state: Hosted): void {
+  normalize(state);
+  for (const peer of state.peers) peer.heardAt = -Infinity;
+  if (state.role !== 'leader') Object.assign(state, { termStartIndex: 0, backlogBytes: 0, settledIndex: 0 });
+  if (state.role !== 'joining') return;
+  state.role = 'follower';
+  state.election = newElection(0);
+}
+
+function remember(history: ZabHistory, id: NodeId, output: Output): ZabHistory {
+  if (output.type === 'delivered') return withSequence(history, output.sequence);
+  if (output.type === 'sent') return { ...history, broadcasts: [...history.broadcasts, output.update] };
+  if (output.type !== 'role' || output.role !== 'leader') return history;
+  return { ...history, leaders: { ...history.leaders, [output.term]: [...(history.leaders[output.term] ?? []), id] } };
+}

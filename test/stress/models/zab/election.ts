@@ -1,0 +1,165 @@
+import { NOTHING, type NodeId } from '../../../../src/entries/core.js';
+import { always, eventually, sometimes, type Envelope, type NetworkModel } from '../../../../src/entries/testing.js';
+import { replay, type ZabMessage, type ZabState } from '../../../../src/entries/zab.js';
+import { describe, normalize, serverIds } from '../leader-log.js';
+import { ARMED, founded, server, type Bug, type ModelOf, type Server, type StateOf, type Timed } from './harness.js';
+
+/** What a {@link zabElection} model allows. */
+export interface ElectionModelOptions {
+  /** For each server, the epochs of its entries behind the first. */
+  readonly histories: readonly (readonly number[])[];
+  /** The servers from the worst vote to the best: written down, so that the model does not use the order that it checks. */
+  readonly ranking: readonly NodeId[];
+  /** Those that never start. @defaultValue none */
+  readonly down?: readonly NodeId[];
+  /** Without it the start is quiet: one round, nothing lost, and no wait ends while a running server has yet to be heard. */
+  readonly trouble?: { readonly rounds: number; readonly network: NetworkModel };
+  readonly bug?: Bug | undefined;
+}
+
+/** A server has ended its election. */
+interface Settled {
+  readonly round: number;
+  readonly leader: NodeId;
+}
+
+interface ElectionHistory {
+  /** The votes that were sent, by {@link keyOf}. */
+  readonly cast: Readonly<Record<string, true>>;
+  /** Those that have said that they were elected. */
+  readonly elected: Readonly<Record<NodeId, true>>;
+  /** Whether a server has settled without a reason. */
+  readonly isGroundless: boolean;
+}
+
+/** The real Zab machine, up to the end of its election. */
+export type ElectionModel = ModelOf<never, Settled, Timed, ElectionHistory>;
+
+type All = StateOf<ElectionModel>;
+type Properties = NonNullable<ElectionModel['properties']>;
+
+/** The longest history is of an old epoch, and the best one is that of the lowest id. */
+export const differentHistories = { histories: [[3], [2], [2, 2]], ranking: ['n2', 'n3', 'n1'] };
+
+/** Fast leader election. FOLLOWERINFO is never sent, so discovery does not begin, and each round ends by a time-out. */
+export function zabElection(options: ElectionModelOptions): ElectionModel {
+  const { histories, ranking, down = [], trouble, bug } = options;
+  const voters = serverIds(histories.length);
+  const nodes = voters.filter((id) => !down.includes(id));
+  return {
+    nodes,
+    initialState: (id) => {
+      const state = founded(id, voters);
+      histories[voters.indexOf(id)]!.forEach((term, i) =>
+        replay(state, { type: 'noop', index: i + 2, term, data: null }),
+      );
+      return { ...state, timers: { ...state.timers, decide: Infinity, resend: Infinity } };
+    },
+    create: (id, state) => untilSettled(server({ id }, state, bug), state),
+    network: trouble?.network ?? {},
+    mayFire: (_, timer, { election, votes }) => {
+      if (timer === 'election') return election.round < (trouble?.rounds ?? 1);
+      return trouble !== undefined || (timer === 'decide' && nodes.every((id) => votes[id] === true));
+    },
+    normalize: showDeadlines,
+    history: {
+      initial: { cast: {}, elected: {}, isGroundless: false },
+      sent: noteVote,
+      output: (history, id, settled) =>
+        hasGround(history, id, settled, voters) ? history : { ...history, isGroundless: true },
+    },
+    properties: [
+      always<All>('a server settles on a majority of equal votes, or on the word of the elected one', ({ history }) => {
+        return !history.isGroundless;
+      }),
+      always<All>('no server votes for a history that is behind its own', (all) =>
+        Object.entries(all.nodes).every(([id, { state }]) => !isBehind(state.election.vote?.leader ?? id, id, options)),
+      ),
+      ...(trouble === undefined ? whenQuiet : inTrouble)(ranking.findLast((id) => nodes.includes(id))!),
+    ],
+    describe,
+  };
+}
+
+function whenQuiet(best: NodeId): Properties {
+  return [
+    always<All>('only the best history wins', (all) =>
+      choices(all).every((leader) => leader === null || leader === best),
+    ),
+    eventually<All>('all settle', (all) => !choices(all).includes(null)),
+  ];
+}
+
+function inTrouble(best: NodeId): Properties {
+  return [
+    sometimes<All>('all settle on the best history', (all) => choices(all).every((leader) => leader === best)),
+    // Why discovery must check the histories again, and give each epoch to one server.
+    sometimes<All>('two servers are elected at once', ({ nodes }) => {
+      return Object.values(nodes).filter(({ state }) => state.role === 'elected').length > 1;
+    }),
+  ];
+}
+
+function isBehind(one: NodeId, other: NodeId, { histories, ranking }: ElectionModelOptions): boolean {
+  const historyOf = (id: NodeId): string => histories[serverIds(histories.length).indexOf(id)]!.join();
+  return ranking.indexOf(one) < ranking.indexOf(other) && historyOf(one) !== historyOf(other);
+}
+
+function choices({ nodes }: All): readonly (NodeId | null)[] {
+  return Object.values(nodes).map(({ state }) => choiceOf(state));
+}
+
+function choiceOf({ role, election }: ZabState): NodeId | null {
+  return role === 'joining' || role === 'elected' ? election.vote!.leader : null;
+}
+
+/** Makes timers of the deadlines that the machine keeps in `election`. */
+function showDeadlines(state: Timed): void {
+  normalize(state);
+  state.timers['decide'] = state.election.decideAt < Infinity ? ARMED : Infinity;
+  state.timers['resend'] = state.election.resendAt < Infinity ? ARMED : Infinity;
+}
+
+function untilSettled(machine: Server, state: Timed): ReturnType<ElectionModel['create']> {
+  const [choice, round] = [choiceOf(state), state.election.round];
+  return {
+    wakeAt: machine.wakeAt,
+    state: () => state,
+    step: (input, now) => {
+      if (state.timers['decide'] === 0) state.election.decideAt = 0;
+      if (state.timers['resend'] === 0) state.election.resendAt = 0;
+      machine.step(input, now);
+    },
+    take: () => {
+      const effects = machine.take();
+      if (effects === NOTHING) return NOTHING;
+      const leader = choiceOf(state);
+      const isNew = leader !== null && (leader !== choice || state.election.round !== round);
+      return {
+        writes: effects.writes,
+        messages: effects.messages.filter(({ message }) => message.type === 'notification'),
+        outputs: isNew ? [{ output: { round: state.election.round, leader }, after: 0 }] : [],
+      };
+    },
+  };
+}
+
+function keyOf(voter: NodeId, { round, leader }: Settled): string {
+  return `${voter} for ${leader} in round ${round}`;
+}
+
+function noteVote(history: ElectionHistory, { from, message }: Envelope<ZabMessage>): ElectionHistory {
+  if (message.type !== 'notification') return history;
+  const elected = message.state === 'leading' ? { ...history.elected, [from]: true as const } : history.elected;
+  return { ...history, elected, cast: { ...history.cast, [keyOf(from, message)]: true } };
+}
+
+function hasGround(
+  { cast, elected }: ElectionHistory,
+  id: NodeId,
+  settled: Settled,
+  voters: readonly NodeId[],
+): boolean {
+  if (settled.leader !== id && settled.leader in elected) return true;
+  return voters.filter((voter) => keyOf(voter, settled) in cast).length > voters.length / 2;
+}

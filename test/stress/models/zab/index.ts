@@ -1,0 +1,46 @@
+import { exploreMachines } from '../../../../src/entries/testing.js';
+import type { NamedModel } from '../index.js';
+import { zab, zabSymmetry, type ZabModelOptions } from './broadcast.js';
+import { broadcastBugs, electionBugs } from './bugs.js';
+import { differentHistories, zabElection } from './election.js';
+
+type BroadcastBug = keyof typeof broadcastBugs;
+
+const inFlight = { sizeOf: 'messages in flight', maxSize: 10 };
+
+/** The models of Zab by name. Each has the bugs that it finds in its default size. */
+export const zabModels: Readonly<Record<string, NamedModel>> = {
+  zab: ofZab(2, { servers: 2, epochs: 2, updates: 3, crashes: 2, storage: 'later' }, ['orderNotChecked']),
+  'zab-recovery': ofZab(2, { servers: 3, epochs: 2, updates: 0, crashes: 1, storage: 'later' }, [
+    'promiseNotStored',
+    'earlyAck',
+  ]),
+  'zab-rivals': ofZab(3, { servers: 3, epochs: 2, updates: 1 }, ['promisedTwice', 'aheadCounted']),
+  'zab-election': {
+    ...inFlight,
+    defaultSize: 2,
+    bugs: Object.keys(electionBugs),
+    run: (maxInFlight, options, name) => {
+      const trouble = { rounds: 2, network: { maxInFlight, lossy: true } };
+      const bug = electionBugs[name as keyof typeof electionBugs];
+      return exploreMachines(zabElection({ ...differentHistories, trouble, bug }), options);
+    },
+  },
+};
+
+function ofZab(
+  defaultSize: number,
+  world: Omit<ZabModelOptions, 'network'>,
+  bugs: readonly BroadcastBug[],
+): NamedModel {
+  const model = (maxInFlight: number, bug: string | undefined): ReturnType<typeof zab> =>
+    zab({ ...world, network: { maxInFlight, lossy: true }, bug: broadcastBugs[bug as BroadcastBug] });
+  return {
+    ...inFlight,
+    defaultSize,
+    bugs,
+    run: (size, options, bug) => exploreMachines(model(size, bug), options),
+    runSymmetric: (size, options, bug) =>
+      exploreMachines({ ...model(size, bug), symmetry: zabSymmetry(world.servers) }, options),
+  };
+}

@@ -1,0 +1,76 @@
+import {
+  checkLinearizability,
+  keyValueModel,
+  type HistoryOperation,
+  type KeyValueInput,
+  type KeyValueOutput,
+} from '../../../src/entries/testing.js';
+import type { Contents, Hold, Input, Operation, SoakHistory } from './history.js';
+
+type OnRegister = HistoryOperation<KeyValueInput, KeyValueOutput>;
+
+/** What is wrong in a history. */
+export function anomaliesOf(history: SoakHistory): string[] {
+  return [...anomaliesOfEnds(history), ...ofRegisters(history), ...ofLock(history.holds)];
+}
+
+/** What is wrong with what the processes have in the end. Some of it may pass: they may still be catching up. */
+export function anomaliesOfEnds({ operations, ends }: SoakHistory): string[] {
+  const [[first, end] = [], ...others] = Object.entries(ends);
+  if (end === undefined) return ['unchecked: the run ended before any process showed its data'];
+  const differences = others.flatMap(([name, other]) => {
+    const key = Object.keys({ ...end, ...other }).find((one) => end[one] !== other[one]);
+    return key === undefined ? [] : [`differ: ${key} is ${end[key]} on ${first}, and ${other[key]} on ${name}`];
+  });
+  const byKey = new Map<string, Operation[]>(Object.keys(end).map((key) => [key, []]));
+  for (const operation of operations) {
+    if (!byKey.has(operation.input.key)) byKey.set(operation.input.key, []);
+    byKey.get(operation.input.key)!.push(operation);
+  }
+  return [...differences, ...Array.from(byKey, ([key, calls]) => ofKey(key, calls, end)).flat()];
+}
+
+/** A call that was answered has had its effect, one that failed has had none, and all others may have had it once. */
+function ofKey(key: string, calls: readonly Operation[], end: Contents): string[] {
+  if (calls.some(isOnRegister)) return [];
+  const sure = (op: Input['op']): number => calls.filter((one) => one.input.op === op && one.outcome === 'ok').length;
+  const most = (op: Input['op']): number =>
+    calls.filter((one) => one.input.op === op && one.outcome !== 'failed').length;
+  if (calls[0]?.input.op === 'count') {
+    const [value, low, high] = [Number(end[key] ?? 0), sure('count'), most('count')];
+    return value >= low && value <= high ? [] : [`miscounted: ${key} is ${value}, and must be ${low} to ${high}`];
+  }
+  if (end[key] === undefined) return sure('add') > 0 && most('remove') === 0 ? [`lost: ${key} was added`] : [];
+  if (sure('remove') > 0) return [`back: ${key} was removed`];
+  return most('add') === 0 ? [`made up: ${key} was never added`] : [];
+}
+
+function isOnRegister(operation: Operation): operation is OnRegister {
+  return !['add', 'remove', 'count'].includes(operation.input.op);
+}
+
+/** What a register holds in the end counts as one more read, after all others. */
+function ofRegisters({ operations, ends }: SoakHistory): string[] {
+  const history = operations.filter(isOnRegister);
+  const [end = {}] = Object.values(ends);
+  const at = 1 + history.reduce((last, { calledAt, returnedAt }) => Math.max(last, returnedAt ?? calledAt), 0);
+  for (const key of new Set(history.map(({ input }) => input.key))) {
+    const output = { found: end[key] !== undefined, value: end[key] };
+    history.push({ process: 'end', input: { op: 'get', key }, calledAt: at, returnedAt: at, outcome: 'ok', output });
+  }
+  const result = checkLinearizability(history, keyValueModel(), { maxSteps: 5_000_000 + 100 * history.length });
+  if (result.verdict === 'ok') return [];
+  if (result.verdict === 'unknown') return [`undecided: the check gave up on ${result.undecided.join(', ')}`];
+  return [`not linearizable: no order explains ${JSON.stringify(history[result.culprit])}`];
+}
+
+/** In the order of their tokens, each holder begins after the one before has ended. */
+function ofLock(holds: readonly Hold[]): string[] {
+  // A process that was paused may learn of its lock when that is over.
+  const sure = holds.filter(({ from, until }) => from < until).sort((a, b) => a.token - b.token);
+  return sure.slice(1).flatMap((hold, at) => {
+    const before = sure[at]!;
+    const isInOrder = before.token < hold.token && before.until <= hold.from;
+    return isInOrder ? [] : [`two holders: ${JSON.stringify(before)} and ${JSON.stringify(hold)}`];
+  });
+}

@@ -1,0 +1,138 @@
+import { fork, type ChildProcess } from 'node:child_process';
+import { once } from 'node:events';
+import { existsSync, mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { basename, join } from 'node:path';
+import { Relay } from '../../io/transport/relay.js';
+import { freePorts } from '../../e2e/process/free-ports.js';
+import type { Contents } from './history.js';
+import type { Bench, WORKLOADS } from './workloads.js';
+
+/** What is soaked. */
+export interface Subject extends Pick<Bench, 'engine'> {
+  readonly workload: keyof typeof WORKLOADS;
+  readonly seed: number;
+}
+
+/** What a process is started with. */
+export interface Setup extends Subject, Pick<Bench, 'cluster' | 'members'> {
+  readonly id: string;
+  /** Another name at each start. */
+  readonly run: string;
+  readonly diary: string;
+  /** `null` for a client. */
+  readonly home: { readonly directory: string; readonly port: number } | null;
+}
+
+/** To end the work, or to tell the contents. */
+export type Order = 'rest' | 'show';
+
+/** What a process tells. */
+export interface News {
+  readonly answers?: number;
+  readonly leads?: boolean;
+  readonly isResting?: boolean;
+  readonly contents?: Contents | undefined;
+}
+
+/** The way from a process to a member. A connection carries both directions, whichever side has made it. */
+interface Link {
+  readonly from: string;
+  readonly to: string;
+  readonly relay: Relay;
+}
+
+/** Members and clients, each a process that reaches the members through relays of its own. Nothing of them outlasts this process. */
+export class Processes {
+  readonly members: readonly string[];
+  /** Members and clients. */
+  readonly ids: readonly string[];
+  readonly links: Link[] = [];
+  /** Of the processes that have ended by themselves: how, and what they printed. */
+  readonly crashes: string[] = [];
+  readonly #program: string;
+  readonly #subject: Subject;
+  readonly #folder = mkdtempSync(join(tmpdir(), 'quorate-soak-'));
+  readonly #running = new Map<string, { readonly child: ChildProcess; news: News }>();
+  readonly #diaries: string[] = [];
+  #ports: readonly number[] = [];
+
+  constructor(program: string, subject: Subject, members: number, clients: number) {
+    const named = (letter: string, length: number): string[] => Array.from({ length }, (_, at) => letter + (at + 1));
+    this.#program = program;
+    this.#subject = subject;
+    this.members = named('m', members);
+    this.ids = [...this.members, ...named('c', clients)];
+    process.once('exit', () => {
+      for (const { child } of this.#running.values()) child.kill('SIGKILL');
+      rmSync(this.#folder, { recursive: true, force: true, maxRetries: 5 });
+    });
+  }
+
+  /** The files of all processes that there have been. */
+  get diaries(): readonly string[] {
+    return this.#diaries.filter((path) => existsSync(path));
+  }
+
+  /** How many processes were started in place of killed ones. */
+  get restarts(): number {
+    return this.#diaries.length - this.ids.length;
+  }
+
+  async open(): Promise<void> {
+    this.#ports = await freePorts(this.members.length);
+    for (const from of this.ids) {
+      for (const [at, to] of this.members.entries())
+        this.links.push({ from, to, relay: await Relay.open(`127.0.0.1:${this.#ports[at]}`) });
+    }
+    for (const id of this.ids) this.start(id);
+  }
+
+  start(id: string): void {
+    const run = `${id}-${this.#diaries.length}`;
+    const [diary, port] = [join(this.#folder, `${run}.jsonl`), this.#ports[this.members.indexOf(id)]];
+    const links = this.links.filter(({ from }) => from === id);
+    const members = Object.fromEntries(links.map(({ to, relay }) => [to, relay.address]));
+    const home = port === undefined ? null : { directory: join(this.#folder, id), port };
+    const setup: Setup = { ...this.#subject, id, run, cluster: basename(this.#folder), members, diary, home };
+    const child = fork(this.#program, [JSON.stringify(setup)], {
+      execArgv: [],
+      stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
+    });
+    const running = { child, news: {} };
+    let printed = '';
+    child.stderr!.on('data', (text: Buffer) => (printed = (printed + text.toString()).slice(-2000)));
+    child.on('message', (news: News) => (running.news = { ...running.news, ...news }));
+    child.once('close', (code, signal) => {
+      if (!child.killed) this.crashes.push(`crash: ${run} ended with ${code ?? signal}\n${printed}`);
+    });
+    this.#diaries.push(diary);
+    this.#running.set(id, running);
+  }
+
+  /** What a process has told since its start, or since the last order. */
+  news(id: string): News {
+    return this.#running.get(id)!.news;
+  }
+
+  pid(id: string): number {
+    return this.#running.get(id)!.child.pid!;
+  }
+
+  orderAll(order: Order): void {
+    for (const running of this.#running.values()) {
+      running.news = { ...running.news, contents: undefined };
+      running.child.send(order, () => {});
+    }
+  }
+
+  async kill(id: string): Promise<void> {
+    const { child } = this.#running.get(id)!;
+    if (child.exitCode === null && child.signalCode === null && child.kill('SIGKILL')) await once(child, 'exit');
+  }
+
+  async close(): Promise<void> {
+    await Promise.all(Array.from(this.#running.keys(), (id) => this.kill(id)));
+    await Promise.all(this.links.map(({ relay }) => relay.close()));
+  }
+}

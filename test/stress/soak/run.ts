@@ -1,0 +1,122 @@
+import { seededRandom } from '../../../src/base/core/random.js';
+import { pause } from '../../../src/base/waiting/index.js';
+import { systemClock } from '../../../src/entries/core.js';
+import { pause as freeze } from '../../e2e/process/pause.js';
+import { anomaliesOfEnds } from './check.js';
+import { now, readDiaries, type SoakHistory } from './history.js';
+import type { Processes } from './processes.js';
+
+/** How long processes may take to answer again, and to catch up in the end: enough for a busy machine. */
+const PATIENCE_MS = 60_000;
+
+/** Makes a fault, and resolves with what ends it. */
+type Fault = (processes: Processes, victim: string, other: string) => Promise<() => unknown>;
+
+async function kill(processes: Processes, ids: readonly string[]): Promise<() => void> {
+  await Promise.all(ids.map((id) => processes.kill(id)));
+  return () => ids.forEach((id) => processes.start(id));
+}
+
+/** Silences the links that have all of these ends, and does not close their connections. */
+async function cut({ links }: Processes, ends: readonly string[], heal: 'resume' | 'reset'): Promise<() => void> {
+  const relays = links
+    .filter(({ from, to }) => ends.every((end) => end === from || end === to))
+    .map(({ relay }) => relay);
+  for (const relay of relays) relay.stall();
+  return () => {
+    for (const relay of relays) {
+      if (heal === 'reset') relay.cut();
+      relay.resume();
+    }
+  };
+}
+
+const KILLS: Readonly<Record<string, Fault>> = {
+  'kill VICTIM': (processes, victim) => kill(processes, [victim]),
+  'kill all members': (processes) => kill(processes, processes.members),
+  'kill all members and clients': (processes) => kill(processes, processes.ids),
+};
+
+const FAULTS: Readonly<Record<string, Fault>> = {
+  ...KILLS,
+  'pause VICTIM': (processes, victim) => freeze(processes.pid(victim)),
+  'cut VICTIM off, and deliver late': (processes, victim) => cut(processes, [victim], 'resume'),
+  'cut VICTIM off, and reset its connections': (processes, victim) => cut(processes, [victim], 'reset'),
+  'cut VICTIM from OTHER': (processes, victim, other) => cut(processes, [victim, other], 'resume'),
+};
+
+/** A soak makes all kinds of faults for a time, or only kills, until it has killed so many processes. */
+export interface Plan {
+  readonly seconds: number;
+  readonly kills?: number;
+  readonly seed: number;
+}
+
+/** What a soak has seen. */
+export interface Soaked {
+  readonly history: SoakHistory;
+  readonly faults: number;
+  /** Processes that have ended, or have not answered. */
+  readonly anomalies: readonly string[];
+}
+
+/** Makes one fault after another while the processes work, and then lets them come to rest. */
+export async function soak(
+  processes: Processes,
+  { seconds, kills, seed }: Plan,
+  say: (line: string) => void,
+): Promise<Soaked> {
+  const { ids, members } = processes;
+  const random = seededRandom(seed);
+  const pick = <Item>(items: readonly Item[]): Item => items[Math.floor(random() * items.length)]!;
+  const stuck = await untilAnswered(processes);
+  const start = now();
+  const isOver = (): boolean => (kills === undefined ? now() >= start + seconds * 1000 : processes.restarts >= kills);
+  let faults = 0;
+  for (; stuck.length + processes.crashes.length === 0 && !isOver(); faults++) {
+    const [name, fault] = pick(Object.entries(kills === undefined ? FAULTS : KILLS));
+    const anyone = pick(ids);
+    const ms = 200 + random() * 3000;
+    const victim = (random() < 0.5 ? members.find((id) => processes.news(id).leads) : undefined) ?? anyone;
+    const other = pick(members.filter((id) => id !== victim));
+    const who = processes.news(victim).leads === true ? `the leader ${victim}` : victim;
+    const heal = await fault(processes, victim, other);
+    await pause(systemClock, ms);
+    await heal();
+    const healedAt = now();
+    stuck.push(...(await untilAnswered(processes)));
+    const what = `${name.replace('VICTIM', who).replace('OTHER', other)} (${Math.round(ms)} ms)`;
+    say(`${Math.round((now() - start) / 1000)} s: ${what}; all had answers ${Math.round(now() - healedAt)} ms later`);
+    for (const { relay } of processes.links) relay.passed.up.length = relay.passed.down.length = 0;
+    await pause(systemClock, random() * 1000);
+  }
+  processes.orderAll('rest');
+  stuck.push(...(await untilAll(processes, 'does not end its calls', (id) => processes.news(id).isResting === true)));
+  const calls = readDiaries(processes.diaries);
+  let history: SoakHistory = { ...calls, ends: {} };
+  for (const end = now() + PATIENCE_MS; stuck.length + processes.crashes.length === 0 && now() < end;) {
+    processes.orderAll('show');
+    stuck.push(
+      ...(await untilAll(processes, 'does not show its data', (id) => processes.news(id).contents !== undefined)),
+    );
+    history = { ...calls, ends: Object.fromEntries(ids.map((id) => [id, processes.news(id).contents ?? {}])) };
+    if (anomaliesOfEnds(history).length === 0) break;
+  }
+  return { history, faults, anomalies: [...processes.crashes, ...stuck] };
+}
+
+function untilAnswered(processes: Processes): Promise<string[]> {
+  const answers = (id: string): number => processes.news(id).answers ?? 0;
+  const before = new Map(processes.ids.map((id) => [id, answers(id)]));
+  return untilAll(processes, 'gets no answer', (id) => answers(id) > before.get(id)!);
+}
+
+/** Waits until something is so for all processes, or one has crashed. Names those for which it takes too long. */
+async function untilAll(processes: Processes, what: string, isSo: (id: string) => boolean): Promise<string[]> {
+  for (const end = now() + PATIENCE_MS; ;) {
+    await pause(systemClock, 50);
+    const late = processes.ids.filter((id) => !isSo(id));
+    if (late.length === 0 || processes.crashes.length > 0) return [];
+    if (now() > end) return late.map((id) => `stuck: ${id} ${what} within ${PATIENCE_MS / 1000} s`);
+  }
+}

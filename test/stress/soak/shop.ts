@@ -1,0 +1,72 @@
+import { appendFileSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { shopState, startShop } from '../../../examples/shop/shop.js';
+import { pause } from '../../../src/base/waiting/index.js';
+import { systemClock } from '../../../src/entries/core.js';
+import { createApp } from '../../../src/services/app/create-app.js';
+import { openAppReplica } from '../../../src/services/app/embedded/member.js';
+import { connectAppMembers } from '../../../src/services/app/node/member.js';
+import { DirectoryFiles } from '../../../src/services/stream/node/files.js';
+import { contentsOfBooks, DELIVERY, readSales, type Books, type Sale } from './books.js';
+import { QUIET, TTL_MS, TUNING, withoutAddresses } from './settings.js';
+import type { Bench, Workload } from './workloads.js';
+
+/** A file to which all processes add rows. It plays a service outside the cluster, which no fault touches. */
+function sharedRows<Row>(path: string) {
+  appendFileSync(path, '');
+  return {
+    add: (row: Row): void => appendFileSync(path, `${JSON.stringify(row)}\n`),
+    read: (): Row[] =>
+      readFileSync(path, 'utf8')
+        .split('\n')
+        .slice(0, -1)
+        .map((line) => JSON.parse(line) as Row),
+  };
+}
+
+/** As `openApp`, whose members would store their addresses and so bypass the relays. */
+function openEngine(bench: Bench) {
+  const { parts, members, cluster, directory } = bench;
+  const options = { ...QUIET, state: shopState };
+  if (parts === null) return connectAppMembers({ ...options, members, cluster });
+  const files = new DirectoryFiles(directory!);
+  // The shop's snapshots grow until sending one takes seconds. The leader must keep the entries written meanwhile.
+  const tuning = { ...TUNING, maxTrailingEntries: 100_000 };
+  return openAppReplica({ ...options, ...tuning, ...parts, files, members: withoutAddresses(bench) });
+}
+
+/** Runs the shop of the examples. Each order has a new user, whose name is its key. */
+export async function openShop(bench: Bench): Promise<Workload> {
+  const { folder, diary, random, unique } = bench;
+  const charges = sharedRows<Books['charges'][number]>(join(folder, 'charges'));
+  const mails = sharedRows<string>(join(folder, 'mails'));
+  const app = createApp(await openEngine(bench), { ...QUIET, coordinator: { leaseMs: TTL_MS } });
+  const shop = await startShop(app, {
+    async charge(key, user, order) {
+      if (user.startsWith('broke')) return false;
+      charges.add({ key, order });
+      await pause(systemClock, random() * 50);
+      return true;
+    },
+    mail: async (order) => mails.add(order),
+    reportEveryMs: 2000,
+  });
+  const handlers = shop.handlers as { order(input: { user: string }): Promise<string> };
+  const restock = () => diary.record({ op: 'count', key: 'deliveries' }, () => app.state.restock(DELIVERY));
+  const order = async (): Promise<void> => {
+    const user = `${random() < 0.1 ? 'broke' : 'user'}-${unique()}`;
+    await diary.record({ op: 'add', key: user }, () => handlers.order({ user }));
+    await pause(systemClock, random() * 300);
+  };
+  const { member } = app;
+  return {
+    steps: [order, order, () => restock().then(() => pause(systemClock, random() * 2000))],
+    add: (user) => restock().then(() => handlers.order({ user })),
+    async contents() {
+      const sales = await readSales(app.streams.stream<Sale>('sales').read());
+      const summary = await (member?.local ?? app.state).summary();
+      return contentsOfBooks({ ...summary, sales, charges: charges.read(), mails: mails.read() });
+    },
+    ...(member && { status: () => member.status() }),
+  };
+}

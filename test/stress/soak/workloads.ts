@@ -1,0 +1,169 @@
+import { pause } from '../../../src/base/waiting/index.js';
+import { Mutex, Tasks, type CoordinationStore } from '../../../src/entries/coordination.js';
+import { openStoreReplicaOn } from '../../../src/entries/coordination/embedded.js';
+import { connectStore } from '../../../src/entries/coordination/node.js';
+import { isQuorateError, systemClock, type Journal, type Transport } from '../../../src/entries/core.js';
+import { counter, set } from '../../../src/entries/merge.js';
+import { openMergeReplica } from '../../../src/entries/merge/replica.js';
+import { MultiPaxosNode } from '../../../src/entries/paxos.js';
+import { RaftNode } from '../../../src/entries/raft.js';
+import { defineState, map, openReplicaOn, type NodeParts, type ReplicaNode } from '../../../src/entries/state.js';
+import { connect } from '../../../src/entries/state/node.js';
+import { ZabNode } from '../../../src/entries/zab.js';
+import { now, type Contents, type Diary } from './history.js';
+import { CALL_TIMEOUT_MS, QUIET, TTL_MS, TUNING, withoutAddresses } from './settings.js';
+import { openShop } from './shop.js';
+
+export const ENGINES = ['raft', 'paxos', 'zab'] as const;
+
+/** What a workload gets in one process. */
+export interface Bench {
+  readonly engine: (typeof ENGINES)[number];
+  readonly cluster: string;
+  /** The members, with the addresses of this process's relays to them. */
+  readonly members: Readonly<Record<string, string>>;
+  /** What a member has; `null` in a client. */
+  readonly parts: { readonly transport: Transport; readonly journal: Journal } | null;
+  /** The directory of a member's journal. */
+  readonly directory: string | undefined;
+  /** A folder that all processes share. */
+  readonly folder: string;
+  readonly diary: Diary;
+  readonly random: () => number;
+  /** A text that no process has had before. */
+  readonly unique: () => string;
+}
+
+/** A workload in one process. */
+export interface Workload {
+  /** Each is done again and again, beside the others. */
+  readonly steps: readonly (() => Promise<unknown>)[];
+  /** Adds a key. A process that has it also has all that was answered here before. */
+  add(key: string): Promise<unknown>;
+  /** What this process has. */
+  contents(): Contents | Promise<Contents>;
+  /** Of a member of a replicated log. */
+  readonly status?: () => ReturnType<ReplicaNode['status']>;
+}
+
+function nodeOf(bench: Bench): (parts: NodeParts) => Promise<ReplicaNode> {
+  const options = { ...TUNING, members: withoutAddresses(bench) };
+  const Node = { raft: RaftNode, paxos: MultiPaxosNode, zab: ZabNode }[bench.engine];
+  return (parts) => Node.open({ ...parts, ...options });
+}
+
+/** Reads or writes one of two registers. They change each second, so that their histories stay short. */
+function onRegisters(
+  { diary, random, unique }: Bench,
+  op: 'put' | 'append',
+  write: (key: string, value: string) => Promise<unknown>,
+  read: (key: string) => Promise<string | undefined>,
+): () => Promise<unknown> {
+  return () => {
+    const [key, value] = [`register-${Math.floor(now() / 1000)}-${Math.floor(random() * 2)}`, `${unique()};`];
+    if (random() < 0.5) return diary.record({ op: 'get', key }, () => read(key));
+    return diary.record({ op, key, value }, () => write(key, value));
+  };
+}
+
+const texts = defineState(
+  { values: map<string, string>() },
+  { append: ({ values }, key: string, value: string) => void values.set(key, (values.get(key) ?? '') + value) },
+  { get: ({ values }, key: string) => values.get(key), all: ({ values }) => Object.fromEntries(values.entries()) },
+);
+
+/** Appends to texts, which show each command that is lost, doubled or out of order. */
+async function openState(bench: Bench): Promise<Workload> {
+  const { parts, members, cluster } = bench;
+  const options = { ...QUIET, state: texts, callTimeoutMs: CALL_TIMEOUT_MS };
+  const member = parts && (await openReplicaOn({ ...options, ...parts }, nodeOf(bench)));
+  const { state } = member ?? (await connect({ ...options, members, cluster }));
+  const step = onRegisters(bench, 'append', state.append, state.get);
+  return {
+    steps: [step, step],
+    add: (key) => state.append(key, 'added'),
+    contents: () => (member?.local ?? state).all(),
+    ...(member && { status: () => member.status() }),
+  };
+}
+
+/** Uses registers, a lock and tasks. A task adds its key, and a process has what its watch has told it. */
+async function openStore(bench: Bench): Promise<Workload> {
+  const { parts, members, cluster, diary, random, unique } = bench;
+  const options = { ...QUIET, callTimeoutMs: CALL_TIMEOUT_MS };
+  const member = parts && (await openStoreReplicaOn({ ...options, ...parts }, nodeOf(bench)));
+  const store = member ?? (await connectStore({ ...options, members, cluster }));
+  const put = (key: string, value: string): Promise<unknown> => store.put(`data/${key}`, value);
+  const tasks = new Tasks(store, 'soak', { ttlMs: TTL_MS, maxAttempts: 1000, retryMs: 10, keepMs: 60_000 });
+  const watched = new Map<string, string>();
+  // Neither may ever end: that ends the process.
+  void tasks.work(({ id }) => put(id, 'added').then(() => {}), { concurrency: 4 });
+  void follow(store, watched);
+  const addTask = async (): Promise<void> => {
+    const key = `task-${unique()}`;
+    await diary.record({ op: 'add', key }, () => tasks.add(key, null));
+    await pause(systemClock, random() * 500);
+  };
+  return {
+    steps: [
+      onRegisters(bench, 'put', put, async (key) => (await store.get(`data/${key}`))?.text),
+      addTask,
+      () => hold(store, bench),
+    ],
+    add: (key) => put(key, 'added'),
+    contents: () => Object.fromEntries(Array.from(watched, ([key, text]) => [key.slice('data/'.length), text])),
+    ...(member && { status: () => member.status() }),
+  };
+}
+
+async function follow(store: CoordinationStore, watched: Map<string, string>): Promise<void> {
+  let last = 0n;
+  for await (const event of store.watch('data/')) {
+    if (event.type === 'delete') throw new Error(`a watch says that ${event.key} was deleted`);
+    const { revision } = event.type === 'put' ? event.entry : event;
+    if (revision < last + (event.type === 'put' ? 1n : 0n)) throw new Error(`a watch has ${revision} after ${last}`);
+    last = revision;
+    if (event.type === 'resync') watched.clear();
+    for (const { key, text } of event.type === 'put' ? [event.entry] : event.entries) watched.set(key, text);
+  }
+}
+
+async function hold(store: CoordinationStore, { diary, random }: Bench): Promise<void> {
+  const grant = await new Mutex(store, 'soak', { ttlMs: TTL_MS })
+    .lock({ timeoutMs: 2 * TTL_MS })
+    .catch((error: unknown) => {
+      if (!isQuorateError(error, 'timeout') && !isQuorateError(error, 'unavailable')) throw error;
+    });
+  if (grant === undefined) return;
+  const from = now();
+  await pause(systemClock, random() * 200);
+  const until = now() + Math.min(grant.validUntil - store.clock.now(), 0);
+  diary.held({ token: Number(grant.token), from, until });
+  await grant.release();
+}
+
+/** Adds elements to a set, removes those of any replica, and counts. A change is answered when it is in the journal. */
+async function openMerge(bench: Bench): Promise<Workload> {
+  const { parts, diary, random, unique } = bench;
+  const shape = { elements: set<string>(), visits: counter() };
+  const replica = await openMergeReplica({ ...QUIET, ...parts!, members: withoutAddresses(bench), shape });
+  const { elements, visits } = replica.data;
+  const saved = (change: () => unknown): Promise<void> => (change(), replica.flush());
+  const add = (key: string): Promise<void> => saved(() => elements.add(key));
+  const change = (): Promise<unknown> => {
+    const known = [...elements].filter((element) => element.startsWith('element-'));
+    const [old, key] = [known[Math.floor(random() * 200)], `element-${unique()}`];
+    if (old === undefined) return diary.record({ op: 'add', key }, () => add(key));
+    return diary.record({ op: 'remove', key: old }, () => saved(() => elements.delete(old)));
+  };
+  return {
+    steps: [change, () => diary.record({ op: 'count', key: 'visits' }, () => saved(() => visits.add(1)))],
+    add,
+    contents: () => ({
+      ...Object.fromEntries(Array.from(elements, (key) => [key, 'added'])),
+      visits: `${visits.value}`,
+    }),
+  };
+}
+
+export const WORKLOADS = { state: openState, store: openStore, merge: openMerge, shop: openShop };

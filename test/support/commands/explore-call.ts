@@ -1,0 +1,100 @@
+import { Command, InvalidArgumentError } from 'commander';
+import { models } from '../../stress/models/index.js';
+import type { ExploreRun } from './explore-run.js';
+
+/** What `npm run explore` is asked for. */
+export interface ExploreCall {
+  readonly runs: readonly ExploreRun[];
+  /** Whether lines of JSON are wanted, and not tables. */
+  readonly json: boolean;
+}
+
+interface Flags {
+  readonly size?: readonly number[];
+  readonly depthFirst?: boolean;
+  readonly symmetry?: boolean;
+  readonly bug?: string;
+  readonly maxStates: number;
+  readonly seconds?: number;
+  readonly json?: boolean;
+}
+
+const MAX_SIZE = 1000;
+const names = Object.keys(models);
+const bugs = Object.entries(models)
+  .flatMap(([name, model]) => (model.bugs === undefined ? [] : [`${name} has ${model.bugs.join(' and ')}`]))
+  .join('; ');
+
+function number(least: number, most: number, whole = true): (text: string) => number {
+  return (text) => {
+    const value = Number(text);
+    const fits = text.trim() !== '' && value >= least && value <= most && (!whole || Number.isInteger(value));
+    if (fits) return value;
+    throw new InvalidArgumentError(`It must be a ${whole ? 'whole ' : ''}number from ${least} to ${most}.`);
+  };
+}
+
+/** `3` or `3..5`. */
+function sizes(text: string): readonly number[] {
+  const parse = number(1, MAX_SIZE);
+  const [first = NaN, last = first, ...rest] = text.split('..').map(parse);
+  if (rest.length > 0 || last < first) throw new InvalidArgumentError('It must be like 3, or like 3..5.');
+  return Array.from({ length: last - first + 1 }, (_, i) => first + i);
+}
+
+/**
+ * Reads the arguments of a call.
+ *
+ * @throws CommanderError with a message for people when they make no sense; with exit code 0 after it has printed the help
+ */
+export function exploreCall(args: readonly string[]): ExploreCall {
+  const program = exploreProgram().parse(args, { from: 'user' });
+  const flags = program.opts<Flags & Record<string, unknown>>();
+  return { runs: runsOf(program, flags), json: flags.json === true };
+}
+
+function exploreProgram(): Command {
+  return new Command('npm run explore --')
+    .description(
+      'Visits every state of models and checks their properties; stops at a violation or at a bound. Several models or ' +
+        'sizes are several runs, each in a process of its own, one a core at a time; bounds are for each.',
+    )
+    .argument('[models...]', `all, or some of: ${names.join(', ')}`)
+    .option('--size <sizes>', 'how large models are, like 3 or 3..5: what it counts is printed', sizes)
+    .option('--depth-first', 'search depth-first: less memory, longer counterexamples')
+    .option('--symmetry', 'explore one of the states that differ in the names of equal parts only')
+    .option('--bug <name>', `plant a bug, for models that have some: ${bugs}`)
+    .option('--max-states <number>', 'stop at this many states', number(1, 2 ** 31), 50_000_000)
+    .option('--seconds <number>', 'stop after so long', number(0.001, 1e9, false))
+    .option('--json', 'print one JSON object a line, one a run, in the order in which they were asked for')
+    .addHelpText('after', '\nExit codes: 0 nothing is violated, 1 something is, 2 wrong call.')
+    .configureOutput({ outputError: () => {} }) // who calls tells the error
+    .exitOverride();
+}
+
+/** All models in all sizes, model by model. */
+function runsOf(program: Command, flags: Flags): readonly ExploreRun[] {
+  const asked = program.args;
+  if (asked.length === 0) program.error(`which model? choose one of: ${names.join(', ')}`);
+  const chosen = asked.flatMap((name) => (name === 'all' ? names : [name]));
+  const { size, json: _, ...options } = flags;
+  return chosen.flatMap((model) => {
+    checkModel(program, flags, model);
+    const { defaultSize } = models[model]!;
+    return (size ?? [defaultSize]).map((each): ExploreRun => ({ ...options, model, size: each }));
+  });
+}
+
+function checkModel(program: Command, flags: Flags, name: string): void {
+  const model = Object.hasOwn(models, name) ? models[name]! : program.error(unknownModel(name));
+  const size = flags.size?.at(-1) ?? 0;
+  if (size > model.maxSize) program.error(`--size is ${size}; ${name} takes at most ${model.maxSize} ${model.sizeOf}`);
+  if (flags.bug !== undefined && model.bugs?.includes(flags.bug) !== true) {
+    program.error(`--bug is "${flags.bug}"; ${name} has ${model.bugs?.join(' and ') ?? 'none'}`);
+  }
+  if (flags.symmetry === true && model.runSymmetric === undefined) program.error(`${name} has no symmetry`);
+}
+
+function unknownModel(name: string): string {
+  return `unknown model "${name}"; choose one of: ${names.join(', ')}`;
+}

@@ -1,0 +1,64 @@
+import { CommanderError } from 'commander';
+import { models } from '../../stress/models/index.js';
+import { exploreCall, type ExploreCall } from './explore-call.js';
+import { ExplorePool } from './explore-pool.js';
+import { exploreRun, type ExploreReport, type ExploreRun } from './explore-run.js';
+
+const SIGNALS = { SIGINT: 130, SIGTERM: 143, SIGHUP: 129 } as const;
+
+const { runs, json } = callOrExit();
+if (runs.length === 1) runHere(runs[0]!);
+else await runApart(runs);
+
+function callOrExit(): ExploreCall {
+  try {
+    return exploreCall(process.argv.slice(2));
+  } catch (error) {
+    if (!(error instanceof CommanderError)) throw error;
+    if (error.exitCode === 0) process.exit(0); // the help was printed
+    process.stderr.write(`${error.message.replaceAll('\n', ' ').trim()}\n`);
+    process.exit(2);
+  }
+}
+
+/** The only run, in this process. */
+function runHere(run: ExploreRun): void {
+  const { line, outcomes, remarks } = exploreRun(run);
+  if (json) {
+    console.log(JSON.stringify(line));
+  } else {
+    console.log(`${run.model}, ${run.size} ${models[run.model]!.sizeOf}`);
+    console.table(line);
+    for (const outcome of outcomes) console.log(outcome);
+  }
+  for (const remark of remarks) process.stderr.write(`${remark}\n`);
+  if (line.violation !== null) process.exitCode = 1;
+}
+
+/** Several runs, each in a process of its own. */
+async function runApart(all: readonly ExploreRun[]): Promise<void> {
+  const pool = new ExplorePool(all);
+  let stopped = false;
+  for (const [signal, exitCode] of Object.entries(SIGNALS)) {
+    process.once(signal, () => {
+      stopped = true;
+      void pool.end().then(() => process.exit(exitCode));
+    });
+  }
+  const reports: ExploreReport[] = [];
+  await pool.run((report) => {
+    const { line, remarks } = report;
+    reports.push(report);
+    if (json) console.log(JSON.stringify(line));
+    for (const remark of remarks) process.stderr.write(`${line.model} ${line.size}: ${remark}\n`);
+    if (line.violation !== null) process.exitCode = 1;
+  });
+  if (!stopped && !json) printTable(reports);
+}
+
+function printTable(reports: readonly ExploreReport[]): void {
+  console.table(reports.map(({ line: { model, size, ...rest } }) => ({ model, size, ...rest })));
+  for (const { line, outcomes } of reports) {
+    for (const outcome of outcomes) console.log(`${line.model} ${line.size}: ${outcome}`);
+  }
+}

@@ -1,0 +1,73 @@
+import { mutantsIn } from '../all-mutants.js';
+import { ENGINES } from '../../stress/soak/workloads.js';
+import { testFiles } from '../suites.js';
+import { simulations } from './simulations.js';
+
+/** The scripts of package.json that the long run calls, in its order. */
+export const LONG_SCRIPTS = [
+  'test:thorough',
+  'sim',
+  'soak',
+  'fuzz',
+  'test:previous',
+  'test:released',
+  'test:browser',
+  'test:site',
+  'test:versions',
+  'matrix',
+  'mutants',
+] as const;
+
+/** One call of `npm run`. */
+export interface LongStep {
+  readonly script: (typeof LONG_SCRIPTS)[number];
+  readonly args: readonly string[];
+  readonly env?: Readonly<Record<string, string>>;
+}
+
+const SOAKS = [
+  ...ENGINES.map((engine) => ({ folder: 'replication/state', args: ['--workload', 'state', '--engine', engine] })),
+  { folder: 'services/coordination/embedded', args: ['--workload', 'store'] },
+  { folder: 'replication/merge', args: ['--workload', 'merge'] },
+  { folder: 'services/app', args: ['--workload', 'shop'] },
+  { folder: 'services/app', args: ['--workload', 'shop', '--kills', '1000'] },
+];
+
+/**
+ * The steps of the long run.
+ *
+ * @param folder - below `test`, such as `services/jobs`; all by default
+ */
+export function longSteps(seed: number, folder?: string): LongStep[] {
+  const path = folder === undefined ? '' : `${folder}/`;
+  const seeded = ['--seed', `${seed}`];
+  const ofFolder = (own: string, step: LongStep): LongStep[] => (`${own}/`.startsWith(path) ? [step] : []);
+  const steps: LongStep[] = [
+    { script: 'test:thorough', args: [`test/${path}`], env: { TEST_SEED: `${seed}` } },
+    ...Object.entries(simulations).flatMap(([name, protocol]) =>
+      ofFolder(protocol.folder, { script: 'sim', args: [name, ...seeded] }),
+    ),
+    ...SOAKS.flatMap((soak) => ofFolder(soak.folder, { script: 'soak', args: [...soak.args, ...seeded] })),
+    ...ofFolder('stress/fuzz', { script: 'fuzz', args: seeded }),
+    ...ofFolder('compat/previous', { script: 'test:previous', args: ['--all'] }),
+    ...ofFolder('compat/released', { script: 'test:released', args: [], env: { TEST_BUDGET: 'thorough' } }),
+    ...ofFolder('e2e/browser', { script: 'test:browser', args: [] }),
+    ...ofFolder('tooling', { script: 'test:site', args: [] }),
+    ...ofFolder('services/app', { script: 'test:versions', args: [] }),
+    ...ofFolder('tooling', { script: 'matrix', args: [] }),
+    { script: 'mutants', args: folder === undefined ? [] : ['--folder', folder] },
+  ];
+  return steps.filter(({ script }) => hasWork(script, folder));
+}
+
+function hasWork(script: LongStep['script'], folder: string | undefined): boolean {
+  if (folder === undefined) return true;
+  if (script === 'test:thorough') return testFiles(`test/${folder}`).length > 0;
+  return script !== 'mutants' || Object.keys(mutantsIn(folder)).length > 0;
+}
+
+/** A step as it is typed in a shell. */
+export function commandOf({ script, args, env = {} }: LongStep): string {
+  const variables = Object.entries(env).map(([name, value]) => `${name}=${value}`);
+  return [...variables, 'npm run', script, ...(args.length > 0 ? ['--', ...args] : [])].join(' ');
+}

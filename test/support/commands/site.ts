@@ -1,0 +1,57 @@
+/** Makes the site and checks it: all its links, and what people do with it in Chromium. Run: npm run test:site */
+import { execFileSync } from 'node:child_process';
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { Command } from 'commander';
+import type { Browser, Page } from 'playwright-core';
+import { launchChromium } from '../../e2e/browser/chromium.js';
+import { siteChecks } from '../../e2e/browser/site-checks.js';
+import { faultsOfPages } from '../../e2e/browser/site-links.js';
+
+const FOLDER = 'docs/site';
+const site = { origin: 'http://site.test', file: pathToFileURL(join(FOLDER, 'index.html')).href };
+
+const flags = new Command('npm run test:site --')
+  .option('--no-build', `check ${FOLDER} as it is`)
+  .parse()
+  .opts<{ build: boolean }>();
+
+/** A page without a network: it gets the files of the site, and any other request is a fault. */
+async function openStartPage(browser: Browser, faults: string[]): Promise<Page> {
+  const page = await browser.newPage({ viewport: { width: 1280, height: 800 } });
+  page.on('pageerror', (error) => faults.push(String(error)));
+  await page.route(/^https?:/, (route) => {
+    const { href, origin, pathname } = new URL(route.request().url());
+    const path = join(FOLDER, pathname.replace(/\/$/, '/index.html'));
+    if (origin === site.origin && existsSync(path)) return route.fulfill({ path });
+    faults.push(`it asks for ${href}`);
+    return route.abort();
+  });
+  await page.goto(site.origin);
+  await page.waitForFunction(() => '__vue_app__' in document.querySelector('#app')!);
+  return page;
+}
+
+function tell(name: string, faults: readonly string[]): boolean {
+  console.log(`  ${faults.length === 0 ? 'ok    ' : 'FAILED'}  ${name}`);
+  for (const fault of faults.slice(0, 100)) console.log(`          ${fault}`);
+  return faults.length === 0;
+}
+
+async function main(): Promise<number> {
+  if (flags.build) execFileSync('npm', ['run', '--silent', 'site'], { stdio: 'inherit' });
+  const { pages, faults } = faultsOfPages(FOLDER);
+  let good = tell(`has no dead link and no raw Markdown in its ${pages} pages`, faults);
+  await using browser = await launchChromium();
+  if (browser === null) return 2;
+  for (const [name, check] of Object.entries(siteChecks)) {
+    const found: string[] = [];
+    await using page = await openStartPage(browser, found);
+    await check(page, site).catch((error: unknown) => found.push(String(error)));
+    good = tell(name, found) && good;
+  }
+  return good ? 0 : 1;
+}
+
+process.exitCode = await main();

@@ -1,0 +1,71 @@
+/* A member or a client of a soak. It ends with the process that has started it, and with any error that it does not expect. */
+import { dirname } from 'node:path';
+import { seededRandom, streamOf } from '../../../src/base/core/random.js';
+import { pause } from '../../../src/base/waiting/index.js';
+import { systemClock } from '../../../src/entries/core.js';
+import { openFileJournal } from '../../../src/entries/storage/file.js';
+import { openTcpTransport } from '../../../src/entries/transport/tcp.js';
+import { Diary } from '../../stress/soak/history.js';
+import type { News, Order, Setup } from '../../stress/soak/processes.js';
+import { WORKLOADS, type Bench } from '../../stress/soak/workloads.js';
+
+const setup = JSON.parse(process.argv[2]!) as Setup;
+const { id, run, cluster, members, home } = setup;
+const tell = (news: News): void => void process.send!(news, () => {});
+process.once('disconnect', () => process.exit(0));
+if (!process.connected) process.exit(0);
+
+async function openParts({ directory, port }: NonNullable<Setup['home']>): Promise<Bench['parts']> {
+  const journal = await openFileJournal({ directory, cluster, node: id });
+  const listen = { host: '127.0.0.1', port };
+  return { journal, transport: await openTcpTransport({ id, cluster, listen, addresses: members }) };
+}
+
+const diary = new Diary(run, setup.diary);
+const random = seededRandom(setup.seed, streamOf(run));
+let texts = 0;
+const unique = (): string => `${run}.${++texts}`;
+const parts = home && (await openParts(home));
+const workload = await WORKLOADS[setup.workload]({
+  engine: setup.engine,
+  cluster,
+  members,
+  parts,
+  directory: home?.directory,
+  folder: dirname(setup.diary),
+  diary,
+  random,
+  unique,
+});
+
+let isWorking = true;
+const loops = workload.steps.map(async (step) => {
+  for (; isWorking; await pause(systemClock, random() * 40)) await step();
+});
+
+/** Ends the work with a key that tells others when they have all of it. */
+async function rest(): Promise<void> {
+  isWorking = false;
+  await Promise.all(loops);
+  for (let isAdded = false; !isAdded; await pause(systemClock, 50)) {
+    const key = `last-${unique()}`;
+    isAdded = await diary.record({ op: 'add', key }, () => workload.add(key));
+  }
+  tell({ isResting: true });
+}
+
+async function show(): Promise<void> {
+  for (; ; await pause(systemClock, 100)) {
+    const contents = await Promise.resolve(workload.contents()).catch(() => undefined); // a client asks the members
+    if (contents !== undefined) return tell({ contents });
+  }
+}
+
+process.on('message', (order: Order) => void (order === 'rest' ? rest() : show()));
+for (; ; await pause(systemClock, 100)) {
+  const status = workload.status?.();
+  if (status?.failed) throw status.failed;
+  const difference = status?.problems?.find(({ reason }) => reason === 'state-differs');
+  if (difference !== undefined) throw new Error(difference.message);
+  tell({ answers: diary.answers, leads: status?.leader === id });
+}

@@ -1,0 +1,70 @@
+import { cpSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+
+/** A known bug, planted by replacing one passage of one source file. */
+export interface Mutant {
+  readonly name: string;
+  /** The test file that must fail, relative to the project. `NAME.` stands for the files of that name in all runs. */
+  readonly suite: string;
+  /** Relative to `src/`. */
+  readonly file: string;
+  /** The passage, which must be there exactly once. */
+  readonly find: string;
+  readonly replace: string;
+}
+
+const root = new URL('../../', import.meta.url);
+
+/**
+ * Copies the sources, plants the bug, and returns the path of the copied `src/`, whose modules a test can use beside the
+ * originals. `core` is the real one, unless the bug is there: what both share (the one NOTHING, for instance) is the same.
+ */
+export function plant(mutant: Mutant): string {
+  const real = new URL('src/', root);
+  const copy = new URL('src/', folderOf(mutant));
+  uproot(mutant);
+  const shared = new URL('base/core', real);
+  const isShared = !mutant.file.startsWith('base/core/');
+  cpSync(real, copy, { recursive: true, filter: (path) => !isShared || path !== fileURLToPath(shared) });
+  if (isShared) symlinkSync(shared, new URL('base/core', copy));
+  plantIn(fileURLToPath(folderOf(mutant)), mutant);
+  return fileURLToPath(copy);
+}
+
+/** Copies the sources with the tests and their configuration, so that every suite there meets a bug; returns the folder. */
+export function copyProject(name: string): string {
+  const folder = new URL(`.mutants/${name}/`, root);
+  const settings = readdirSync(root).filter((file) => /\.(json|ts|md)$/.test(file));
+  for (const path of ['src', 'test', 'examples', 'scripts', ...settings])
+    cpSync(new URL(path, root), new URL(path, folder), {
+      recursive: true,
+      filter: (from) => !from.endsWith('node_modules'),
+    });
+  for (const path of ['node_modules', 'bench', 'docs']) symlinkSync(new URL(path, root), new URL(path, folder));
+  return fileURLToPath(folder);
+}
+
+/** Plants the bug in a copy of the project; returns what takes it out again. */
+export function plantIn(folder: string, mutant: Mutant): () => void {
+  const file = join(folder, 'src', mutant.file);
+  const source = readFileSync(file, 'utf8');
+  const places = source.split(mutant.find).length - 1;
+  if (places !== 1) {
+    throw new Error(`mutant "${mutant.name}": its passage is ${places} times in ${mutant.file}, not once`);
+  }
+  writeFileSync(
+    file,
+    source.replace(mutant.find, () => mutant.replace),
+  );
+  return () => writeFileSync(file, source);
+}
+
+/** Removes what {@link plant} made. */
+export function uproot(mutant: Mutant): void {
+  rmSync(folderOf(mutant), { recursive: true, force: true });
+}
+
+function folderOf(mutant: Mutant): URL {
+  return new URL(`.mutants/${mutant.name.replaceAll(/\W+/g, '-')}/`, root);
+}

@@ -1,0 +1,132 @@
+import { once } from 'node:events';
+import { writeFile } from 'node:fs/promises';
+import { connect, createServer, type Socket } from 'node:net';
+import { freePorts } from '../../e2e/process/free-ports.js';
+import { findProgram } from './installed.js';
+import { startServer, type EngineServer } from './server.js';
+import { until } from './until.js';
+
+/** The shortest TTL of sessions that the server of {@link startConsul} takes, in milliseconds. */
+export const MIN_TTL_MS = 100;
+
+/** The token that may do everything, where there are {@link ACL}s. */
+export const ADMIN = '11111111-2222-3333-4444-555555555555';
+
+/** Settings by which a token may do only what its policy allows. */
+export const ACL = {
+  primary_datacenter: 'dc1',
+  acl: { enabled: true, default_policy: 'deny', tokens: { master: ADMIN, agent: ADMIN } },
+};
+
+/** An agent of Consul, which may be a server. */
+export interface Consul extends EngineServer {
+  readonly port: number;
+  readonly url: string;
+  readonly gossipPort: number;
+  /** Sends a request with all rights: by PUT if it has a body. */
+  ask(path: string, body?: object): Promise<unknown>;
+}
+
+/** How {@link startConsul} differs from one server that talks to nobody else. */
+export interface ConsulSetup {
+  /** As in a configuration file. `FOLDER` in a text is where `files` are. */
+  readonly settings?: Readonly<Record<string, unknown>>;
+  readonly ports?: Readonly<Record<string, number>>;
+  readonly files?: Readonly<Record<string, string>>;
+}
+
+/** Starts an agent of Consul for tests. */
+export async function startConsul({ settings, ports, files }: ConsulSetup = {}): Promise<Consul> {
+  const [http, server, gossip] = (await freePorts(3)) as [number, number, number];
+  const all = {
+    ...{ server: true, bootstrap: true, node_name: 'test', bind_addr: '127.0.0.1', disable_update_check: true },
+    ...{ session_ttl_min: `${MIN_TTL_MS}ms`, performance: { raft_multiplier: 1 }, ...settings },
+    ports: { http, server, serf_lan: gossip, serf_wan: -1, dns: -1, ...ports },
+  };
+  const url = `http://127.0.0.1:${all.ports.http}`;
+  const ask = async (path: string, body?: object): Promise<unknown> => {
+    const put = body && { method: 'PUT', body: JSON.stringify(body) };
+    const response = await fetch(`${url}/v1/${path}`, { headers: { 'x-consul-token': ADMIN }, ...put });
+    if (!response.ok) throw new Error(await response.text());
+    return response.json();
+  };
+  const agent = await startServer({
+    command: findProgram('consul')!,
+    args: (folder) => ['agent', '-data-dir', `${folder}/data`, '-config-file', `${folder}/consul.json`],
+    async prepare(folder) {
+      const config = JSON.stringify(all).replaceAll('FOLDER', folder);
+      for (const [name, text] of Object.entries({ ...files, 'consul.json': config }))
+        await writeFile(`${folder}/${name}`, text);
+    },
+    // It is in the catalog after the election.
+    isReady: async () => JSON.stringify(await ask('catalog/nodes?consistent')).includes(`"${all.node_name}"`),
+  });
+  return Object.assign(agent, { port: all.ports.http, url, gossipPort: all.ports.serf_lan, ask });
+}
+
+/** Makes a token with a policy of these rules. */
+export async function createToken(consul: Consul, rules: string): Promise<string> {
+  const { ID } = (await consul.ask('acl/policy', { Name: crypto.randomUUID(), Rules: rules })) as { ID: string };
+  return ((await consul.ask('acl/token', { Policies: [{ ID }] })) as { SecretID: string }).SecretID;
+}
+
+/** Three servers. */
+export interface ConsulCluster {
+  readonly servers: readonly Consul[];
+  /** The index of the leader, once there is one. */
+  leader(): Promise<number>;
+  /** Silently drops Raft and requests between one server and the others; `null` lets them connect again. */
+  cutOff(index: number | null): void;
+  stop(): Promise<void>;
+}
+
+/** Each server listens at one loopback address, and tells the others another one, where a relay is. */
+export async function startConsulCluster(): Promise<ConsulCluster> {
+  const [server, gossip] = (await freePorts(2)) as [number, number];
+  const [own, told] = [1, 2].map((net) => [1, 2, 3].map((n) => `127.0.${net}.${n}`)) as [string[], string[]];
+  const sockets = new Set<Socket>();
+  let cut: string | undefined;
+  const relays = own.map((host, at) =>
+    createServer((socket) => {
+      const [target, ends] = [connect(server, host), [host, socket.remoteAddress]];
+      for (const [from, to] of [[socket, target] as const, [target, socket] as const]) {
+        sockets.add(from);
+        from.on('data', (data) => void ((cut !== undefined && ends.includes(cut)) || to.write(data)));
+        from.on('error', () => {}).on('close', () => (sockets.delete(from), to.destroy()));
+      }
+    }).listen(server, told[at]),
+  );
+  await Promise.all(relays.map((relay) => once(relay, 'listening')));
+  const httpPorts = await freePorts(3);
+  const start = (host: string, at: number): Promise<Consul> =>
+    startConsul({
+      ports: { server, serf_lan: gossip, http: httpPorts[at]! },
+      settings: {
+        ...{ node_name: `server-${at}`, bootstrap: false, bootstrap_expect: 3, retry_interval: '200ms' },
+        ...{ bind_addr: host, advertise_addr: told[at], serf_lan: told[at], retry_join: [`${told[0]}:${gossip}`] },
+      },
+    });
+  const servers = await Promise.all(own.map(start));
+  const cutOff = (index: number | null): void => {
+    cut = own[index ?? -1];
+    if (index === null) for (const socket of sockets) socket.destroy(); // some have lost bytes
+  };
+  return {
+    servers,
+    cutOff,
+    async leader() {
+      let index = -1;
+      await until(async () => {
+        await servers[0]!.ask('catalog/nodes?consistent');
+        index = told.indexOf(((await servers[0]!.ask('status/leader')) as string).split(':')[0]!);
+        return index >= 0;
+      });
+      return index;
+    },
+    async stop() {
+      await Promise.all(servers.map((each) => each.stop()));
+      cutOff(null);
+      for (const relay of relays) relay.close();
+    },
+  };
+}

@@ -1,0 +1,64 @@
+import { execFile } from 'node:child_process';
+import { dirname, join } from 'node:path';
+import { promisify } from 'node:util';
+import { createConnection } from 'mysql2/promise';
+import { freePorts } from '../../e2e/process/free-ports.js';
+import { createEmptyDatabase } from './empty-database.js';
+import { findProgram } from './installed.js';
+import { startServer, type EngineServer } from './server.js';
+
+const run = promisify(execFile);
+
+const SMALL = ['--innodb-log-file-size=4M', '--innodb-buffer-pool-size=32M', '--innodb-flush-method=nosync'];
+
+export const asRoot = process.getuid?.() === 0 ? ['--user=root'] : [];
+
+/** A server that starts deletes all temporary tables in its `tmpdir`. In a shared one that can crash another server. */
+export const filesIn = (data: string, temporary: string): string[] => [`--datadir=${data}`, `--tmpdir=${temporary}`];
+
+/** Creates the database `test`, and so finds that the server is ready. */
+export async function createTestDatabase(port: number): Promise<boolean> {
+  const connection = await createConnection({ host: '127.0.0.1', port, user: 'root' });
+  try {
+    await connection.query('SET sql_log_bin = 0'); // each server of a replica set makes its own
+    await connection.query('CREATE DATABASE IF NOT EXISTS test');
+    return true;
+  } finally {
+    connection.destroy();
+  }
+}
+
+function initialize(folder: string): Promise<unknown> {
+  const how = ['--auth-root-authentication-method=normal', '--skip-test-db', ...asRoot, ...SMALL];
+  return run(findProgram('mariadb-install-db')!, ['--no-defaults', ...filesIn(folder, dirname(folder)), ...how]);
+}
+
+/**
+ * Starts MariaDB for tests, with a database called `test` and the user `root` without a password.
+ *
+ * @param isDurable - with the default settings of InnoDB, by which a commit waits for the disk
+ * @param more - further arguments of the server
+ */
+export async function startMariadb(
+  isDurable = false,
+  more: readonly string[] = [],
+): Promise<EngineServer & { readonly port: number }> {
+  const [port] = (await freePorts(1)) as [number];
+  const server = await startServer({
+    command: findProgram('mariadbd')!,
+    args: (folder) => [
+      ...[
+        '--no-defaults',
+        ...filesIn(`${folder}/data`, folder),
+        `--socket=${folder}/socket`,
+        `--pid-file=${folder}/pid`,
+      ],
+      ...[`--port=${port}`, '--bind-address=127.0.0.1', '--skip-name-resolve', ...asRoot, ...(isDurable ? [] : SMALL)],
+      ...more,
+    ],
+    stopSignal: 'SIGKILL', // its files are removed anyway
+    prepare: (folder) => createEmptyDatabase('mariadbd', initialize, join(folder, 'data')),
+    isReady: () => createTestDatabase(port),
+  });
+  return Object.assign(server, { port });
+}

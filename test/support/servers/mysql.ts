@@ -1,0 +1,47 @@
+import { execFile } from 'node:child_process';
+import { rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { freePorts } from '../../e2e/process/free-ports.js';
+import { createEmptyDatabase } from './empty-database.js';
+import { findProgram } from './installed.js';
+import { asRoot, createTestDatabase, filesIn } from './mariadb.js';
+import { startServer, type EngineServer } from './server.js';
+
+const SMALL = [
+  ...['--innodb-redo-log-capacity=8M', '--innodb-buffer-pool-size=32M', '--innodb-flush-method=nosync'],
+  ...['--innodb-doublewrite=OFF', '--sync-binlog=0', '--performance-schema=OFF'],
+];
+
+async function initialize(folder: string): Promise<void> {
+  const args = ['--no-defaults', '--initialize-insecure', `--datadir=${folder}`, ...asRoot, ...SMALL];
+  await promisify(execFile)(findProgram('mysqld')!, args);
+}
+
+/**
+ * Starts MySQL for tests, with a database called `test` and the user `root` without a password.
+ *
+ * @param isDurable - with the default settings of InnoDB, by which a commit waits for the disk
+ * @param more - further arguments of the server
+ */
+export async function startMysql(
+  isDurable = false,
+  more: readonly string[] = [],
+): Promise<EngineServer & { readonly port: number }> {
+  const [port] = (await freePorts(1)) as [number];
+  const server = await startServer({
+    command: findProgram('mysqld')!,
+    args: (folder) => [
+      ...['--no-defaults', ...filesIn(`${folder}/data`, folder), `--socket=${folder}/socket`, '--mysqlx=OFF'],
+      ...[`--port=${port}`, '--bind-address=127.0.0.1', ...asRoot, ...(isDurable ? [] : SMALL)],
+      ...more,
+    ],
+    stopSignal: 'SIGKILL', // to stop in good order takes seconds
+    async prepare(folder) {
+      await createEmptyDatabase('mysqld', initialize, join(folder, 'data'));
+      await rm(join(folder, 'data/auto.cnf'), { force: true }); // it has the UUID, which must differ between servers
+    },
+    isReady: () => createTestDatabase(port),
+  });
+  return Object.assign(server, { port });
+}

@@ -1,0 +1,74 @@
+import { rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { freePorts } from '../../e2e/process/free-ports.js';
+import { layCable } from './cable.js';
+import { findProgram } from './installed.js';
+import { startServer, type EngineServer } from './server.js';
+import { until } from './until.js';
+
+export interface NatsServer extends EngineServer {
+  readonly port: number;
+  /** Reads a page of its monitor, such as `varz`. */
+  monitor<Page>(name: string): Promise<Page>;
+  /** Restarts it without its data. */
+  replace(): Promise<void>;
+}
+
+/** Starts NATS with JetStream for tests. @param options - further ones of the server */
+export function startNats(...options: readonly string[]): Promise<NatsServer> {
+  return startNatsWith('', { options });
+}
+
+/** The same with the text of a configuration file. @param page - of the monitor, which answers once it is ready */
+export async function startNatsWith(
+  config: string,
+  { options = [] as readonly string[], page = 'healthz' } = {},
+): Promise<NatsServer> {
+  const [port, monitorPort] = (await freePorts(2)) as [number, number];
+  const ask = (name: string): Promise<Response> => fetch(`http://127.0.0.1:${monitorPort}/${name}`);
+  let keepsData = true;
+  const server = await startServer({
+    command: findProgram('nats-server')!,
+    args(folder) {
+      if (!keepsData) rmSync(join(folder, 'jetstream'), { recursive: true });
+      keepsData = true;
+      const file = join(folder, 'nats.conf');
+      writeFileSync(file, `listen: 127.0.0.1:${port}\nhttp: 127.0.0.1:${monitorPort}\n${config}\n`);
+      return ['-c', file, '-js', '-sd', folder, ...options];
+    },
+    isReady: async () => (await ask(page)).ok,
+  });
+  return Object.assign(server, {
+    port,
+    monitor: async <Page>(name: string) => (await (await ask(name)).json()) as Page,
+    replace: () => ((keepsData = false), server.restart()),
+  });
+}
+
+/** Starts three servers named `0`, `1` and `2`. Each reaches each other one by a cable of its own. */
+export async function startNatsCluster() {
+  const ports = await freePorts(3);
+  const pairs = [[0, 1] as const, [0, 2] as const, [1, 2] as const];
+  const cables = await Promise.all(pairs.map(([, to]) => layCable(ports[to]!)));
+  const [nowhere] = await freePorts(1); // what they tell each other, or they would go round the cables
+  const start = (port: number, at: number): Promise<NatsServer> => {
+    const routes = cables.filter((_, n) => pairs[n]![0] === at).map((cable) => cable.port);
+    const urls = [...routes, nowhere].map((each) => `"nats://127.0.0.1:${each}"`).join();
+    const cluster = `name: test, listen: 127.0.0.1:${port}, advertise: "127.0.0.1:${nowhere}", routes: [${urls}]`;
+    return startNatsWith(`server_name: "${at}"\ncluster { ${cluster} }`, { page: 'varz' });
+  };
+  const servers = await Promise.all(ports.map(start));
+  for (const server of servers)
+    await until(async () => (await server.monitor<{ status: string }>('healthz')).status === 'ok');
+  return {
+    servers,
+    /** Silently cuts a server off from the others, or ends that. */
+    isolate(at: number, isCut: boolean): void {
+      for (const [n, cable] of cables.entries()) if (pairs[n]!.some((end) => end === at)) cable.silence(isCut);
+    },
+    async stop(): Promise<void> {
+      for (const server of servers) server.process.kill('SIGKILL');
+      await Promise.all([...servers.map((server) => server.stop()), ...cables.map((cable) => cable.close())]);
+    },
+  };
+}

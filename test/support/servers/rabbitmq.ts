@@ -1,0 +1,75 @@
+import amqp, { type ChannelModel } from 'amqplib';
+import { execFile } from 'node:child_process';
+import { realpathSync } from 'node:fs';
+import { writeFile } from 'node:fs/promises';
+import { delimiter, dirname, join } from 'node:path';
+import { promisify } from 'node:util';
+import { freePorts } from '../../e2e/process/free-ports.js';
+import { findProgram } from './installed.js';
+import { startServer } from './server.js';
+import { until } from './until.js';
+
+export interface RabbitMqServer {
+  readonly port: number;
+  /** @param port - another way to it, such as a cable */
+  connect(port?: number): Promise<ChannelModel>;
+  /** Runs `rabbitmqctl`. */
+  control(...args: readonly string[]): Promise<unknown>;
+  /** Kills it, and starts it again with its files. */
+  restart(): Promise<void>;
+  stop(): Promise<void>;
+}
+
+/** Starts conda-forge's RabbitMQ, with a name server of Erlang for it alone. A start takes about 12 s of processor time. */
+export async function startRabbitMq(): Promise<RabbitMqServer> {
+  const scripts = dirname(realpathSync(findProgram('rabbitmqctl')!));
+  const erlang = join(scripts, '../../erlang/bin');
+  const [port, namesPort, clusterPort] = (await freePorts(3)) as [number, number, number];
+  const names = await startServer({
+    command: join(erlang, 'epmd'),
+    args: () => ['-d', '-address', '127.0.0.1', '-port', `${namesPort}`],
+    isReady: 'epmd running',
+  });
+  const { folder } = names;
+  const env = {
+    PATH: `${erlang}${delimiter}${process.env['PATH']}`,
+    HOME: folder,
+    LANG: 'C.UTF-8',
+    ERL_EPMD_PORT: `${namesPort}`,
+    RUNNING_UNDER_SYSTEMD: 'true', // the script becomes the server, which then gets the signals
+    RABBITMQ_NODENAME: 'test@localhost',
+    RABBITMQ_DIST_PORT: `${clusterPort}`,
+    RABBITMQ_CONFIG_FILE: join(folder, 'rabbitmq.conf'),
+    RABBITMQ_ENABLED_PLUGINS_FILE: join(folder, 'plugins'),
+    RABBITMQ_MNESIA_BASE: join(folder, 'data'),
+    RABBITMQ_LOG_BASE: join(folder, 'log'),
+    RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS: '+S 1 +sbwt none +sbwtdcpu none +sbwtdio none -start_epmd false',
+    RABBITMQ_CTL_ERL_ARGS: '+S 1 -start_epmd false -kernel inet_dist_use_interface {127,0,0,1}',
+  };
+  const settings = `listeners.tcp.1 = 127.0.0.1:${port}\ndistribution.listener.interface = 127.0.0.1\n`;
+  await writeFile(env.RABBITMQ_CONFIG_FILE, settings);
+  await writeFile(env.RABBITMQ_ENABLED_PLUGINS_FILE, '[].');
+  const server = await startServer({
+    command: join(scripts, 'rabbitmq-server'),
+    args: () => [],
+    options: { env, cwd: folder },
+    isReady: async () => true, // on a busy machine it needs longer than others may take
+    stopSignal: 'SIGKILL',
+  });
+  const connect = (to = port): Promise<ChannelModel> => amqp.connect(`amqp://127.0.0.1:${to}`, { noDelay: true });
+  const stop = (): Promise<void> => server.stop().then(() => names.stop());
+  const untilReady = async (): Promise<void> => {
+    await until(async () => server.process.exitCode !== null || (await (await connect()).close(), true));
+    if (server.process.exitCode === null) return;
+    await stop();
+    throw new Error(`rabbitmq-server ended with ${server.process.exitCode}`);
+  };
+  await untilReady();
+  return {
+    port,
+    connect,
+    control: (...args) => promisify(execFile)(join(scripts, 'rabbitmqctl'), args, { env, cwd: folder }),
+    restart: () => server.restart().then(untilReady),
+    stop,
+  };
+}

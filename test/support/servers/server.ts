@@ -1,0 +1,106 @@
+import { spawn, type ChildProcess, type SpawnOptions } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { pauseInBackground } from '../../../src/base/waiting/index.js';
+import { systemClock } from '../../../src/entries/core.js';
+
+/** A server that a test started for itself alone. */
+export interface EngineServer {
+  /** Where its files are; removed when it stops. */
+  readonly folder: string;
+  readonly process: ChildProcess;
+  /** Ends it without a warning, and starts it again with its files. Resolves once it answers. */
+  restart(): Promise<void>;
+  /** Ends it, and removes its files. */
+  stop(): Promise<void>;
+}
+
+/** How {@link startServer} starts a server. */
+export interface ServerProgram {
+  readonly command: string;
+  /** @param folder - an empty one for its data */
+  readonly args: (folder: string) => readonly string[];
+  readonly options?: SpawnOptions;
+  /** Whether it answers by now; or a text that it prints once it does. */
+  readonly isReady: ((folder: string) => Promise<boolean>) | string;
+  /** @defaultValue 30000 */
+  readonly readyWithinMs?: number;
+  /** @defaultValue `'SIGTERM'` */
+  readonly stopSignal?: NodeJS.Signals;
+  /** Ends it without a warning. @defaultValue `'SIGKILL'` */
+  readonly killSignal?: NodeJS.Signals;
+  /** Prepares the folder. @defaultValue nothing */
+  readonly prepare?: (folder: string) => Promise<void>;
+}
+
+/** Starts a private instance in a temporary folder, and resolves once it answers. */
+export async function startServer(program: ServerProgram): Promise<EngineServer> {
+  const folder = await mkdtemp(join(tmpdir(), 'quorate-engine-'));
+  const remove = (): Promise<void> => rm(folder, { recursive: true, force: true });
+  try {
+    await program.prepare?.(folder);
+    let process = await run(program, folder);
+    return {
+      folder,
+      get process() {
+        return process;
+      },
+      async restart() {
+        await end(process, program.killSignal ?? 'SIGKILL');
+        process = await run(program, folder);
+      },
+      async stop() {
+        await end(process, program.stopSignal);
+        await remove();
+      },
+    };
+  } catch (error) {
+    await remove();
+    throw error;
+  }
+}
+
+async function run(program: ServerProgram, folder: string): Promise<ChildProcess> {
+  const child = spawn(program.command, program.args(folder), { stdio: ['ignore', 'pipe', 'pipe'], ...program.options });
+  let output = '';
+  for (const stream of [child.stdout, child.stderr]) {
+    stream?.on('data', (data: Buffer) => void (output = `${output}${data.toString()}`.slice(-4000)));
+  }
+  const { isReady, readyWithinMs = 30_000 } = program;
+  const started =
+    typeof isReady === 'string'
+      ? prints(child, readyWithinMs, () => output.includes(isReady))
+      : answers(child, readyWithinMs, () => isReady(folder));
+  if (await started) return child;
+  await end(child, program.stopSignal);
+  throw new Error(`${program.command} did not start: ${output}`);
+}
+
+/** Whether a program prints what is waited for, in time and before it ends. */
+function prints(child: ChildProcess, withinMs: number, hasPrinted: () => boolean): Promise<boolean> {
+  return new Promise((resolve) => {
+    const cancel = systemClock.after(withinMs, () => resolve(false));
+    const settle = (): void => {
+      cancel();
+      resolve(hasPrinted());
+    };
+    child.once('close', settle);
+    for (const stream of [child.stdout, child.stderr]) stream?.on('data', () => void (hasPrinted() && settle()));
+  });
+}
+
+/** Whether a program answers, in time and before it ends. */
+async function answers(child: ChildProcess, withinMs: number, ask: () => Promise<boolean>): Promise<boolean> {
+  for (const deadline = systemClock.now() + withinMs; ; await pauseInBackground(systemClock, 20)) {
+    if (await ask().catch(() => false)) return true;
+    if (child.exitCode !== null || systemClock.now() >= deadline) return false;
+  }
+}
+
+async function end(child: ChildProcess, signal: NodeJS.Signals = 'SIGTERM'): Promise<void> {
+  const ended = child.exitCode !== null || child.signalCode !== null ? null : once(child, 'exit');
+  child.kill(signal);
+  await ended;
+}

@@ -1,0 +1,95 @@
+import { writeFile } from 'node:fs/promises';
+import { connect } from 'node:net';
+import { text } from 'node:stream/consumers';
+import { freePorts } from '../../e2e/process/free-ports.js';
+import { layCable } from './cable.js';
+import { startServer, type EngineServer } from './server.js';
+
+const jars = ['zookeeper', 'zookeeper-jute', 'slf4j-api', 'slf4j-simple', 'netty-all', 'metrics-core', 'snappy-java'];
+const netty = [
+  'buffer',
+  'codec',
+  'common',
+  'handler',
+  'resolver',
+  'transport',
+  'transport-native-epoll',
+  'transport-native-unix-common',
+];
+const classPath = [...jars, ...netty.map((part) => `netty-${part}`)].map((jar) => `/usr/share/java/${jar}.jar`);
+
+/** This class starts, and logs a line, right after ZooKeeper has begun to serve. A connection that comes earlier may never be answered. */
+const AFTER_START = 'org.apache.zookeeper.server.ContainerManager';
+
+/** A server of ZooKeeper. */
+export type ZooKeeper = EngineServer & { readonly port: number };
+
+/**
+ * Starts ZooKeeper for tests.
+ *
+ * @param more - further settings; `FOLDER` in one is where the files are
+ */
+export async function startZooKeeper(
+  more: Readonly<Record<string, unknown>> = {},
+  files: Readonly<Record<string, string>> = {},
+): Promise<ZooKeeper> {
+  const port = (more['clientPort'] as number | undefined) ?? (await freePorts(1))[0]!;
+  const server = await startServer({
+    command: 'java',
+    args: (folder) => [
+      ...['-Xms64m', '-Xmx1g', '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1'],
+      ...['defaultLogLevel=error', `log.${AFTER_START}=info`].map((setting) => `-Dorg.slf4j.simpleLogger.${setting}`),
+      ...['-cp', classPath.join(':')],
+      ...['org.apache.zookeeper.server.quorum.QuorumPeerMain', `${folder}/zoo.cfg`],
+    ],
+    async prepare(folder) {
+      const settings = {
+        ...{ tickTime: 500, dataDir: folder, clientPort: port, clientPortAddress: '127.0.0.1' },
+        ...{ 'admin.enableServer': false, maxClientCnxns: 0, forceSync: 'no' },
+        ...more,
+      };
+      const lines = Object.entries(settings).map(([name, value]) => `${name}=${value}\n`);
+      const config = lines.join('').replaceAll('FOLDER', folder);
+      for (const [name, content] of Object.entries({ ...files, 'zoo.cfg': config }))
+        await writeFile(`${folder}/${name}`, content);
+    },
+    isReady: 'myid' in files ? async () => (await statusOf(port, 'Mode')) !== undefined : `INFO ${AFTER_START}`,
+  });
+  return Object.assign(server, { port });
+}
+
+/** What a server says of itself, such as its `Mode`, or how many requests it has `Received`. */
+export async function statusOf(port: number, field: string): Promise<string | undefined> {
+  const socket = connect(port, '127.0.0.1').setTimeout(2000, () => socket.destroy());
+  socket.write('srvr');
+  return new RegExp(`${field}: (\\w+)`).exec(await text(socket))?.[1];
+}
+
+/** Three servers. The last one is a follower. */
+export interface ZooKeeperCluster {
+  readonly servers: readonly ZooKeeper[];
+  /** Lets nothing through between the last server and the leader, until it is called with false. */
+  silence(isSilent: boolean): void;
+  stop(): Promise<void>;
+}
+
+/** Starts a cluster in which a follower answers on for 10 s after it is cut off. */
+export async function startZooKeeperCluster(): Promise<ZooKeeperCluster> {
+  const ports = await freePorts(9);
+  const cables = await Promise.all([layCable(ports[0]!), layCable(ports[1]!)]);
+  const start = (own: number): Promise<ZooKeeper> => {
+    const peers = [0, 1, 2].map((at): [string, string] => {
+      const port = (own === 2 ? cables[at]?.port : undefined) ?? ports[at];
+      return [`server.${at + 1}`, `127.0.0.1:${port}:${ports[3 + at]}`];
+    });
+    const settings = { initLimit: 40, syncLimit: 20, clientPort: ports[6 + own], ...Object.fromEntries(peers) };
+    return startZooKeeper(settings, { myid: `${own + 1}` });
+  };
+  const servers = [...(await Promise.all([start(0), start(1)])), await start(2)];
+  return {
+    servers,
+    silence: (isSilent) => cables.forEach((cable) => cable.silence(isSilent)),
+    stop: async () =>
+      void (await Promise.all([...servers.map((each) => each.stop()), ...cables.map((each) => each.close())])),
+  };
+}

@@ -1,0 +1,42 @@
+import { readdirSync } from 'node:fs';
+
+const SUITES = ['quick', 'system', 'long'] as const;
+
+/** `quick` is `npm test`. The gate adds `system`, and `npm run test:long` has all three. */
+export type Suite = (typeof SUITES)[number];
+
+const root = new URL('../../', import.meta.url);
+
+/** The suites that `TEST_SUITE` names. */
+export function suitesOf(name = 'quick'): Suite[] {
+  if (name === 'gate') return ['quick', 'system'];
+  const suites = SUITES.filter((suite) => name === suite || name === 'all');
+  if (suites.length === 0) throw new Error(`TEST_SUITE is "${name}"; choose one of: ${SUITES.join(', ')}, all, gate`);
+  return suites;
+}
+
+/** The suite of a test file, which its name alone decides. */
+export function suiteOfFile(file: string): Suite {
+  return SUITES.find((suite) => file.endsWith(`.${suite}.test.ts`)) ?? 'quick';
+}
+
+/** All test files in a folder of the project. */
+export function testFiles(folder = 'test'): string[] {
+  return readdirSync(new URL(folder, root), { withFileTypes: true })
+    .filter(({ name }) => name !== 'node_modules')
+    .flatMap((entry) => (entry.isDirectory() ? testFiles(`${folder}/${entry.name}`) : [`${folder}/${entry.name}`]))
+    .filter((file) => file.endsWith('.test.ts'));
+}
+
+/** Guides and examples are correct programs, so neither their tests nor the processes that those start may get a warning. */
+export function isOfGuide(file: string): boolean {
+  return /^test\/e2e\/examples\/|guide|getting-started|tutorial|-recipe|custom-transports\/recipes/.test(file);
+}
+
+/** Each group has its own worker processes, away from the timers that other files leave running. */
+export function groupOf(file: string): string {
+  // `openTestApp` takes over periodic timers. They keep it from skipping idle time, and a test of a second takes a minute.
+  if (file.startsWith('test/tools/testing/app/')) return ', test apps';
+  // These fail on any warning, even one from another file's client that still retries a stopped server.
+  return isOfGuide(file) ? ', guides' : '';
+}

@@ -1,0 +1,37 @@
+import { VirtualClock } from '../../src/entries/testing.js';
+
+/** Processes of a test that share a clock, which stands still unless the test moves it. */
+export class VirtualTime {
+  readonly clock: VirtualClock;
+
+  constructor(wallMs = 1_700_000_000_000) {
+    this.clock = new VirtualClock(0, wallMs);
+  }
+
+  /** Moves time until it is so. */
+  async until(isSo: () => boolean): Promise<void> {
+    for (let ms = 0; !isSo(); ms += 10) {
+      if (ms > 600_000) throw new Error('it never was so');
+      await this.clock.run(10);
+    }
+  }
+
+  /** Moves time until a promise is settled. */
+  async settled<Result>(promise: Promise<Result>): Promise<Result> {
+    let isSettled = false;
+    const settle = (): void => void (isSettled = true);
+    promise.then(settle, settle);
+    await this.until(() => isSettled);
+    return promise;
+  }
+
+  /** What a call is rejected with. */
+  async rejection(call: Promise<unknown>): Promise<unknown> {
+    return this.settled(
+      call.then(
+        (value) => Promise.reject(new Error(`it resolved with ${JSON.stringify(value)}`)),
+        (error: unknown) => error,
+      ),
+    );
+  }
+}

@@ -1,0 +1,14 @@
+import type { Clock } from '../../src/entries/core.js';
+
+export const YEAR_MS = 365 * 86_400_000;
+
+/** A clock whose wall is off by `aheadMs`, which a test sets at any time. */
+export function wrongWall(clock: Clock): Clock & { aheadMs: number } {
+  const wrong = {
+    aheadMs: 0,
+    now: () => clock.now(),
+    after: (ms: number, callback: () => void) => clock.after(ms, callback),
+    wall: (): number => clock.wall() + wrong.aheadMs,
+  };
+  return wrong;
+}
