@@ -1,6 +1,17 @@
 import { execFileSync } from 'node:child_process';
-import { cpSync, existsSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
-import { dirname, join, resolve } from 'node:path';
+import {
+  appendFileSync,
+  cpSync,
+  existsSync,
+  mkdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
+import { dirname, join, relative, resolve } from 'node:path';
+import type { Rename } from './renames.js';
 
 /** Unpacks a commit into `folder`, with today's source and dependencies in place of its own. */
 export function checkOut(commit: string, folder: string): void {
@@ -18,16 +29,37 @@ export function checkOut(commit: string, folder: string): void {
   symlinkSync(resolve('node_modules'), join(folder, 'node_modules'));
 }
 
-/** Whether a test file in `old`, or a helper that it uses, is different or missing in `current`. */
+/** Re-exports renamed code under its old paths and names. `source` must be a temporary copy of `src`. */
+export function restoreOldNames(source: string, renames: readonly Rename[]): void {
+  for (const { file, movedTo = file, exports = {} } of renames) {
+    if (!existsSync(join(source, movedTo)))
+      throw new Error(`src/${movedTo} does not exist; correct its row in test/compat/previous/renames.ts`);
+    const target = `./${relative(dirname(file), movedTo).replace(/\.ts$/, '.js')}`;
+    const lines = Object.entries(exports).map(
+      ([old, current]) => `export { ${current} as ${old} } from '${target}';\n`,
+    );
+    if (movedTo !== file) lines.push(`export * from '${target}';\n`);
+    mkdirSync(dirname(join(source, file)), { recursive: true });
+    appendFileSync(join(source, file), lines.join(''));
+  }
+}
+
+/** Whether a file in `old`, or a helper, program or fixture that it names, is different or missing in `current`. */
 export function wasEdited(file: string, old: string, current: string): boolean {
   const used = new Set([file]);
   for (const path of used) {
     const text = readFileSync(join(old, path), 'utf8');
     if (!existsSync(join(current, path)) || readFileSync(join(current, path), 'utf8') !== text) return true;
-    for (const [, name] of text.matchAll(/'([\w./-]+)\.[jt]s'/g)) {
-      const helper = join(dirname(path), `${name}.ts`);
-      if (helper.startsWith('test/') && existsSync(join(old, helper))) used.add(helper);
-    }
+    for (const [, name] of text.matchAll(/'([\w./-]+\.\w+)'/g))
+      for (const dependency of resolveName(name!, path, old)) used.add(dependency);
   }
   return false;
+}
+
+/** The tests, examples and docs that a quoted name in the file `from` may refer to. */
+function resolveName(name: string, from: string, root: string): string[] {
+  return [join(dirname(from), name), name]
+    .flatMap((path) => [path, path.replace(/\.js$/, '.ts')])
+    .filter((path) => /^(test|examples|docs)\//.test(path))
+    .filter((path) => statSync(join(root, path), { throwIfNoEntry: false })?.isFile());
 }

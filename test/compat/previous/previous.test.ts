@@ -1,8 +1,9 @@
+import { execFileSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { wasEdited } from './checkout.js';
+import { restoreOldNames, wasEdited } from './checkout.js';
 import { verdictOn } from './verdict.js';
 
 describe('the verdict on the tests of a release', () => {
@@ -27,21 +28,62 @@ describe('the verdict on the tests of a release', () => {
   });
 });
 
-describe('a test of a release', () => {
-  function folderWith(files: Record<string, string>): string {
-    const folder = mkdtempSync(join(tmpdir(), 'quorate-previous-'));
-    onTestFinished(() => rmSync(folder, { recursive: true }));
-    mkdirSync(join(folder, 'test'));
-    for (const [name, text] of Object.entries(files)) writeFileSync(join(folder, 'test', `${name}.ts`), text);
-    return folder;
+function folderWith(files: Record<string, string>): string {
+  const folder = mkdtempSync(join(tmpdir(), 'quorate-previous-'));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  for (const [path, text] of Object.entries(files)) {
+    mkdirSync(dirname(join(folder, path)), { recursive: true });
+    writeFileSync(join(folder, path), text);
   }
-  const old = { a: "import './b.js'", b: "import './c.js'", c: "import './b.js'", other: '' };
+  return folder;
+}
+
+describe('wasEdited', () => {
+  const old = {
+    'test/a.ts': "import './b.js'; import '../src/a.js'; read('vectors.json'); spawn('examples/main.ts')",
+    'test/b.ts': "import './c.js'",
+    'test/c.ts': "import './b.js'",
+    'test/vectors.json': '',
+    'test/other.ts': '',
+    'examples/main.ts': '',
+    'src/a.ts': '',
+  };
 
   it.each([
-    ['is edited if it is deleted', {}, true],
-    ['is edited if the helper of a helper is', { ...old, c: 'changed' }, true],
-    ['is not edited if only another file is', { ...old, other: 'changed' }, false],
+    ['is true if the test was deleted', {}, true],
+    ['is true if an indirect helper changed', { ...old, 'test/c.ts': 'changed' }, true],
+    ['is true if a fixture changed', { ...old, 'test/vectors.json': 'changed' }, true],
+    ['is true if a program named by its path from the root changed', { ...old, 'examples/main.ts': 'changed' }, true],
+    ['is false if only an unrelated test changed', { ...old, 'test/other.ts': 'changed' }, false],
+    ['is false if only the source changed', { ...old, 'src/a.ts': 'changed' }, false],
   ])('%s', (_, current, expected) => {
     expect(wasEdited('test/a.ts', folderWith(old), folderWith(current))).toBe(expected);
+  });
+});
+
+describe('restoreOldNames', () => {
+  it.each([
+    ['a moved file', { file: 'old/a.ts', movedTo: 'new/b.ts' }, { size: 1 }],
+    ['a renamed export', { file: 'new/b.ts', exports: { count: 'size' } }, { count: 1, size: 1 }],
+    [
+      'a renamed export of a moved file',
+      { file: 'new/a.ts', movedTo: 'new/b.ts', exports: { count: 'size' } },
+      { count: 1, size: 1 },
+    ],
+  ])('lets an old test import %s', (_, rename, expected) => {
+    const source = folderWith({
+      'package.json': '{ "type": "module" }',
+      'new/b.ts': 'export const size = 1;\n',
+      'main.ts': `import * as all from './${rename.file}'; console.log(JSON.stringify(all));`,
+    });
+    restoreOldNames(source, [rename]);
+    const output = execFileSync(process.execPath, ['--import', 'tsx', join(source, 'main.ts')], { encoding: 'utf8' });
+    expect(JSON.parse(output)).toEqual(expected);
+  });
+
+  it('throws if a row names a file that does not exist', () => {
+    expect(() => restoreOldNames(folderWith({}), [{ file: 'a.ts', movedTo: 'b.ts' }])).toThrow(
+      'src/b.ts does not exist',
+    );
   });
 });

@@ -5,14 +5,15 @@ import { join, resolve } from 'node:path';
 import { Command } from 'commander';
 import { readReport, type Report } from '../../../scripts/test-report.js';
 import { ACCEPTED, RELEASE } from '../../compat/previous/accepted.js';
-import { checkOut, wasEdited } from '../../compat/previous/checkout.js';
+import { checkOut, restoreOldNames, wasEdited } from '../../compat/previous/checkout.js';
+import { RENAMES } from '../../compat/previous/renames.js';
 import { verdictOn } from '../../compat/previous/verdict.js';
 import { groupOf, suiteOfFile } from '../suites.js';
 
 const program = new Command('npm run test:previous --')
   .description("Runs the last release's tests, unedited, against today's source.")
   .argument('[paths...]', 'only the files whose path contains one of these')
-  .option('--all', "also the system tests that are the same today, which today's suite runs anyway", false)
+  .option('--all', "also the files that are unchanged, which today's suite runs anyway", false)
   .exitOverride((error) => process.exit(error.exitCode === 0 ? 0 : 2))
   .parse();
 if (spawnSync('git', ['cat-file', '-e', RELEASE]).status !== 0)
@@ -22,18 +23,29 @@ const folder = realpathSync(mkdtempSync(join(tmpdir(), 'quorate-previous-')));
 process.on('exit', () => rmSync(folder, { recursive: true }));
 process.on('SIGINT', () => process.exit(130));
 checkOut(RELEASE, folder);
+restoreOldNames(join(folder, 'src'), RENAMES);
 
 function isWanted(file: string): boolean {
   // The tooling tests check the repository, not the library.
   if (!file.endsWith('.test.ts') || file.startsWith('test/tooling/') || suiteOfFile(file) === 'long') return false;
-  if (program.args.length > 0 && !program.args.some((path) => file.includes(path))) return false;
-  return suiteOfFile(file) === 'quick' || program.opts<{ all: boolean }>().all || wasEdited(file, folder, '.');
+  return program.args.length === 0 || program.args.some((path) => file.includes(path));
 }
 
-const files = readdirSync(join(folder, 'test'), { recursive: true, encoding: 'utf8' })
+const candidates = readdirSync(join(folder, 'test'), { recursive: true, encoding: 'utf8' })
   .map((file) => `test/${file}`)
   .filter(isWanted);
-if (files.length === 0) program.error('error: no test file matches; check the paths, or pass --all');
+if (candidates.length === 0) program.error('error: no test file matches; check the paths');
+
+// A change to the shared setup can weaken any test. The quick files are enough to show that.
+const hasNewSetup = wasEdited('vitest.config.ts', folder, '.');
+const { all } = program.opts<{ all: boolean }>();
+const files = candidates.filter(
+  (file) => all || (hasNewSetup && suiteOfFile(file) === 'quick') || wasEdited(file, folder, '.'),
+);
+console.log(
+  `Running ${files.length} test files of ${RELEASE}; skipping ${candidates.length - files.length} unchanged.`,
+);
+if (files.length === 0) process.exit(0);
 
 function run(group: string, at: number): Report {
   const output = resolve(`.reports/previous-${at}.json`);
@@ -47,11 +59,10 @@ function run(group: string, at: number): Report {
   return readReport(output);
 }
 
-console.log(`Running ${files.length} test files of ${RELEASE}.`);
-const report = [...new Set(files.map(groupOf))].map(run).reduce((all, one) => ({
-  numPassedTests: all.numPassedTests + one.numPassedTests,
-  numFailedTests: all.numFailedTests + one.numFailedTests,
-  testResults: [...all.testResults, ...one.testResults],
+const report = [...new Set(files.map(groupOf))].map(run).reduce((total, one) => ({
+  numPassedTests: total.numPassedTests + one.numPassedTests,
+  numFailedTests: total.numFailedTests + one.numFailedTests,
+  testResults: [...total.testResults, ...one.testResults],
 }));
 const { accepted, broken, stale } = verdictOn(report, join(folder, 'test'), ACCEPTED);
 const finished = report.testResults.filter((file) => file.assertionResults.every(({ status }) => status !== 'pending'));

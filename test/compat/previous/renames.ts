@@ -1,0 +1,17 @@
+/** A private source file whose path or exports were renamed after `RELEASE`. Paths are relative to `src`. */
+export interface Rename {
+  /** The path that the release's tests import. */
+  readonly file: string;
+  /** Today's path, if it differs. */
+  readonly movedTo?: string;
+  /** Today's name of each renamed class, function or constant, by its old name. Types need no entry. */
+  readonly exports?: Readonly<Record<string, string>>;
+}
+
+/**
+ * Lets the release's tests import private code by its old names. Empty this table whenever `RELEASE` moves.
+ *
+ * @example
+ * { file: 'io/sql/poller.ts', movedTo: 'io/sql/revision-poller.ts', exports: { Poller: 'RevisionPoller' } }
+ */
+export const RENAMES: readonly Rename[] = [];
