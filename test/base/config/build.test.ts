@@ -298,3 +298,21 @@ it('finds a secret that is not the first text of a copied group', async () => {
   const schema = z.object({ a: z.object({ key: z.string().transform(secret) }), b: z.unknown() });
   await expect(read(schema, { a: { host: 'h', key: 'k' }, b: '${a}' })).rejects.toThrow('contains the secret a.key');
 });
+
+const anyRecord = z.record(z.string(), z.unknown());
+
+it('hundreds of references side by side are no row of references', async () => {
+  await using config = await openConfig({ schema: anyRecord, sources: [defaults({ a: 'x', b: '${a}'.repeat(200) })] });
+  expect(config.value.b).toBe('x'.repeat(200));
+});
+
+it('a long value that a schema quotes twice is left out both times', async () => {
+  const schema = z.object({
+    key: z
+      .string()
+      .superRefine((text, context) => context.addIssue({ code: 'custom', message: `${text} is bad: ${text}` })),
+  });
+  await expect(openConfig({ schema, sources: [defaults({ key: 'a-long-and-secret-value' })] })).rejects.toThrow(
+    /… is bad: …$/,
+  );
+});

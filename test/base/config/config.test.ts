@@ -6,6 +6,7 @@ import {
   type Config,
   type ConfigOptions,
   type ConfigSource,
+  type ConfigValues,
 } from '../../../src/entries/config.js';
 import { busyClock } from '../../support/busy-clock.js';
 import { ChangingSource } from './changing-source.js';
@@ -281,4 +282,22 @@ it.each([
     log: (_level, message) => logged.push(message),
   });
   expect(logged).toEqual(expected);
+});
+
+const anyRecord = z.record(z.string(), z.unknown());
+
+/** The settings after their source has changed. */
+async function changed(before: ConfigValues, after: ConfigValues): Promise<unknown> {
+  const source = new ChangingSource(before);
+  await using config = await openConfig({ schema: anyRecord, sources: [source] });
+  source.said = after;
+  return await config.reload();
+}
+
+it('a list that grows at its end is a change', async () => {
+  expect(await changed({ hosts: ['a'] }, { hosts: ['a', 'b'] })).toEqual({ hosts: ['a', 'b'] });
+});
+
+it('a setting that is added is a change', async () => {
+  expect(await changed({ a: 1 }, { a: 1, b: 2 })).toEqual({ a: 1, b: 2 });
 });

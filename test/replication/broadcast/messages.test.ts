@@ -12,3 +12,14 @@ it.each([
     expect(parseMessage(Object.fromEntries(others)), field).toBeUndefined();
   }
 });
+
+const value = { type: 'value', sender: 'a', number: 1, after: {}, value: null } as const;
+
+const seen = { type: 'seen', seen: {}, run: 0, knows: 0, first: 1, asks: true };
+
+it.each([
+  null,
+  { type: 'other' },
+  ...[{ sender: 'a b' }, { number: -1 }, { after: { a: 0.5 } }].map((wrong) => ({ ...value, ...wrong })),
+  ...[{ seen: [] }, { run: '1' }, { knows: -1 }, { first: 0 }, { asks: 1 }].map((wrong) => ({ ...seen, ...wrong })),
+])('%j is not a message', (message) => expect(parseMessage(message)).toBeUndefined());

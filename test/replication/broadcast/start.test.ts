@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { parseMessage } from '../../../src/entries/clock/broadcast.js';
 import { Group } from './group.js';
 
 const members = ['a', 'b', 'c'];
@@ -81,4 +82,36 @@ it('a member reports a sender that restarts in the middle of its first handshake
   group.start('a', ['a', 'c'], 2000);
   group.settle();
   expect(group.values('c')).toEqual(['resumed a']);
+});
+
+const late = { type: 'seen', seen: { a: 0, b: 0 }, run: 0, knows: 0, first: 1, asks: false } as const;
+
+it('a restarted member misses nothing for a late message of its former run', () => {
+  const group = new Group(['a', 'b']);
+  group.start('b', ['a', 'b'], 1000);
+  group.settle();
+  group.step('a', { type: 'message', from: 'b', message: late });
+  group.say('a', 'lost at first');
+  group.sent.pop();
+  group.settle();
+  expect(group.values('b')).toEqual(['lost at first']);
+});
+
+it('a restarted member does not begin where its former run was told to', () => {
+  const group = new Group(['a', 'b']);
+  group.say('a', 'old');
+  group.settle();
+  group.start('b', ['a', 'b'], 1000);
+  group.step('b', { type: 'message', from: 'a', message: late });
+  group.settle();
+  group.say('a', 'new');
+  group.settle();
+  expect(group.values('b')).toEqual(['new']);
+});
+
+it('a member does not follow a number that leaves none for its values', () => {
+  const group = new Group(['a', 'b']);
+  group.step('a', { type: 'message', from: 'b', message: { ...late, knows: Number.MAX_SAFE_INTEGER } });
+  group.say('a', 'next');
+  expect(parseMessage(group.sent.at(-1)?.message)).toMatchObject({ value: 'next' });
 });

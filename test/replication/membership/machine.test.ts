@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { create } from '../../../src/entries/membership.js';
+import { create, type GroupEvent } from '../../../src/entries/membership.js';
 import { resolveOptions } from '../../../src/replication/membership/options.js';
-import { memberOf, runOf, Solo } from './solo.js';
+import { memberOf, NO_NEWS, runOf, Solo } from './solo.js';
 
 const noNews = { updates: [], events: [] };
 const namesake = memberOf('self', { run: runOf(200), address: 'other:1' });
@@ -121,6 +121,17 @@ describe('another member', () => {
     const members = [memberOf('b', { state: 'suspect' })];
     expect(inGroup().hear('b', { type: 'sync', ask: false, time: 0, members }).told('suspected')).toEqual([]);
   });
+
+  it('is told as updated when only its address is new', () => {
+    const solo = new Solo().meet(memberOf('a')).gossip('a', memberOf('a', { incarnation: 1, address: 'new:1' }));
+    expect(solo.told('updated')).toHaveLength(1);
+  });
+
+  it('is told as failed once, though a later incarnation fails too', () => {
+    const solo = new Solo().meet(memberOf('a'));
+    for (const incarnation of [0, 1]) solo.gossip('b', memberOf('a', { state: 'failed', incarnation }));
+    expect(solo.told('failed')).toHaveLength(1);
+  });
 });
 
 describe('a machine that has forgotten events of many runs', () => {
@@ -150,4 +161,51 @@ it.each([
 
 it.each(['WAN', 'toString'])('the unknown preset %s is refused', (preset) => {
   expect(() => new Solo({ preset: preset as never })).toThrow('preset');
+});
+
+it('a helper passes on the answer of the target, once, and none of another member', () => {
+  const solo = new Solo().meet(memberOf('a'), memberOf('b'), memberOf('c')).clear();
+  solo.hear('a', { type: 'pingRequest', sequence: 77, target: 'b', run: runOf(100), ...NO_NEWS });
+  const { sequence } = solo.sent.find(({ to }) => to === 'b')!.message as { readonly sequence: number };
+  const passedOn = (from: string): unknown[] =>
+    solo
+      .clear()
+      .hear(from, { type: 'ack', sequence, coordinate: null, ...NO_NEWS })
+      .sent.filter(({ message }) => message.type === 'ack');
+  expect(['c', 'b', 'b'].map(passedOn)).toMatchObject([[], [{ to: 'a', message: { sequence: 77 } }], []]);
+});
+
+it.each([{ gpid: null }, { probeTimeoutMs: 1000, probeIntervalMs: 1000 }, { metadata: { text: 'x'.repeat(600) } }])(
+  'a machine refuses %j',
+  (options) => {
+    expect(() => new Solo(options as never)).toThrow(Object.keys(options)[0]);
+  },
+);
+
+describe('an event', () => {
+  const told = { name: 'e', body: new Uint8Array(1), relays: null };
+
+  it('is not told again after it was forgotten before an earlier one', () => {
+    const at = (time: number): GroupEvent => ({ ...told, origin: 'a', run: runOf(100), time });
+    const times = [2, 1, ...Array.from({ length: 1024 }, (_, i) => i + 3)];
+    const solo = new Solo().hear('a', { type: 'gossip', updates: [], events: times.map(at) }).clear();
+    expect(solo.hear('a', { type: 'gossip', updates: [], events: [at(2)] }).told('event')).toEqual([]);
+  });
+
+  it('is new after an exchange with a member that has heard none', () => {
+    const solo = new Solo().command({ type: 'tell', ...told }).meet(memberOf('a'));
+    expect(solo.command({ type: 'tell', ...told }).told('event')).toHaveLength(2);
+  });
+});
+
+it('the seeds of a join are still asked after a second join', () => {
+  const solo = new Solo().command({ type: 'join', seeds: ['a'] }).command({ type: 'join', seeds: ['b'] });
+  expect(
+    new Set(
+      solo
+        .clear()
+        .pass(1000)
+        .sent.map(({ to }) => to),
+    ),
+  ).toEqual(new Set(['a', 'b']));
 });

@@ -4,7 +4,7 @@ import { messagePackCodec } from '../../../src/entries/codec.js';
 import { packMessage, parseMessage, type MembershipMessage } from '../../../src/entries/membership.js';
 import { eventBytes, MESSAGE_BYTES, updateBytes } from '../../../src/replication/membership/messages.js';
 import { budget } from '../../support/budget.js';
-import { memberOf, runOf, Solo } from './solo.js';
+import { eventAt, memberOf, runOf, Solo } from './solo.js';
 
 const event = { name: 'é', body: new Uint8Array([1]), origin: 'b', run: runOf(1), time: 3, relays: 2 };
 const updates = [
@@ -117,4 +117,12 @@ it.each([
   ['metadata named __proto__', withMember({ metadata: { ['__proto__']: 'x' } })],
 ])('a message with %s is refused', (_, message) => {
   expect(parseMessage(packMessage(message))).toBeUndefined();
+});
+
+it('an event of more than 512 bytes is not a message', () => {
+  const gossip = (bytes: number): unknown =>
+    parseMessage(
+      packMessage({ type: 'gossip', updates: [], events: [{ ...eventAt(1), body: new Uint8Array(bytes) }] }),
+    );
+  expect([gossip(511), gossip(512)]).toEqual([expect.anything(), undefined]);
 });

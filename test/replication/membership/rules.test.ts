@@ -307,3 +307,57 @@ describe('a member of a group', () => {
     expect(solo.sent).toMatchObject([{ to: 'b', message: { type: 'answer', run: runOf(7) } }]);
   });
 });
+
+describe('a member whose ping is open', () => {
+  function pinged(): { readonly solo: Solo; readonly sequence: number } {
+    const solo = new Solo().meet(memberOf('a'));
+    for (;;) {
+      for (const { message } of solo.clear().pass(10).sent) {
+        if (message.type === 'ping') return { solo, sequence: message.sequence };
+      }
+    }
+  }
+  const ack = { type: 'ack', coordinate: null, updates: [], events: [] } as const;
+
+  it('is suspected though it answers an earlier one', () => {
+    const { solo, sequence } = pinged();
+    solo.hear('a', { ...ack, sequence: sequence - 1 }).pass(1000);
+    expect(solo.machine.member('a')?.state).toBe('suspect');
+  });
+
+  it('is suspected though one answers that was not asked', () => {
+    const { solo, sequence } = pinged();
+    solo.hear('stranger', { ...ack, sequence }).pass(1000);
+    expect(solo.machine.member('a')?.state).toBe('suspect');
+  });
+
+  it('is not suspected when it was restarted meanwhile', () => {
+    const { solo } = pinged();
+    solo.gossip('a', memberOf('a', { run: runOf(200) })).pass(1000);
+    expect(solo.told('suspected')).toEqual([]);
+  });
+
+  it('is not suspected when it has left meanwhile', () => {
+    const { solo } = pinged();
+    solo.gossip('a', memberOf('a', { state: 'left' })).pass(1000);
+    expect(solo.told('suspected')).toEqual([]);
+  });
+});
+
+describe('this member', () => {
+  it('comes back with the metadata that it got after it had left', () => {
+    const solo = new Solo().command({ type: 'leave' }).command({ type: 'describe', metadata: { zone: 'x' } });
+    expect(solo.command({ type: 'join', seeds: [] }).machine.self.metadata).toEqual({ zone: 'x' });
+  });
+
+  it('does not answer a suspicion while another process has its name', () => {
+    const solo = new Solo().gossip('a', memberOf('self', { run: runOf(200), address: 'other:1' }));
+    solo.gossip('a', memberOf('self', { state: 'suspect' }), 'a');
+    expect(solo.machine.self.incarnation).toBe(0);
+  });
+
+  it('leaves its name to a newer process when neither has an address', () => {
+    const solo = new Solo({ address: null }).gossip('a', memberOf('self', { run: runOf(200), address: null }));
+    expect(solo.told('conflict')).toHaveLength(1);
+  });
+});

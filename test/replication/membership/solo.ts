@@ -2,6 +2,7 @@ import type { NodeId } from '../../../src/entries/core.js';
 import {
   create,
   initialState,
+  type GroupEvent,
   type Member,
   type MembershipCommand,
   type MembershipMachineOptions,
@@ -86,3 +87,13 @@ export class Solo {
     }
   }
 }
+
+export const NO_NEWS = { updates: [], events: [] };
+export const eventAt = (time: number): GroupEvent => ({
+  name: 'e',
+  body: new Uint8Array(1),
+  origin: 'a',
+  run: runOf(100),
+  time,
+  relays: null,
+});

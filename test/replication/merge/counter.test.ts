@@ -60,3 +60,9 @@ it.each([
   state.store.write('x', ['counts', 'n'], messagePackCodec().encode(entry), []);
   expect(count.value).toBe(value);
 });
+
+it('a counter refuses to go below the least exact number', () => {
+  const { sum } = new MergeState({ sum: counter() }, { id: 'a' }).data;
+  sum.add(Number.MIN_SAFE_INTEGER);
+  expect(() => sum.add(-1)).toThrow('would exceed the safe integers');
+});

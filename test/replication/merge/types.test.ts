@@ -334,3 +334,21 @@ it('a register keeps the last write of a replica when its first one arrives late
   for (const at of [2, 0]) b!.merge(deltas[at]!);
   expect(b!.data.title.get()).toBe(3);
 });
+
+describe('a document', () => {
+  const shape = { text: document((updates) => new Uint8Array(10 * updates.length)) };
+
+  it('takes an update that would be too large together with the others', () => {
+    const { text } = new MergeState(shape, { id: 'a', maxValueBytes: 100 }).data;
+    for (let i = 0; i < 20; i++) text.update(Uint8Array.of(i));
+    expect(text.get()).toHaveLength(200);
+  });
+
+  it('keeps an update whose bytes the caller uses again', () => {
+    const { text } = new MergeState(shape, { id: 'a' }).data;
+    const update = Uint8Array.of(1);
+    text.update(update);
+    update.fill(2);
+    expect(text.get()).toEqual(Uint8Array.of(1));
+  });
+});

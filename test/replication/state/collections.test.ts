@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { counter, defineState, map, orderedMap, queue } from '../../../src/entries/state.js';
+import { ChangeLog } from '../../../src/replication/state/change-log.js';
 import { budget } from '../../support/budget.js';
 import { StateLog } from './state-log.js';
 
@@ -144,5 +145,64 @@ describe('collections', () => {
     log.call('add', Number.MAX_SAFE_INTEGER);
     expect(() => log.call('add', 1)).toThrow('the sum of a counter');
     expect(log.call('add', -1)).toBe(Number.MAX_SAFE_INTEGER - 1);
+  });
+});
+
+const allCollections = defineState(
+  { plain: map(), ordered: orderedMap(), line: queue(), sum: counter() },
+  {
+    put({ plain, ordered, line }, key: string) {
+      plain.set(key, { list: [] });
+      ordered.set(key, { list: [] });
+      line.push({ list: [] });
+    },
+  },
+  {
+    sizes: ({ plain, ordered, line }) => [plain.size, ordered.size, line.size],
+    frozen: ({ plain, ordered, line }) => ({
+      plain: Object.isFrozen(plain.get('k')),
+      ordered: Object.isFrozen(ordered.get('k')),
+      line: Object.isFrozen(line.peek()),
+    }),
+    change(all, name: 'plain', method: string, argument: unknown) {
+      Reflect.apply(Reflect.get(all[name], method) as () => unknown, all[name], [argument]);
+    },
+  },
+);
+
+it.each([
+  ['delete', 'plain', 'k'],
+  ['delete', 'ordered', 'k'],
+  ['shift', 'line', null],
+  ['push', 'line', 1],
+  ['add', 'sum', 1],
+])('a query cannot call %s of the collection %s', (method, name, argument) => {
+  const log = new StateLog(allCollections);
+  log.call('put', 'k');
+  expect(() => log.query('change', name, method, argument)).toThrow('no command is under way');
+});
+
+it('nothing may be changed after a command has returned, also before its changes are kept', () => {
+  const changes = new ChangeLog();
+  changes.during(() => changes.requireOpen());
+  expect(() => changes.requireOpen()).toThrow('no command is under way');
+});
+
+describe('a snapshot', () => {
+  it.each(['plain', 'ordered', 'line'])('brings back frozen values in the collection %s', async (name) => {
+    const log = new StateLog(allCollections);
+    log.call('put', 'k');
+    expect((await log.restored()).query('frozen')).toMatchObject({ [name]: true });
+  });
+
+  it('replaces all that the member had', async () => {
+    const [behind, ahead] = [new StateLog(allCollections), new StateLog(allCollections)];
+    behind.call('put', 'gone');
+    ahead.call('put', 'k');
+    async function* chunks(): AsyncGenerator<Uint8Array> {
+      yield* ahead.machine.snapshot();
+    }
+    await behind.machine.restore(chunks());
+    expect(behind.query('sizes')).toEqual([1, 1, 1]);
   });
 });

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { QuorateError } from '../../../src/entries/core.js';
 import { plainCommand } from '../../../src/entries/host/sessions.js';
-import { counter, defineState, map, orderedMap } from '../../../src/entries/state.js';
+import { counter, defineState, map, orderedMap, queue } from '../../../src/entries/state.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
 import { encodeSessionCommand } from '../../../src/replication/sessions/session-command.js';
 import { encodeBatch, stampedBatch } from '../../../src/replication/state/batch.js';
@@ -349,4 +349,35 @@ it('a clock before 1970 does not move the time of the state', () => {
   log.wallMs = -5;
   log.call('run');
   expect(log.machine.contents.time).toBe(0);
+});
+
+describe('a command', () => {
+  const odd = defineState(
+    { line: queue<readonly number[]>() },
+    {
+      count: (_, ...args: unknown[]) => args.length,
+      year: () => new Date(2001, 5).getFullYear(),
+      negate: ({ line }, number: number) => line.push([-number]),
+    },
+    { inverse: ({ line }) => String(1 / (line.peek()?.[0] ?? NaN)) },
+  );
+
+  it('can make a date of a year and a month', () => {
+    expect(new StateLog(odd).call('year')).toBe(2001);
+  });
+
+  it('stores 0 for -0 in a list', () => {
+    const log = new StateLog(odd);
+    log.call('negate', 0);
+    expect(log.query('inverse')).toBe('Infinity');
+  });
+
+  it('may have an undefined argument', () => {
+    const log = new StateLog(odd);
+    expect(() => log.machine.checkCommand(log.callOf('count', 1, undefined).data)).not.toThrow();
+  });
+
+  it('may have 255 arguments', () => {
+    expect(new StateLog(odd).call('count', ...new Array<number>(255).fill(0))).toBe(255);
+  });
 });

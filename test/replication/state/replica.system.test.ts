@@ -1,4 +1,8 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
+import { QuorateError } from '../../../src/entries/core.js';
+import { counter, defineState, openClient } from '../../../src/entries/state.js';
+import { CountingClock } from '../../io/driver/counting-clock.js';
+import { intercept } from '../../io/requests/intercept.js';
 import { budget, isThorough } from '../../support/budget.js';
 import { FEW_HEARTBEATS, ids, StateCluster } from './cluster.js';
 import { store } from './replica-setup.js';
@@ -101,5 +105,102 @@ describe('what a member does besides its state', () => {
       for (const id of ids) if (id !== late.transport.id) cluster.network.disconnect(id, late.transport.id);
     };
     expect(await cluster.rejection(late.applied(addThenCut))).toMatchObject({ outcome: 'unknown' });
+  });
+});
+
+const adds = defineState(
+  { adds: counter() },
+  { add: ({ adds }, ..._: unknown[]) => adds.add() },
+  { adds: ({ adds }) => adds.value },
+);
+
+describe('a client', () => {
+  it('opens its session for as long as a command waits for it, and no longer', async () => {
+    const cluster = new StateCluster<typeof adds>();
+    const timers = new CountingClock(cluster.clock);
+    const client = cluster.client(adds, { clock: timers });
+    const giveUp = (): Promise<unknown> => {
+      const controller = new AbortController();
+      cluster.clock.after(100, () => controller.abort('enough'));
+      return cluster.rejection(client.with({ signal: controller.signal }).add());
+    };
+    expect(await giveUp()).toBe('enough');
+    const timersBefore = timers.total;
+    await cluster.clock.run(5000);
+    expect(timers.total).toBe(timersBefore);
+    const patient = client.state.add();
+    await giveUp();
+    for (const id of ids) await cluster.open(id, adds);
+    expect(await cluster.settled(patient)).toBe(1);
+  });
+
+  it('refuses wrong calls before it sends them, and all calls after it was closed', async () => {
+    const client = new StateCluster<typeof adds>().client(adds);
+    expect(() => client.with({ reads: 'stale' as never })).toThrow("'linearizable' or 'local'");
+    await expect(client.state.add(...new Array<number>(256).fill(0))).rejects.toThrow('256 arguments');
+    await client.close();
+    await expect(client.state.add()).rejects.toMatchObject({ code: 'closed', outcome: 'failed' });
+  });
+
+  it('frees its channel when it cannot be opened', async () => {
+    const transport = new StateCluster().network.transport('client');
+    expect(() => openClient({ transport, members: [], state: adds })).toThrow('at least one member');
+    await openClient({ transport, members: ['a'], state: adds }).close();
+  });
+
+  it('does not send a command again in a new session, when its answer was lost and its session has expired', async () => {
+    const cluster = await StateCluster.start(adds, FEW_HEARTBEATS);
+    const transport = cluster.network.transport('cut-off');
+    const [client, leader] = [cluster.client(adds, { transport, callTimeoutMs: 2 ** 30 }), cluster.leader!];
+    await cluster.settled(client.state.add());
+    intercept(leader.transport, 'raft/calls', (to, _, send) => (to === transport.id && !isHealed ? null : send()));
+    let isHealed = false;
+    const lost = client.state.add();
+    await cluster.until(() => leader.local.adds() === 2);
+    for (const id of ids) cluster.network.disconnect(id, transport.id);
+    await cluster.until(() => leader.status().sessions.sessions === ids.length + 1);
+    await cluster.clock.run(700_000);
+    expect(leader.status().sessions.sessions).toBe(ids.length);
+    isHealed = true;
+    for (const id of ids) cluster.network.connect(id, transport.id);
+    expect(await cluster.rejection(lost)).toMatchObject({ code: 'session-expired', outcome: 'unknown' });
+    expect(await cluster.settled(client.state.add())).toBe(3);
+  });
+});
+
+describe('a member', () => {
+  it('calls onApplied when it catches up by a snapshot that no entry follows', async () => {
+    const cluster = new StateCluster<typeof adds>();
+    for (const id of ids) await cluster.open(id, adds, { trailingEntries: 0, maxTrailingEntries: 0 });
+    await cluster.clock.run(8000);
+    const leader = cluster.leader!;
+    const late = [...cluster.replicas.values()].find((replica) => replica !== leader)!;
+    for (const id of ids) if (id !== late.transport.id) cluster.network.disconnect(id, late.transport.id);
+    for (let i = 0; i < 3; i++) await cluster.settled(leader.state.add());
+    await cluster.settled(leader.node.snapshot());
+    const [seen, installed] = [[] as number[], vi.fn()];
+    late.onApplied(() => void seen.push(late.local.adds()));
+    late.node.on('installed', installed);
+    for (const id of ids) if (id !== late.transport.id) cluster.network.connect(id, late.transport.id);
+    await cluster.until(() => installed.mock.calls.length > 0);
+    expect(seen).toEqual([3]);
+  });
+
+  it('refuses other requests than calls, without onRequest', async () => {
+    const cluster = await StateCluster.start(adds);
+    expect(await cluster.rejection(cluster.client(adds).ask('anything'))).toMatchObject({ code: 'malformed' });
+  });
+
+  it('reports nothing while leaders come and go, and reports upkeep that fails for another reason', async () => {
+    const [cluster, onError] = [new StateCluster<typeof adds>(), vi.fn()];
+    for (const id of ids) await cluster.open(id, adds, { onError });
+    await cluster.until(() => cluster.leader !== undefined);
+    await cluster.crash(cluster.leader!.transport.id);
+    await cluster.clock.run(5000);
+    expect(onError).not.toHaveBeenCalled();
+    const alone = await cluster.open('z', adds, { onError, members: { z: null } });
+    vi.spyOn(alone.node, 'propose').mockRejectedValue(new QuorateError('too-large', 'no'));
+    await cluster.clock.run(1000);
+    expect(onError).toHaveBeenCalledWith(expect.objectContaining({ code: 'too-large' }));
   });
 });

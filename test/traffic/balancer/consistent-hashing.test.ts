@@ -299,6 +299,12 @@ describe('ConsistentHashing', () => {
       'the result of hash() is an object; it must be a ConsistentHash with the given nodes',
     );
   });
+
+  it('refuses a hash that is none', () => {
+    expect(() => new ConsistentHashing(['a'], { key: () => 'k', hash: () => ({}) as never })).toThrow(
+      'the result of hash()',
+    );
+  });
 });
 
 it('a place that a draining server frees is no room for new requests', () => {

@@ -238,6 +238,14 @@ describe('AgentWeights', () => {
     expect(balancer.weights.get('a')).toBe(2);
     expect(balancer.available.get('a')).toBe(false);
   });
+
+  it('ignores a server that it does not have', () => {
+    const balancer = new RoundRobin(['other']);
+    const agents = new AgentWeights(balancer);
+    agents.setAvailable('other', false);
+    agents.remove('other');
+    expect(balancer.pick().node).toBe('other');
+  });
 });
 
 describe('ReportedWeights', () => {

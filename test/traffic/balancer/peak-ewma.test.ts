@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { seededRandom } from 'quorate/core';
 import { PeakEwma } from 'quorate/balancer';
+import { VirtualClock } from 'quorate/testing';
 import { latencySuite } from './latency-suite.js';
 
 latencySuite(
@@ -61,4 +62,23 @@ it('a new server whose first request is aborted at once is tried again', () => {
   balancer.pickNode('a')!.done();
   balancer.pickNode('b')!.done({ aborted: true });
   expect(balancer.pick().node).toBe('b');
+});
+
+describe('a request that is given up', () => {
+  it.each([
+    ['early does not make a slow server look quick', 1, 'b'],
+    ['late makes a server look slow', 1000, 'b'],
+  ])('%s', (_, ms, expected) => {
+    const clock = new VirtualClock();
+    const balancer = new PeakEwma(['a', 'b'], { now: () => clock.now(), decayMs: 1e9 });
+    const take = (node: string, latency: number, aborted = false): void => {
+      const { done } = balancer.pickNode(node)!;
+      clock.advance(latency);
+      done({ aborted });
+    };
+    take('a', ms === 1 ? 100 : 10);
+    take('b', 50);
+    take('a', ms, true);
+    expect(balancer.pick().node).toBe(expected);
+  });
 });

@@ -494,3 +494,13 @@ it('aborts a load whose caller gives up while the loader starts', async () => {
   await expect(cache.fetch('a', { signal: caller.signal })).rejects.toThrow('left');
   expect(signals.map(({ aborted }) => aborted)).toEqual([true, true]);
 });
+
+it('a caller who gives up gets its reason, and not the old value', async () => {
+  const { cache, clock, fill } = setUp({ ttlMs: 10, staleIfErrorMs: 1000 });
+  await fill('k', 'old');
+  clock.advance(20);
+  const caller = new AbortController();
+  const fetched = cache.fetch('k', { signal: caller.signal });
+  caller.abort(new Error('gave up'));
+  await expect(fetched).rejects.toThrow('gave up');
+});

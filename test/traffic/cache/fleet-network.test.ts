@@ -2,6 +2,8 @@ import { expect, it, onTestFinished } from 'vitest';
 import { FleetCache, type FleetCacheOptions } from 'quorate/cache/fleet';
 import { networkOf } from '../../e2e/lifecycle/network.js';
 import { INITIAL, World } from '../../e2e/lifecycle/deployment.js';
+import { catchWarnings } from '../../support/warnings.js';
+import { Scene } from '../rpc/scene.js';
 import { owned } from './fleet-fixtures.js';
 
 const key = owned('b');
@@ -77,4 +79,23 @@ it.each([false, true])('clears all members (the owner is away: %s)', async (isAw
   world.isolated.clear();
   if (isAway) await world.pass(3000);
   expect(await fetchAll()).toEqual(['new', 'new', 'new']);
+});
+
+it('a fleet cache takes the second outage of an owner for a restart, too', async () => {
+  const warnings = catchWarnings();
+  const scene = new Scene();
+  const options = { members: ['a', 'b'], load: () => 'value', clock: scene.clock };
+  await using a = new FleetCache({ ...options, transport: scene.transport('a') });
+  const keys = (round: number): string[] => Array.from({ length: 10 }, (_, i) => `${round} ${i}`);
+  const fetchAll = (round: number): Promise<unknown> =>
+    scene.settled(Promise.all(keys(round).map((key) => a.fetch(key))));
+  await fetchAll(1);
+  const transport = scene.transport('b');
+  await using b = new FleetCache({ ...options, transport });
+  await scene.clock.run(20_000);
+  await fetchAll(2);
+  expect(b.status().own.loads).toBeGreaterThan(0);
+  await transport.close();
+  await fetchAll(3);
+  expect(warnings).toEqual([]);
 });

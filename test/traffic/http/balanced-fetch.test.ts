@@ -1,4 +1,5 @@
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { getEventListeners } from 'node:events';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import {
   balancedFetch,
   NoAnswerError,
@@ -10,7 +11,10 @@ import { RetryBudget } from 'quorate/balancer/layers';
 import { seededRandom } from 'quorate/core';
 import { VirtualClock } from 'quorate/testing';
 import { ConsistentHashing, headerKey } from 'quorate/balancer';
+import { Authority } from '../../io/transport/certificates.js';
+import { SmallServer } from '../health/node/small-server.js';
 import { connectionError, fakeFetch, refused, reset, type Reply, type Sent } from './fake-fetch.js';
+import { ProxyBench } from './proxy-bench.js';
 
 const servers = ['http://a', 'http://b', 'http://c'];
 
@@ -657,5 +661,136 @@ describe('after a certificate error that may come from a redirect', () => {
     const { api, asked } = bench((_, { init }) => (init.method === 'POST' ? expired : error), secure);
     await expect(api.fetch('/', { method: 'POST' })).rejects.toMatchObject({ outcome: 'unknown' });
     expect(asked()).toBe('aa');
+  });
+});
+
+function httpsBench(reply: (server: string, sent: Sent) => Reply, options: Partial<BalancedFetchOptions> = {}) {
+  const clock = new VirtualClock();
+  const { fetch, sent } = fakeFetch(reply);
+  const api = balancedFetch({ servers: ['https://a', 'https://b'], fetch, clock, random: () => 0, ...options });
+  onTestFinished(() => api.close());
+  return { api, clock, sent, asked: () => sent.map(({ server, init }) => `${init.method ?? 'GET'} ${server}`) };
+}
+
+const post = { method: 'POST', body: '{}' };
+
+describe('a POST that meets a refused certificate', () => {
+  const bad = Object.assign(new Error('self-signed certificate'), { code: 'DEPTH_ZERO_SELF_SIGNED_CERT' });
+
+  it.each([
+    ['follow', ['POST a', 'OPTIONS a', 'POST b']],
+    ['manual', ['POST a', 'POST b']],
+  ] as const)('goes to another server, with redirect: %s', async (redirect, expected) => {
+    const { api, asked } = httpsBench((server) => (server === 'a' ? bad : 200));
+    expect(await (await api.fetch('/', { ...post, redirect })).text()).toBe('by b');
+    expect(asked()).toEqual(expected);
+  });
+
+  it.each([
+    ['https', ['POST a', 'OPTIONS a']],
+    ['http', ['POST a']],
+  ])('is not repeated when the server, at %s, has sent a redirect to it', async (scheme, expected) => {
+    const servers = [`${scheme}://a`, `${scheme}://b`];
+    const { api, asked } = httpsBench((_, { init }) => (init.method === 'POST' ? bad : 200), { servers });
+    await expect(api.fetch('/', post)).rejects.toMatchObject({ code: 'no-answer', outcome: 'unknown' });
+    expect(asked()).toEqual(expected);
+  });
+
+  it('goes to another server behind the proxy', async () => {
+    const identity = await (await Authority.create('nobody')).issue('server');
+    const untrusted = await SmallServer.https(identity, (_, response) => response.end('untrusted'));
+    const good = await SmallServer.http((request, response) => request.pipe(response));
+    const proxy = await ProxyBench.start([`https://${untrusted.node}`, good]);
+    expect(await proxy.ask({ method: 'POST' }, 'body')).toMatchObject({ status: 200, body: 'body' });
+    expect(proxy.proxy.status().map(({ failures }) => failures)).toEqual([1, 0]);
+  });
+});
+
+describe('balancedFetch', () => {
+  it('does not repeat a POST whose redirect led to a host that refused it', async () => {
+    const elsewhere = Object.assign(new Error('connect'), { code: 'ECONNREFUSED', syscall: 'connect', port: 81 });
+    const { api, asked } = httpsBench(() => elsewhere);
+    await expect(api.fetch('/', post)).rejects.toMatchObject({ outcome: 'unknown' });
+    expect(asked()).toEqual(['POST a']);
+  });
+
+  it('does not say that a request had no effect when it got a 504 before the other servers refused it', async () => {
+    const replies: Reply[] = [504];
+    const { api } = httpsBench(() => replies.shift() ?? refused);
+    await expect(api.fetch('/', { method: 'DELETE' })).rejects.toMatchObject({ code: 'no-answer', outcome: 'unknown' });
+  });
+
+  it('does not repeat a body that is an async iterable', async () => {
+    const { api, asked } = httpsBench(() => refused);
+    const init = { method: 'PUT', body: (async function* () {})(), duplex: 'half' };
+    await expect(api.fetch('/', init as never)).rejects.toMatchObject({ code: 'no-answer' });
+    expect(asked()).toEqual(['PUT a']);
+  });
+
+  it('makes no further attempt once it is closed', async () => {
+    const { api, asked } = httpsBench(() => (void api.close(), refused));
+    await expect(api.fetch('/')).rejects.toMatchObject({ code: 'no-answer' });
+    expect(asked()).toEqual(['GET a']);
+  });
+
+  it('follows the signal of a call that waits for the first list of servers', async () => {
+    const { api } = httpsBench(() => 200, {
+      servers: { [Symbol.asyncIterator]: () => ({ next: () => new Promise(() => {}) }) },
+    });
+    const controller = new AbortController();
+    const call = api.fetch('/', { signal: controller.signal });
+    controller.abort('enough');
+    await expect(call).rejects.toBe('enough');
+  });
+
+  it('leaves out only the invalid entry of a registry, and reports it and the end of the source', async () => {
+    async function* source(): AsyncGenerator<HttpServer[]> {
+      yield ['ftp://a', 'http://b'];
+      throw new Error('the registry is away');
+    }
+    const onError = vi.fn();
+    const { api } = httpsBench(() => 200, { servers: Object.assign(source(), { skipInvalid: true }), onError });
+    expect(await (await api.fetch('/')).text()).toBe('by b');
+    await expect
+      .poll(() => onError.mock.calls)
+      .toMatchObject([[{ code: 'invalid-option' }], [{ message: 'the registry is away' }]]);
+  });
+
+  it('leaves nothing at a signal that many calls share, however they end', async () => {
+    const replies: Reply[] = [200, 200, 503, refused, 500, new Response(null, { status: 204 })];
+    const { api, clock } = httpsBench(() => replies.shift()!);
+    const { signal } = new AbortController();
+    await (await api.fetch('/', { signal })).text();
+    for (let i = 0; i < 3; i++) await api.fetch('/', { signal }); // nobody reads these
+    await clock.run(10_000);
+    expect([replies, getEventListeners(signal, 'abort')]).toEqual([[], []]);
+  });
+
+  it.each([
+    ['is read after a long time', 200, false],
+    ['has been silent for a long time', 200, true],
+    ['belongs to an error', 500, false],
+  ])('follows the signal in a body that %s', async (_, status, readsAtOnce) => {
+    const clock = new VirtualClock();
+    const server = await SmallServer.http((_request, response) => response.writeHead(status).flushHeaders());
+    await using api = balancedFetch({ servers: [server.node], clock });
+    const controller = new AbortController();
+    const response = await api.fetch('/', { signal: controller.signal });
+    const early = readsAtOnce ? response.body!.getReader().read() : undefined;
+    await clock.run(20_000);
+    const read = early ?? response.text();
+    controller.abort(new Error('enough'));
+    await expect(read).rejects.toThrow('enough');
+  });
+
+  it('follows the signal in a body whose reader has paused for a long time', async () => {
+    const body = new ReadableStream({ start: (stream) => stream.enqueue(Uint8Array.of(1)) });
+    const { api, clock, sent } = httpsBench(() => new Response(body));
+    const controller = new AbortController();
+    const response = await api.fetch('/', { signal: controller.signal });
+    await response.body!.getReader().read();
+    await clock.run(20_000);
+    controller.abort('enough');
+    expect(sent[0]!.init.signal!.reason).toBe('enough');
   });
 });

@@ -2,7 +2,6 @@ import type { Mutant } from '../../support/mutants.js';
 
 const fetching = 'test/traffic/http/balanced-fetch.test.ts';
 const answered = 'test/traffic/http/answered.test.ts';
-const guards = 'test/traffic/http/guards.test.ts';
 const proxying = 'test/traffic/http/reverse-proxy.test.ts';
 const connections = 'test/traffic/http/proxy-connections.test.ts';
 const headers = 'test/traffic/http/proxy-headers.test.ts';
@@ -186,28 +185,28 @@ export const httpMutants: readonly Mutant[] = [
   },
   {
     name: 'a POST is sent again after a redirect to a bad certificate',
-    suite: guards,
+    suite: fetching,
     file: 'traffic/http/balanced-fetch.ts',
     find: '      return false;\n    } catch (again)',
     replace: '      return true;\n    } catch (again)',
   },
   {
     name: 'a body that is read late ignores the signal',
-    suite: guards,
+    suite: fetching,
     file: 'traffic/http/answered.ts',
     find: '  attempt.isRead = true;\n  attempt.follow();',
     replace: '  attempt.isRead = true;',
   },
   {
     name: 'a stream whose reader paused ignores the signal',
-    suite: guards,
+    suite: fetching,
     file: 'traffic/http/answered.ts',
     find: 'if (!attempt.isRead) attempt.unfollow();',
     replace: 'attempt.unfollow();',
   },
   {
     name: 'the proxy sends a POST again that may have arrived',
-    suite: guards,
+    suite: proxying,
     file: 'traffic/http/node/proxied.ts',
     find: 'error, !call.isSent,',
     replace: 'error, true,',
@@ -228,7 +227,7 @@ export const httpMutants: readonly Mutant[] = [
   },
   {
     name: 'a request that a gateway answered with 504 counts as not sent',
-    suite: 'test/traffic/http/guards.test.ts',
+    suite: fetching,
     file: 'traffic/http/attempts.ts',
     find: "this.#mayHaveHappened ||= error?.outcome !== 'failed';",
     replace: '',

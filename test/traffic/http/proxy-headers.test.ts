@@ -1,7 +1,8 @@
 import { once } from 'node:events';
-import type { IncomingHttpHeaders, RequestListener } from 'node:http';
+import { type IncomingHttpHeaders, type IncomingMessage, type RequestListener } from 'node:http';
 import { describe, expect, it } from 'vitest';
 import type { HeaderChanges } from 'quorate/http/node';
+import { requestBody, requestHead } from '../../../src/traffic/http/node/request.js';
 import { SmallServer } from '../health/node/small-server.js';
 import { answerTo, prepare, ProxyBench, saying, utf8 } from './proxy-bench.js';
 import { OK } from './proxy-headers-fixtures.js';
@@ -204,5 +205,44 @@ describe('an answer', () => {
     const request = (await ProxyBench.start([server])).open().end();
     const [information, answer] = await Promise.all([once(request, 'information'), answerTo(request)]);
     expect([information, answer.status]).toMatchObject([[{ statusCode: status, headers: { 'x-a': '1' } }], 200]);
+  });
+});
+
+describe('the proxy refuses a request that a lenient parser let through', () => {
+  const client = { address: '::1', proto: 'http', isTrusted: true } as const;
+  const options = {
+    client,
+    host: 'server',
+    preserveHost: true,
+    forwarded: true,
+    cookie: undefined,
+    changes: undefined,
+    own: [],
+  };
+  const headOf = (parts: { method?: string; url?: string; headers?: object }): string => {
+    const rawHeaders = Object.entries(parts.headers ?? {}).flat() as string[];
+    const request = { method: 'GET', url: '/', headers: {}, rawHeaders, ...parts } as IncomingMessage;
+    const { method, path, fields } = requestHead(request, requestBody(request), options);
+    return [method, path, ...fields].join(' ');
+  };
+
+  it.each([
+    { url: '/a b' },
+    { url: '*' },
+    { url: 'ftp://server/' },
+    { url: 'http://user@server/' },
+    { headers: { 'content-length': '+1' } },
+    { headers: { 'x-a': '1\r\nx-b: 2' } },
+    { headers: { host: 'a\nb' } },
+    { headers: { 'x-forwarded-for': 'a\rb' } },
+  ])('%j', (fields) => {
+    expect(() => headOf(fields)).toThrow(expect.objectContaining({ code: 'malformed' }));
+  });
+
+  it('but passes on what is only unusual', () => {
+    expect(headOf({ method: 'OPTIONS', url: '*' })).toMatch(/^OPTIONS \* .*for="\[::1\]"/s);
+    expect(headOf({ url: 'http://other?q', headers: { te: 'trailers' } })).toMatch(
+      /^GET \/\?q .*host other.*te trailers/s,
+    );
   });
 });

@@ -7,6 +7,7 @@ import { WebSocket, WebSocketServer } from 'ws';
 import { RetryBudget } from 'quorate/balancer/layers';
 import { reverseProxy, type ErrorPage, type ProxyFailure, type ReverseProxyOptions } from 'quorate/http/node';
 import { VirtualClock } from 'quorate/testing';
+import { catchWarnings } from '../../support/warnings.js';
 import { freePort, SmallServer } from '../health/node/small-server.js';
 import { Authority } from '../../io/transport/certificates.js';
 import { budget } from '../../support/budget.js';
@@ -833,4 +834,75 @@ it('closes only after the last of several open requests', async () => {
     expect(await answer).toMatchObject({ status: 200, body: path });
   }
   await closing;
+});
+
+describe('the proxy', () => {
+  const answering = (text: string): Promise<SmallServer> =>
+    SmallServer.tcp((socket) => socket.once('data', () => socket.end(text)));
+
+  it.each([
+    ['200 OK\r\nTransfer-Encoding: gzip', 502],
+    ['200 OK\r\nContent-Length: 2, 3', 502],
+    ['200 OK\r\nContent-Length: 2, 2', 502],
+    ['101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: websocket', 502],
+  ])('answers %j with %d', async (head, status) => {
+    const proxy = await ProxyBench.start([await answering(`HTTP/1.1 ${head}\r\n\r\nok`)]);
+    expect((await proxy.ask()).status).toBe(status);
+  });
+
+  it('does not repeat a POST without a body that the server may have got', async () => {
+    const proxy = await ProxyBench.start([
+      await answering(''),
+      await SmallServer.http((_, response) => response.end()),
+    ]);
+    expect((await proxy.ask({ method: 'POST' })).status).toBe(502);
+  });
+
+  it('sends a second body on the same connection', async () => {
+    const proxy = await ProxyBench.before((request, response) => request.pipe(response));
+    for (const body of ['one', 'two']) expect((await proxy.ask({ method: 'POST' }, body)).body).toBe(body);
+  });
+
+  it('reports an answer that broke off', async () => {
+    const proxy = await ProxyBench.start([await answering('HTTP/1.1 200 OK\r\nContent-Length: 9\r\n\r\nhalf')]);
+    await expect(proxy.ask()).rejects.toThrow();
+    expect(proxy.errors).toMatchObject([{ code: 'connection-lost' }]);
+  });
+
+  it('frees the server of a malformed request, and does not warn of it', async () => {
+    const warnings = catchWarnings();
+    const proxy = await ProxyBench.before(() => {}, { onError: undefined as never });
+    expect((await proxy.ask({ path: 'ftp://server/' })).status).toBe(400);
+    expect(proxy.proxy.status()).toMatchObject([{ inFlight: 0, failures: 0 }]);
+    expect(warnings).toEqual([]);
+  });
+
+  it('gives a server that drains no requests until it resumes', async () => {
+    const server = await SmallServer.http((_, response) => response.end());
+    const proxy = await ProxyBench.start([server]);
+    await proxy.proxy.drain(server.node);
+    expect((await proxy.ask()).status).toBe(503);
+    proxy.proxy.resume(server.node);
+    expect((await proxy.ask()).status).toBe(200);
+  });
+
+  it('closes with its signal, and with it the connections that nobody uses', async () => {
+    const controller = new AbortController();
+    let closed!: Promise<unknown>;
+    const proxy = await ProxyBench.before(
+      ({ socket }, response) => ((closed = once(socket, 'close')), response.end()),
+      { signal: controller.signal, clock: new VirtualClock() },
+    );
+    await proxy.ask();
+    controller.abort();
+    await closed;
+    expect((await proxy.ask()).status).toBe(503);
+  });
+
+  it('warns of a misspelt secret of its cookie', async () => {
+    const sticky = { cookie: 'SRV', secrets: 'x'.repeat(16) };
+    const warnings = catchWarnings();
+    await ProxyBench.start([], { sticky });
+    expect(warnings).toMatchObject([{ message: expect.stringContaining('WITHOUT secret') }]);
+  });
 });

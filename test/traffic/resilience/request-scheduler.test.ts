@@ -123,3 +123,23 @@ describe('a full RequestScheduler', () => {
     expect([await Promise.all(ends), scheduler.queued]).toEqual([[50, 20, 30], 0]);
   });
 });
+
+it('a scheduler sheds as slowly in its second overload as in its first', async () => {
+  const clock = new VirtualClock();
+  const scheduler = new RequestScheduler({ maxConcurrent: 1, queueTimeoutMs: 60_000, clock });
+  const overload = async (): Promise<number> => {
+    const done = await scheduler.acquire();
+    const calls: Promise<unknown>[] = [];
+    for (let i = 0; i < 40; i++) {
+      calls.push(scheduler.run(() => {}).catch(() => {}));
+      clock.advance(100);
+    }
+    const { queued } = scheduler;
+    done();
+    await Promise.all(calls);
+    return queued;
+  };
+  const first = await overload();
+  expect(first).toBeLessThan(40);
+  expect(await overload()).toBe(first);
+});

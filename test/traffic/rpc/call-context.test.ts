@@ -1,8 +1,12 @@
 import { getEventListeners } from 'node:events';
 import { describe, expect, it } from 'vitest';
+import { defineService, implement, method, type } from 'quorate/rpc';
 import { VirtualClock } from 'quorate/testing';
+import { pauseInBackground } from '../../../src/base/waiting/index.js';
 import { ServedCall } from '../../../src/traffic/rpc/call-context.js';
 import { OpenCalls } from '../../../src/traffic/rpc/open-calls.js';
+import { mathScene } from './math-service.js';
+import { Scene } from './scene.js';
 
 function setUp(timeoutMs = 70) {
   const clock = new VirtualClock(1234);
@@ -74,4 +78,41 @@ it('observers hear of the end from the innermost out, and none is added afterwar
   call.end('timeout', null);
   expect(heard).toEqual(['c timeout', 'b timeout', 'a timeout']);
   expect(call.observe(() => {}, false)).toBe(false);
+});
+
+const shop = defineService('shop', { ask: method({ input: type<null>(), output: type<unknown>() }) });
+
+it('a call does not get metadata that only the call before had', async () => {
+  const scene = new Scene();
+  await scene.server('s', implement(shop, { ask: (_, { metadata }) => metadata }));
+  const client = (await scene.client(['s'])).service(shop);
+  await scene.settled(client.ask(null, { metadata: { tenant: 't', authorization: 'ann' } }));
+  expect(await scene.settled(client.ask(null, { metadata: { tenant: 't' } }))).toEqual({ tenant: 't' });
+});
+
+it('metadata of a call goes before global metadata of the call to which it belongs', async () => {
+  const scene = new Scene();
+  await scene.server('s', implement(shop, { ask: (_, { metadata }) => metadata }));
+  const client = (await scene.client(['s'])).service(shop);
+  const options = { metadata: { 'global-user': 'own' }, within: { metadata: { 'global-user': 'outer' } } };
+  expect(await scene.settled(client.ask(null, options))).toEqual({ 'global-user': 'own' });
+});
+
+describe('the signal of a handler', () => {
+  it('has aborted when it is first read after the caller gave up', async () => {
+    let aborted: boolean | undefined;
+    const { time, echo } = await mathScene({
+      async echo(_, context) {
+        await pauseInBackground(time.clock, 50);
+        aborted = context.signal.aborted;
+      },
+    });
+    const controller = new AbortController();
+    const call = echo(1, { signal: controller.signal });
+    await time.clock.run(10);
+    controller.abort();
+    await time.rejection(call);
+    await time.until(() => aborted !== undefined);
+    expect(aborted).toBe(true);
+  });
 });

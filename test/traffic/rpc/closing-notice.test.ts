@@ -4,7 +4,7 @@ import { MemoryNetwork } from 'quorate/transport/memory';
 import type { RequestContext } from '../../../src/io/requests/serve.js';
 import { Endpoint } from '../../../src/traffic/rpc/endpoint.js';
 import { VirtualTime } from '../../support/virtual-time.js';
-import { math, services } from './guards-fixtures.js';
+import { math, services } from './math-service.js';
 
 it('a server that stops waits for a distant client that called before hundreds of others came and went', async () => {
   const time = new VirtualTime();

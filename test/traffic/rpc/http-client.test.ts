@@ -1,8 +1,8 @@
-import { expect, it } from 'vitest';
-import { jsonCodec } from 'quorate/rpc';
+import { describe, expect, it } from 'vitest';
+import { defineService, jsonCodec, method, type } from 'quorate/rpc';
 import { httpClient, type HttpClientOptions } from 'quorate/rpc/http';
 import { VirtualClock } from 'quorate/testing';
-import { math } from './guards-fixtures.js';
+import { math } from './math-service.js';
 
 /** A client whose requests are all refused with this status and code. */
 function refused(status: number, code: string, options: Partial<HttpClientOptions> = {}) {
@@ -35,4 +35,52 @@ it.each([
   [502, 'dependency-failed', 'unknown'],
 ])('takes status %i with %s in the body alone as %s', async (status, code, outcome) => {
   await expect(refused(status, code).client.service(math).echo(1)).rejects.toMatchObject({ outcome });
+});
+
+const shop = defineService('shop', { ask: method({ input: type<null>(), output: type<unknown>() }) });
+
+it('a gateway that has run out of time makes a server unavailable', async () => {
+  const fetch = async (): Promise<Response> => new Response('too slow', { status: 504 });
+  await expect(httpClient({ fetch }).service(shop).ask(null)).rejects.toMatchObject({
+    code: 'unavailable',
+    outcome: 'unknown',
+  });
+});
+
+it('a stream over HTTP may have empty lines that end with a carriage return', async () => {
+  const feed = defineService('feed', { read: method({ output: type<number>(), stream: 'server' }) });
+  const headers = { 'content-type': 'application/x-ndjson' };
+  const fetch = async (): Promise<Response> => new Response('\r\n{"result":1}\r\n{"end":1}\r\n', { headers });
+  const items = httpClient({ fetch }).service(feed).read();
+  expect([await items.next(), await items.next()]).toMatchObject([{ value: 1 }, { done: true }]);
+});
+
+describe('httpClient', () => {
+  const json = { headers: { 'content-type': 'application/json' } };
+  const clientOf = (answer: () => Response) => httpClient({ fetch: async () => answer() }).service(math);
+
+  it.each([
+    ['a page of a proxy', () => new Response('<html>', { status: 502 }), 'unavailable'],
+    ['a page of another server', () => new Response('<html>', { status: 404 }), 'not-rpc'],
+    ['JSON of another server', () => new Response('{"error":1}', { ...json, status: 400 }), 'not-rpc'],
+    ['a page with status 200', () => new Response('<html>'), 'not-rpc'],
+  ])('does not take %s for an answer', async (_, answer, code) => {
+    await expect(clientOf(answer).echo(1)).rejects.toMatchObject({ code, outcome: 'unknown' });
+    await expect(clientOf(answer).halves([]).next()).rejects.toMatchObject({ code, outcome: 'unknown' });
+  });
+
+  it('says that the call may have happened when its answer cannot be read', async () => {
+    const { echo } = clientOf(() => new Response('{', json));
+    await expect(echo(1)).rejects.toMatchObject({ code: 'malformed', outcome: 'unknown' });
+  });
+
+  it('keeps the words of the network', async () => {
+    const { echo } = httpClient({
+      fetch: () => Promise.reject(new TypeError('fetch failed', { cause: new Error('read ECONNRESET') })),
+    }).service(math);
+    await expect(echo(1)).rejects.toMatchObject({
+      code: 'connection-lost',
+      message: expect.stringContaining('ECONNRESET'),
+    });
+  });
 });

@@ -174,3 +174,10 @@ it.each([
     expect(calls).toBe(count);
   },
 );
+
+it('an idempotency key has nothing to do with the same key from another node', async () => {
+  let calls = 0;
+  const handle = idempotencyKeys()(() => ++calls);
+  const call = (from: string): unknown => handle(null, { from, metadata: { 'idempotency-key': 'k' } } as never);
+  expect([await call('a'), await call('b'), await call('a')]).toEqual([1, 2, 1]);
+});

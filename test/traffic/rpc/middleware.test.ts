@@ -10,6 +10,7 @@ import {
   limited,
   logging,
   method,
+  RequestError,
   tracing,
   type,
   type CallContext,
@@ -18,6 +19,7 @@ import {
   type Span,
 } from '../../../src/entries/rpc.js';
 import { uncaughtDuring } from '../../replication/raft/node-cluster.js';
+import { mathScene } from './math-service.js';
 import { Scene } from './scene.js';
 
 const echo = defineService('echo', { say: method({ input: type<string>(), output: type<string>() }) });
@@ -206,5 +208,27 @@ describe('limited', () => {
       ['a', 3],
       ['b', 3],
     ]);
+  });
+});
+
+describe('authentication that answers later', () => {
+  const users = authentication(async ({ metadata: { user } }) => {
+    if (user === 'broken') throw new Error('password');
+    if (user === 'banned') throw new RequestError('permission-denied', 'no');
+    return user;
+  });
+
+  it.each([
+    [{ user: 'ada' }, 'ada'],
+    [{}, 'unauthenticated'],
+    [{ user: 'broken' }, 'unauthenticated'],
+    [{ user: 'banned' }, 'permission-denied'],
+  ])('answers %j with %s', async (metadata, expected) => {
+    const { time, echo } = await mathScene({ echo: (_, context) => users.of(context) }, { middleware: [users] });
+    expect(await time.settled(echo(1, { metadata }).catch((error: RequestError) => error.code))).toBe(expected);
+  });
+
+  it('knows nobody in a call that did not pass it', () => {
+    expect(() => users.of({} as CallContext)).toThrow('not authenticated');
   });
 });

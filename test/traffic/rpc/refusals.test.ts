@@ -4,7 +4,7 @@ import { httpHandler } from '../../../src/entries/rpc/http.js';
 import { Endpoint } from '../../../src/traffic/rpc/endpoint.js';
 import { envelope } from '../../../src/traffic/rpc/envelopes.js';
 import { dial, send, serve } from './grpc/scene.js';
-import { services } from './guards-fixtures.js';
+import { services } from './math-service.js';
 import { Scene } from './scene.js';
 
 /** Opens a server. Returns a function that sends a text as JSON to a method of `math`. */

@@ -3,7 +3,7 @@ import { answerMetadata, implement, jsonCodec, rpcServer } from 'quorate/rpc';
 import { pause } from '../../../src/base/waiting/index.js';
 import { Endpoint } from '../../../src/traffic/rpc/endpoint.js';
 import { parseCall } from '../../../src/traffic/rpc/wire.js';
-import { handlers, math, services } from './guards-fixtures.js';
+import { handlers, math, services } from './math-service.js';
 import { Scene } from './scene.js';
 
 function setUp(echo: typeof handlers.echo) {

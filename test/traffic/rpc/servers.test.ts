@@ -6,6 +6,8 @@ import type { Clock } from '../../../src/entries/core.js';
 import { RequestError } from '../../../src/entries/host.js';
 import { defineService, implement, method, rpcServer, type, type CallContext } from '../../../src/entries/rpc.js';
 import { Servers } from '../../../src/traffic/rpc/servers.js';
+import { catchWarnings } from '../../support/warnings.js';
+import { math } from './math-service.js';
 import { Scene } from './scene.js';
 
 const names = defineService('names', {
@@ -358,4 +360,60 @@ it('each server that has left gets calls again after 15 seconds', () => {
   clock.advance(10);
   servers.leaves('b');
   expect([14_989, 1, 10].map(pickedAfter)).toEqual([new Set('c'), new Set('ac'), new Set('abc')]);
+});
+
+const shop = defineService('shop', { ask: method({ input: type<null>(), output: type<unknown>() }) });
+
+it('a server that leaves again is left alone for the whole time from then on', async () => {
+  const scene = new Scene();
+  for (const id of ['a', 'b']) await scene.server(id, implement(shop, { ask: () => id }));
+  const client = await scene.client(['a', 'b'], { balancer: new RoundRobin([]) });
+  for (let i = 0; i < 2; i++) {
+    client.serverLeaves('a');
+    await scene.clock.run(10_000);
+  }
+  const { ask } = client.service(shop);
+  expect(await scene.settled(Promise.all([ask(null), ask(null)]))).toEqual(['b', 'b']);
+});
+
+/** A source that gives these lists, and then fails with an error or stays open. */
+function sourceOf(lists: readonly unknown[], skipInvalid = false): AsyncIterable<string[]> {
+  async function* source(): AsyncGenerator<string[]> {
+    for (const list of lists) {
+      if (list instanceof Error) throw list;
+      yield list as string[];
+    }
+    await new Promise(() => {});
+  }
+  return Object.assign(source(), { skipInvalid });
+}
+
+describe('a source of servers', () => {
+  it.each([
+    ['fails', [new Error('DNS is away')], /has no servers: DNS is away/, 1],
+    ['lists only servers that drain', [[{ node: 'server', weight: 0 }]], /all 1 servers .* are draining/, 0],
+  ])('that %s is named by the error of a call', async (_, lists, message, reports) => {
+    const [time, onError] = [new Scene(), vi.fn()];
+    const { echo } = (await time.client(sourceOf(lists), { onError })).service(math);
+    expect(await time.rejection(echo(1, { timeoutMs: 50 }))).toMatchObject({
+      code: 'no-node',
+      message: expect.stringMatching(message),
+    });
+    expect(onError).toHaveBeenCalledTimes(reports);
+  });
+
+  it('of several processes loses only the entry that is no node id', async () => {
+    const [time, onError, balancer] = [new Scene(), vi.fn(), new RoundRobin()];
+    await time.client(sourceOf([['old'], ['x'.repeat(500), 'server']], true), { onError, balancer });
+    await time.until(() => onError.mock.calls.length > 0);
+    expect(balancer.nodes).toEqual(['server']);
+  });
+
+  it('is no reason to warn when nobody is registered, nor to report when the client closes', async () => {
+    const [time, warnings, onError] = [new Scene(), catchWarnings(), vi.fn()];
+    await time.client(sourceOf([[]], true));
+    await (await time.client(sourceOf([]), { onError })).close();
+    await time.clock.run(10);
+    expect([warnings, onError.mock.calls]).toEqual([[], []]);
+  });
 });

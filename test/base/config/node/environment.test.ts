@@ -149,3 +149,26 @@ it('variables with the names of a Kubernetes service, but other values, are sett
   await using config = await openConfig({ schema: z.unknown(), sources: [environment({ prefix: 'S_', variables })] });
   expect(config.value).toEqual({ serviceHost: 'mine', servicePort: '81' });
 });
+
+const anyRecord = z.record(z.string(), z.unknown());
+
+it('a flag that is given three times has all three values', async () => {
+  await using config = await openConfig({ schema: anyRecord, sources: [flags(['--host=a', '--host=b', '--host=c'])] });
+  expect(config.value).toEqual({ host: ['a', 'b', 'c'] });
+});
+
+it('an unclosed reference in an environment variable is literal', async () => {
+  const sources = [environment({ prefix: 'SHOP_', variables: { SHOP_PASSWORD: 'a${b' } })];
+  await using config = await openConfig({ schema: anyRecord, sources });
+  expect(config.value.password).toBe('a${b');
+});
+
+it('a variable with one _ between nested names gets a warning', async () => {
+  const logged: string[] = [];
+  await using _ = await openConfig({
+    schema: z.object({ database: z.object({ host: z.string() }).default({ host: 'local' }) }),
+    sources: [environment({ prefix: 'SHOP_', variables: { SHOP_DATABASE_HOST: 'db' } })],
+    log: (_level, message) => logged.push(message),
+  });
+  expect(logged).toEqual([expect.stringContaining('did you mean database.host?')]);
+});

@@ -229,3 +229,10 @@ it.each([
   await using config = await openConfig({ schema: z.unknown(), sources: [file(write('a.yaml', text))] });
   expect(config.value).toEqual(settings);
 });
+
+const anyRecord = z.record(z.string(), z.unknown());
+
+it('an optional file that is there and broken is refused', async () => {
+  const sources = [file(new URL(import.meta.url), { optional: true, format: 'json' })]; // this test is no JSON
+  await expect(openConfig({ schema: anyRecord, sources })).rejects.toMatchObject({ code: 'invalid-config' });
+});

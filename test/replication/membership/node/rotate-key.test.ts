@@ -49,3 +49,9 @@ it('removes no key when a member cannot use the new one', async () => {
   expect(await rotate()).toMatchObject({ isDone: false, missing: ['a'] });
   expect(calls).toEqual(STEPS.slice(0, 2));
 });
+
+it('a rotation ends before the new key is used, when a member refuses it', async () => {
+  const query = vi.fn().mockResolvedValue({ answers: new Map([['b', false]]), missing: [] });
+  const rotation = await rotateKey({ query } as never, { add: () => 'id' } as never, 'secret');
+  expect([rotation, query.mock.calls.length]).toEqual([{ id: 'id', isDone: false, missing: ['b'] }, 1]);
+});

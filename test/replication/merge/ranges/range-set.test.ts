@@ -37,3 +37,14 @@ it.each([0, 1, 2])('finds all other keys after page %i of three full ones was em
   for (const key of keys.splice(page * 256, 256)) set.delete(key);
   expect(keys.filter((key) => !set.delete(key))).toEqual([]);
 });
+
+it('a set of ranges has the same sum after its pages were joined', () => {
+  const [shrunk, small] = [new RangeSet(), new RangeSet()];
+  const keys = Array.from({ length: 1000 }, (_, i) => String(1000 + i));
+  for (const key of keys) shrunk.set(key, 'v');
+  for (const [i, key] of keys.entries()) void (i % 10 === 0 ? small.set(key, 'v') : shrunk.delete(key));
+  expect([shrunk.sum('', null), [...shrunk.entries('', null)]]).toEqual([
+    small.sum('', null),
+    [...small.entries('', null)],
+  ]);
+});

@@ -156,3 +156,40 @@ describe('the votes that a candidate is told', () => {
     expect(member.hears('b', prepare).messages).toMatchObject([{ message: { type: 'truncated', snapshotIndex: 1 } }]);
   });
 });
+
+const ballotOf = (proposer: string, round = 1) => ({ round, proposer });
+
+describe('a member of Multi-Paxos', () => {
+  it.each([
+    ['itself', 'a', 'a'],
+    ['a member that uses the ballot of another', 'b', 'c'],
+  ])('accepts nothing from %s', (_, from, proposer) => {
+    const member = new Member().hears(from, {
+      type: 'accept',
+      ballot: ballotOf(proposer),
+      entries: [],
+      chosenIndex: 0,
+      round: 1,
+    });
+    expect([member.messages, member.state.leader]).toEqual([[], null]);
+  });
+
+  it('tells a candidate the votes that have left memory, unless it has promised more meanwhile', () => {
+    const ballot = ballotOf('b');
+    const entries = [1, 2].map((index) => ({ type: 'command', index, ballot, data: Uint8Array.of(index) }) as const);
+    const asked = () => {
+      const member = new Member(founding(), { logMemoryBytes: 0 });
+      member.hears('b', { type: 'accept', ballot, entries, chosenIndex: 2, round: 0 }).stores();
+      member.at(member.state.timers.election - 1).hears('b', { type: 'prepare', ballot: ballotOf('b', 2), from: 1 });
+      return { member, logRead: { type: 'logRead', reader: told(member, 'readLog')[0]!.reader, entries } as const };
+    };
+    const first = asked();
+    const votes = entries.map((entry) => ({ entry }));
+    expect(first.member.does(first.logRead).messages).toMatchObject([
+      { message: { type: 'promised', votes, next: 3 } },
+    ]);
+    const { member, logRead } = asked();
+    member.hears('b', { type: 'prepare', ballot: ballotOf('b', 3), from: 3 });
+    expect(member.does(logRead).messages).toEqual([]);
+  });
+});

@@ -81,3 +81,11 @@ it('a checkpoint does not end an introduction that is under way', () => {
   const [checkpoint] = told(member.does({ type: 'snapshot', index: 1 }), 'checkpoint');
   expect(checkpoint!.carry.map(({ type }) => type)).toEqual(['ballots', 'founding']);
 });
+
+describe('a member of Multi-Paxos', () => {
+  it('is not shut out by a stranger that claims to know another journal', () => {
+    const reply = { type: 'introductionReply', identity: 'mine', known: 'another' } as const;
+    expect(told(new Member(founding(false)).hears('z', reply), 'denied')).toEqual([]);
+    expect(told(new Member(founding(false)).hears('b', reply), 'denied')).toHaveLength(1);
+  });
+});

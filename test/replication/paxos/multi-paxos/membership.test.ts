@@ -1,9 +1,9 @@
-import { expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { choose } from '../../../../src/entries/quorum.js';
 import { canReach } from '../../../../src/replication/paxos/multi-paxos/membership.js';
 import { machineStatus, standing } from '../../../../src/replication/paxos/multi-paxos/node-status.js';
 import { resolveOptions } from '../../../../src/replication/paxos/multi-paxos/options.js';
-import { leaderOf, Member } from './script.js';
+import { leaderOf, Member, told } from './script.js';
 
 const votersOf = (ids: string) => ({ voters: [...ids].map((id) => ({ id, address: null })), learners: [] });
 
@@ -30,4 +30,17 @@ it.each([
 it('the status shows a change that is under way', () => {
   const { state } = leaderOf().does({ type: 'changeMembers', id: 1, change: { type: 'remove', member: 'c' } });
   expect(machineStatus('a', state, 0).changing).toBe(true);
+});
+
+describe('a member of Multi-Paxos', () => {
+  it('that does not lead refuses a change of members', () => {
+    const member = new Member().does({ type: 'changeMembers', id: 1, change: { type: 'remove', member: 'c' } });
+    expect(told(member, 'refused')).toMatchObject([{ id: 1, reason: 'notLeader' }]);
+  });
+
+  it('that leads gives up only the change that is cancelled', () => {
+    const change = { type: 'add', member: { id: 'd', address: null }, as: 'voter' } as const;
+    const leader = leaderOf().does({ type: 'changeMembers', id: 2, change }).does({ type: 'cancelChange', id: 1 });
+    expect([told(leader, 'lost'), leader.state.change?.id]).toEqual([[], 2]);
+  });
 });

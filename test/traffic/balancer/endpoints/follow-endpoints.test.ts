@@ -5,6 +5,7 @@ import { followEndpoints, PriorityLevels, type FollowEndpointsOptions } from 'qu
 import { HealthChecks } from 'quorate/health';
 import { ClosedError } from 'quorate/core';
 import { sourceReporter } from '../../../../src/traffic/balancer/endpoints/follow-endpoints.js';
+import { catchWarnings } from '../../../support/warnings.js';
 import { follow, refused, settle, Source, type List } from './follow-endpoints-fixtures.js';
 
 function picks(balancer: Balancer, count: number): string {
@@ -371,4 +372,19 @@ it.each([
   const log = vi.fn();
   sourceReporter({ log }, {})(error);
   expect(log).toHaveBeenCalledTimes(times);
+});
+
+describe('followEndpoints without onError', () => {
+  it.each([
+    ['warns of an empty list', false, [], 1],
+    ['does not warn of a registry in which nobody is registered', true, [], 0],
+    ['warns of an invalid entry of a registry', true, ['a', 'b c'], 1],
+  ])('%s', async (_, skipInvalid, list, count) => {
+    const warnings = catchWarnings();
+    const source = (async function* () {
+      yield list;
+    })();
+    await followEndpoints(new RoundRobin(), Object.assign(source, { skipInvalid }));
+    expect(warnings).toHaveLength(count);
+  });
 });

@@ -1,6 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
 import { RoundRobin } from 'quorate/balancer';
-import { OutlierEjection, RetryBudget } from 'quorate/balancer/layers';
+import { hedged, OutlierEjection, RetryBudget, retrying } from 'quorate/balancer/layers';
 import { OverloadedError } from 'quorate/core';
 import { VirtualClock } from 'quorate/testing';
 import { ABORTED, AttemptNodes, withContext } from '../../../../src/traffic/balancer/layers/attempts.js';
@@ -82,5 +82,20 @@ describe('attempts that overlap', () => {
       .catch((error: unknown) => error);
     await rules.clock.run(50);
     expect(await ended).toBe(isAnswer ? failure : 'slow');
+  });
+});
+
+describe.each([
+  ['retrying', retrying, {}],
+  ['hedged', hedged, { delayMs: 10 }],
+])('%s', (_, request, options) => {
+  it('does not send again when the balancer throws after the answer', async () => {
+    const mistake = new Error('a mistake of the balancer');
+    const done = (): never => {
+      throw mistake;
+    };
+    const [balancer, send] = [Object.assign(new RoundRobin(), { pick: () => ({ node: 'a', done }) }), vi.fn()];
+    await expect((request as typeof retrying)(balancer, send, { idempotent: true, ...options })).rejects.toBe(mistake);
+    expect(send).toHaveBeenCalledOnce();
   });
 });

@@ -265,4 +265,16 @@ describe('ConnectionLimits', () => {
   ])('refuses %s of %d', (option, value) => {
     expect(() => limitsOf([], { [option]: value })).toThrow(InvalidOptionError);
   });
+
+  it('counts anew for a server that was removed with an open request, and comes back after it', () => {
+    const limits = new ConnectionLimits(new RoundRobin(), { maxPerNode: 1 });
+    for (let round = 0; round < 2; round++) {
+      limits.add('a');
+      const { done } = limits.pick();
+      expect(() => limits.pick()).toThrow('reached its limit');
+      limits.remove('a');
+      done();
+      expect(limits.inFlight('a')).toBe(0);
+    }
+  });
 });

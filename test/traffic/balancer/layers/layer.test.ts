@@ -406,6 +406,10 @@ describe('pickExcept', () => {
       }),
     );
   });
+
+  it('needs no context', () => {
+    expect(pickExcept(new RoundRobin(['a', 'b']), ['a']).node).toBe('b');
+  });
 });
 
 describe('LayerOrderError', () => {

@@ -212,6 +212,13 @@ describe('TwoLevels', () => {
     }
     expect(() => twoLevels({ groupOf: undefined as never })).toThrow('groupOf is');
   });
+
+  it('passes on a mistake in the choice of a group', () => {
+    const groups = new ConsistentHashing<void>([], { key: () => JSON.parse('{') as string });
+    const balancer = new TwoLevels({ groups, make: () => new RoundRobin(), groupOf: (node) => node });
+    balancer.add('a');
+    expect(() => balancer.pick()).toThrow(SyntaxError);
+  });
 });
 
 it('finds the only group with room among twelve, wherever it is', () => {

@@ -144,3 +144,10 @@ it('a failover whose targets are all active has none to switch to', () => {
   const { failover } = new Regions({ mode: 'active', failback: 'manual' });
   expect(() => failover.switchTo('us')).toThrow('target is "us"');
 });
+
+it('a target that is chosen by hand gets calls, though it was out', async () => {
+  const failover = new Failover({ targets: ['a', 'b'], failback: 'manual' });
+  failover.setAvailable('a', false);
+  failover.switchTo('a');
+  expect(await failover.run((target) => target)).toBe('a');
+});

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { OverloadedError, TimeoutError } from 'quorate/core';
-import { aimd, Bulkhead, ConcurrencyLimiter } from 'quorate/resilience';
+import { aimd, Bulkhead, ConcurrencyLimiter, type ConcurrencyAlgorithm } from 'quorate/resilience';
 import { VirtualClock } from 'quorate/testing';
 
 describe('ConcurrencyLimiter', () => {
@@ -114,4 +114,13 @@ it('a Bulkhead frees one place of a key for each call that ends', async () => {
   for (const key of 'aab') bulkhead.enter(key);
   for (let i = 0; i < 3; i++) await bulkhead.run(() => {}, { key: 'a' });
   expect([...'aabbb'].map((key) => bulkhead.enter(key))).toEqual([true, false, true, true, false]);
+});
+
+it('a concurrency limiter forgets how busy an earlier window was', () => {
+  const busy: number[] = [];
+  const algorithm: ConcurrencyAlgorithm = { limit: 5, update: ({ inFlight }) => void busy.push(inFlight) };
+  const limiter = new ConcurrencyLimiter({ algorithm, minCalls: 1, windowMs: 0 });
+  for (let i = 0; i < 3; i++) limiter.enter();
+  for (let i = 0; i < 3; i++) limiter.leave(1, 'succeeded');
+  expect(busy).toEqual([3, 2, 1]);
 });

@@ -245,3 +245,15 @@ describe('a call that costs nothing', () => {
     expect(await limiter.look('a')).toMatchObject({ remaining });
   });
 });
+
+it('a batch counts with all its calls while Redis is away', async () => {
+  const redis = { eval: (): Promise<unknown> => Promise.reject(new Error('away')) };
+  const limiter = new RedisRateLimiter({
+    redis,
+    limit: 10,
+    windowMs: 1000,
+    onError: () => {},
+    clock: new VirtualClock(),
+  });
+  expect([await limiter.allow('k', 8), await limiter.allow('k', 8)]).toEqual([true, false]);
+});

@@ -288,3 +288,9 @@ it('slidingCounter remembers a quiet key through the next window', () => {
   for (const now of [1100, 2100]) limiter.allow('other', 1, now);
   expect(limiter.look('quiet', 2250).remaining).toBe(2);
 });
+
+it('setLimit takes a change of the burst alone', () => {
+  const limiter = new RateLimiter({ limit: 10, windowMs: 1000, clock: new VirtualClock() });
+  limiter.setLimit({ limit: 10, windowMs: 1000, burst: 1 });
+  expect([limiter.allow(), limiter.allow()]).toEqual([true, false]);
+});

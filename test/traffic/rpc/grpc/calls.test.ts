@@ -4,7 +4,7 @@ import { ClosedError } from 'quorate/core';
 import { rpcServer } from 'quorate/rpc';
 import { VirtualClock } from 'quorate/testing';
 import { Calls } from '../../../../src/traffic/rpc/grpc/calls.js';
-import { services } from '../guards-fixtures.js';
+import { services } from '../math-service.js';
 
 it('closing ends each open call with UNAVAILABLE, and each is counted until its stream closes', () => {
   const clock = new VirtualClock();

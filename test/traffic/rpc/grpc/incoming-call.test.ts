@@ -7,7 +7,7 @@ import { VirtualClock } from 'quorate/testing';
 import { envelope } from '../../../../src/traffic/rpc/envelopes.js';
 import { Memory } from '../../../../src/traffic/rpc/memory.js';
 import { GrpcCall } from '../../../../src/traffic/rpc/grpc/incoming-call.js';
-import { handlers, math } from '../guards-fixtures.js';
+import { handlers, math } from '../math-service.js';
 
 /** A call whose input has come, but not its end. */
 function setUp() {

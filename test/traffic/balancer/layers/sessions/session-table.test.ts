@@ -11,6 +11,7 @@ import {
   SessionTable,
   type SessionTableOptions,
 } from 'quorate/balancer/layers';
+import { VirtualClock } from 'quorate/testing';
 import { seedsFor } from '../../../../support/budget.js';
 
 type Options = Partial<SessionTableOptions<string | undefined>>;
@@ -291,6 +292,16 @@ describe('SessionTable', () => {
     [{ whenUnavailable: 'wait' as never }, `whenUnavailable is "wait"; it must be 'another' or 'refuse'`],
   ])('names the option that is wrong: %j', (options, message) => {
     expect(() => tableOf([], options)).toThrow(message);
+  });
+
+  it('has nothing to forget of a session that has expired', () => {
+    const clock = new VirtualClock();
+    const table = new SessionTable<void>(new RoundRobin(), { key: () => 'ann', idleMs: 10, now: () => clock.now() });
+    table.add('a');
+    table.pick().done();
+    clock.advance(10);
+    expect(table.forget('ann')).toBe(false);
+    expect(table.status()).toMatchObject({ sessions: 0, expired: 1 });
   });
 });
 

@@ -1,7 +1,6 @@
 import { expect, it } from 'vitest';
 import { create } from '../../../src/entries/membership.js';
-import { memberOf, runOf, Solo } from './solo.js';
-import { NO_NEWS, eventAt } from './edges-setup.js';
+import { eventAt, memberOf, NO_NEWS, runOf, Solo } from './solo.js';
 
 it('a machine goes on alike from its state: with suspects, members that are gone, relayed pings and forgotten events', () => {
   const solo = new Solo().meet(...['a', 'b', 'c', 'd'].map((name) => memberOf(name)));

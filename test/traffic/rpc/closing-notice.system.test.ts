@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { RoundRobin } from '../../../src/entries/balancer.js';
+import { math, services } from './math-service.js';
 import { Scene } from './scene.js';
-import { math, services } from './guards-fixtures.js';
 
 describe('a server that stops', () => {
   it('tells a client that called before hundreds of others came and went', async () => {

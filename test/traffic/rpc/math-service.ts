@@ -1,5 +1,6 @@
 import type { StandardSchema } from '../../../src/entries/core.js';
 import { defineService, implement, method, type, type Handlers } from '../../../src/entries/rpc.js';
+import { Scene } from './scene.js';
 
 /** Takes only even numbers, and answers later. */
 const even: StandardSchema<number> = {
@@ -26,3 +27,10 @@ export const handlers: Handlers<typeof math.methods> = {
 };
 
 export const services = [implement(math, handlers)];
+
+export async function mathScene(own: Partial<typeof handlers> = {}, options = {}) {
+  const time = new Scene();
+  const server = await time.server('server', implement(math, { ...handlers, ...own }), options);
+  const client = await time.client(['server']);
+  return { time, server, client, ...client.service(math) };
+}

@@ -1,11 +1,12 @@
 import { describe, expect, it } from 'vitest';
 import { counter, map, MergeState, register, set, type MergedMap, type MergeType } from '../../../src/entries/merge.js';
-import { RangeSet } from '../../../src/entries/merge/ranges.js';
 import { encodeDelta } from '../../../src/replication/merge/delta-codec.js';
 import type { DeltaEntry } from '../../../src/replication/merge/store.js';
 
 const shape = { title: register<string>(), tags: set<number>(), nested: map(map(set<string>())) };
+
 const context = { vector: { a: 2, b: 1 }, beyond: {} };
+
 const entry = (fields: Partial<DeltaEntry>): DeltaEntry => ({
   actor: 'a',
   count: 1,
@@ -68,13 +69,13 @@ describe('a merged state', () => {
   });
 });
 
-it('a set of ranges has the same sum after its pages were joined', () => {
-  const [shrunk, small] = [new RangeSet(), new RangeSet()];
-  const keys = Array.from({ length: 1000 }, (_, i) => String(1000 + i));
-  for (const key of keys) shrunk.set(key, 'v');
-  for (const [i, key] of keys.entries()) void (i % 10 === 0 ? small.set(key, 'v') : shrunk.delete(key));
-  expect([shrunk.sum('', null), [...shrunk.entries('', null)]]).toEqual([
-    small.sum('', null),
-    [...small.entries('', null)],
-  ]);
+it.each([
+  ['a text of 256 letters', 'x'.repeat(256)],
+  ['a negative number', -1],
+])('a key that is %s comes back from the bytes of a state', (_, key) => {
+  const shape = { tags: set<string | number>() };
+  const [a, b] = [new MergeState(shape, { id: 'a' }), new MergeState(shape, { id: 'b' })];
+  a.data.tags.add(key);
+  b.merge(a.encode());
+  expect([...b.data.tags]).toEqual([key]);
 });

@@ -1,0 +1,46 @@
+import { describe, expect, it } from 'vitest';
+import { openRequests } from '../../../../src/entries/host.js';
+import { VirtualClock } from '../../../../src/entries/testing.js';
+import { MemoryNetwork } from '../../../../src/entries/transport/memory.js';
+import { CheckpointTransfers } from '../../../../src/replication/paxos/multi-paxos/checkpoints.js';
+import { resolveNodeOptions } from '../../../../src/replication/paxos/multi-paxos/node-options.js';
+import { snapshotHeader } from '../../../../src/replication/paxos/multi-paxos/record-codec.js';
+import { forgetful, partsOf } from '../../log/house-scenes.js';
+
+describe('the checkpoint of another member', () => {
+  const membership = { voters: [{ id: 'a', address: null }], learners: [] };
+  const data = snapshotHeader.encode({ index: 4, firstIndex: 5, voteCount: 0, membership });
+
+  it.each([
+    ['is gone', null, 'was replaced'],
+    ['is older than it said', { sequence: 1, size: data.length, data }, 'ends at 4, before 5'],
+    ['comes in empty pieces', { sequence: 1, size: 9, data: new Uint8Array(0) }, 'other than a piece'],
+    ['is something else', 'text', 'other than a piece'],
+  ])('is not stored when it %s', async (_, piece, message) => {
+    const network = new MemoryNetwork();
+    const parts = partsOf('a', ['a'], network);
+    const transfers = new CheckpointTransfers(resolveNodeOptions({ ...parts, stateMachine: forgetful }));
+    await using other = openRequests(network.transport('b').channel('multi-paxos/checkpoints'), {
+      handler: () => piece,
+    });
+    await expect(other.request('a', 'all')).rejects.toMatchObject({ code: 'malformed' });
+    const fetched = transfers.fetch({ type: 'fetchCheckpoint', from: 'b', index: 5, keepFrom: 1, carry: [] }, () => {});
+    await expect(fetched).rejects.toThrow(message);
+    expect(await parts.journal.readCheckpoint('multi-paxos', 0, 1)).toBeNull();
+    transfers.close();
+  });
+});
+
+it('a checkpoint counts as being sent for an election timeout after a piece was asked for', async () => {
+  const network = new MemoryNetwork();
+  const clock = new VirtualClock();
+  const options = resolveNodeOptions({ ...partsOf('a', ['a'], network), clock, stateMachine: forgetful });
+  const transfers = new CheckpointTransfers(options);
+  await using other = openRequests(network.transport('b').channel('multi-paxos/checkpoints'));
+  await other.request('a', 0);
+  await clock.run(options.paxos.electionTimeoutMs - 1);
+  expect(transfers.isSending()).toBe(true);
+  await clock.run(1);
+  expect(transfers.isSending()).toBe(false);
+  transfers.close();
+});

@@ -1,0 +1,14 @@
+import { expect, it } from 'vitest';
+import { defineState, map } from '../../../src/entries/state.js';
+
+it.each<[string, object, object, object]>([
+  ['a collection, such as map()', { values: new Map() }, {}, {}],
+  ['not then or context', { context: map() }, {}, {}],
+  ['not then or context', {}, {}, { then() {} }],
+  ['1 to 64 letters', {}, { $program() {} }, {}],
+  ['1 to 64 letters', {}, { ['x'.repeat(65)]() {} }, {}],
+  ['a function', {}, { put: 1 }, {}],
+  ['different from all command names', {}, { both() {} }, { both() {} }],
+])('defineState refuses a definition and asks for: %s', (allowed, collections, commands, queries) => {
+  expect(() => defineState(collections as never, commands as never, queries as never)).toThrow(allowed);
+});

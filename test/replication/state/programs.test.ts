@@ -1,0 +1,24 @@
+import { expect, it } from 'vitest';
+import { defineState, type AnyState } from '../../../src/entries/state.js';
+import { Programs } from '../../../src/replication/state/programs.js';
+import { CALLS, StateCluster } from './cluster.js';
+
+it.each([
+  ['fewer commands', defineState({}, { kept() {} })],
+  ['as many commands, but another one', defineState({}, { kept() {}, other() {} })],
+])('in a log of calls a command is unavailable once a member comes back with %s', async (_, program) => {
+  const cluster = await StateCluster.start<AnyState>(defineState({}, { kept() {}, dropped() {} }), CALLS);
+  await cluster.clock.run(1000);
+  const leader = cluster.leader!;
+  const id = leader.transport.id === 'c' ? 'b' : 'c';
+  await cluster.crash(id);
+  await cluster.open(id, program, CALLS);
+  await cluster.clock.run(1500);
+  const { dropped } = leader.state as unknown as { dropped: () => Promise<void> };
+  expect(await cluster.rejection(dropped())).toMatchObject({ code: 'command-unavailable' });
+});
+
+it('a program counts as announced only with the same commands, in any order', () => {
+  const programs = new Programs({ a: ['x', 'y', 'z'] }, false);
+  expect(['zxy', 'xy', 'xyw', 'xyzw'].filter((names) => programs.has('a', [...names]))).toEqual(['zxy']);
+});

@@ -1,0 +1,39 @@
+import { describe, expect, it } from 'vitest';
+import { defineService, implement, method, RequestError, rpcServer, type } from '../../../src/entries/rpc.js';
+import { httpHandler } from '../../../src/entries/rpc/http.js';
+import { handlers, math } from './math-service.js';
+
+const shop = defineService('shop', { ask: method({ input: type<null>(), output: type<unknown>() }) });
+
+it('a path with more behind the method is no call', async () => {
+  const handle = httpHandler(rpcServer({ services: [implement(shop, { ask: () => 1 })] }));
+  const response = await handle(new Request('http://localhost/shop/ask/more', { method: 'POST' }));
+  expect(await response.json()).toMatchObject({ code: 'unknown-method' });
+});
+
+describe('httpHandler', () => {
+  const post = (path: string, type: string, options = {}, own = {}): Promise<Response> =>
+    httpHandler(rpcServer({ services: [implement(math, { ...handlers, ...own })], ...options }), { prefix: '/api' })(
+      new Request(`http://api${path}`, { method: 'POST', headers: { 'content-type': type }, body: '1' }),
+    );
+
+  it.each([
+    ['/api/math/echo', 200],
+    ['/ipa/math/echo', 404],
+    ['/api/math/halves', 415],
+  ])('answers JSON to %s with %d', async (path, status) => {
+    expect((await post(path, 'application/json')).status).toBe(status);
+  });
+
+  it('keeps the code of an error whose details cannot be written', async () => {
+    const echo = (): Promise<never> => Promise.reject(new RequestError('sold-out', 'no', { details: 1n }));
+    const response = await post('/api/math/echo', 'application/json', {}, { echo });
+    expect(await response.json()).toEqual({ code: 'sold-out', message: 'no', outcome: 'failed' });
+  });
+
+  it('blames the caller for bytes that a codec of the program cannot read', async () => {
+    const codec = { encode: () => new Uint8Array(), decode: () => JSON.parse('{') as unknown };
+    const codecs = [{ type: 'application/cbor', of: () => ({ input: codec, output: codec }) }];
+    expect((await post('/api/math/echo', 'application/cbor', { codecs })).status).toBe(400);
+  });
+});

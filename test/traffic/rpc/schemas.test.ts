@@ -1,0 +1,22 @@
+import { describe, expect, it } from 'vitest';
+import { mathScene } from './math-service.js';
+
+describe('a schema that answers later', () => {
+  it('refuses input before the handler runs, and output after', async () => {
+    const { time, half } = await mathScene();
+    expect(await time.settled(half(4))).toBe(2);
+    const details = { issues: [{ message: 'odd', path: ['n'] }] };
+    expect(await time.rejection(half(1))).toMatchObject({ code: 'invalid-input', outcome: 'failed', details });
+    expect(await time.rejection(half(2))).toMatchObject({ code: 'invalid-output', outcome: 'unknown' });
+  });
+
+  it.each([
+    [1, 'invalid-input'],
+    [2, 'invalid-output'],
+  ])('refuses the second item of a stream, %d', async (second, code) => {
+    const { time, halves } = await mathScene();
+    const items = halves([4, second]);
+    expect(await time.settled(items.next())).toMatchObject({ value: 2 });
+    expect(await time.rejection(items.next())).toMatchObject({ code, outcome: 'unknown' });
+  });
+});

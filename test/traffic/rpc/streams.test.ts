@@ -1,0 +1,29 @@
+import { describe, expect, it, vi } from 'vitest';
+import { defineService, method } from '../../../src/entries/rpc.js';
+import { math, mathScene } from './math-service.js';
+import { Scene } from './scene.js';
+
+describe('a stream is refused', () => {
+  it('whose input is not iterable', async () => {
+    const { time, halves } = await mathScene();
+    expect(await time.rejection(halves(4 as never).next())).toMatchObject({ code: 'invalid-option' });
+  });
+
+  it('that the caller did not open', async () => {
+    const { time, client } = await mathScene();
+    const older = client.service(defineService('math', { halves: method() }));
+    expect(await time.rejection(older.halves())).toMatchObject({ code: 'not-supported', outcome: 'failed' });
+  });
+
+  it('on a transport that does not keep the order', async () => {
+    const time = new Scene();
+    const transport = time.transport('client');
+    const channel = transport.channel.bind(transport);
+    vi.spyOn(transport, 'channel').mockImplementation((name: string) => {
+      const own = channel(name);
+      return Object.defineProperty(own, 'supports', { value: { ...own.supports, ordered: false } });
+    });
+    const { halves } = (await time.client(['server'], { transport })).service(math);
+    expect(await time.rejection(halves([]).next())).toMatchObject({ code: 'not-supported' });
+  });
+});
