@@ -4,10 +4,10 @@ import { InvalidOptionError, MalformedError } from '../core/errors.js';
 import { checkNodeId, isNodeId, type NodeId } from '../core/node-id.js';
 import { isCount } from '../core/parsing.js';
 
-/** The first byte. Later versions write another one when they change the form. */
+/** The format version, written as the first byte. */
 const FORMAT = 1;
 
-/** Puts ids of nodes and counts together. Throws InvalidOptionError for what a {@link CountReader} would refuse. */
+/** Encodes node ids and counts. Throws InvalidOptionError for values that a {@link CountReader} would reject. */
 export class CountWriter {
   #bytes = new Uint8Array(64);
   #used = 1;
@@ -22,14 +22,14 @@ export class CountWriter {
     this.#used = writeCount(this.#bytes, this.#used, value);
   }
 
-  /** An id, whose length takes a byte. */
+  /** Writes a node id with a one-byte length prefix. */
   node(id: NodeId): void {
     this.#reserve(1 + checkNodeId('node', id).length);
     this.#bytes[this.#used++] = id.length;
     for (let i = 0; i < id.length; i++) this.#bytes[this.#used++] = id.charCodeAt(i);
   }
 
-  /** All that was written, in memory of its own. */
+  /** Returns a copy of the written bytes. */
   finish(): Uint8Array {
     return this.#bytes.slice(0, this.#used);
   }
@@ -42,27 +42,27 @@ export class CountWriter {
   }
 }
 
-/** Reads what a {@link CountWriter} wrote. All methods throw MalformedError for anything else. */
+/** Decodes the output of a {@link CountWriter}. All methods throw MalformedError for invalid input. */
 export class CountReader {
   readonly #bytes: Uint8Array;
   readonly #cursor: Cursor = { at: 1 };
   readonly #what: string;
   #lastNode = '';
 
-  /** @param what - what the bytes should be, for the error */
+  /** @param description - names the expected content in error messages, such as "a version vector" */
   constructor(bytes: Uint8Array, what: string) {
     this.#bytes = checkBytes('bytes', bytes);
     this.#what = what;
     if (bytes[0] !== FORMAT) throw new MalformedError(`these bytes are not ${what}, or a newer version wrote them`);
   }
 
-  /** @param min - the smallest that is allowed */
+  /** Reads a count, which must be at least `min`. */
   count(min = 0): number {
     const count = readCount(this.#bytes, this.#cursor);
     return count >= min ? count : this.#fail();
   }
 
-  /** The next id. Ids come in ascending order, each once. */
+  /** Reads a node id. Ids must be in strictly ascending order. */
   node(): NodeId {
     const length = this.#bytes[this.#cursor.at++] ?? 0;
     const end = this.#cursor.at + length;
@@ -74,12 +74,12 @@ export class CountReader {
     return id;
   }
 
-  /** Nothing may follow. */
+  /** Throws if unread bytes remain. */
   end(): void {
     this.check(this.#cursor.at === this.#bytes.length);
   }
 
-  /** What must hold of what was read. */
+  /** Rejects the input as malformed unless `isValid` is true. */
   check(holds: boolean): void {
     if (!holds) this.#fail();
   }

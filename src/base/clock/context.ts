@@ -122,7 +122,7 @@ export function decodeContext(bytes: Uint8Array): CausalContext {
   return { vector, beyond };
 }
 
-/** Puts a run among others, and joins it with those that it meets. */
+/** Inserts a range into a sorted list, and merges it with overlapping or adjacent ranges. */
 function addRun(runs: number[], first: number, last: number): void {
   const from = firstRunTo(runs, first - 1);
   let [low, high, to] = [first, last, from];
@@ -133,7 +133,7 @@ function addRun(runs: number[], first: number, last: number): void {
   runs.splice(from, to - from, low, high);
 }
 
-/** Where the first run stands that does not end before `count`; behind all when there is none. */
+/** The index of the first range that ends at or after `count`; `ranges.length` if there is none. */
 function firstRunTo(runs: readonly number[], count: number): number {
   let [low, high] = [0, runs.length / 2];
   while (low < high) {
@@ -144,7 +144,9 @@ function firstRunTo(runs: readonly number[], count: number): number {
   return 2 * low;
 }
 
-/** Whether a value has runs as {@link CausalContext} has them, the first of them not next to `before`. */
+/**
+ * Whether a value is a valid range list for a {@link CausalContext}, with a gap between `previous` and its first range.
+ */
 function areRuns(runs: unknown, before: number): boolean {
   if (!Array.isArray(runs) || runs.length === 0 || runs.length % 2 !== 0) return false;
   let last = before;

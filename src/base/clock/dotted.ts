@@ -67,7 +67,7 @@ export function mergeDotted<Value>(a: DottedVersions<Value>, b: DottedVersions<V
 
 function mergeVersion<Value>(a: DottedVersion<Value>, b: DottedVersion<Value>): DottedVersion<Value> {
   const [newer, older] = a.count >= b.count ? [a, b] : [b, a];
-  // Each knows the values above its oldest one, and has seen the others replaced.
+  // On each side, all writes older than its oldest value have been replaced.
   const replaced = Math.max(newer.count - newer.values.length, older.count - older.values.length);
   return { count: newer.count, values: newer.values.slice(0, newer.count - replaced) };
 }

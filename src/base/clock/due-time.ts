@@ -2,10 +2,10 @@ import type { Clock } from '../core/clock.js';
 import { SteadyWall } from './steady.js';
 
 /**
- * The time of day for due times that are stored. One that is too late holds work back, while one that is too early only shortens a pause.
- * So it follows a jump back at once, and a jump forward only when that lasts.
+ * Returns a wall clock for computing stored due times. It follows a backward jump at once, but a forward jump only if
+ * the jump persists: a due time that is too late blocks work, while an early one only shortens a delay.
  */
 export function wallForDueTimes(clock: Clock): () => number {
-  let steady: SteadyWall | undefined; // its owner may not have checked the clock yet
+  let steady: SteadyWall | undefined; // created lazily: the caller may not have validated the clock yet
   return () => Math.min((steady ??= new SteadyWall(clock)).read(), clock.wall());
 }

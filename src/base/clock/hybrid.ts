@@ -72,7 +72,7 @@ export class HybridClock {
   readonly #storeBound: ((bound: HybridTimestamp) => void) | undefined;
   #ms: number;
   #counter: number;
-  /** Timestamps from here on need a new bound. */
+  /** The last stored bound. A timestamp that reaches it requires a new bound. */
   #boundMs: number;
 
   /** @throws InvalidOptionError */
@@ -128,7 +128,9 @@ export class HybridClock {
     return this.#next(wall, timestamp.ms, timestamp.counter);
   }
 
-  /** The next timestamp: after the last one and the one that was received, and not before the time of the wall. */
+  /**
+   * Returns a timestamp that is later than both the last and the received timestamp, and not before wall-clock time.
+   */
   #next(wall: number, receivedMs: number, received: number): HybridTimestamp {
     if (receivedMs > this.#ms) {
       this.#ms = receivedMs;
@@ -147,7 +149,7 @@ export class HybridClock {
   }
 
   #raiseBound(): void {
-    // The next run may begin as far ahead as this, and others must accept its timestamps.
+    // After a restart the clock starts at this bound, so keep it close enough for peers to accept the timestamps.
     const ms = this.#ms + Math.ceil(this.#maxOffsetMs / 2);
     const returned: unknown = this.#storeBound!({ ms, counter: 0 });
     if (isPromise(returned)) warnOnce(ASYNC_BOUND, 'invalid-option', () => ASYNC_BOUND);

@@ -62,7 +62,7 @@ export class LamportClock {
   }
 }
 
-/** Half of what a number holds: a bad peer cannot use up the times of all. */
+/** Half the safe integer range, so that a faulty peer cannot make the counters of other nodes overflow. */
 const MAX_TIME = 2 ** 52;
 
 /** A total order: by time, then by id. Negative if `a` is earlier, positive if `b` is earlier, 0 if they are equal. */

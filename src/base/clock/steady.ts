@@ -1,15 +1,18 @@
 import type { Clock } from '../core/clock.js';
 
-/** A wall clock that moves by more than this against the monotonic clock has jumped, in milliseconds. */
+/** The wall clock has jumped if it shifts by more than this relative to the monotonic clock. */
 export const JUMP_MS = 1000;
 
-/** A jump is believed when it has lasted so long, in milliseconds. */
+/** How long a jump must persist before it is accepted. */
 const LASTING_MS = 5000;
 
-/** A wall clock that ignores a wrong reading: after a jump it goes on by the monotonic clock, until the jump has lasted 5 s. */
+/**
+ * A wall clock that ignores brief jumps. After a jump it extrapolates from the monotonic clock, until the jump has
+ * persisted for 5 s.
+ */
 export class SteadyWall {
   readonly #clock: Clock;
-  /** How far the wall clock is believed to be ahead of the monotonic one. */
+  /** The accepted offset: wall-clock time minus monotonic time. */
   #offset: number;
   #jump: { readonly offset: number; readonly since: number } | null = null;
 

@@ -4,7 +4,7 @@ import { InvalidOptionError, MalformedError } from '../core/errors.js';
 import { numberView } from './number-view.js';
 import { decodeText, encodeText, isAscii } from './utf8.js';
 
-/** Memory beyond this is given up at the next beginning, so that one huge message does not hold it for good. */
+/** `begin` releases a buffer larger than this, so that one huge message does not pin memory permanently. */
 const KEPT_BYTES = 4 << 20;
 
 const INITIAL_BYTES = 4096;
@@ -127,7 +127,8 @@ export class ByteReader {
   #at = 0;
 
   constructor(bytes: Uint8Array) {
-    // Parts of a Buffer would be Buffers, whose `slice` shares memory.
+    // Convert a Buffer to a plain Uint8Array. Otherwise the returned views would be Buffers, whose `slice` does not
+    // copy.
     this.#bytes =
       bytes.constructor === Uint8Array ? bytes : new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length);
   }

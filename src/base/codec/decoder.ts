@@ -2,22 +2,22 @@ import { MalformedError } from '../core/errors.js';
 import { numberView } from './number-view.js';
 import { decodeText, KeyCache } from './utf8.js';
 
-/** What the encoder and the decoder allow. */
+/** Limits that both the encoder and the decoder enforce. */
 export interface Limits {
-  /** How deep values may be nested; a value that is no container has depth 1, its container 2, and so on. */
+  /** The maximum nesting depth. A scalar has depth 1, its container 2, and so on. */
   readonly maxDepth: number;
-  /** How many values, map keys among them, one frame may hold. */
+  /** The maximum number of values in one message, including map keys. */
   readonly maxValues: number;
 }
 
 const NO_BYTES = new Uint8Array(0);
 
 /**
- * Decodes MessagePack that anybody may have sent. It refuses what promises more than there is, before room is reserved for it;
- * what is nested too deep or holds too many values; and what the value model does not know: extension types, integers beyond
- * the safe range, numbers that are not finite, map keys that are not strings, text that is not UTF-8, bytes after the value.
+ * Decodes untrusted MessagePack. It rejects lengths that exceed the input before it allocates anything, and enforces
+ * the limits on depth and value count. It also rejects extension types, unsafe integers, non-finite numbers, non-string
+ * map keys, invalid UTF-8 and trailing bytes.
  *
- * What it returns depends on the bytes only, so that all members of a cluster make the same of them. One instance is not
+ * The result depends only on the bytes, so all members of a cluster decode the same value. An instance is not
  * re-entrant.
  */
 export class Decoder {
@@ -25,7 +25,7 @@ export class Decoder {
   readonly #keys = new KeyCache();
   #bytes: Uint8Array = NO_BYTES;
   #at = 0;
-  /** Values promised so far and not seen yet; each takes at least one byte. */
+  /** The number of values that headers have announced but that are still unread. Each needs at least one byte. */
   #pending = 0;
   #values = 0;
 
@@ -33,7 +33,7 @@ export class Decoder {
     this.#limits = limits;
   }
 
-  /** @throws {@link MalformedError} saying what is wrong and where */
+  /** @throws {@link MalformedError} with the problem and its byte offset */
   decode(bytes: Uint8Array): unknown {
     this.#begin(bytes);
     try {
@@ -41,7 +41,7 @@ export class Decoder {
       if (this.#at !== bytes.length) this.#refuse('bytes follow the value');
       return value;
     } finally {
-      this.#begin(NO_BYTES); // so that no large message is kept until the next one
+      this.#begin(NO_BYTES); // do not retain the input, which may be large
     }
   }
 
@@ -153,13 +153,13 @@ export class Decoder {
     return new Uint8Array(this.#bytes.buffer, this.#bytes.byteOffset + start, length);
   }
 
-  /** An integer of 1, 2 or 4 bytes, for a width of 0, 1 or 2. */
+  /** Reads an unsigned integer of 1, 2 or 4 bytes, for a `width` of 0, 1 or 2. */
   #unsigned(width: number): number {
     if (width === 0) return this.#bytes[this.#take(1)]!;
     return width === 1 ? this.#number(2).getUint16(0) : this.#number(4).getUint32(0);
   }
 
-  /** The next bytes, at the beginning of a view. */
+  /** Reads `length` bytes into the start of a shared DataView. */
   #number(length: number): DataView {
     return numberView(this.#bytes, this.#take(length), length);
   }

@@ -28,8 +28,8 @@ export function pathTo(path: string, key: string | number): string {
 }
 
 /**
- * Finds out where and why a value cannot be encoded, once encoding it has failed. A second walk, paid only on failure,
- * so that the first one need not keep track of where it is.
+ * Finds the path and the reason after a value has failed to encode. This second traversal runs only on failure, so the
+ * encoder need not track paths.
  */
 export function explainFailure(value: unknown, maxDepth: number, cause: unknown): NotEncodableError {
   return (

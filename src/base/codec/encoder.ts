@@ -4,25 +4,28 @@ import type { Limits } from './decoder.js';
 import { NotEncodableError } from './encode-error.js';
 import { encodeKeepingSurrogates } from './utf8.js';
 
-/** Memory beyond this is given up, so that one huge value does not hold it for good. */
+/** A buffer larger than this is released after use, so that one huge value does not pin memory permanently. */
 const KEPT_BYTES = 4 << 20;
 
 const INITIAL_BYTES = 2048;
 
-/** The most that a number takes, or what stands before a text, bytes, an array or a map. */
+/** The maximum size of an encoded number, or of the header of a string, byte array, array or map. */
 const MOST_HEAD_BYTES = 9;
 
-/** Thrown without a stack of its own: the caller finds the place and makes the error that users see. */
+/**
+ * Preallocated, so that throwing captures no stack. The caller finds the invalid value and creates the user-facing
+ * error.
+ */
 const NOT_A_VALUE = /* @__PURE__ */ new Error('not a value');
 
-/** The first bytes of a kind of value that has a length. */
+/** The header formats of a MessagePack type that has a length. */
 interface Kind {
-  /** Lengths below this are added to `fixed`, and need no further byte. */
+  /** Lengths below this fit into the type byte, as `fixed + length`. */
   readonly fixedBelow: number;
   readonly fixed: number;
-  /** Lengths below this follow in one byte, behind the code before `twoBytes`. */
+  /** Lengths below this take one byte, after the type byte `twoBytes - 1`. */
   readonly oneByteBelow: number;
-  /** Before a length in two bytes; the next code stands before one in four. */
+  /** The type byte for a two-byte length. The type byte for a four-byte length is `twoBytes + 1`. */
   readonly twoBytes: number;
 }
 
@@ -46,7 +49,7 @@ export class Encoder {
 
   /** Returns a view that the next call overwrites. @throws NotEncodableError for too many values; another error for anything else */
   encode(value: unknown): Uint8Array {
-    if (this.#isBusy) return new Encoder(this.#limits).encode(value); // a getter of the value encodes, too
+    if (this.#isBusy) return new Encoder(this.#limits).encode(value); // re-entered from a getter of the value
     this.#isBusy = true;
     this.#at = 0;
     this.#valuesLeft = this.#limits.maxValues - 1;
@@ -80,7 +83,7 @@ export class Encoder {
     else this.#integer(value >= -0x8000_0000 && value < 0x1_0000_0000 ? 2 : 3, value);
   }
 
-  /** In 2 to the power of `size` bytes. */
+  /** Writes an integer in `2 ** size` bytes. */
   #integer(size: number, value: number): void {
     const at = this.#at + 1;
     this.#bytes[this.#at] = (value < 0 ? 0xd0 : 0xcc) + size;
@@ -98,7 +101,10 @@ export class Encoder {
     this.#at += 9;
   }
 
-  /** Most texts take a byte for each character: to count their bytes first takes longer than to write them. */
+  /**
+   * Assumes one byte per character, and fixes the header if that was wrong. Measuring a string first would take longer
+   * than writing it.
+   */
   #text(text: string): void {
     this.#reserve(MOST_HEAD_BYTES + 3 * text.length);
     const head = this.#at;
@@ -139,7 +145,7 @@ export class Encoder {
     this.#correctHead(MAP, fields, head, head + 1);
   }
 
-  /** Writes the head of a value at a place, and returns where it ends. */
+  /** Writes a header at offset `at`, and returns the offset after it. */
   #head(kind: Kind, length: number, at: number): number {
     const size = headBytes(kind, length);
     this.#bytes[at] = size === 1 ? kind.fixed + length : kind.twoBytes + (size === 2 ? -1 : size === 3 ? 0 : 1);
@@ -149,7 +155,7 @@ export class Encoder {
     return at + size;
   }
 
-  /** Writes the head before what was written from `start` on, which makes room if that is needed. */
+  /** Rewrites a header with the actual length. If the header grows, shifts the payload, which begins at `start`. */
   #correctHead(kind: Kind, length: number, head: number, start: number): void {
     const lacking = head + headBytes(kind, length) - start;
     if (lacking > 0) {

@@ -1,12 +1,13 @@
 import { warnOnce } from '../core/report.js';
 import { createDecoder, encoder } from '../core/utf8.js';
 
-/** From here on the decoder of the platform is faster than a loop. */
+/** From this length on, the native TextDecoder is faster than a loop. */
 export const PLATFORM_BYTES = 24;
 
 /**
- * Up to so many characters a lone surrogate is three bytes of its own, which is not UTF-8; in longer texts it is U+FFFD. So it is in
- * `@msgpack/msgpack`, and members of all versions must get the same texts.
+ * In strings up to this length, a lone surrogate is preserved as three bytes, which is invalid UTF-8. In longer strings
+ * it becomes U+FFFD. This matches `@msgpack/msgpack`, and must not change: nodes of all versions must decode the same
+ * strings.
  */
 const MAX_SURROGATE_TEXT = 50;
 const MAX_SURROGATE_BYTES = 3 * MAX_SURROGATE_TEXT;
@@ -22,7 +23,7 @@ const MAX_KEY_BYTES = 24;
 
 const platform = /* @__PURE__ */ createDecoder({ fatal: true, ignoreBOM: true });
 
-/** Writes a text as UTF-8, which takes three bytes for each unit at most, and returns how many it took. */
+/** Writes a string as UTF-8, and returns the number of bytes written: at most three per UTF-16 code unit. */
 export function encodeText(text: string, bytes: Uint8Array, start: number): number {
   const { length } = text;
   if (length < PLATFORM_BYTES) {
@@ -37,7 +38,7 @@ export function encodeText(text: string, bytes: Uint8Array, start: number): numb
   return encoder.encodeInto(text, bytes.subarray(start)).written;
 }
 
-/** As {@link encodeText}, but for lone surrogates in short texts. */
+/** Like {@link encodeText}, but preserves lone surrogates in short strings. */
 export function encodeKeepingSurrogates(text: string, bytes: Uint8Array, start: number): number {
   const written = encodeText(text, bytes, start);
   if (written === text.length || isWellFormed(text)) return written;
@@ -55,17 +56,20 @@ export function encodeKeepingSurrogates(text: string, bytes: Uint8Array, start: 
   return written;
 }
 
-/** Whether {@link encodeKeepingSurrogates} changes a text. */
+/** Whether {@link encodeKeepingSurrogates} would replace a lone surrogate in this string. */
 export function losesSurrogate(text: string): boolean {
   return text.length > MAX_SURROGATE_TEXT && !isWellFormed(text);
 }
 
-/** Whether a text has no lone surrogate. The method of the platform is faster, and older browsers lack it. */
+/** Whether a string has no lone surrogate. The native method is faster, but older browsers lack it. */
 export function isWellFormed(text: string & { isWellFormed?(): boolean }): boolean {
   return text.isWellFormed?.() ?? !LONE_SURROGATE.test(text);
 }
 
-/** The text of the bytes from `start` to `end`; undefined when they are neither UTF-8 nor what our encoder writes. */
+/**
+ * Decodes the bytes from `start` to `end`. Returns undefined for invalid UTF-8, except for the lone surrogates that our
+ * encoder preserves.
+ */
 export function decodeText(bytes: Uint8Array, start: number, end: number): string | undefined {
   const text = end - start < PLATFORM_BYTES ? decodeAscii(bytes, start, end) : undefined;
   if (text !== undefined) return text;
@@ -77,7 +81,10 @@ export function decodeText(bytes: Uint8Array, start: number, end: number): strin
   }
 }
 
-/** Four characters at a time: each call and each concatenation costs more than a character. */
+/**
+ * Decodes ASCII, or returns undefined for other bytes. Handles four characters at a time, because calls and
+ * concatenations dominate the cost.
+ */
 export function decodeAscii(bytes: Uint8Array, start: number, end: number): string | undefined {
   let text = '';
   let at = start;
@@ -114,11 +121,11 @@ function decodeWithSurrogates(bytes: Uint8Array): string | undefined {
   }
 }
 
-/** Short keys that were seen lately, so that the same key of many objects is one string. Changes no result. */
+/** Interns recently decoded short keys, so that objects with the same key share one string. Purely an optimization. */
 export class KeyCache {
   readonly #keys = new Array<string>(KEY_SLOTS).fill('');
 
-  /** As {@link decodeText}. */
+  /** Like {@link decodeText}, but returns the cached string if there is one. */
   decode(bytes: Uint8Array, start: number, end: number): string | undefined {
     const length = end - start;
     if (length > MAX_KEY_BYTES) return decodeText(bytes, start, end);
@@ -133,7 +140,7 @@ export class KeyCache {
   }
 }
 
-/** Whether these bytes are the characters of a text, one for each. */
+/** Whether the bytes equal the character codes of `text`. */
 export function isAscii(text: string, bytes: Uint8Array, start: number, length: number): boolean {
   if (text.length !== length) return false;
   for (let i = 0; i < length; i++) if (text.charCodeAt(i) !== bytes[start + i]) return false;

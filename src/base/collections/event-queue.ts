@@ -6,13 +6,13 @@
  * @group Inner
  */
 export class EventQueue<T> {
-  // One heap in three arrays, so that an event costs no object of its own here.
+  // The heap is stored in three parallel arrays, to avoid allocating an object per event.
   readonly #times: number[] = [];
   readonly #orders: number[] = [];
   readonly #events: T[] = [];
   #added = 0;
 
-  /** How many events wait. */
+  /** The number of queued events. */
   get size(): number {
     return this.#times.length;
   }

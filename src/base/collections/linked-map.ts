@@ -12,7 +12,7 @@ interface Link<Key, Value> {
  */
 export class LinkedMap<Key, Value> {
   readonly #links = new Map<Key, Link<Key, Value>>();
-  /** Stands between the last and the first. */
+  /** The sentinel of the circular list, between the last and the first entry. */
   readonly #end: Link<Key, Value>;
 
   constructor() {
@@ -48,7 +48,7 @@ export class LinkedMap<Key, Value> {
 
   /** Returns the value of a key and moves its entry to the end; `undefined` if the key is missing. */
   use(key: Key): Value | undefined {
-    if (this.#end.before.key === key) return this.last; // the same key often comes many times in a row
+    if (this.#end.before.key === key) return this.last; // fast path for repeated use of one key
     const link = this.#links.get(key);
     if (link === undefined) return undefined;
     unlink(link);

@@ -7,10 +7,16 @@ const FIRST_SLOTS = 16;
  */
 export class NumberMap<Value extends object> {
   #keys: number[] = new Array<number>(FIRST_SLOTS).fill(0);
-  /** The value of each key; `undefined` where there is none. A key stands at its lowest bits, or in the next free place behind. */
+  /**
+   * The value in each slot; `undefined` if the slot is free. A key's low bits select its home slot, and collisions use
+   * linear probing.
+   */
   #values: (Value | undefined)[] = new Array<undefined>(FIRST_SLOTS).fill(undefined);
   #size = 0;
-  /** No key stands further behind its lowest bits. Without it, to delete the first of many keys in a row would look at all others. */
+  /**
+   * An upper bound on any key's distance from its home slot. Without it, deleting the first of many consecutive keys
+   * would scan all of them.
+   */
   #farthest = 0;
 
   /** The number of entries. */
@@ -42,7 +48,7 @@ export class NumberMap<Value extends object> {
     for (let place = (free + 1) & mask; values[place] !== undefined; place = (place + 1) & mask) {
       const back = (place - free) & mask;
       if (back > this.#farthest) break;
-      if (((place - keys[place]!) & mask) < back) continue; // it would stand before its lowest bits
+      if (((place - keys[place]!) & mask) < back) continue; // never move a key before its home slot
       keys[free] = keys[place]!;
       values[free] = values[place];
       free = place;

@@ -1,4 +1,6 @@
-/** Binary search: counts the indexes below `length` that pass a test. After one that fails, all must fail. */
+/**
+ * Binary search: counts the indexes below `length` that pass a test. All passing indexes must precede all failing ones.
+ */
 export function countWhile(length: number, passes: (index: number) => boolean): number {
   let low = 0;
   let high = length;

@@ -9,12 +9,12 @@ import { checkSecrets } from './revealed.js';
 import type { ConfigLayer, ConfigValues } from './source.js';
 import { freeze, isGroup, keyOf, merge, valueAt, type Path } from './tree.js';
 
-/** Settings that the schema takes. */
+/** The validated settings, with diagnostics. */
 export interface Built<Value> {
   readonly value: Value;
-  /** Settings that the schema does not know, with their places. */
+  /** Settings that the schema does not declare, each with its source location. */
   readonly ignored: readonly string[];
-  /** What may have been meant otherwise. */
+  /** Likely mistakes that do not make the settings invalid. */
   readonly warnings: readonly string[];
 }
 
@@ -32,7 +32,8 @@ export async function build<Value>(
   stopAt(problems);
   const names = new Names();
   await names.learn(schema, mergeLayers(copies));
-  // Which names a schema asks for may depend on references and converted texts, as in a union.
+  // The names that a schema reads can depend on resolved references and coerced strings, as in a union. Repeat until no
+  // new name appears.
   let draft = await draftOf(copies, schema, names);
   while (await names.learn(schema, draft.read)) draft = await draftOf(copies, schema, names);
   const { layers, result, read, references, doubts } = draft;
@@ -56,7 +57,10 @@ export async function build<Value>(
   return { value: freeze(value), ignored, warnings: [...warnings] };
 }
 
-/** Warns of an unknown name that is one typo from a setting left at its default. Others may be for other programs. */
+/**
+ * Warns if an unknown name is one typo away from a setting that was left at its default. Other unknown names may belong
+ * to other programs.
+ */
 function checkTypo(path: Path, read: unknown, value: unknown, warn: Refuse): void {
   const parent = path.slice(0, -1);
   const settings = valueAt(value, parent);
@@ -71,7 +75,7 @@ function checkTypo(path: Path, read: unknown, value: unknown, warn: Refuse): voi
   warn(path, `is not a setting, and is ignored; did you mean ${meant}?${hint}`);
 }
 
-/** The paths of all settings and groups, to a depth that ends the search in a value that contains itself. */
+/** The paths of all settings and groups. The depth limit guards against circular values. */
 function pathsIn(group: unknown, depth = 5): Path[] {
   if (!isGroup(group) || depth === 0) return [];
   return Object.entries(group).flatMap(([name, part]) =>
@@ -79,14 +83,18 @@ function pathsIn(group: unknown, depth = 5): Path[] {
   );
 }
 
-/** What a schema says of the settings, with the names that are known so far. */
+/** The result of one validation pass, using the setting names discovered so far. */
 interface Draft<Value> extends Checked<Value> {
   readonly layers: readonly NamedLayer[];
   readonly references: References;
   readonly doubts: ConfigProblem[];
 }
 
-/** @throws ConfigError for wrong names and references */
+/**
+ * Normalizes names, merges the layers, resolves references and runs the schema.
+ *
+ * @throws ConfigError for invalid names and references
+ */
 async function draftOf<Value>(
   given: readonly NamedLayer[],
   schema: StandardSchema<unknown, Value>,
@@ -115,14 +123,17 @@ async function draftOf<Value>(
   return { ...checked, layers, references, doubts };
 }
 
-/** Sources are merged before their texts are read: `DB__PORT` does not add to `db: ${base}`, but takes its place. */
+/**
+ * Warns if a later object overrides a reference or a JSON string. Sources are merged before such strings are expanded,
+ * so `DB__PORT` replaces `db: ${base}` instead of extending it.
+ */
 function checkReplaced({ values }: NamedLayer, merged: ConfigValues, warn: Refuse): void {
   for (const [path, text] of textsIn(values, []))
     if (/^\s*(?:\$?\{|\[)/.test(text) && isGroup(valueAt(merged, path)))
       warn(path, 'is replaced by an object from a later source; to merge them, write it as an object too');
 }
 
-/** Makes a function that adds a problem to a list, with its place. */
+/** Returns a function that appends a problem to `problems`, with its source location. */
 function noteIn(problems: ConfigProblem[], layers: readonly NamedLayer[]): Refuse {
   return (path, message) => void problems.push({ setting: path.join('.'), message, place: placeOf(layers, path) });
 }
@@ -131,10 +142,10 @@ function stopAt(problems: readonly ConfigProblem[]): void {
   if (problems.length > 0) throw new ConfigError(problems);
 }
 
-/** What is quoted of a longer text is taken for a part of it: messages shorten what they quote. */
+/** Schemas truncate long values in their messages, so a long value is recognized by a prefix of this length. */
 const TELLING = 12;
 
-/** A message of a schema without the values that it is about: some schemas quote what they refuse, and that may be a secret. */
+/** Removes the values from a schema's error message. Some schemas quote the rejected value, which may be a secret. */
 function withoutValues(message: string, value: unknown): string {
   const texts = textsOf(value).flatMap((text) => [text.trim(), JSON.stringify(text).slice(1, -1)]);
   return [...new Set(texts)].sort((a, b) => b.length - a.length).reduce(remove, message);
@@ -159,15 +170,15 @@ function remove(message: string, text: string): string {
   return `${message.slice(0, start)}…${remove(message.slice(start + length), text)}`;
 }
 
-/** People nest settings a few levels deep; what goes deeper would end in a stack that is full. */
+/** Far deeper than real settings are nested. Prevents a stack overflow. */
 const MAX_DEPTH = 100;
 
-/** What a source said, under its name. */
+/** The settings from one source, with the name of that source. */
 export interface NamedLayer extends ConfigLayer {
   readonly name: string;
 }
 
-/** A copy of what a source said, with what is wrong in it. Settings that are undefined are left out. */
+/** Deep-copies a layer without its undefined settings, and appends any problems to `problems`. */
 function copyLayer(layer: NamedLayer, problems: ConfigProblem[]): NamedLayer {
   const refuse = (path: Path, message: string): void =>
     void problems.push({ setting: path.join('.'), message, place: layer.placeOf?.(path) ?? layer.name });
@@ -177,7 +188,7 @@ function copyLayer(layer: NamedLayer, problems: ConfigProblem[]): NamedLayer {
     if (!isGroup(value)) return value;
     const group: Record<string, unknown> = {};
     for (const [name, item] of Object.entries(value)) {
-      // As the name of a setting it would change what all objects have.
+      // Prevent prototype pollution.
       if (name === '__proto__') refuse([...path, name], 'cannot be the name of a setting');
       else if (item !== undefined) group[name] = copy(item, [...path, name]);
     }
@@ -188,12 +199,15 @@ function copyLayer(layer: NamedLayer, problems: ConfigProblem[]): NamedLayer {
   return { ...layer, values: {} };
 }
 
-/** All layers in one, later ones above. */
+/** Merges all layers. Later layers take precedence. */
 function mergeLayers(layers: readonly NamedLayer[]): ConfigValues {
   return merge([{}, ...layers.map(({ values }) => values)]) as ConfigValues;
 }
 
-/** Where a setting that holds stands; for one that is missing, where it is empty, or the group that lacks it. */
+/**
+ * The source location of a setting's effective value. For a missing setting, the location of its empty definition or of
+ * its parent group.
+ */
 function placeOf(layers: readonly NamedLayer[], path: Path): string {
   if (path.length === 0) return '';
   const layer =

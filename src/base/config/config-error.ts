@@ -26,7 +26,7 @@ export class ConfigError extends QuorateError {
   }
 }
 
-/** A problem in words. */
+/** Formats a problem as `setting (location): message`. */
 export function sentence({ setting, message, place }: ConfigProblem): string {
   const where = place === '' ? setting : setting === '' ? place : `${setting} (${place})`;
   return where === '' ? message : `${where}: ${message}`;

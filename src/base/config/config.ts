@@ -12,7 +12,7 @@ import { ConfigError, type ConfigProblem } from './config-error.js';
 import type { ConfigSource } from './source.js';
 import { isSame } from './tree.js';
 
-/** A day: platforms have no timers beyond 24. */
+/** One day. Native timers overflow after about 24 days. */
 const LONGEST_MS = 86_400_000;
 
 /**
@@ -77,9 +77,9 @@ export class Config<Value> implements AsyncDisposable {
   #current: { readonly value: Value } | null = null;
   #status: ConfigStatus = { version: 0, changedAt: 0, error: null, ignored: [] };
   #warned: ReadonlySet<string> = new Set();
-  /** What was taken or refused last. */
+  /** The last snapshot that was applied or rejected. */
   #decided: Reading | null = null;
-  /** What was read last, and may be half written. */
+  /** The last snapshot that was read. It may come from a half-written file. */
   #seen: Reading | null = null;
 
   /** @internal */
@@ -218,14 +218,14 @@ export async function openConfig<Schema extends StandardSchema<unknown, unknown>
   return config;
 }
 
-/** All that the sources said at one time. */
+/** The result of reading all sources once. */
 interface Reading {
   readonly layers: readonly NamedLayer[];
-  /** What kept sources from being read. */
+  /** Errors from the sources that could not be read. */
   readonly problems: readonly ConfigProblem[];
 }
 
-/** Reads all sources at the same time. When the signal aborts, those that have not answered count as failed. */
+/** Reads all sources concurrently. If the signal aborts, sources that are still pending count as failed. */
 async function readSources(sources: readonly ConfigSource[], signal: AbortSignal): Promise<Reading> {
   const layers: NamedLayer[] = [];
   const problems: (readonly ConfigProblem[])[] = [];
@@ -242,7 +242,10 @@ async function readSources(sources: readonly ConfigSource[], signal: AbortSignal
   return { layers: layers.flat(), problems: problems.flat() };
 }
 
-/** Whether sources said the same twice: then there is nothing to decide, and no file was read while it was half written. */
+/**
+ * Whether two snapshots are equal. Used to skip unchanged settings, and to check that a file is no longer being
+ * written.
+ */
 function isSameReading(one: Reading, other: Reading | null): boolean {
   const essence = ({ layers, problems }: Reading): unknown => [
     problems,
@@ -251,44 +254,44 @@ function isSameReading(one: Reading, other: Reading | null): boolean {
   return other !== null && isSame(essence(one), essence(other));
 }
 
-/** When {@link Rounds} begin. */
+/** Options of a {@link ReloadScheduler}. */
 interface RoundsOptions {
   readonly clock: Clock;
-  /** From a change to the round that looks at it. */
+  /** The delay between a change and the reload that it triggers. */
   readonly settleMs: number;
-  /** Between rounds without a change; `Infinity` for none. */
+  /** The polling interval while nothing changes; `Infinity` disables polling. */
   readonly refreshMs: number;
-  /** How long a round may take. */
+  /** The timeout of one reload. */
   readonly timeoutMs: number;
-  /** @param isAsked - whether the program asked for it */
+  /** @param isRequested - true for an explicit reload, false if a change or polling triggered it */
   readonly round: (signal: AbortSignal, isAsked: boolean) => Promise<void>;
 }
 
-/** Does something again after each change, one round at a time, and with one timer. */
+/** Schedules a reload after each change. It runs one reload at a time, and uses a single timer. */
 class Rounds {
   readonly #options: RoundsOptions;
   #current: Promise<void> | null = null;
-  /** Waits for the current one. */
+  /** The reload that is queued behind the current one. */
   #next: Promise<void> | null = null;
   #isNextAsked = false;
-  /** Whether something changed after the last round began. */
+  /** Whether something changed after the last reload began. */
   #isStale = false;
   readonly #closing = new AbortController();
-  /** Of the next round. */
+  /** Cancels the timer of the next reload. */
   #cancelTimer: Cancel = () => {};
 
   constructor(options: RoundsOptions) {
     this.#options = options;
   }
 
-  /** Something may have changed. */
+  /** Schedules a reload, because a source may have changed. */
   changed(): void {
     if (this.#isStale) return;
     this.#isStale = true;
     if (this.#current === null && this.#next === null) this.#schedule();
   }
 
-  /** Runs a round that begins from now on: all who ask while one waits share it. */
+  /** Runs a reload that starts no earlier than this call. Concurrent callers share the queued reload. */
   run(): Promise<void> {
     this.#isNextAsked = true;
     return (this.#next ??= this.#begin());
@@ -323,11 +326,11 @@ class Rounds {
     if (this.#closing.signal.aborted || waitMs === Infinity) return;
     this.#cancelTimer = clock.after(waitMs, () => {
       this.#next ??= this.#begin();
-      this.#next.catch(() => {}); // the round has reported it
+      this.#next.catch(() => {}); // the reload has already reported the error
     });
   }
 
-  /** Ends the current round, and begins no other. */
+  /** Aborts the current reload, and prevents further reloads. */
   close(reason: unknown): void {
     this.#closing.abort(reason);
     this.#cancelTimer();

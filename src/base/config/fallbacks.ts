@@ -2,15 +2,15 @@ import type { StandardSchema } from '../core/standard-schema.js';
 import { attempt, pathOf, readingsOf, textsIn } from './readings.js';
 import { isSame, keyOf, replacerOf, valueAt, type Path } from './tree.js';
 
-/** A text among the settings, and what the schema made of it. */
+/** A setting whose input is a string, with the schema's output for it. */
 interface Text {
   readonly path: Path;
-  /** The text itself, what it may mean, and last a list. */
+  /** The candidate values: the string itself, then its possible coercions. The last candidate is always a list. */
   readonly readings: readonly unknown[];
   readonly output: unknown;
 }
 
-/** Which reading is tried in each round. */
+/** For each round, picks the coercion to try. */
 const ROUNDS: readonly ((readings: readonly unknown[]) => unknown)[] = [
   (readings) => readings.slice(0, -1)[1] ?? readings[0],
   (readings) => readings.slice(0, -1)[2] ?? readings[0],
@@ -18,11 +18,12 @@ const ROUNDS: readonly ((readings: readonly unknown[]) => unknown)[] = [
 ];
 
 /**
- * `z.number().catch(80)` does not refuse the text `9000`: it answers 80. This finds such texts, and tries what they may mean.
+ * Coerces strings that a schema's fallback would hide. `z.number().catch(80)` does not reject the string `9000` but
+ * returns 80, so the normal coercion never runs.
  *
- * @param read - settings that the schema takes
- * @param value - what it made of them
- * @returns the settings with the readings that the schema takes, and the texts that it replaces however they are read
+ * @param read - settings that the schema accepts
+ * @param value - the schema's output for those settings
+ * @returns the output after coercion, and the paths of the strings that still hit a fallback
  */
 export async function pastFallbacks<Value>(
   schema: StandardSchema<unknown, Value>,
@@ -60,10 +61,13 @@ export async function pastFallbacks<Value>(
   return { value, replaced: lost.map(({ path }) => path) };
 }
 
-/** How often texts are halved to find those for which the schema throws: each time it checks all settings. */
+/** Limits the bisection that finds the strings for which the schema throws. Each step validates all settings. */
 const MAX_SPLITS = 110;
 
-/** Those texts for which nonsense gives the same output. The others were transformed. */
+/**
+ * Finds the strings that hit a fallback: replacing them with an invalid value leaves the output unchanged. The other
+ * strings were transformed.
+ */
 async function swallowed(
   schema: StandardSchema,
   read: unknown,
@@ -81,7 +85,7 @@ async function swallowed(
   const others = texts.filter(({ path }) => !path.some((_, i) => refused.has(keyOf(path.slice(0, i + 1)))));
   if (others.length < texts.length) return swallowed(schema, read, others, splits);
   if (texts.length === 1 || splits.left-- <= 0) return [];
-  // It threw, or did not say where.
+  // The schema threw, or its issues name none of these paths, so bisect.
   const half = texts.length >> 1;
   return [
     ...(await swallowed(schema, read, texts.slice(0, half), splits)),

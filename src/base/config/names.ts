@@ -1,26 +1,26 @@
 import type { StandardSchema } from '../core/standard-schema.js';
 import { childOf, isGroup, keyOf, namesAlike, type Path } from './tree.js';
 
-/** Is called for each mistake. */
+/** Reports a problem with the setting at `path`. */
 export type Refuse = (path: Path, message: string) => void;
 
 /**
- * The names by which a schema asks for the parts of a value. Schemas do not list them, so they are given settings that note what is
- * read.
+ * A tree of the setting names that a schema uses. Standard Schema cannot list them, so they are discovered by
+ * validating a Proxy that records property reads.
  */
 export class Names {
-  /** All that was read, also items of lists and keys of records. */
+  /** A subtree for each property that was read, including list items and record keys. */
   readonly #parts = new Map<string, Names>();
-  /** The names that the schema itself spells, by their `keyOf`. */
+  /** The names that the schema declares, indexed by their normalized form. */
   readonly #declared = new Map<string, Set<string>>();
 
-  /** Notes what a schema reads of these settings. Returns whether that was more than before. */
+  /** Records the names that a schema reads from these settings. Returns whether any were new. */
   async learn(schema: StandardSchema, settings: unknown): Promise<boolean> {
     const known = this.#count();
     try {
       await schema['~standard'].validate(this.#noting(settings));
     } catch {
-      // What is wrong shows when the settings themselves are checked.
+      // The real validation will report the error.
     }
     return this.#count() > known;
   }
@@ -31,7 +31,10 @@ export class Names {
     return count;
   }
 
-  /** A name that is spelled differently is found all the same, so that the names below it are asked for, too. */
+  /**
+   * Wraps a value in a recording Proxy. Lookups also match other spellings, so that the schema goes on to read the
+   * nested names.
+   */
   #noting(value: unknown): unknown {
     if (!Array.isArray(value) && !isGroup(value)) return value;
     let wasListed = false;
@@ -62,7 +65,7 @@ export class Names {
     return path.reduce<Names | undefined>((names, name) => names && names.#parts.get(names.#spellingOf(name)), this);
   }
 
-  /** What stands at a path, under the names of the schema. */
+  /** Converts the names in the value at `path` to the schema's spelling. */
   rename(value: unknown, refuse: Refuse, path: Path = []): unknown {
     const known = this.#at(path);
     if (known === undefined) return value;
@@ -77,13 +80,13 @@ export class Names {
     return Object.fromEntries(group);
   }
 
-  /** Whether the schema spells the last name of a path itself. */
+  /** Whether the schema declares the last name of a path. */
   declares(path: Path): boolean {
     const group = this.#at(path.slice(0, -1));
     return group !== undefined && group.#declared.has(keyOf(path.slice(-1)));
   }
 
-  /** The settings that the schema does not ask for, and so ignores: most are misspelled. */
+  /** The paths of settings that the schema never reads. Most are typos. */
   unknown(value: unknown, path: Path = []): Path[] {
     if (!Array.isArray(value) && !isGroup(value)) return [];
     return Object.entries(value).flatMap(([name, part]) => {
@@ -94,13 +97,16 @@ export class Names {
   }
 }
 
-/** Not the methods of lists and objects, nor what `await` looks for. */
+/** Excludes the methods of arrays and objects, and `then`, which `await` reads. */
 function isSetting(value: object, key: string): boolean {
   if (Array.isArray(value)) return /^\d/.test(key);
   return Object.hasOwn(value, key) || !(key in Object.prototype || key === 'then');
 }
 
-/** A variable cannot say whether a key of a record is `big_corp` or `big-corp`: so it gets the spelling of the other sources. */
+/**
+ * Converts names from environment variables to the spelling used in the other sources. A variable name cannot
+ * distinguish the record keys `big_corp` and `big-corp`.
+ */
 export function spellAs(written: unknown, value: unknown, refuse: Refuse, path: Path = []): unknown {
   if (!(isGroup(written) || Array.isArray(written)) || !isGroup(value)) return value;
   const parts = Object.entries(value).map(([name, part]) => {

@@ -14,17 +14,19 @@ const SWITCHES: Readonly<Record<string, boolean>> = {
   0: false,
 };
 
-/** What was tried for a text that the schema refuses. */
+/** The coercion attempts for one string that the schema rejects. */
 interface Trial {
-  /** The text itself, and then what it may mean. */
+  /** The candidate values: the string itself, then its possible coercions. */
   readonly readings: readonly unknown[];
-  /** What the schema has against each. */
+  /** The schema's error message for each candidate tried so far. */
   readonly complaints: string[];
 }
 
 /**
- * The environment has only strings, and people put numbers in quotes. The last reading is a list. Compatibility: programs
- * rely on these readings and their order, so add none.
+ * Returns a string followed by its possible coercions: number, boolean, JSON and, always last, a list. Environment
+ * variables are always strings, and users quote numbers.
+ *
+ * Compatibility: programs rely on these coercions and their order, so add none.
  */
 export function readingsOf(value: unknown): unknown[] {
   if (typeof value !== 'string') return [value];
@@ -42,8 +44,8 @@ export function readingsOf(value: unknown): unknown[] {
 }
 
 /**
- * The reading whose complaint helps. When the text and the list are refused in the same words, the schema wants another type, and what it
- * has against the number is of use: that it is too large, and not that it is a text.
+ * Picks the candidate with the most useful error. If the string and the list get similar messages, the schema expects
+ * another type. The error for the coerced value ("too large") then helps more than "expected a number".
  */
 function mostTelling({ readings, complaints }: Trial): unknown {
   const [first = '', last = ''] = [complaints[0], complaints.at(-1)];
@@ -52,10 +54,13 @@ function mostTelling({ readings, complaints }: Trial): unknown {
   return isAboutType && readings.length > 2 ? readings[1] : readings[0];
 }
 
-/** Texts and numbers in JSON. */
+/** Matches string and number literals in JSON. */
 const LITERAL = /"(?:[^"\\]|\\.)*"?|[\d.e+-]+/gi;
 
-/** Whole numbers that would be rounded, such as ids, become texts. */
+/**
+ * Parses JSON into a list of zero or one candidates. Unsafe integers, such as long ids, become strings to avoid
+ * rounding.
+ */
 function jsonOf(text: string): unknown[] {
   const isRounded = (literal: string): boolean => /^-?\d+$/.test(literal) && !Number.isSafeInteger(Number(literal));
   try {
@@ -65,22 +70,22 @@ function jsonOf(text: string): unknown[] {
   }
 }
 
-/** What a schema says, and the settings as they were read for it. */
+/** A schema's result. `read` is its input: the settings after coercion. */
 export interface Checked<Output> {
   readonly result: SchemaResult<Output>;
   readonly read: unknown;
 }
 
-/** The names that lead to what an issue is about. */
+/** The path of the setting that an issue refers to. */
 export function pathOf({ path = [] }: SchemaIssue): Path {
   return path.map((part) => String(typeof part === 'object' ? part.key : part));
 }
 
 /**
- * Has a schema check settings. Where it refuses a text, the text is read as a number, a boolean or a list, and checked again; where it
- * takes the text, that stays one, whatever it looks like.
+ * Validates settings. A string that the schema rejects is coerced to a number, boolean or list, and validated again. A
+ * string that the schema accepts is never coerced.
  *
- * @param rename - gives what was read from a text the names of the schema
+ * @param rename - converts the names in a coerced value to the schema's spelling
  */
 export async function check<Output>(
   schema: StandardSchema<unknown, Output>,
@@ -91,11 +96,11 @@ export async function check<Output>(
   const trials = new Map<string, Trial>();
   const fitted = new Set<string>();
   for (;;) {
-    // A schema may answer with any thenable.
+    // A schema may return any thenable.
     const result = await schema['~standard'].validate(read);
     if (result.issues === undefined) return { result, read };
     const complaints = new Map(result.issues.map((issue) => [JSON.stringify(pathOf(issue)), issue]));
-    const replaceAt = replacerOf(); // for each round: the schema may keep or freeze what it got
+    const replaceAt = replacerOf(); // copy again in each round: the schema may keep or freeze its input
     let isOther = false;
     for (const [key, issue] of complaints) {
       const path = pathOf(issue);
@@ -117,10 +122,13 @@ export async function check<Output>(
   }
 }
 
-/** How many combinations of readings are tried for one group. */
+/** The maximum number of coercion combinations to try for one group. */
 const MAX_COMBINATIONS = 1024;
 
-/** A union refuses a group as a whole, and does not say which text is wrong. Finds readings of its texts with which the group fits. */
+/**
+ * Searches for coercions that make a whole group valid. Needed for unions, which reject a group without naming the
+ * invalid string.
+ */
 async function fitGroup(schema: StandardSchema, read: unknown, group: Path): Promise<unknown> {
   const value = valueAt(read, group);
   if (typeof value === 'string') return undefined;
@@ -146,13 +154,16 @@ async function fitGroup(schema: StandardSchema, read: unknown, group: Path): Pro
   return undefined;
 }
 
-/** What looks like a number or a boolean most often is one, unless it would lose digits, as `007` and `1.10` do. */
+/** Puts numbers and booleans before the raw string, unless the number would lose digits, as `007` and `1.10` do. */
 function likeliestFirst([text, ...others]: readonly unknown[]): unknown[] {
   if (typeof others[0] === 'number' && `${others[0]}` !== text) return [text, ...others];
   return [...others.slice(0, -1), text, others.at(-1)];
 }
 
-/** All ways to take another reading than the first for so many texts, by the index of the text. */
+/**
+ * Yields every way to choose a candidate other than the first for exactly `changes` strings, as a map from string index
+ * to candidate.
+ */
 function* combinations(texts: readonly unknown[][], changes: number, from = 0): Generator<Map<number, unknown>> {
   if (changes === 0) yield new Map();
   for (let at = from; changes > 0 && at < texts.length; at++)
@@ -160,14 +171,14 @@ function* combinations(texts: readonly unknown[][], changes: number, from = 0): 
       for (const others of combinations(texts, changes - 1, at + 1)) yield others.set(at, reading);
 }
 
-/** All texts in a value, with their paths. */
+/** All strings in a value, with their paths. */
 export function textsIn(value: unknown, path: Path): [Path, string][] {
   if (typeof value === 'string') return [[path, value]];
   if (!Array.isArray(value) && !isGroup(value)) return [];
   return Object.entries(value).flatMap(([name, part]) => textsIn(part, [...path, name]));
 }
 
-/** What a schema says of a guess. A transform may throw when it gets another type than it expects. */
+/** Validates a guess, and treats an exception as a rejection. A transform may throw on an unexpected type. */
 export async function attempt<Value>(
   schema: StandardSchema<unknown, Value>,
   read: unknown,

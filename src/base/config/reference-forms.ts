@@ -1,26 +1,32 @@
-/** What stands between `${` and `}`. */
+/** The parsed text between `${` and `}`. */
 export interface Form {
   readonly name: string;
-  /** `:` is our own default; the others are those of the shell, such as `:-` and `?`. Empty for a plain name. */
+  /**
+   * `:` is our own syntax for a default. Other operators, such as `:-` and `?`, come from the shell. Empty for a plain
+   * name.
+   */
   readonly operator: string;
-  /** What follows the operator. */
+  /** The text after the operator. */
   readonly word: string;
 }
 
-/** Whether a name is written as variables are: in capitals. */
+/** Whether a name is in upper case, like an environment variable. */
 export function isVariableName(name: string): boolean {
   return /^[A-Z_][A-Z\d_]*$/.test(name);
 }
 
-/** `${SHA:0:7}` cuts a text. Times, pairs of ports and ratios, such as `12:30`, `80:8080` and `${ratio:16:9}`, are defaults. */
+/**
+ * Detects the shell's substring syntax, as in `${SHA:0:7}`. Times, port pairs and ratios, such as `12:30`, `80:8080`
+ * and `${ratio:16:9}`, are default values instead.
+ */
 function isSubstring(name: string, word: string): boolean {
   return /^0:[1-9]\d?$/.test(word) || (isVariableName(name) && /^ ?-?\d\d?: ?-?\d$/.test(word));
 }
 
 /**
- * Splits a reference; null for a form of the shell that changes a value, such as `${A%x}`.
+ * Parses a reference. Returns null for shell syntax that transforms a value, such as `${A%x}`.
  *
- * @param exists - whether a setting or a variable has a name: such a name may have any sign in it
+ * @param exists - whether a setting or variable has this name. An existing name may contain operator characters
  */
 export function formOf(reference: string, exists: (name: string) => boolean): Form | null {
   const [, written = '', operator = '', word = ''] = /^([^:]*)(:[-+=?]?)?([^]*)$/.exec(reference) ?? [];
@@ -33,7 +39,9 @@ export function formOf(reference: string, exists: (name: string) => boolean): Fo
     : null;
 }
 
-/** Tells the name in `${max-size:5}` from the default in `${HOST-db}` and `${api-http://api}`. */
+/**
+ * Distinguishes the hyphenated name in `${max-size:5}` from the default values in `${HOST-db}` and `${api-http://api}`.
+ */
 function isHyphenated(name: string, head: string, word: string): boolean {
   if (!/^[\p{L}\d_.-]+$/u.test(name) || word.startsWith('//')) return false;
   if (isVariableName(head)) return word !== '' && /^[A-Z_-]+$/.test(name);

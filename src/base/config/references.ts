@@ -3,12 +3,14 @@ import { formOf, isVariableName, type Form } from './reference-forms.js';
 import type { ConfigLayer, ConfigValues, Definition } from './source.js';
 import { isGroup, keyOf, valueAt, type Path } from './tree.js';
 
-/** How much references may make of settings, in characters and values: a few lines could grow to gigabytes. */
+/**
+ * Limits the expanded size, in characters and values. A few lines of references could otherwise expand to gigabytes.
+ */
 const MAX_WEIGHT = 10_000_000;
-/** How many references may lead from one to the next. */
+/** The maximum length of a chain of references. */
 const MAX_STEPS = 100;
 
-/** After `:-` or `:+` it may be a number with a sign, or an offset such as `-05:00`. */
+/** Matches text that is ambiguous after `:-` or `:+`: it may be a signed number, or an offset such as `-05:00`. */
 const NUMBER = /^(?!0$)\d+(?:[.:]\d+)?$/;
 const SIGN_REMEDY = 'write ${name:5} for a default of five, or ${name: -5} for minus five';
 
@@ -18,14 +20,14 @@ export interface Reference {
   readonly to: Path;
 }
 
-/** A setting that has the value of a variable, or of another name, in it. */
+/** Records that the setting at `path` contains the value of the variable or setting `name`. */
 export interface Use {
   readonly path: Path;
   readonly name: string;
   readonly value: unknown;
 }
 
-/** Where a text stands whose references are followed. */
+/** The source of a string that is being expanded. */
 interface Origin {
   readonly layer: ConfigLayer | undefined;
   readonly definition: Definition | undefined;
@@ -39,28 +41,28 @@ interface Resolved {
 const NOTHING: Resolved = { value: undefined, weight: 0 };
 
 /**
- * Puts settings and variables in the place of references to them: `${database.host}`, `${port:8080}`, `${HOST:-db}`. `$${` is the
- * text `${`.
+ * Replaces references with the values of settings and variables: `${database.host}`, `${port:8080}`, `${HOST:-db}`.
+ * `$${` is the escape for a literal `${`.
  */
 export class References {
-  /** Those that were followed. */
+  /** The references between settings that were resolved. */
   readonly followed: Reference[] = [];
   readonly uses: Use[] = [];
   readonly #settings: ConfigValues;
-  /** The last source first. */
+  /** The layers in order of precedence: the last source comes first. */
   readonly #layers: readonly ConfigLayer[];
   readonly #refuse: Refuse;
   readonly #warn: Refuse;
   readonly #resolved = new Map<string, Resolved | 'open'>();
-  /** What the definitions of variables stand for. */
+  /** Caches the expanded value of each variable definition. */
   readonly #expanded = new Map<Definition, Resolved>();
-  /** What `${A:=x}` has set. */
+  /** Variables that were assigned by `${A:=x}`. */
   readonly #assigned = new Map<string, Resolved>();
-  /** The settings and variables whose references are being followed, the innermost last. */
+  /** The settings and variables that are being expanded, innermost last. */
   readonly #open: Origin[] = [];
   #steps = 0;
 
-  /** @param warn - called for each reference that has two meanings */
+  /** @param warn - called for each ambiguous reference */
   constructor(settings: ConfigValues, layers: readonly ConfigLayer[], refuse: Refuse, warn: Refuse) {
     this.#settings = settings;
     this.#layers = layers.toReversed();
@@ -68,7 +70,7 @@ export class References {
     this.#warn = warn;
   }
 
-  /** The settings without references. */
+  /** Returns the settings with all references expanded. */
   resolve(): ConfigValues {
     return (this.#at([], this.#settings).value ?? {}) as ConfigValues;
   }
@@ -147,7 +149,7 @@ export class References {
     return layer?.variableOf !== undefined && layer.definitions === undefined;
   }
 
-  /** What a reference stands for. */
+  /** Returns the value of one reference, after applying its operator. */
   #follow(reference: string, from: Path): Resolved {
     const form = formOf(reference, (name) => this.#settingOf(name) !== null || this.#originOf(name) !== undefined);
     if (form === null) return this.#mistake(from, 'uses shell syntax that is not supported; write $${ for the text ${');
@@ -171,7 +173,7 @@ export class References {
     }
     if (operator.endsWith('+')) return this.#text(isSet ? word : '', from);
     if (operator.endsWith('?')) return this.#mistake(from, `needs ${name}: ${word || 'set it'}`);
-    // Without the name: in a password, `${` may be by chance.
+    // Leave the name out of the message: it may be part of a password that happens to contain `${`.
     if (operator === '')
       return this.#mistake(from, 'refers to an unknown setting or variable; write $${ for the text ${');
     const fallback = this.#text(word, from);
@@ -179,7 +181,7 @@ export class References {
     return fallback;
   }
 
-  /** The setting or the variable of a name; null if there is none. */
+  /** Looks up the setting or variable that a reference names; null if there is none. */
   #find({ name, operator, word }: Form, from: Path): Resolved | null {
     const to = name.split('.');
     // In `port: ${PORT}`, PORT is the variable and not the setting itself.
@@ -200,14 +202,14 @@ export class References {
     return this.#at(to, setting);
   }
 
-  /** `null` is taken for nothing, so that the default holds. */
+  /** A setting that is `null` counts as missing, so the reference's default applies. */
   #settingOf(name: string): unknown {
     return valueAt(this.#settings, name.split('.')) ?? null;
   }
 
   /**
-   * The last source that has a variable. Within one file it is the nearest definition above, as in a shell, or else the last one. In
-   * `PATH=${PATH}:/bin`, the reference never means the line itself.
+   * Finds the last source that defines a variable. Within one file, the nearest preceding definition wins, as in a
+   * shell, or else the last definition. In `PATH=${PATH}:/bin`, the reference never means its own line.
    */
   #originOf(name: string): Origin | undefined {
     const here = this.#open.at(-1);
@@ -236,7 +238,7 @@ export class References {
   }
 }
 
-/** Where a reference ends that begins before a place; -1 when it does not. */
+/** The index of the `}` that closes the reference whose body begins at `start`; -1 if there is none. */
 function endOf(text: string, start: number): number {
   for (let at = start, depth = 0; at < text.length; at++) {
     if (text[at] === '{') depth++;

@@ -5,10 +5,10 @@ import { Secret } from './secret.js';
 import { valueAt } from './tree.js';
 
 /**
- * Finds plain settings into which references have put a secret.
+ * Reports non-secret settings that contain a secret through a reference.
  *
- * @param settings - what the schema made
- * @param warn - called where a secret and a plain setting share a variable, which may be meant
+ * @param settings - the schema's output
+ * @param warn - called if a secret and a non-secret setting share a variable, which may be intended
  */
 export function checkSecrets(settings: unknown, { followed, uses }: References, refuse: Refuse, warn: Refuse): void {
   for (const { from, to } of followed)

@@ -41,7 +41,7 @@ export function sharedSettings(settings: VersionedSettings, name = 'shared setti
       };
       follow()
         .catch((error: unknown) => over.signal.aborted || failed(error))
-        .finally(() => (last = null)); // from now on the store is asked each time
+        .finally(() => (last = null)); // without a watch, every read must query the store
       return () => over.abort();
     },
   };

@@ -28,7 +28,7 @@ export interface ConfigLayer {
 
 /** @internal A line that sets a variable. */
 export interface Definition {
-  /** Written as settings are. */
+  /** The value, in the reference syntax of settings. */
   readonly template: string;
   readonly line: number;
 }

@@ -3,7 +3,7 @@ import { isPlain } from '../core/is-plain.js';
 import { Secret } from './secret.js';
 import type { ConfigValues } from './source.js';
 
-/** The names that lead to a setting, from the outermost inwards. An item of a list has its index. */
+/** The path of a setting, outermost name first. A list item is named by its index. */
 export type Path = readonly string[];
 
 /** Whether a value is a group of settings. */
@@ -11,17 +11,17 @@ export function isGroup(value: unknown): value is ConfigValues {
   return typeof value === 'object' && value !== null && !Array.isArray(value) && isPlain(value);
 }
 
-/** Two names are the same to people who write settings: `maxSize`, `max_size`, `MAX_SIZE` and `max-size`. */
+/** Normalizes a name, so that `maxSize`, `max_size`, `MAX_SIZE` and `max-size` are equal. */
 function plainName(name: string): string {
   return name.replace(/[-_]/g, '').toLowerCase();
 }
 
-/** The same text for paths that are the same to people. */
+/** A map key for a path that ignores case, hyphens and underscores. */
 export function keyOf(path: Path): string {
   return path.map(plainName).join('\n');
 }
 
-/** What a group or a list has under a name; one that is spelled differently will do. */
+/** Looks up a child of a group or list. Falls back to other spellings of the name. */
 export function childOf(value: unknown, name: string): unknown {
   if (Array.isArray(value)) return /^\d+$/.test(name) ? (value as unknown[])[Number(name)] : undefined;
   if (!isGroup(value)) return undefined;
@@ -32,13 +32,16 @@ export function childOf(value: unknown, name: string): unknown {
 
 const spellings = /* @__PURE__ */ new WeakMap<object, ReadonlyMap<string, readonly string[]>>();
 
-/** Those names of an object that are the same as a name to people. They are listed once, so the object must not get new ones. */
+/**
+ * The names in `owner` that equal `name` after normalization. They are cached per object, so `owner` must not gain keys
+ * later.
+ */
 export function namesAlike(name: string, owner: object, namesOf: () => readonly string[]): readonly string[] {
   if (!spellings.has(owner)) spellings.set(owner, collect(namesOf().map((known) => [plainName(known), known])));
   return spellings.get(owner)!.get(plainName(name)) ?? [];
 }
 
-/** The values of each name. */
+/** Groups values by name. */
 export function collect<Value>(entries: readonly (readonly [string, Value])[]): Map<string, Value[]> {
   const collected = new Map<string, Value[]>();
   for (const [name, value] of entries) {
@@ -53,8 +56,8 @@ export function valueAt(value: unknown, path: Path): unknown {
 }
 
 /**
- * Makes a function that gives a copy with another value at a path, which must lead somewhere. It changes its own copies in place, so
- * that many values of a group cost one copy.
+ * Creates a copy-on-write function that replaces the value at an existing path. It mutates its own copies, so many
+ * replacements in one group cost one copy.
  */
 export function replacerOf(): (value: unknown, path: Path, replacement: unknown) => unknown {
   const copies = new Set<unknown>();
@@ -63,12 +66,15 @@ export function replacerOf(): (value: unknown, path: Path, replacement: unknown)
     const child = replaceAt(childOf(value, name), rest, replacement);
     const copy = copies.has(value) ? value : Array.isArray(value) ? value.slice() : { ...(value as ConfigValues) };
     copies.add(copy);
-    // An assignment would not take __proto__ for a name as others.
+    // Unlike an assignment, this treats __proto__ as an ordinary key.
     return Object.defineProperty(copy, name, { value: child, enumerable: true, writable: true, configurable: true });
   };
 }
 
-/** Later values win. Groups are merged; lists are replaced as a whole, like all else, unless a group names their items. */
+/**
+ * Deep-merges groups; later values win. Other values are replaced whole. So are lists, unless a group addresses their
+ * items by index.
+ */
 export function merge(values: readonly unknown[]): unknown {
   const last = values.findLastIndex((value) => !isGroup(value));
   const [list, groups] = [values[last], values.slice(last + 1) as ConfigValues[]];
@@ -76,17 +82,17 @@ export function merge(values: readonly unknown[]): unknown {
     return Object.values(merge([{ ...list }, ...groups]) as ConfigValues);
   if (groups.length <= 1) return values.at(-1);
   const parts = collect(groups.flatMap((group) => Object.entries(group)));
-  // It takes __proto__ for a name as others.
+  // Object.fromEntries treats __proto__ as an ordinary key.
   return Object.fromEntries(Array.from(parts, ([name, part]) => [name, merge(part)]));
 }
 
-/** As `POOLS__0__SIZE` does. */
+/** Whether all keys of a group are indexes of the list, as in `POOLS__0__SIZE`. */
 function namesItems(group: ConfigValues, list: readonly unknown[]): boolean {
   const names = Object.keys(group);
   return names.length > 0 && names.every((name) => name !== 'length' && Object.hasOwn(list, name));
 }
 
-/** Whether settings are equal: two readings of the same sources, or what a schema made of them. */
+/** Deep equality for raw or validated settings. */
 export function isSame(one: unknown, other: unknown): boolean {
   if (Object.is(one, other)) return true;
   if (isDate(one) && isDate(other)) return JSON.stringify(one) === JSON.stringify(other);
@@ -101,7 +107,7 @@ export function isSame(one: unknown, other: unknown): boolean {
   );
 }
 
-/** Freezes groups and lists. What a schema made of other classes stays as it is. */
+/** Deep-freezes groups and lists. Class instances that a schema created are left alone. */
 export function freeze<Value>(value: Value): Value {
   if (Object.isFrozen(value) || !(Array.isArray(value) || isGroup(value))) return value;
   Object.freeze(value);

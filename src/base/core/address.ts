@@ -7,7 +7,7 @@ export interface HostPort {
   readonly port: number;
 }
 
-/** A zone of an IPv6 address is the name of an interface, such as `br-0a1b2c`. */
+/** Matches `host:port` and `[ipv6%zone]:port`. The optional zone is an interface name, such as `br-0a1b2c`. */
 const FORM = /^(?:\[([0-9a-fA-F:.%\w]+(?:%[^\s/\]]+)?)\]|([^\s:[\]/]+)):(\d{1,5})$/;
 
 /**
@@ -37,7 +37,9 @@ export function formatAddress(host: string, port: number): string {
 /** `localhost`, and its aliases in the usual hosts files. */
 const LOOPBACK_NAME = /^localhost[46]?(\.localdomain[46]?)?\.?$/;
 
-/** Also short forms such as `127.1`. With a number above 255 it would be looked up as a name. */
+/**
+ * Includes short forms such as `127.1`. Excludes numbers above 255, because such a host would be resolved as a name.
+ */
 const LOOPBACK_IPV4 = /^127(\.(25[0-5]|2[0-4]\d|1\d\d|[1-9]\d|0*[0-7]|[89])){1,3}$/;
 
 /** Whether only this machine can reach a server that listens on `host`. Resolves no name. */

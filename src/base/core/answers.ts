@@ -2,13 +2,14 @@ import { QuorateError } from './errors.js';
 import { warnOnce as warnProcessOnce, type WarnOnce } from './report.js';
 import { FAILS, isErrorResponse } from './response.js';
 
-/** What a healthy replica answers for a missing key, an unchanged value or an outdated write. */
+/** The statuses that a healthy replica returns for a missing key, an unchanged value or an outdated write. */
 const REPLICA_STATUSES: readonly number[] = [304, 404, 409, 410, 412];
 
 /**
- * Checks the result of a user's function. An error, or an unexpected status that this part accepts, gets a warning.
+ * Checks the result of a user's callback. Throws for an HTTP status that `part` treats as a failure. Warns of a
+ * returned Error, or of an unexpected status that counts as a success.
  *
- * @param name - the function, for messages
+ * @param name - the name of the callback, for messages
  * @throws QuorateError with code `not-received`, whose `cause` is the response
  */
 export function checkResponse(

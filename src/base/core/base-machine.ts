@@ -1,16 +1,16 @@
 import { addEffect, NOTHING, type Decision, type Effects, type Input, type Machine, type Outgoing } from './machine.js';
 import type { NodeId } from './node-id.js';
 
-/** What a {@link BaseMachine} finds and keeps in its state. */
+/** The fields of the state that {@link BaseMachine} itself uses. */
 interface Kept {
   readonly timers?: Readonly<Record<string, number>>;
   writeCount?: number;
 }
 
-/** An effect whose write is still open. */
+/** An effect whose `after` is still mutable, so that `take` can fill it in. */
 type Gathered<Effect extends { readonly after: number }> = Omit<Effect, 'after'> & { after: number };
 
-/** The `after` of an effect until it is taken: the last write so far is not known before. */
+/** A placeholder for `after`. `take` replaces it with the number of the last write, which is not known earlier. */
 const LAST_WRITE = -1;
 
 /**
@@ -78,7 +78,7 @@ export abstract class BaseMachine<Message, Command, Output, Write, State extends
         return this.onWake(now);
       case 'peer':
         return this.onPeer(input.id, input.up, now);
-      case 'stored': // the host lets go what waited
+      case 'stored': // nothing to do: the host releases the waiting effects
     }
   }
 

@@ -1,14 +1,14 @@
 import { decoder, encoder } from './utf8.js';
 
-/** How many arguments a call may have on all engines. */
+/** The number of arguments that is safe to pass in one call on all engines. */
 const CHUNK = 8192;
 
-/** From here on the decoder of the platform is the faster way. */
+/** From this length on, the native TextDecoder is faster. */
 const DECODED_BYTES = 65;
 
 const ASCII = /^[\0-\x7F]*$/;
 
-/** A text whose characters are the bytes of the value in UTF-8: the same text when it is ASCII. */
+/** Converts to a binary string, with one character per byte. A string is encoded as UTF-8, so ASCII is unchanged. */
 export function toBinary(value: string | Uint8Array): string {
   if (typeof value === 'string' && ASCII.test(value)) return value;
   const bytes = typeof value === 'string' ? encoder.encode(value) : value;
@@ -24,34 +24,34 @@ function isAscii(bytes: Uint8Array): boolean {
   return true;
 }
 
-/** A fifth of the time that the bytes take as separate arguments. */
+/** `apply` is five times as fast as spreading the bytes. */
 function textOf(bytes: Uint8Array): string {
   return String.fromCharCode.apply(null, bytes as unknown as number[]);
 }
 
-/** What {@link toBinary} was given: a text when it is ASCII, otherwise bytes. */
+/** The inverse of {@link toBinary}. Returns a string for ASCII, and bytes otherwise. */
 export function fromBinary(binary: string): string | Uint8Array {
   return ASCII.test(binary) ? binary : toBytes(binary);
 }
 
-/** The bytes that stand for the characters. */
+/** Converts a binary string to bytes. */
 function toBytes(binary: string): Uint8Array {
   const bytes = new Uint8Array(binary.length);
   for (let at = 0; at < binary.length; at++) bytes[at] = binary.charCodeAt(at);
   return bytes;
 }
 
-/** The text of a key. */
+/** Decodes a key from a binary string of UTF-8 bytes. */
 export function keyText(binary: string): string {
   return ASCII.test(binary) ? binary : decoder.decode(toBytes(binary));
 }
 
-/** Bytes, or a text as UTF-8, in base64. */
+/** Encodes bytes, or a string's UTF-8 bytes, as base64. */
 export function toBase64(value: string | Uint8Array): string {
   return btoa(toBinary(value));
 }
 
-/** @throws DOMException for what is not base64 */
+/** @throws DOMException for invalid base64 */
 export function fromBase64(text: string): Uint8Array {
   return toBytes(atob(text));
 }

@@ -30,21 +30,21 @@ export class Gathered {
   }
 }
 
-/** The pieces of a body as they arrive. Cancels the body if the reader stops early. */
+/** Yields the chunks of a body as they arrive. Cancels the body if the caller stops early. */
 export async function* piecesOf(body: ReadableStream<Uint8Array> | null): AsyncGenerator<Uint8Array, void> {
   if (body === null) return;
   const reader = body.getReader();
   try {
     for (let piece = await reader.read(); !piece.done; piece = await reader.read()) yield piece.value;
   } finally {
-    reader.cancel().catch(() => {}); // it rejects if the body has failed, which `read` has thrown already
+    reader.cancel().catch(() => {}); // rejects only with an error that `read` has already thrown
   }
 }
 
 /**
- * All bytes of a body.
+ * Reads a whole body.
  *
- * @param remedy - what to do about a larger one, for the error message
+ * @param remedy - advice for the error message, if the body is too large
  * @throws QuorateError with code `too-large` as soon as there are more than `maxBytes`
  */
 export async function readBody(

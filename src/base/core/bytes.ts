@@ -1,12 +1,17 @@
 import { InvalidOptionError } from './errors.js';
 
-/** What small pieces are cut from. What keeps one piece keeps so much; half of it would make copies take twice as long. */
+/**
+ * The size of the shared buffer that small arrays are allocated from. One live array retains its whole slab, but half
+ * this size would make copies twice as slow.
+ */
 const SLAB_BYTES = 4096;
 
-/** Larger pieces would leave too much of a slab unused, and take long to fill anyway. */
+/**
+ * Larger arrays get their own buffer: they would waste too much of a slab, and filling them dominates the cost anyway.
+ */
 const MAX_PIECE_BYTES = 1024;
 
-/** Engines keep arrays up to this size in their heap, where they cost next to nothing. */
+/** Engines keep arrays up to this size on the heap, where allocation is almost free. */
 const HEAP_BYTES = 64;
 
 let slab = /* @__PURE__ */ new Uint8Array(0);
@@ -21,7 +26,7 @@ let used = 0;
  * at `byteOffset`, and the buffer may be larger.
  */
 export function allocateBytes(length: number): Uint8Array<ArrayBuffer> {
-  // A length that is not a number must stay away from the slab, which the whole process shares.
+  // Negated so that NaN also takes this branch. It would corrupt the slab offset, which the whole process shares.
   if (!(length > HEAP_BYTES && length <= MAX_PIECE_BYTES)) return new Uint8Array(length);
   if (used + length > slab.length) {
     slab = new Uint8Array(SLAB_BYTES);
@@ -76,7 +81,7 @@ export function checkBytes(name: string, value: unknown): Uint8Array {
   throw new InvalidOptionError(name, value, 'a Uint8Array');
 }
 
-/** Whether two arrays hold the same bytes. Not for secrets: its time tells where they differ. */
+/** Whether two arrays hold the same bytes. Not constant-time, so do not use it for secrets. */
 export function equalBytes(a: Uint8Array, b: Uint8Array): boolean {
   if (a.length !== b.length) return false;
   for (let at = 0; at < a.length; at++) if (a[at] !== b[at]) return false;

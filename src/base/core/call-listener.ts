@@ -1,4 +1,4 @@
-/** Calls listeners. If one throws, its error is rethrown later as an uncaught error, and the caller goes on. */
+/** Calls listeners. If one throws, its error is rethrown later as an uncaught error, and the caller continues. */
 export function tell(emit: () => void): void {
   try {
     emit();

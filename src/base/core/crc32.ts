@@ -1,4 +1,4 @@
-/** By byte, what it does to the register: CRC-32 of IEEE 802.3, reflected, with the polynomial 0xedb88320. */
+/** The lookup table for the CRC-32 of IEEE 802.3: reflected, with the polynomial 0xedb88320. */
 const TABLE = /* @__PURE__ */ Uint32Array.from({ length: 256 }, (_, byte) => {
   let crc = byte;
   for (let bit = 0; bit < 8; bit++) crc = crc & 1 ? (crc >>> 1) ^ 0xedb88320 : crc >>> 1;

@@ -2,7 +2,7 @@ import { ERRORS, OTHER, type ErrorCode, type ErrorMeaning } from './error-table.
 import { hasBrand, isQuorateError, QuorateError } from './errors.js';
 import { causesOf, isShortage } from './reason.js';
 
-/** What Node.js, `undici` and database drivers add to their errors. */
+/** The fields that Node.js, `undici` and database drivers add to their errors. */
 interface PlatformError extends Error {
   readonly code?: unknown;
   readonly syscall?: unknown;
@@ -12,17 +12,20 @@ interface PlatformError extends Error {
   readonly port?: unknown;
 }
 
-/** There was no connection. A read or write on an open one can fail with some of these codes too. */
+/** Codes of a failed connection attempt. Reads and writes on an open connection can also fail with some of them. */
 const NOT_CONNECTED =
   /^(ECONNREFUSED|ConnectionRefused|ENOTFOUND|EAI_\w+|E(HOST|NET)(UNREACH|DOWN)|(UND_ERR_)?CONNECT_TIMEOUT)$/;
 
-/** This side refused the certificate. OpenSSL's names have no common prefix. */
+/** Codes for a peer certificate that failed verification. OpenSSL's names have no common prefix. */
 const BAD_CERTIFICATE = [
   /^((ERROR_IN_|ERR_TLS_)?(CERT|CRL)_|UNABLE_TO_(GET|DECRYPT|DECODE|VERIFY)_)/,
   /^((DEPTH_ZERO_)?SELF_SIGNED_CERT|(INVALID_(CA|PURPOSE)|PATH_LENGTH_EXCEEDED|HOSTNAME_MISMATCH)$)/,
 ];
 
-/** What only a TLS handshake fails with, as a code or in words. A bad record can also come after the request. */
+/**
+ * Codes and messages that occur only during a TLS handshake. "Bad record" errors are excluded: they can occur after the
+ * request was sent.
+ */
 const BAD_HANDSHAKE = [
   /handshake|certificate|unknown.ca|unrecognized.name|version|packet.length/i,
   /(unsupported|no|application).protocol|no.(shared.)?cipher|key.too.small|dh.param|insufficient.security/i,
@@ -30,7 +33,7 @@ const BAD_HANDSHAKE = [
 
 const matches = (patterns: readonly RegExp[], text: string): boolean => patterns.some((pattern) => pattern.test(text));
 
-/** A connection broke or fell silent. */
+/** Codes of a connection that broke or timed out. */
 const LOST = /^(ECONN(RESET|ABORTED)|EPIPE|ETIMEDOUT|E(HOST|NET)(UNREACH|DOWN)|UND_ERR_(SOCKET|\w+_TIMEOUT))$/;
 
 /** Limits the recursion, since an error may contain itself. */
@@ -52,7 +55,7 @@ export function meaningOf(error: unknown): ErrorMeaning {
   return causes.some(({ code }) => LOST.test(String(code))) ? ERRORS['connection-lost'] : ERRORS.failed;
 }
 
-/** Whether an error of the platform says that a request failed to connect, broke off, timed out or was aborted. */
+/** Whether a platform error means that a request failed to connect, lost its connection, timed out or was aborted. */
 export function isInterruption(error: PlatformError): boolean {
   return /^(Timeout|Abort)Error$/.test(error.name) || LOST.test(String(error.code)) || isBeforeRequest(error);
 }
@@ -60,10 +63,10 @@ export function isInterruption(error: PlatformError): boolean {
 function meaningOfOwn(error: QuorateError & { readonly details?: unknown }): ErrorMeaning {
   const { code, outcome, details } = error;
   const row = Object.hasOwn(ERRORS, code) ? ERRORS[code as ErrorCode] : OTHER;
-  // This process could not read what it got. A server that cannot read a call answers with a `RequestError`.
+  // This process received malformed data. If a server finds a call malformed, the error is a `RequestError` instead.
   if (hasBrand(error, 'MalformedError'))
     return { ...row, outcome, kind: 'broken', duration: 'unsure', fault: 'server' };
-  // The answer met a full send queue, which drains.
+  // The reply was dropped because the send queue was full, which is temporary.
   if (code === 'reply-dropped' && (Object(details) as { readonly reason?: unknown }).reason === 'queue-full')
     return { ...row, outcome, duration: 'temporary' };
   // These two classes come from limits of this process. The same codes from a server come as a `RequestError`.
@@ -105,8 +108,8 @@ export function wasNotSent(error: unknown, url?: string): boolean {
 }
 
 /**
- * As {@link wasNotSent}, but a network error must name this very server. One that does not may come from a redirect
- * or from a later request, after the server has done its work.
+ * Like {@link wasNotSent}, but a network error must name this exact server. Otherwise it may come from a redirect or a
+ * later request, after the server has done its work.
  *
  * @param server - a URL, or a host with its port
  */
@@ -137,7 +140,7 @@ function isBeforeRequest({ code: given, syscall, message }: PlatformError): bool
   return syscall === undefined && NOT_CONNECTED.test(code);
 }
 
-/** Whether an error names this server or another one; undefined if that cannot be told. */
+/** True if an error names this server, false if it names another server, and undefined if that is unclear. */
 function isAbout(named: PlatformError, server: string): boolean | undefined {
   const url = new URL(server);
   const host = url.hostname.replace(/^\[|\]$/g, '');
@@ -151,7 +154,11 @@ function isAbout(named: PlatformError, server: string): boolean | undefined {
   return attempted === `${host}:${port}` ? true : undefined;
 }
 
-/** The error for a call whose earlier attempt or step may have had an effect. @param note - is added to the message */
+/**
+ * Changes an error's outcome to `unknown`, because an earlier attempt or step may have taken effect.
+ *
+ * @param suffix - appended to the message
+ */
 export function withUnknownOutcome(error: unknown, note = ''): unknown {
   if (!isQuorateError(error) || error.outcome === 'unknown') return error;
   return new QuorateError(error.code, error.message + note, { cause: error, outcome: 'unknown' });

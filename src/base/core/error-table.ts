@@ -72,11 +72,11 @@ export const OTHER = /* @__PURE__ */ kindOf('other', 'failed', 'unsure', 'neithe
 
 const unknown = (kind: ErrorMeaning): ErrorMeaning => ({ ...kind, outcome: 'unknown' });
 
-/** Calls `rows`. A bundler drops the whole call, with the table, from programs that do not ask it. */
+/** Wraps the table in a pure call, so that it is tree-shaken from programs that do not use it. */
 const tableOf = <Code extends string>(rows: () => Record<Code, ErrorMeaning>): Readonly<Record<Code, ErrorMeaning>> =>
   rows();
 
-/** Every code of this library, with its usual outcome. Statuses that a release answered with must not change. */
+/** Every code of this library, with its usual outcome. Statuses must not change once they are released. */
 export const ERRORS = /* @__PURE__ */ tableOf(() => ({
   // ## General
   closed: STOPPED, // The handle was closed before or during the call. Open a new one.

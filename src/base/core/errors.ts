@@ -27,7 +27,7 @@ export interface QuorateErrorOptions {
  * change. If two copies of the package may be loaded, use {@link isQuorateError} instead of `instanceof`.
  */
 export class QuorateError extends Error {
-  // Literal in each class, since builds that minify rename classes. Those that extend one have their own, as all classes.
+  // Each class spells out its name, because minifiers rename classes. Subclasses do not inherit it.
   static override get name(): string {
     return 'QuorateError';
   }
@@ -71,7 +71,10 @@ export function hasBrand(error: QuorateError, name: BrandedClass): boolean {
   return (CLASS in error ? error[CLASS] : error.name) === name;
 }
 
-/** Marks a `RequestError` whose code is not in the error table, so that policies can tell without bundling the table. */
+/**
+ * Marks a `RequestError` whose code is not in the error table, so that policies can recognize it without bundling the
+ * table.
+ */
 export const CUSTOM_CODE = /* @__PURE__ */ Symbol.for('quorate.custom-code');
 
 /** An option is invalid. Code `invalid-option`. The message names the option, the value and what is allowed. */

@@ -18,7 +18,7 @@ export interface HistogramStatus {
  */
 export class Histogram {
   readonly #limits: readonly number[];
-  /** By the first limit that each value keeps to, and at the end those beyond all. */
+  /** The count for each bucket, not cumulative. The last element counts values above all limits. */
   readonly #counts: Float64Array;
   #sum = 0;
 

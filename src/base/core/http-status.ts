@@ -1,4 +1,6 @@
-/** The status of a response of `fetch`, `node:http` or another client. Other values may have anything there. */
+/**
+ * The status of a response from `fetch`, `node:http` or another client. For other values, the result can be anything.
+ */
 export function statusIn(value: unknown): unknown {
   const response = value as { readonly status?: unknown; readonly statusCode?: unknown } | null | undefined;
   return response?.status ?? response?.statusCode;
@@ -9,12 +11,12 @@ export function isErrorStatus(value: unknown): value is number {
   return typeof value === 'number' && value >= 400 && value < 600;
 }
 
-/** Whether the server has failed. A healthy one answers 501 to a method that it does not know. */
+/** Whether a status indicates a server failure. 501 does not: a healthy server returns it for an unknown method. */
 export function isServerFailure(status: number): boolean {
   return status >= 500 && status !== 501;
 }
 
-/** Whether the server could not handle the request now, so that this status is no answer to it. */
+/** Whether a status means that the server could not handle the request at this time. */
 export function isUnavailable(status: number): boolean {
   return status === 408 || status === 429 || isServerFailure(status);
 }

@@ -4,7 +4,10 @@ export function isPlain(value: object): boolean {
   return prototype === Object.prototype || prototype === null || Object.getPrototypeOf(prototype) === null;
 }
 
-/** Whether a value holds no instance of a class and no bigint, so that its JSON shows all of it. It must have no cycle. */
+/**
+ * Whether a value contains no class instance, function or bigint, so that JSON represents all of it. The value must not
+ * be circular.
+ */
 export function isPlainThroughout(value: unknown): boolean {
   if (typeof value !== 'object' || value === null) return typeof value !== 'bigint' && typeof value !== 'function';
   return (Array.isArray(value) || isPlain(value)) && Object.values(value).every(isPlainThroughout);

@@ -3,7 +3,7 @@ import { warnerOf, type LogOptions } from './report.js';
 /**
  * Warns if JSON has dropped the entries of a `Map` or a `Set`.
  *
- * @param what - names the value, the same text each time
+ * @param label - names the value in the warning. It must be constant, because warnings are deduplicated
  * @param text - the value as JSON
  */
 export function warnOfJsonLoss(what: string, value: unknown, text: string, options: LogOptions = {}): void {
@@ -20,7 +20,7 @@ function hasCollection(value: unknown): boolean {
   return isFound;
 }
 
-/** What JSON makes of objects, by their tags. */
+/** How a JSON round trip changes built-in objects, by their `toString` tag. */
 const CHANGES: Readonly<Partial<Record<string, string>>> = {
   '[object Date]': 'a Date, which comes back as a string',
   '[object URL]': 'a URL, which comes back as a string',
@@ -33,7 +33,7 @@ const CHANGES: Readonly<Partial<Record<string, string>>> = {
 /**
  * Warns if a part of a value comes back from JSON as another type.
  *
- * @param what - names the value, the same text each time
+ * @param label - names the value in the warning. It must be constant, because warnings are deduplicated
  */
 export function warnOfJsonChange(what: string, value: unknown, options: LogOptions): void {
   let change: string | undefined;
@@ -44,7 +44,7 @@ export function warnOfJsonChange(what: string, value: unknown, options: LogOptio
   if (change !== undefined) reportLoss(options, `${what} has ${change}; convert it to plain data`);
 }
 
-/** Gives each warning once for the same `options`. */
+/** Logs each warning once per `options` object. */
 function reportLoss(options: LogOptions, message: string): void {
   const warnOnce = warnerOf(options);
   warnOnce(message, 'not-encodable', () => message);
@@ -62,7 +62,7 @@ function changeOf(part: unknown, isInArray: boolean): string | undefined {
     : CHANGES[tag];
 }
 
-/** Getters count as methods. Those of `Object.prototype`, of any realm, do not count. */
+/** Whether a value inherits methods or getters, apart from those of any realm's `Object.prototype`. */
 function inheritsMethods(value: unknown): boolean {
   const prototype = Object.getPrototypeOf(value) as object | null;
   if (prototype === null || Object.getPrototypeOf(prototype) === null) return false;

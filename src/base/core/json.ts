@@ -1,4 +1,4 @@
-/** `undefined` if the text is not JSON. */
+/** Parses JSON. Returns `undefined` if the string is not valid JSON. */
 export function tryParseJson(text: string): unknown {
   try {
     return JSON.parse(text);

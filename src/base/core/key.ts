@@ -9,11 +9,11 @@ export type Key = string | number;
  */
 export function checkKey<K extends Key>(key: K): K {
   if (typeof key === 'string') return wellFormed(key) as K;
-  if (Number.isFinite(key)) return (key === 0 ? 0 : key) as K; // not -0
+  if (Number.isFinite(key)) return (key === 0 ? 0 : key) as K; // normalize -0
   throw new QuorateError('invalid-key', `the key is ${describeValue(key)}; it must be a string or a finite number`);
 }
 
-/** What newer engines have, without going through the text where all its characters are Latin. */
+/** A string in a newer engine, whose native `isWellFormed` is O(1) for Latin-1 strings. */
 interface ModernText {
   isWellFormed?(): boolean;
 }

@@ -2,13 +2,14 @@ import { tell } from './call-listener.js';
 import type { Cancel } from './clock.js';
 
 /**
- * The listeners of a `subscribe` method. Each gets all changes in their order, also those that another listener makes.
- * What a listener throws becomes an uncaught error, and the others are still called.
+ * The listeners of a `subscribe` method. Every listener receives all changes in order, including changes that another
+ * listener causes. If a listener throws, its error becomes an uncaught exception, and the other listeners are still
+ * called.
  */
 export class Listeners<Change extends readonly unknown[]> {
-  /** In objects, so that a function can be added twice. */
+  /** Each listener is wrapped in an object, so that the same function can be added twice. */
   readonly #entries = new Set<{ readonly listener: (...change: Change) => void }>();
-  /** Empty unless listeners are being called. */
+  /** Queues changes during `emit`, so that re-entrant calls keep their order. */
   readonly #changes: Change[] = [];
 
   /** Returns a function that removes the listener. */

@@ -43,14 +43,14 @@ export function winstonLog(logger: { log(level: string, text: string, fields?: o
   return (given, message, fields) => {
     const level = levels[given] ?? given;
     const shown = fields && visibleFields(fields, 'message');
-    // Behind a text with a placeholder winston drops the fields, but it takes a whole line as it is.
+    // winston drops the fields if the message contains a placeholder, unless both are passed as one object.
     if (PLACEHOLDER.test(message))
       (logger as unknown as { log(line: object): unknown }).log({ ...shown, level, message });
     else logger.log(level, message, shown);
   };
 }
 
-/** What `console` and winston replace by the next argument. */
+/** A format placeholder, which `console` and winston replace with the next argument. */
 const PLACEHOLDER = /%[scdjifoO%]/;
 
 /** The arguments for a method of `console`. */
@@ -59,13 +59,16 @@ export function consoleValues(text: string, fields: Fields | undefined): unknown
   return PLACEHOLDER.test(text) ? ['%s', text, fields] : [text, fields];
 }
 
-/** Fields for a line of JSON. Those that are named as its level or its text get a `_` in front. */
+/** Prepares fields for a JSON log line. A field that collides with the level or message key gets the prefix `_`. */
 function visibleFields(fields: Fields, textName: string): Fields {
   const nameOf = (name: string): string => (name === 'level' || name === textName ? `_${name}` : name);
   return Object.fromEntries(Object.entries(fields).map(([name, value]) => [nameOf(name), visible(value, [])]));
 }
 
-/** JSON leaves out the message, the stack and the causes of an `Error`. One with `toJSON` decides itself, and may hide secrets. */
+/**
+ * Converts an `Error` to plain data, because JSON omits its message, stack and causes. An error with `toJSON` is left
+ * alone, since that method may hide secrets.
+ */
 function visible(value: unknown, outer: readonly unknown[]): unknown {
   if (!isError(value) || 'toJSON' in value) return value;
   const { name, message, stack, cause, errors } = value as AggregateError;
@@ -79,7 +82,7 @@ function visible(value: unknown, outer: readonly unknown[]): unknown {
   };
 }
 
-/** Whether {@link toLog} takes a value. */
+/** Whether {@link toLog} accepts a value. */
 export function isLogger(value: unknown): value is Logger {
   const { warn, error } = Object(value) as Methods;
   return typeof value === 'function' || (typeof warn === 'function' && typeof error === 'function');
@@ -87,7 +90,7 @@ export function isLogger(value: unknown): value is Logger {
 
 export const LOGGERS = 'a logger of pino or winston, console, or a function';
 
-/** The {@link Log} of a logger. @throws InvalidOptionError */
+/** Adapts a logger to a {@link Log}. @throws InvalidOptionError */
 export function toLog(logger: Logger): Log {
   if (!isLogger(logger)) throw new InvalidOptionError('log', logger, LOGGERS);
   if (typeof logger === 'function') return logger;

@@ -9,7 +9,7 @@ export type NodeId = string;
 /** The longest {@link NodeId} that is accepted, in characters. */
 export const MAX_NODE_ID_LENGTH = 128;
 
-/** As long as {@link MAX_NODE_ID_LENGTH} allows. */
+/** The length limit must match {@link MAX_NODE_ID_LENGTH}. */
 const PRINTABLE = /^[\x21-\x7e]{1,128}$/;
 
 /**
@@ -17,7 +17,7 @@ const PRINTABLE = /^[\x21-\x7e]{1,128}$/;
  * name of a property that every object has, such as `constructor`.
  */
 export function isNodeId(value: unknown): value is NodeId {
-  // Ids are keys of plain objects, which seem to have the names of the prototype already.
+  // Ids are used as keys of plain objects, so they must not collide with inherited properties.
   return typeof value === 'string' && PRINTABLE.test(value) && !(value in Object.prototype);
 }
 

@@ -1,16 +1,16 @@
 import { LineError } from './lines.js';
 
-/** `NAME=`, with `export` or without. */
+/** Matches `NAME=`, with an optional `export`. */
 const NAME = /^[^\S\n]*(?:export[^\S\n]+)?([\w.-]+)[^\S\n]*=[^\S\n]*/;
-/** What may be behind a value, and all of a line without one. */
+/** Matches the rest of a line if it has only whitespace or a comment. */
 const REST = /^[^\S\n]*(?:#[^\n]*)?(?:\n|$)/;
 
-/** A variable of a file, and the line where it stands. */
+/** A variable in a `.env` file, with its line number. */
 export interface WrittenVariable {
   readonly name: string;
   readonly text: string;
   readonly line: number;
-  /** Whether it stands in single quotes. */
+  /** Whether the value is in single quotes. */
   readonly isLiteral: boolean;
 }
 
@@ -39,8 +39,8 @@ export function parseDotenv(text: string): WrittenVariable[] {
 }
 
 /**
- * A variable as a setting would be written: nothing in single quotes is a reference. Elsewhere `$NAME` is one if that variable is set, and
- * otherwise stays, since it may be a part of a password.
+ * Converts a variable's value to the reference syntax of settings. Single-quoted values are literal. Elsewhere `$NAME`
+ * expands only if that variable is set, because it may be part of a password.
  */
 export function templateOf({ text, isLiteral }: WrittenVariable): string {
   if (isLiteral) return text.replaceAll('${', () => '$${');
@@ -58,7 +58,7 @@ export function doubtOf({ text, isLiteral }: WrittenVariable): string | undefine
     : undefined;
 }
 
-/** The value at the start of a text, and how much of the text is gone with it. */
+/** Parses the value at the start of `text`. Also returns the number of characters consumed. */
 function valueOf(text: string, line: number): { readonly value: string; readonly length: number } {
   const quote = text[0] ?? '';
   if (quote === '' || !'"\'`'.includes(quote)) {

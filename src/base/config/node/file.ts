@@ -16,7 +16,7 @@ import { parseToml } from './toml.js';
 import { checkVariables, settingsOf, type VariablesOptions } from './variables.js';
 import { parseYaml } from './yaml.js';
 
-/** As much as a ConfigMap of Kubernetes may have; what is larger is data, not settings. */
+/** The size limit of a Kubernetes ConfigMap. A larger file is unlikely to hold settings. */
 const MAX_BYTES = 1_048_576;
 
 /** The format of a settings file. */
@@ -72,7 +72,7 @@ export function file(path: string | URL, options: FileOptions = {}): ConfigSourc
       try {
         for (const watch of watches) await watch.renew();
         const text = await readTextFile(name, MAX_BYTES);
-        // A full disk leaves such files. Read as no settings, it would undo them all.
+        // A full disk can leave an empty file. Accepting it would reset all its settings.
         if (text.trim() === '') throw refused(name, 'the file is empty; if that is intended, add a comment to it');
         const { lineOf, doubts, ...layer } = await parseText(text, format, variables).catch((error: unknown) => {
           throw error instanceof LineError ? explained(error, text) : error;
@@ -118,7 +118,7 @@ function refused(place: string, message: string): ConfigError {
 }
 
 interface ParsedLayer extends ParsedFile, Pick<ConfigLayer, 'variables' | 'definitions' | 'variableOf'> {
-  /** Warnings, for the lines that have one. */
+  /** Warnings by line. Entries without a message are ignored. */
   readonly doubts: readonly { readonly line: number; readonly message: string | undefined }[];
 }
 
@@ -151,17 +151,18 @@ async function parseText(text: string, format: ConfigFormat, options: VariablesO
   };
 }
 
-/** More symbolic links than a system follows. */
+/** The most symbolic links that an operating system follows in one path. */
 const MAX_LINKS = 40;
 
 /**
- * Watches the folders in which a file can be replaced: editors rename a new file to the old name, and Kubernetes and deployments turn
- * symbolic links. It tells of all that happens in them; the reader of the file sees whether it changed.
+ * Watches every folder in which the file can be replaced: editors rename a new file over it, and Kubernetes and deploy
+ * tools swap symbolic links. All events in these folders are reported; the caller rereads the file to see whether it
+ * changed.
  */
 export class FileWatch {
   readonly #path: string;
   readonly #listener: ConfigSourceListener;
-  /** By folder and inode: a folder that was replaced is another one. */
+  /** Keyed by path and inode, so that a replaced folder gets a new watcher. */
   readonly #watchers = new Map<string, FSWatcher>();
   #isClosed = false;
 
@@ -170,9 +171,9 @@ export class FileWatch {
     this.#listener = listener;
   }
 
-  /** Finds the folders again. To be called before each reading, so that no change is missed between the two. */
+  /** Resolves the folders again and updates the watchers. Call it before each read, so that no change is missed. */
   async renew(): Promise<void> {
-    // A folder that was made while others were opened has not been told of: so it looks again until there is none.
+    // A folder created while the watchers were being opened fires no event, so repeat until no new folder appears.
     for (let i = 0; i < MAX_LINKS && !this.#isClosed; i++) {
       const folders = await foldersOf(this.#path);
       if (i === 0) this.#unwatch(); // a new folder may have the inode number of a deleted one, whose watcher is dead
@@ -192,7 +193,10 @@ export class FileWatch {
     return opened.length > 0;
   }
 
-  /** Returns whether to look again: the folder is watched now, or has just been deleted. */
+  /**
+   * Starts a watcher. Returns whether to resolve the folders again: true if the folder is now watched or was just
+   * deleted.
+   */
   #open(key: string, folder: string): boolean {
     try {
       const watcher = watchFolder(folder, { persistent: false }, () => this.#listener.changed());
@@ -221,7 +225,10 @@ export class FileWatch {
   }
 }
 
-/** The folder of a file, and those of all links on the way to it. Of what is missing, the nearest folder that is there. */
+/**
+ * The folder of a file, and the folder of each symbolic link on its path. For a missing path, the nearest existing
+ * folder.
+ */
 async function foldersOf(path: string): Promise<ReadonlyMap<string, string>> {
   const folders = new Map<string, string>();
   let target = path;
@@ -236,7 +243,7 @@ async function foldersOf(path: string): Promise<ReadonlyMap<string, string>> {
   return folders;
 }
 
-/** Goes along a path to its first link, to what is missing, or to its end. */
+/** Walks a path up to its first symbolic link, its first missing component, or its end. */
 async function follow(path: string): Promise<{ readonly at: string; readonly target: string | null }> {
   const { root } = parse(path);
   const names = path.slice(root.length).split(sep);

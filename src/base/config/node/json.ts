@@ -2,12 +2,12 @@ import type { Path } from '../tree.js';
 import { checkWritten, LineError, Lines, type ParsedFile } from './lines.js';
 
 const MAX_DEPTH = 100;
-/** White space, and comments to the end of the line or between signs. */
+/** Whitespace, line comments and block comments. */
 const GAP = /(?:\s+|\/\/[^\n]*|\/\*[^]*?\*\/)*/y;
 const STRING = /"(?:[^"\\\n]|\\.)*"/y;
 const WORD = /[-+.\w]+/y;
 
-/** Reads JSON as people save it: with comments, and commas after the last item. */
+/** Parses JSON with comments and trailing commas. */
 export function parseJson(text: string): ParsedFile {
   return new JsonReader(text).read();
 }
@@ -16,7 +16,7 @@ class JsonReader {
   readonly #text: string;
   readonly #lines = new Lines();
   #at = 0;
-  /** The line of `#counted`, so that each line is counted once. */
+  /** The line number at offset `#countedTo`. Cached, so that each newline is counted once. */
   #line = 1;
   #counted = 0;
 
@@ -39,7 +39,7 @@ class JsonReader {
     return this.#line;
   }
 
-  /** Takes what comes next; empty when it does not fit. */
+  /** Consumes and returns a match at the current offset; an empty string if there is no match. */
   #take(pattern: RegExp): string {
     pattern.lastIndex = this.#at;
     const [found = ''] = pattern.exec(this.#text) ?? [];
@@ -47,7 +47,7 @@ class JsonReader {
     return found;
   }
 
-  /** The next sign that counts. */
+  /** Skips whitespace and comments, and returns the next character without consuming it. */
   #next(): string | undefined {
     this.#take(GAP);
     return this.#text[this.#at];
@@ -101,7 +101,7 @@ class JsonReader {
     return items;
   }
 
-  /** Items with commas between them, up to the closing sign. */
+  /** Reads comma-separated items up to the closing bracket `end`. */
   #items(end: string, readItem: () => void): void {
     this.#at++;
     while (this.#next() !== end) {

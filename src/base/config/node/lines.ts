@@ -1,6 +1,6 @@
 import { keyOf, type Path } from '../tree.js';
 
-/** A file is not what its ending says. The message has nothing of the file: that may be a secret. */
+/** A syntax error in a settings file. The message never quotes the file, which may contain secrets. */
 export class LineError extends Error {
   readonly line: number;
 
@@ -10,10 +10,13 @@ export class LineError extends Error {
   }
 }
 
-/** Spaces that come with text from web pages and documents. */
+/** No-break spaces, which are common in text pasted from web pages and documents. */
 export const ODD_SPACE = /[\u00a0\u2007\u202f]/;
 
-/** An error with its likely cause, if the line has something that was copied along with the settings. */
+/**
+ * Adds the likely cause to an error if the file has a copy-and-paste artifact: a Markdown code fence or a no-break
+ * space.
+ */
 export function explained(error: LineError, text: string): LineError {
   const { line, message } = error;
   const written = text.split('\n')[line - 1] ?? '';
@@ -24,15 +27,15 @@ export function explained(error: LineError, text: string): LineError {
   return error;
 }
 
-/** What a file says, and the line of each setting. */
+/** The parsed values of a file, and the line number of each setting. */
 export interface ParsedFile {
   readonly values: unknown;
-  /** Names that stand without a value. */
+  /** The paths of names that have no value. */
   readonly empty?: readonly Path[];
   readonly lineOf: (path: Path) => number | undefined;
 }
 
-/** In which lines settings stand. */
+/** Maps setting paths to line numbers. */
 export class Lines {
   readonly #lines = new Map<string, number>();
 
@@ -48,7 +51,7 @@ export class Lines {
 const ZERO = /^[-+]?0[\d_]/;
 const WHOLE = /^[-+]?\d+$/;
 
-/** Numbers that programs read differently, or that no number of JavaScript can hold. */
+/** Rejects number literals that parsers disagree on (a leading zero), or that JavaScript cannot represent exactly. */
 export function checkWritten(source: string, line: number): void {
   if (ZERO.test(source)) throw new LineError(line, 'a number begins with 0: put it in quotes, or remove the 0');
   if (WHOLE.test(source) && !Number.isSafeInteger(Number(source)))

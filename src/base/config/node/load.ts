@@ -4,7 +4,7 @@ import { exportsOf, notLoaded, olderThan } from '../../core/optional-package.js'
 
 export type { Node as YamlNode, Pair as YamlPair } from 'yaml';
 
-/** Loads an optional peer: only those who have such files install it. @throws QuorateError `missing-package` */
+/** Loads the optional peer dependency `yaml`. @throws QuorateError `missing-package` */
 export async function loadYaml(): Promise<typeof Yaml> {
   try {
     const yaml = exportsOf(await import('yaml'));

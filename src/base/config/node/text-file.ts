@@ -3,9 +3,10 @@ import { isQuorateError, MalformedError, QuorateError } from '../../core/errors.
 import { readText } from '../../core/text.js';
 
 /**
- * Reads a file that a person wrote, in any form that `readText` accepts: settings, keys, secrets, plans. Also reads pipes.
+ * Reads a file that a person wrote, in any form that `readText` accepts: settings, keys, secrets, plans. Also reads
+ * pipes.
  *
- * @throws QuorateError with code `too-large`; MalformedError naming the file; what the file system throws
+ * @throws QuorateError with code `too-large`; MalformedError naming the file; file system errors
  */
 export async function readTextFile(path: string | URL, maxBytes = 16 * 1024 * 1024): Promise<string> {
   const bytes = Buffer.concat((await createReadStream(path, { end: maxBytes }).toArray()) as Buffer[]);

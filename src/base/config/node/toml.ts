@@ -13,18 +13,18 @@ export async function parseToml(text: string): Promise<ParsedFile> {
     return { values: parse(text), lineOf: (path) => (lines ??= linesOf(text, parse)).get(path) };
   } catch (error) {
     if (!(error instanceof TomlError)) throw error;
-    // Behind the first line the message quotes the file.
+    // Keep only the first line of the message. The rest quotes the file.
     const [what = ''] = error.message.replace(/^Invalid TOML document: /, '').split('\n');
     throw new LineError(error.line, what);
   }
 }
 
-/** How much is parsed again to find the lines, in characters. */
+/** The maximum number of characters to reparse when looking for line numbers. */
 const MAX_SEARCH = 10_000_000;
 
 /**
- * The lines where settings stand. The parser does not tell, so it is given one statement after another; only errors need them. O(size of
- * the file), and more for statements of many lines.
+ * Finds the line number of each setting, for error messages. The parser reports no positions, so this reparses the file
+ * one statement at a time. O(file size), or more with multi-line statements.
  */
 function linesOf(text: string, parse: Parse): Lines {
   const found = new Lines();
@@ -41,7 +41,7 @@ function linesOf(text: string, parse: Parse): Lines {
     const statement = lines.slice(first, last + 1).join('\n');
     left -= statement.length;
     const said = parsed(statement, parse);
-    if (said === undefined) continue; // it goes on in the next line
+    if (said === undefined) continue; // the statement continues on the next line
     const isTable = /^\s*\[/.test(statement);
     if (isTable) table = tableOf(said, /^\s*\[\[/.test(statement), counts);
     note(table, isTable ? null : said, first + 1);
@@ -54,7 +54,7 @@ function parsed(statement: string, parse: Parse): unknown {
   return unlessThrown(() => parse(statement));
 }
 
-/** Where the settings after `[a.b]` belong; after `[[a.b]]`, to a new item of a list. */
+/** The path that a table header selects. `[a.b]` selects a table, and `[[a.b]]` a new item of an array. */
 function tableOf(said: unknown, isItem: boolean, counts: Map<string, number>): Path {
   const path: string[] = [];
   for (let [part] = entriesOf(said); part !== undefined; [part] = entriesOf(part[1])) {

@@ -17,7 +17,7 @@ export interface VariablesOptions {
   readonly names?: Readonly<Record<string, string>>;
 }
 
-/** The settings among variables, and the variable of each. */
+/** The settings that variables define, and a lookup from setting to variable name. */
 interface SettingVariables {
   readonly values: ConfigValues;
   readonly variableOf: (path: Path) => string | undefined;
@@ -38,7 +38,7 @@ export function checkVariables(options: VariablesOptions): VariablesOptions {
   return { ...(prefix !== undefined && { prefix }), names };
 }
 
-/** Finds settings by the names of variables. @throws ConfigError when two are about the same */
+/** Converts variables to settings by their names. @throws ConfigError if two variables define the same setting */
 export function settingsOf(
   variables: Readonly<Record<string, string | undefined>>,
   { prefix, names = {} }: VariablesOptions,
@@ -56,12 +56,12 @@ export function settingsOf(
   return { values, variableOf: (path) => found.get(keyOf(path)) };
 }
 
-/** Without a prototype, so that all names are names as others. */
+/** Has no prototype, so that names such as `constructor` are ordinary keys. */
 function newGroup(): Record<string, unknown> {
   return Object.create(null) as Record<string, unknown>;
 }
 
-/** Sets what is not set yet; returns whether it could. */
+/** Sets the value at a path. Returns false if that conflicts with an existing value. */
 function put(group: Record<string, unknown>, [name = '', ...rest]: Path, value: string): boolean {
   if (rest.length > 0) {
     const inner = (group[name] ??= newGroup());
@@ -74,7 +74,7 @@ function put(group: Record<string, unknown>, [name = '', ...rest]: Path, value: 
 
 function pathOf(variable: string, prefix: string | undefined, names: Readonly<Record<string, string>>): Path | null {
   if (Object.hasOwn(names, variable)) return names[variable]!.split('.');
-  // On Windows, and where people type them, variables may be in lower case.
+  // Match the prefix case-insensitively: names may be lower case on Windows, or when typed by hand.
   if (prefix === undefined || !variable.toLowerCase().startsWith(prefix.toLowerCase())) return null;
   const path = variable.slice(prefix.length).split('__').map(camelCase);
   return path.includes('') ? null : path;
@@ -115,8 +115,9 @@ export function environment(options: EnvironmentOptions = {}): ConfigSource {
 const ADDRESS = /^(.+)_PORT_(\d+)_(?:TCP|UDP|SCTP)_ADDR$/;
 
 /**
- * The variables by which Kubernetes tells each container of the services around it. Those of a service `shop` begin with `SHOP_`, as the
- * settings of a program of that name do: `SHOP_PORT=tcp://10.0.0.1:80`. What a person has set to something else is none of them.
+ * Finds the service link variables that Kubernetes injects into each container. For a service `shop` they begin with
+ * `SHOP_`, and so collide with that program's settings: `SHOP_PORT=tcp://10.0.0.1:80`. Variables that the user has
+ * overridden are not included.
  */
 function serviceLinks(variables: Readonly<Record<string, string | undefined>>, prefix: string): ReadonlySet<string> {
   const links = new Set<string>();

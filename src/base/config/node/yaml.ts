@@ -3,7 +3,7 @@ import { checkWritten, LineError, Lines, ODD_SPACE, type ParsedFile } from './li
 import { loadYaml, type YamlNode, type YamlPair } from './load.js';
 
 const NO_SETTING = 'a line is not a setting such as port: 80; there must be a space after the colon';
-/** In our words: those of the parser may quote the file. */
+/** Our own messages for the parser's error codes. The parser's messages may quote the file, and so leak secrets. */
 const MISTAKES: Readonly<Record<string, string>> = {
   TAB_AS_INDENT: 'a line is indented with a tab: use spaces',
   BAD_INDENT: 'a line is indented differently from its neighbours, or an earlier bracket is not closed',
@@ -15,11 +15,11 @@ const MISTAKES: Readonly<Record<string, string>> = {
 };
 const SPECIAL = 'a value begins with a special character of YAML, such as ! * & @ %: put it in quotes';
 
-/** Reads YAML 1.2, with `<<` for what several groups share. Names without anything after them count as not written. */
+/** Parses YAML 1.2 with merge keys (`<<`). A key without a value counts as not set. */
 export async function parseYaml(text: string): Promise<ParsedFile> {
   const { isAlias, isMap, isScalar, isSeq, LineCounter, parseDocument } = await loadYaml();
   const counter = new LineCounter();
-  // Its own check for unique names compares each with all others.
+  // The parser's check for duplicate keys is quadratic, so `walk` checks them instead.
   const options = { merge: true, uniqueKeys: false, prettyErrors: false, lineCounter: counter };
   const document = parseDocument(text, { ...options, logLevel: 'error' });
   const lineAt = (offset: number): number => counter.linePos(offset).line;
