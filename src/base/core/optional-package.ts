@@ -1,16 +1,17 @@
 import { QuorateError } from './errors.js';
 import { reasonOf } from './reason.js';
 
-/** How Node.js, Bun, Deno and bundlers say that a module is not there. */
+/** Matches the "module not found" errors of Node.js, Bun, Deno and bundlers. */
 const NOT_FOUND = /MODULE_NOT_FOUND|cannot find (module|package)|could not (resolve|find)|failed to resolve/i;
 
 /**
- * The error for an optional peer that did not load: with the command that installs it, or with the reason.
+ * Creates the error for an optional peer dependency that failed to load. The message gives the install command, or the
+ * reason.
  *
- * Write the `import()` directly in a `try` block, and throw this from its `catch`. Only then do bundlers accept that the
- * package is not installed.
+ * Write the `import()` directly in a `try` block, and throw this from its `catch`. Only then do bundlers accept that
+ * the package is not installed.
  *
- * @param user - what needs it, such as `a file in YAML`
+ * @param feature - the feature that needs the package, such as `a YAML file`
  */
 export function notLoaded(name: string, user: string, cause: unknown): QuorateError {
   const remedy = isNotInstalled(name, cause)
@@ -25,12 +26,15 @@ export function isNotInstalled(name: string, error: unknown): boolean {
   return NOT_FOUND.test(reason) && new RegExp(`['"]${name}['"/]`).test(reason);
 }
 
-/** The cause for {@link notLoaded} when the version is too old. Peer ranges would block projects that do not use the part. */
+/**
+ * The cause to pass to {@link notLoaded} if the installed version is too old. Versions are checked at run time, because
+ * a peer range would also block projects that do not use the feature.
+ */
 export function olderThan(name: string, version: string): Error {
   return new Error(`the installed version is older than ${version}; update it: npm install ${name}@latest`);
 }
 
-/** What a module exports. Some bundlers give a CommonJS module only as the default export. */
+/** Returns a module's exports. Some bundlers expose a CommonJS module only as the default export. */
 export function exportsOf<Exports extends object>(module: Exports): Exports {
   return Object.keys(module).join() === 'default' ? (module as { readonly default: Exports }).default : module;
 }

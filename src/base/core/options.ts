@@ -114,20 +114,20 @@ type Split<Text, By extends string, Found = never> = Text extends `${infer First
 type Words<Text> = Exclude<Split<Split<Text, '\n'>, ' '>, ''>;
 type KeysOf<Options> = Options extends unknown ? keyof Options & string : never;
 type Differing<A, B> = Exclude<A, B> | Exclude<B, A>;
-/** Makes the compiler name the keys that are missing from a list, or that are in it and not in the options. */
+/** Causes a compile error that names every key that is in `Options` but not in `Keys`, or the reverse. */
 type AllKeys<Options, Keys> = [Differing<KeysOf<Options>, Words<Keys>>] extends [never]
   ? unknown
   : { missingOrExtra: Differing<KeysOf<Options>, Words<Keys>> };
 
-/** A default, lowered to the limit that the user gave. An invalid limit is left to its own check, which names it. */
+/** Caps a default at the user's limit. An invalid limit is ignored here, so that its own validation reports it. */
 export function defaultUpTo(usual: number, limit: number | undefined): number {
   return limit !== undefined && limit >= 1 && limit < usual ? Math.floor(limit) : usual;
 }
 
-/** Without these options a port, a connection or a file is open to everybody. */
+/** Security options. If one is misspelled, a port, connection or file is left unprotected. */
 const PROTECTING: readonly string[] = ['secret', 'tls', 'token', 'keys', 'password', 'encryption'];
 
-/** Other libraries' words for ours. */
+/** Maps other libraries' option names to ours. */
 const SYNONYMS: Readonly<Record<string, string>> = {
   ssl: 'tls',
   logger: 'log',
@@ -136,20 +136,20 @@ const SYNONYMS: Readonly<Record<string, string>> = {
   encrypted: 'encryption',
 };
 
-/** The parsed lists of keys. They are literals in the sources, so their number is limited. */
+/** Caches parsed key lists. All lists are string literals, so the cache is bounded. */
 const lists = /* @__PURE__ */ new Map<string, ReadonlySet<string>>();
 
-/** The words of a string literal, parsed once. */
+/** Splits a whitespace-separated string literal into a cached set. */
 export function listOf(keys: string): ReadonlySet<string> {
   return lists.get(keys) ?? lists.set(keys, new Set(keys.trim().split(/\s+/))).get(keys)!;
 }
 
 /**
- * Warns of each unknown option, with the nearest name. It never throws, since programs pass whole sections of their
- * settings. Values are never shown. About 20 ns for each key.
+ * Warns of each unknown option, and suggests the closest name. It never throws, since programs pass whole sections of
+ * their settings. Values are never shown. Takes about 20 ns per key.
  *
- * @param call - the public function or class that takes them
- * @param keys - all keys of `Options`, separated by spaces or line ends; the compiler checks the list
+ * @param call - the name of the public function or class that accepts the options
+ * @param keys - all keys of `Options`, separated by whitespace; the compiler checks the list
  * @param owner - the object whose method is called. It gets each warning once, unless the call has its own `log`.
  * @returns the options
  */
@@ -174,8 +174,8 @@ export function checkOptionKeys<Options extends object | undefined, const Keys e
 }
 
 /**
- * As {@link checkOptionKeys}, for small primitives: the warning lists the options, which saves a bundle the spelling
- * suggestions and the adapters for loggers. Not for a call that takes `log` or an option that protects.
+ * A lightweight {@link checkOptionKeys} for small primitives. The warning lists all options, which keeps spelling
+ * suggestions and logger adapters out of the bundle. Do not use it for a call that accepts `log` or a security option.
  */
 export function checkFewKeys<Options extends object | undefined, const Keys extends string>(
   call: string,
@@ -193,7 +193,8 @@ export function checkFewKeys<Options extends object | undefined, const Keys exte
 }
 
 /**
- * As {@link checkOptionKeys}, but a near miss of an option that protects throws. Only for calls that refused it in every release.
+ * Like {@link checkOptionKeys}, but throws for a misspelled security option. For compatibility, use it only for calls
+ * that have thrown in every release.
  *
  * @throws QuorateError with code `unknown-option`
  */
@@ -210,7 +211,10 @@ export function checkProtectedKeys<Options extends object, const Keys extends st
   return checkOptionKeys<Options, Keys>(call, options, keys);
 }
 
-/** The missing option that a key seems to switch on. `ssl: false` switches nothing on, and `ttlSeconds: 30` is no credential. */
+/**
+ * The unset security option that an unknown key probably means. Falsy values and numbers are ignored: `ssl: false`
+ * enables nothing, and `ttlSeconds: 30` is not a credential.
+ */
 function missedProtection(
   key: string,
   given: Readonly<Record<string, unknown>>,
@@ -221,7 +225,10 @@ function missedProtection(
   return nearest(key, missing);
 }
 
-/** Options of TLS that go to Node.js, which ignores what it does not know. It has many more, so only near misses of these are warned of. */
+/**
+ * Warns of misspelled TLS options, which Node.js would silently ignore. Node.js has too many options to list, so only
+ * near misses of the common ones are reported.
+ */
 export function checkTlsKeys(tls: object | undefined, options: LogOptions = {}): void {
   const usual = ['ca', 'cert', 'key', 'pfx', 'passphrase', 'servername', 'rejectUnauthorized', 'minVersion'];
   for (const key of Object.keys(tls ?? {})) {
@@ -230,7 +237,7 @@ export function checkTlsKeys(tls: object | undefined, options: LogOptions = {}):
   }
 }
 
-/** Those of the options that an inner part takes, so that it does not warn of the others. */
+/** Picks the options that an inner component accepts, so that it does not warn about the others. */
 export function pickOptions<Options extends object, const Keys extends string>(
   options: Options,
   keys: Keys,
@@ -258,7 +265,10 @@ function describeUnknown(call: string, key: string, meant: string | undefined): 
   return `${key} is not an option of ${call}; ${remedy}`;
 }
 
-/** The name that was probably meant: one with a typo or two, else the shortest that contains the given one or is a part of it. */
+/**
+ * Suggests the name that was probably meant. Prefers at most one typo, then the shortest substring match, then two
+ * typos.
+ */
 export function nearest(name: string, known: readonly string[]): string | undefined {
   const plain = (text: string): string => text.toLowerCase().replace(/[-_]/g, '');
   const given = Object.hasOwn(SYNONYMS, plain(name)) ? SYNONYMS[plain(name)]! : plain(name);
@@ -274,7 +284,7 @@ export function nearest(name: string, known: readonly string[]): string | undefi
   );
 }
 
-/** Whether two texts differ by at most so many letters that are missing, extra, wrong or swapped with the next. */
+/** Whether two strings differ by at most `typos` insertions, deletions, substitutions or transpositions. */
 export function isWithin(a: string, b: string, typos: number): boolean {
   if (a === b || typos === 0) return a === b;
   let i = 0;

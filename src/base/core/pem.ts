@@ -1,12 +1,15 @@
 import { decoder } from './utf8.js';
 
-/** A block of PEM without headers: a label, and base64 with whatever stands for ends of lines. */
+/** A PEM block without headers: a label and base64, whose line breaks may be any whitespace or a literal `\n`. */
 const BLOCK = /-----BEGIN ([A-Z0-9 ]+)-----((?:[A-Za-z0-9+/=\s]|\\[rn])*)-----END \1-----/g;
 
-/** PEM as OpenSSL reads it, from UTF-8 or UTF-16, and from variables of the environment with `\n` or spaces where lines end. */
+/**
+ * Normalizes PEM for OpenSSL. Accepts UTF-8 and UTF-16, and the literal `\n` or spaces that replace line breaks in
+ * environment variables.
+ */
 export function pemText(pem: string | Uint8Array): string {
   const text = typeof pem === 'string' ? pem : decoder.decode(pem);
-  // All of a block is ASCII: in UTF-16, however it was read, it is what is left without the zeros.
+  // PEM is ASCII, so removing the zero bytes decodes UTF-16 in either byte order.
   return text.replaceAll('\0', '').replace(BLOCK, (_block, label: string, body: string) => {
     const lines = body.replace(/\\[rn]|\s/g, '').match(/.{1,64}/g) ?? [];
     return ['', `-----BEGIN ${label}-----`, ...lines, `-----END ${label}-----`, ''].join('\n');

@@ -1,4 +1,7 @@
-/** Also for one of another realm. In Jest all errors of the platform are such, and fail `instanceof Error`. */
+/**
+ * Whether a value is an `Error`, even from another realm. In Jest, all errors from Node.js itself fail
+ * `instanceof Error`.
+ */
 export function isError(value: unknown): value is Error {
   return value instanceof Error || Object.prototype.toString.call(value) === '[object Error]';
 }
@@ -24,29 +27,29 @@ function textOf(value: unknown): string {
   }
 }
 
-/** More causes than errors have, and an end for those that lead in a circle. */
+/** Longer than any real chain of causes. Guards against cycles. */
 const MAX_CAUSES = 10;
 
-/** An error and its causes, the outermost first; ten at most. The list ends before a cause that is no `Error`. */
+/** An error and its causes, outermost first, up to ten. Stops at the first cause that is not an `Error`. */
 export function causesOf(error: unknown): Error[] {
   const causes: Error[] = [];
   for (let cause = error; isError(cause) && causes.length < MAX_CAUSES; { cause } = cause) causes.push(cause);
   return causes;
 }
 
-/** The reason of an error, and those of its causes that add something. */
+/** Joins the messages of an error and its causes, skipping messages that are already included. */
 export function reasonWithCauses(error: unknown): string {
   const reasons = isError(error) ? causesOf(error).map(reasonOf) : [reasonOf(error)];
   return reasons.reduce((all, reason) => (all.includes(reason) ? all : `${all}: ${reason}`));
 }
 
-/** After how many milliseconds a refused call may pass, if the error or one of its causes knows it. */
+/** The first valid `retryAfterMs` of an error or its causes. */
 export function retryAfterOf(error: unknown): number | undefined {
   const causes: readonly (Error & { readonly retryAfterMs?: unknown })[] = causesOf(error);
   return causes.map(({ retryAfterMs }) => parseWaitMs(retryAfterMs)).find((ms) => ms !== undefined);
 }
 
-/** A time to wait that came from outside; `undefined` when it is none. */
+/** Validates an untrusted delay in milliseconds. Returns `undefined` if it is invalid. */
 export function parseWaitMs(ms: unknown): number | undefined {
   return typeof ms === 'number' && ms >= 0 && ms <= Number.MAX_SAFE_INTEGER ? ms : undefined;
 }

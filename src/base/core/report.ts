@@ -23,19 +23,19 @@ export interface ReportOptions extends LogOptions {
 /** Reports a failure. Never throws. */
 export type Report<Details extends readonly unknown[] = []> = (error: unknown, ...details: Details) => void;
 
-/** After how many milliseconds a warning of the same kind is printed again. */
+/** The minimum interval between two warnings of the same kind. */
 const AGAIN_MS = 60_000;
-/** For how many milliseconds deaths without a warning of their own are counted. */
+/** How long suppressed reports of dead work are counted before a summary is printed. */
 const COUNT_MS = 10_000;
 /** How many kinds of warnings are remembered. */
 const MAX_KINDS = 100;
 
 /**
- * Makes the function by which an object reports failures that no caller awaits.
+ * Creates the function with which an object reports background failures.
  *
- * @param event - what failed, the same text each time
- * @param fieldsOf - what the log shows of the further arguments of `onError`; no secrets. `isDead: true` marks work
- * that is given up, which warnings never leave uncounted.
+ * @param event - a constant string that says what failed
+ * @param fieldsOf - converts the extra arguments of `onError` to log fields, which must contain no secrets.
+ *   `isDead: true` marks work that failed permanently. Such failures are counted even while warnings are throttled.
  */
 export function reporter<Details extends readonly unknown[] = []>(
   options: LogOptions & {
@@ -72,7 +72,7 @@ export function reporter<Details extends readonly unknown[] = []>(
   };
 }
 
-/** Makes a function that says whether a kind was not let through within the last `ms` milliseconds. */
+/** Creates a throttle that returns true at most once every `ms` milliseconds for each kind. */
 function onceInAWhile(ms: number): (kind: string, now: number) => boolean {
   const times = new Map<string, number>();
   return (kind, now) => {
@@ -86,7 +86,7 @@ function onceInAWhile(ms: number): (kind: string, now: number) => boolean {
 
 let isNew = /* @__PURE__ */ onceInAWhile(Infinity);
 
-/** Lets {@link warn} print each message once more: for tests that share a process. */
+/** Resets the deduplication of {@link warn}, for tests that share a process. */
 export function forgetWarnings(): void {
   isNew = onceInAWhile(Infinity);
 }
@@ -98,7 +98,7 @@ export function warn(options: LogOptions, code: string, message: string): void {
   else warnOnce(message, code, () => message);
 }
 
-/** Warns of the first case of each kind. The message is built only then. */
+/** Warns only the first time for each `kind`. The message is built lazily. */
 export type WarnOnce = (kind: string, code: string, describe: () => string) => void;
 
 const warnProcessOnce: WarnOnce = (kind, code, describe) => {
@@ -107,10 +107,16 @@ const warnProcessOnce: WarnOnce = (kind, code, describe) => {
 
 let currentOwner = warnProcessOnce;
 
-/** For primitives that have no `log` option: a process warning, except inside {@link warningTo}. Others use {@link warner}. */
+/**
+ * Warns on behalf of a primitive that has no `log` option. Emits a process warning, except inside {@link warningTo}.
+ * Objects with `log` use {@link warner}.
+ */
 export const warnOnce: WarnOnce = (kind, code, describe) => currentOwner(kind, code, describe);
 
-/** Makes a synchronous call of a primitive that has no `log`, such as a shared codec, and sends its warnings to `owner`. */
+/**
+ * Runs a synchronous call, and redirects its warnings to `owner`. Use it for primitives without a `log` option, such as
+ * a shared codec.
+ */
 export function warningTo<Result>(owner: WarnOnce, call: () => Result): Result {
   const outer = currentOwner;
   if (owner !== warnOnce) currentOwner = owner;
@@ -131,7 +137,7 @@ export function warner(options: LogOptions): WarnOnce {
   };
 }
 
-/** Whom a warning belongs to: an object's {@link WarnOnce}, or the options that it keeps for its lifetime. */
+/** The scope in which warnings are deduplicated: an object's {@link WarnOnce}, or its long-lived options object. */
 export type WarningOwner = WarnOnce | LogOptions;
 
 const warners = /* @__PURE__ */ new WeakMap<LogOptions, WarnOnce>();
@@ -143,7 +149,10 @@ export function warnerOf(owner: WarningOwner): WarnOnce {
   return warners.get(owner)!;
 }
 
-/** The {@link Log} of the option `log`. Another value only gets a warning: settings often have a key such as `log: 'info'`. */
+/**
+ * Adapts the option `log` to a {@link Log}. An invalid value only causes a warning, because settings often have a key
+ * such as `log: 'info'`.
+ */
 export function logIn({ log }: LogOptions): Log | undefined {
   if (log === undefined) return undefined;
   if (isLogger(log)) return toLog(log);
@@ -151,7 +160,7 @@ export function logIn({ log }: LogOptions): Log | undefined {
   return undefined;
 }
 
-/** The option `onError`, if it is a function. Another value only gets a warning, as in {@link logIn}. */
+/** The option `onError`, if it is a function. An invalid value only causes a warning, as in {@link logIn}. */
 export function onErrorIn<Listener>({
   onError,
   log,

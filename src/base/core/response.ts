@@ -1,24 +1,28 @@
 import { isServerFailure, isUnavailable } from './http-status.js';
 
-/** A deletion, or a write that is repeated or out of date, may rightly be answered with these. */
+/** Statuses that can be a correct response to a deletion, or to a duplicate or outdated write. */
 const AMBIGUOUS_STATUSES: readonly number[] = [400, 404, 409, 410, 412, 422];
 
 /**
- * `fetch` resolves for every status. This table says which of them each part counts as a failure, when a user's function
- * returns a `Response` that is not `ok`. Compatibility: programs rely on the differences. The guides teach throwing instead.
+ * `fetch` resolves for every status. This table says which statuses each component counts as a failure, when a user's
+ * function returns a `Response` that is not `ok`. Compatibility: programs rely on the differences. The guides teach
+ * throwing instead.
  */
 export const FAILS = {
-  /** The caller of `gather` may read other statuses itself. A member that denied access has not answered. */
+  /**
+   * The caller of `gather` can handle other statuses itself. A member that denies access does not count as having
+   * responded.
+   */
   gather: (status: number): boolean => isUnavailable(status) || [401, 403, 407].includes(status),
   /** Read repair and hinted handoff. */
   repair: (status: number): boolean => status >= 400 && !AMBIGUOUS_STATUSES.includes(status),
-  /** Retries, breakers and limiters. The same request would get any other status again, however healthy the server is. */
+  /** Retries, circuit breakers and limiters. Any other status would recur on a retry, even with a healthy server. */
   policy: (status: number): boolean => isUnavailable(status) && status !== 505,
   /** A server that answers 404 or 429 is alive. */
   healthCheck: isServerFailure,
   /** Saga steps, branches and messages. */
   transaction: (): boolean => true,
-  /** Jobs and records. */
+  /** Handlers of jobs and stream records, which fail only by throwing. */
   handler: (): boolean => false,
 };
 

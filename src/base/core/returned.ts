@@ -1,7 +1,7 @@
 import { InvalidOptionError } from './errors.js';
 import { checkFunction } from './options.js';
 
-/** Whether a value is a promise, also one of another library or realm, which `instanceof` does not recognise. */
+/** Whether a value is a thenable. Unlike `instanceof`, this recognises promises from other libraries and realms. */
 export function isPromise(value: unknown): value is PromiseLike<unknown> {
   return typeof value === 'object' && value !== null && 'then' in value && typeof value.then === 'function';
 }
@@ -27,8 +27,8 @@ export function checkHandler<F extends (...values: never[]) => unknown>(name: st
 }
 
 /**
- * Checks the result of a user's function that cannot be awaited, and returns it. Unchecked, a promise would count as a
- * yes or as a key, whatever it resolves with.
+ * Returns the result of a user's synchronous callback, and throws if it is a promise. A promise would otherwise be
+ * treated as true, or used as a key.
  *
  * @param name - the option or argument that holds the function
  * @throws InvalidOptionError
@@ -39,7 +39,7 @@ export function checkSync<Value>(name: string, returned: Value): Value {
   throw new InvalidOptionError(`the result of ${name}`, returned, `a plain value, so ${name} must not be async`);
 }
 
-/** Returns a result that nobody awaits. If it is a promise, its rejection does not end the process. */
+/** Returns a result that will not be awaited. If it is a promise, its rejection is marked as handled. */
 export function ignoreRejection<Value>(returned: Value): Value {
   if (isPromise(returned)) returned.then(null, () => {});
   return returned;

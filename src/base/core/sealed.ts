@@ -1,6 +1,6 @@
 /**
- * What encrypted records and checkpoints begin with: a byte that nothing of this library and no MessagePack begins with, and the
- * version of their format.
+ * The prefix of encrypted records and checkpoints: a byte that neither MessagePack nor any format of this library
+ * starts with, then the format version.
  *
  * @internal
  */

@@ -35,7 +35,9 @@ export function checkClock(clock: Clock = systemClock): Clock {
  */
 export const systemNow: () => number = () => systemClock.now();
 
-/** In Node: when all sockets that had something were read. Other platforms have no such moment. */
+/**
+ * Runs a callback after Node.js has read all ready sockets. Other platforms have no such phase, and use a microtask.
+ */
 function afterSockets(callback: () => void): void {
   const { setImmediate = queueMicrotask } = globalThis as { readonly setImmediate?: (callback: () => void) => unknown };
   if (isFake(setImmediate)) queueMicrotask(callback);
@@ -43,8 +45,8 @@ function afterSockets(callback: () => void): void {
 }
 
 /**
- * Recognises the fake timers of vitest and Jest (by `clock`) and of `node:test` (by the name). They run only when the
- * test moves the time, so a call that waits for no time would hang.
+ * Recognises the fake timers of vitest and Jest (by `clock`) and of `node:test` (by the name). They fire only when the
+ * test advances time, so even a call without a delay would hang.
  */
 function isFake(timer: { readonly name: string }): boolean {
   return 'clock' in timer || timer.name.startsWith('bound #');
@@ -58,7 +60,7 @@ export function systemSeed(): number {
   return Math.floor(Math.random() * 0x1_0000_0000);
 }
 
-/** 128 random bits of the platform as hexadecimal digits. `crypto.randomUUID` is missing in pages that came over plain HTTP. */
+/** 128 random bits in hexadecimal. Avoids `crypto.randomUUID`, which is missing on pages served over plain HTTP. */
 export function systemLabel(): string {
   return hexOf(crypto.getRandomValues(new Uint8Array(16)));
 }
@@ -67,7 +69,7 @@ function hexOf(bytes: Uint8Array): string {
   return Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0')).join('');
 }
 
-/** SHA-256 of a text, in base64, by the platform. */
+/** The SHA-256 hash of a string, in base64. Uses Web Crypto. */
 export async function sha256(text: string): Promise<string> {
   const digest = await crypto.subtle.digest('SHA-256', encoder.encode(text));
   return btoa(String.fromCharCode(...new Uint8Array(digest)));
@@ -78,19 +80,19 @@ export async function sha1(text: string): Promise<string> {
   return hexOf(new Uint8Array(await crypto.subtle.digest('SHA-1', encoder.encode(text))));
 }
 
-/** The HTTP field `Retry-After` in milliseconds. It has seconds or a date (RFC 9110, section 10.2.3). */
+/** Parses the HTTP header `Retry-After`, in seconds or as a date, into milliseconds (RFC 9110, section 10.2.3). */
 export function parseRetryAfter(text: string, clock: Clock): number | undefined {
   if (/^\d+$/.test(text)) return parseWaitMs(Number(text) * 1000);
   return text.endsWith('GMT') ? parseWaitMs(Math.max(0, Date.parse(text) - clock.wall())) : undefined;
 }
 
-/** The `Date` that is so many milliseconds away, for packages that want one. */
+/** The `Date` that is `ms` milliseconds from now, for packages that require a `Date`. */
 export const dateAfter = (ms: number): Date => new Date(Date.now() + Math.ceil(ms));
 
 /** The `Date` of a time, in milliseconds since the Unix epoch. It reads no clock. */
 export const dateAt = (ms: number | string): Date => new Date(ms);
 
-/** What is used of `AsyncLocalStorage`. */
+/** The subset of `AsyncLocalStorage` that this library uses. */
 interface AsyncStorage<Value> {
   run<Result>(value: Value, work: () => Result): Result;
   getStore(): Value | undefined;

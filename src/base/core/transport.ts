@@ -73,8 +73,8 @@ export interface Channel {
    */
   maxBytesTo?(to: NodeId): number | undefined;
   /**
-   * A guess at the size that reaches this peer, for cutting batches; `Infinity` until a message was refused on the way.
-   * `undefined` if `maxBytesTo` is certain.
+   * The estimated largest message that reaches this peer, for sizing batches; `Infinity` until a message is rejected in
+   * transit. `undefined` if `maxBytesTo` is certain.
    *
    * @internal
    */

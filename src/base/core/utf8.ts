@@ -6,7 +6,7 @@
 /** The part of `TextEncoder` that we use. A lone surrogate becomes U+FFFD. */
 interface Utf8Encoder {
   encode(text: string): Uint8Array<ArrayBuffer>;
-  /** `target` must have room for the whole text. */
+  /** `target` must be large enough for the whole string. */
   encodeInto(text: string, target: Uint8Array): { readonly written: number };
 }
 
@@ -15,19 +15,19 @@ export interface Utf8Decoder {
   decode(bytes?: Uint8Array): string;
 }
 
-/** Encodes text. */
+/** The shared UTF-8 encoder. */
 export const encoder: Utf8Encoder = /* @__PURE__ */ createEncoder();
 
 /** Decodes documents: drops a byte-order mark, and replaces invalid bytes with U+FFFD. */
 export const decoder: Utf8Decoder = /* @__PURE__ */ createDecoder({});
 
-/** The number of bytes, or the length of a well-formed text in UTF-8. */
+/** The length of a byte array, or the UTF-8 length of a well-formed string. */
 export function byteLength(value: string | Uint8Array): number {
   if (typeof value !== 'string' || /^[\0-\x7f]*$/.test(value)) return value.length;
   let bytes = value.length;
   for (let at = 0; at < value.length; at++) {
     const unit = value.charCodeAt(at);
-    if (unit > 0x7f) bytes += unit > 0x7ff && (unit & 0xf800) !== 0xd800 ? 2 : 1; // each half of a pair takes two
+    if (unit > 0x7f) bytes += unit > 0x7ff && (unit & 0xf800) !== 0xd800 ? 2 : 1; // each half of a surrogate pair takes two bytes
   }
   return bytes;
 }

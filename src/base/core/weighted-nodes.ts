@@ -6,7 +6,10 @@ export type Nodes = Iterable<string | readonly [node: string, weight: number]>;
 /** The nodes that a hash or a balancer takes: {@link Nodes}, or an object of weights by name, such as `{ a: 1, b: 2 }`. */
 export type NodesLike = Nodes | Readonly<Record<string, number>>;
 
-/** Whether nodes are given as an object of weights. A promise or a source of lists must not pass for an empty one. */
+/**
+ * Whether nodes are given as an object of weights. A promise or an async iterable must not be mistaken for an empty
+ * object.
+ */
 export function isWeights(nodes: unknown): nodes is Readonly<Record<string, number>> {
   if (typeof nodes !== 'object' || nodes === null) return false;
   return isPlain(nodes) && !(Symbol.iterator in nodes || Symbol.asyncIterator in nodes);

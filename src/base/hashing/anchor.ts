@@ -34,10 +34,13 @@ export interface AnchorHashOptions {
 export class AnchorHash extends BucketHash {
   /** The maximum number of nodes. */
   readonly capacity: number;
-  // The arrays of the paper. Of bucket b: A[b] is 0 while it is in use, and else how many were just after it was removed;
-  // K[b] is the bucket that then took its place, which is b while it is in use; W lists the buckets in use first, and
-  // L[b] is where in it b is. R[n] is the bucket whose removal left n in use, a stack with the top at R[used].
-  // W and L only keep chains of K short: by longer ones MementoHash finds the same without them.
+  // The arrays are named as in the paper. For a bucket b:
+  // - A[b] is 0 while b is in use. Otherwise it is the number of buckets in use just after b was removed.
+  // - K[b] is the bucket that replaced b, or b itself while it is in use.
+  // - W lists the buckets in use first, and L[b] is the index of b in W.
+  // - R is the stack of removed buckets, with its top at R[used]. Removing R[n] left n buckets in use.
+  //
+  // W and L only keep the chains in K short. MementoHash omits them, and follows longer chains.
   readonly #A: Uint32Array;
   readonly #K: Uint32Array;
   readonly #W: Uint32Array;
@@ -79,7 +82,7 @@ export class AnchorHash extends BucketHash {
 
   /** The state as plain data, for {@link AnchorHash.from}. */
   toJSON(): BucketState {
-    // From the first removal, which left the most in use, to the last.
+    // Reverse the stack to list the buckets in order of removal.
     const removed = Array.from(this.#R.subarray(this.#used)).reverse();
     return { algorithm: 'anchor', buckets: this.capacity, nodes: this.nodesByBucket(), removed };
   }
@@ -90,7 +93,7 @@ export class AnchorHash extends BucketHash {
     const count = this.#used++;
     const bucket = this.#R[count]!;
     this.#A[bucket] = 0;
-    // The bucket that replaced it goes back to the end of the list.
+    // Move this bucket's replacement back to the end of W.
     this.#L[this.#W[count]!] = count;
     this.#W[this.#L[bucket]!] = bucket;
     this.#K[bucket] = bucket;
@@ -102,7 +105,7 @@ export class AnchorHash extends BucketHash {
     const count = --this.#used;
     this.#R[count] = bucket;
     this.#A[bucket] = count;
-    // The last of the list takes its place.
+    // The last working bucket in W replaces the removed bucket.
     const last = this.#W[count]!;
     this.#W[this.#L[bucket]!] = last;
     this.#K[bucket] = last;

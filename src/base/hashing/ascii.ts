@@ -1,8 +1,8 @@
 import { mix32, scrambled, withWord } from './mix.js';
 
 /**
- * `hashKey32(head + tail, seed) | 0` for ASCII. It neither joins nor encodes the texts, which
- * takes several times as long as hashing them.
+ * Computes `hashKey32(head + tail, seed) | 0` for ASCII strings. It avoids concatenating and encoding them, which takes
+ * several times as long as hashing.
  */
 export function hashAscii(head: string, tail: string, seed: number): number {
   let hash = seed | 0;

@@ -51,7 +51,7 @@ export class BoundedLoads {
   /** An ordinary property, so that `console.log` shows the nodes and their loads. @internal */
   private readonly membersByNode = new Map<string, Member>();
   #totalLoad = 0;
-  /** Null when nodes or weights have changed since it was added up. */
+  /** The cached sum of all weights; null after nodes or weights change. */
   #totalWeight: number | null = null;
 
   /** @throws InvalidOptionError */
@@ -105,7 +105,7 @@ export class BoundedLoads {
       const preferred = this.#placement.getN(key as Key, count);
       const found = preferred.slice(seen).find((node) => this.#hasRoom(node));
       if (found !== undefined) return found;
-      // Only nodes that get no keys have room, such as one whose weight is too small for a point on the ring.
+      // Only nodes that get no keys have capacity, such as a node whose weight is too small for one virtual node.
       if (preferred.length < count) return first;
     }
   }
@@ -138,7 +138,7 @@ export class BoundedLoads {
     return load < Math.ceil((1 + this.#epsilon) * (this.#totalLoad + 1) * (weight / this.#totalWeight));
   }
 
-  /** In order of name, so that rounding cannot depend on the order of changes. */
+  /** Sums in order of name, so that rounding does not depend on the order of changes. */
   #addUp(): number {
     return sortedNames(this.membersByNode.keys()).reduce((sum, node) => sum + this.membersByNode.get(node)!.weight, 0);
   }

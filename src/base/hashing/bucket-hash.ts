@@ -56,7 +56,7 @@ export function checkBucketState(state: unknown, algorithm: BucketState['algorit
  * buckets in order of name, so the order of the list does not matter.
  */
 export abstract class BucketHash implements ConsistentHash {
-  /** By bucket; undefined where there is no node. */
+  /** The node of each bucket; undefined for a removed bucket. */
   readonly #nodes: (string | undefined)[] = [];
   /** An ordinary property, so that `console.log` shows the nodes. @internal */
   private readonly bucketsByNode = new Map<string, number>();
@@ -68,7 +68,7 @@ export abstract class BucketHash implements ConsistentHash {
     this.#hash = lookupHash(hash);
   }
 
-  /** Puts a bucket to use: the one that was removed last, or else a new one. @internal */
+  /** Restores the most recently removed bucket, or else creates a new one, and returns it. @internal */
   protected abstract addBucket(): number;
   /** Removes a bucket that is in use. @internal */
   protected abstract removeBucket(bucket: number): void;
@@ -108,20 +108,20 @@ export abstract class BucketHash implements ConsistentHash {
     return [...rehashed(this.#hash(key), wanted, size, place, () => this.nodes)];
   }
 
-  /** The nodes that a constructor was given, checked, each once and in order of name. @internal */
+  /** Validates the initial nodes, and returns their names, sorted and without duplicates. @internal */
   protected checked(nodes: NodesLike): string[] {
     const checked = checkNodes(nodes);
     for (const [node, weight] of checked) checkEqualWeight(node, weight, this.#name);
     return sortedNames(new Set(checked.map(([node]) => node)));
   }
 
-  /** Gives a bucket to a node. @internal */
+  /** Assigns a bucket to a node. @internal */
   protected name(bucket: number, node: string): void {
     this.#nodes[bucket] = node;
     this.bucketsByNode.set(node, bucket);
   }
 
-  /** Gives the buckets that are not removed to the nodes of a state, in order. @internal */
+  /** Assigns the working buckets of a saved state to its nodes, in order. @internal */
   protected nameAll({ buckets, nodes, removed }: BucketState): void {
     const without = new Set(removed);
     for (let bucket = 0, next = 0; bucket < buckets; bucket++)

@@ -52,7 +52,10 @@ export function sortedNames(names: Iterable<string>): string[] {
   return [...names].sort();
 }
 
-/** For algorithms without weights. @throws InvalidOptionError when the weight is not 1 */
+/**
+ * Validates a weight for an algorithm that does not support weights. @throws InvalidOptionError when the weight is not
+ * 1
+ */
 export function checkEqualWeight(node: string, weight: number, algorithm: string): void {
   if (weight === 1) return;
   const allowed = `1, since ${algorithm} has no weights; for weights use RendezvousHash, Maglev or HashRing`;

@@ -2,7 +2,7 @@ import { InvalidOptionError } from '../core/errors.js';
 import { checkNumber } from '../core/options.js';
 import { mix32 } from './mix.js';
 
-/** Made once: a call allocates nothing. */
+/** A shared constant, so that `jump` allocates nothing. */
 const BUCKETS = { min: 1, max: 0x7fff_ffff };
 
 /** The generator's multiplier, 2862933555777941757, in 32-bit halves, and its low half in 16-bit halves. */
@@ -34,20 +34,21 @@ export function jump(key: bigint | number, buckets: number): number {
   return jumpHalves(Math.floor(key / 2 ** 32), key, buckets);
 }
 
-/** The bucket of the 64-bit key that is made of a 32-bit hash. */
+/** Expands a 32-bit hash to a 64-bit key, and returns its bucket. */
 export function jumpOfHash(hash: number, buckets: number): number {
   return jumpHalves(mix32(hash ^ HIGH_HALF), hash, buckets);
 }
 
 /**
- * {@link jump} for a key in two halves of 32 bits, unchecked. 64-bit arithmetic in pieces is three times as fast as in
- * bigints. Multiplication and division of doubles are exact to the last bit on every platform, so the bucket is, too.
+ * {@link jump} without validation, for a key in two 32-bit halves. Emulating 64-bit arithmetic is three times as fast
+ * as bigints. Multiplication and division of doubles give the same bits on every platform, so the result is portable.
  */
 function jumpHalves(high: number, low: number, buckets: number): number {
   let bucket = 0;
   for (let next = 0; next < buckets;) {
     bucket = next;
-    // (high, low) = (high, low) * MULTIPLIER + 1: the product of the lower halves has 64 bits, from four products of 32.
+    // (high, low) = (high, low) * MULTIPLIER + 1. The 64-bit product of the low halves is built from four 32-bit
+    // partial products.
     const low1 = low >>> 16;
     const low0 = low & 0xffff;
     const product00 = Math.imul(low0, LOW_0);

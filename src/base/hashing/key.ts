@@ -12,7 +12,7 @@ export type Key = string | Uint8Array;
 /** What a lookup takes: a {@link Key}, or a finite number or a bigint. `42`, `42n` and `'42'` are the same key. */
 export type KeyLike = Key | number | bigint;
 
-/** Turns a number into its text. */
+/** Converts a numeric key to a string. */
 export function toKey(key: KeyLike): Key {
   return typeof key === 'bigint' || Number.isFinite(key) ? String(key) : (key as Key);
 }
@@ -24,7 +24,7 @@ export function toKey(key: KeyLike): Key {
 export type KeyHash = (key: Key, seed?: number) => number;
 
 /**
- * The low 32 bits of a hash or a seed. A number that is lost on the way, such as NaN or 0.5, only gets a warning, since
+ * The low 32 bits of a hash or a seed. A number that truncates to 0, such as NaN or 0.5, only causes a warning, since
  * stored data may have been placed with it.
  *
  * @throws InvalidOptionError for anything but a number: a hash without `return` would place all keys on one node
@@ -48,7 +48,7 @@ function checkZero(value: number, name: string, remedy: string): void {
   warnOnce(name, 'invalid-option', () => `${name} is ${value}, which counts as 0; it must be ${allowed}`);
 }
 
-/** Compatibility: a word counts as 0, and stored data may rely on that. */
+/** Compatibility: a non-numeric seed counts as 0, and stored data may rely on that. */
 function checkSeed(seed: number): number {
   return bitsOf(Number.isNaN(Number(seed)) ? NaN : seed, 'seed', '; use 0 to keep stored hashes');
 }
@@ -71,7 +71,7 @@ export function hashKey32(key: KeyLike, seed = 0): number {
   const bytes = bytesOf(key);
   const bits = seed === 0 ? 0 : checkSeed(seed);
   const { inputValidation } = murmur;
-  murmur.inputValidation = false; // it would look at each byte; other users of the package keep their setting
+  murmur.inputValidation = false; // validation would scan every byte; restored below for other users of the package
   const hash = murmur.x86.hash32(bytes, bits);
   murmur.inputValidation = inputValidation;
   return hash;
@@ -87,10 +87,10 @@ export function hashKey128(key: KeyLike, seed = 0): string {
   return murmur.x64.hash128(bytesOf(key), checkSeed(seed));
 }
 
-/** Up to this length characters are copied one by one; beyond it the call of the encoder costs less. */
+/** Up to this length, copying characters in a loop is faster than calling the encoder. */
 const COPIED_LENGTH = 24;
 
-/** The bytes of a key. Those of a short string are valid until the next call. */
+/** The bytes of a key. For a short string, the result is a shared buffer that is valid until the next call. */
 export function bytesOf(key: KeyLike): Uint8Array {
   if (typeof key !== 'string') return bytesOfOther(key);
   if (key.length > COPIED_LENGTH) return encoded(key);
@@ -110,7 +110,7 @@ function bytesOfOther(key: Exclude<KeyLike, string>): Uint8Array {
 }
 
 function encoded(key: string): Uint8Array {
-  // One unit of UTF-16 takes three bytes at most.
+  // One UTF-16 code unit takes at most three bytes.
   return key.length * 3 > BUFFER_BYTES ? encoder.encode(key) : view(encoder.encodeInto(key, buffer).written);
 }
 

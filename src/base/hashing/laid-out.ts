@@ -3,11 +3,14 @@ import { checkNode, checkNodes, sortedNames, type ConsistentHash, type NodesLike
 import type { KeyHash, KeyLike } from './key.js';
 import { lookupHash, type LookupHash } from './lookup-hash.js';
 
-/** Where keys belong, by their hash, among at least one node. Nodes are numbered in order of name. */
+/** Maps key hashes to nodes, of which there is at least one. Nodes are indexed in order of name. */
 export interface Layout {
-  /** The number of the node of a key. */
+  /** The index of the node that owns a hash. */
   first(hash: number): number;
-  /** Different nodes in order of preference, beginning with `first`: as many as wanted, which is at most all. */
+  /**
+   * The indexes of `wanted` distinct nodes in order of preference, starting with `first`. `wanted` never exceeds the
+   * node count.
+   */
   preferred(hash: number, wanted: number): Iterable<number>;
 }
 
@@ -25,20 +28,20 @@ export abstract class LaidOut implements ConsistentHash {
   /** The sorted names of the nodes in the layout. */
   #names: readonly string[] = [];
   #layout: Layout | null = null;
-  /** The {@link LaidOut.room} of all nodes. */
+  /** The sum of {@link LaidOut.room} over all nodes: how much of the size limit is used. */
   #taken = 0;
 
   constructor(hash: KeyHash) {
     this.#hash = lookupHash(hash);
   }
 
-  /** Computes the placement on nodes in order of name, at least one, all with weights above 0. @internal */
+  /** Computes the layout. There is at least one node, the names are sorted, and all weights are positive. @internal */
   protected abstract layOut(names: readonly string[], weights: readonly number[]): Layout;
 
   /** Throws if this algorithm cannot take the node. Runs after `checkNode`, before any change. @internal */
   protected admit(_node: string, _weight: number): void {}
 
-  /** Adds the nodes that the constructor was given; after the options are set, which `admit` may need. @internal */
+  /** Adds the initial nodes. Call it after the options are set, because `admit` may need them. @internal */
   protected addAll(nodes: NodesLike): void {
     for (const [node, weight] of checkNodes(nodes)) this.add(node, weight);
   }
@@ -48,7 +51,7 @@ export abstract class LaidOut implements ConsistentHash {
   }
 
   add(node: string, weight = 1): void {
-    if (this.weightsByNode.get(node) === weight) return; // lists of a discovery say the same again and again
+    if (this.weightsByNode.get(node) === weight) return; // service discovery keeps resending unchanged nodes
     checkNode([node, weight]);
     this.admit(node, weight);
     this.#taken = this.takenWith(node, weight);

@@ -2,10 +2,12 @@ import { checkFunction } from '../core/options.js';
 import { unlessThrown } from '../core/returned.js';
 import { bitsOf, hashKey32, toKey, type Key, type KeyHash, type KeyLike } from './key.js';
 
-/** Gives 32 unsigned bits for any key that a lookup takes. */
+/** Hashes any lookup key to an unsigned 32-bit integer. */
 export type LookupHash = (key: KeyLike) => number;
 
-/** Of all magnitudes, since a function may read only the high digits. */
+/**
+ * Numbers for probing a custom hash function. They span all magnitudes, since a function may read only the high digits.
+ */
 const SAMPLES = [1, 2, 1003, 1_000_003, 1e12 + 39, 2 ** 53 - 111];
 
 /** Checks the option `hash`, and adapts it for lookups. @throws InvalidOptionError */
@@ -22,8 +24,8 @@ export function lookupHash(hash: KeyHash): LookupHash {
 }
 
 /**
- * A number is hashed as a string. Compatibility: a function that tells numbers apart gets each number that it accepts,
- * since stored keys were placed that way.
+ * Numeric keys are normally hashed as strings. Compatibility: a custom function that distinguishes raw numbers receives
+ * them unconverted, unless it throws, because stored keys were placed that way.
  */
 function numericHash(hash: KeyHash, samples: readonly KeyLike[]): LookupHash {
   const ofString: LookupHash = (key) => bitsOf(hash(toKey(key)));

@@ -96,7 +96,10 @@ function permutationBy(hash: KeyHash): (node: string, tableSize: number) => Magl
   };
 }
 
-/** The number of the node in each slot. At most as many nodes as slots, so that each has one after the first turn. */
+/**
+ * Builds the lookup table, which holds a node index in each slot. There are no more nodes than slots, so every node has
+ * a slot after the first turn.
+ */
 function filled(size: number, permutations: readonly MaglevPermutation[], weights: readonly number[]): Int32Array {
   const table = new Int32Array(size).fill(FREE);
   const skips = Int32Array.from(permutations, ({ skip }) => skip);
@@ -104,7 +107,7 @@ function filled(size: number, permutations: readonly MaglevPermutation[], weight
   const turns = new Turns(weights, size);
   for (let turn = 1, free = size; ; turn++) {
     for (const node of turns.nodesAt(turn)) {
-      // The size is prime, so the walk meets every slot, and one is free.
+      // This loop ends: the size is prime, so the permutation visits every slot, and at least one slot is free.
       let slot = slots[node]!;
       while (table[slot] !== FREE) slot = next(slot, skips[node]!, size);
       table[slot] = node;
@@ -138,7 +141,10 @@ class Slots implements Layout {
   }
 }
 
-/** The option when it is a prime from 2 to `max`. @throws InvalidOptionError that names the next prime */
+/**
+ * Checks that an option is a prime from 2 to `max`, and returns it. @throws InvalidOptionError that names the next
+ * prime
+ */
 function checkPrime(name: string, value: unknown, max: number): number {
   const number = checkNumber(name, value, { min: 2, max });
   if (isPrime(number)) return number;
@@ -147,7 +153,7 @@ function checkPrime(name: string, value: unknown, max: number): number {
   throw new InvalidOptionError(name, value, `a prime; the next one is ${above}`);
 }
 
-/** By trial division, O(square root). */
+/** Uses trial division, in O(sqrt(n)). */
 export function isPrime(number: number): boolean {
   for (let divisor = 2; divisor * divisor <= number; divisor++) if (number % divisor === 0) return false;
   return number >= 2;
@@ -157,9 +163,12 @@ export function isPrime(number: number): boolean {
 export class Turns {
   readonly #weights: readonly number[];
   readonly #highest: number;
-  /** There are no more turns than slots: the highest weight takes one each time. */
+  /** The last possible turn. It equals the table size, because the heaviest node fills a slot in every turn. */
   readonly #last: number;
-  /** Each node's slots times the highest weight. It is due again when turn * weight reaches this. */
+  /**
+   * For each node, its slot count times the highest weight. The node is due again when `turn * weight` reaches this
+   * value.
+   */
   readonly #taken: Float64Array;
   /** The nodes that are due in each turn. */
   readonly #waiting = new Map<number, number[]>();
@@ -190,7 +199,7 @@ export class Turns {
     const due = (this.#taken[node] = this.#taken[node]! + this.#highest);
     let at = Math.max(turn + 1, Math.ceil(due / weight));
     if (at > this.#last) return;
-    // The quotient is rounded; what counts is the product.
+    // Correct any rounding error of the division: a node is due in the first turn where `turn * weight >= due`.
     while (at > turn + 1 && (at - 1) * weight >= due) at--;
     while (at * weight < due) at++;
     const waiting = this.#waiting.get(at);

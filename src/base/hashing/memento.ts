@@ -25,11 +25,11 @@ export interface MementoHashOptions {
  * instance. The most loaded node has 1 % more keys than the average with ten nodes, and 3 % more with a hundred.
  */
 export class MementoHash extends BucketHash {
-  /** How many buckets there are, with those without a node. */
+  /** The number of buckets, including removed ones. */
   #buckets = 0;
-  /** Of each bucket without a node: how many were in use just after it was removed. */
+  /** For each removed bucket, the number of buckets that remained in use just after its removal. */
   readonly #left = new Map<number, number>();
-  /** The buckets without a node in the order of their removal. */
+  /** The removed buckets, in order of removal. */
   readonly #removed: number[] = [];
 
   /** @throws InvalidOptionError */

@@ -1,9 +1,9 @@
-/** The odd number next to 2^32 divided by the golden ratio: its multiples are spread evenly over 32 bits. */
+/** The odd number closest to 2^32 divided by the golden ratio. Its multiples are spread evenly over 32 bits. */
 const GOLDEN = 0x9e37_79b9;
 
 /**
- * The finalizer of MurmurHash3, fmix32: a bijection of 32 bits in which each bit of the input changes about half of those
- * of the output. Integers only, so the same everywhere.
+ * The MurmurHash3 finalizer, fmix32: a 32-bit bijection in which each input bit flips about half of the output bits.
+ * Uses only integer operations, so it is portable.
  */
 export function mix32(value: number): number {
   let h = value ^ (value >>> 16);
@@ -12,20 +12,20 @@ export function mix32(value: number): number {
   return (h ^ (h >>> 16)) >>> 0;
 }
 
-/** Hash number `n` of those that are derived from one hash of a key, as if the key had been hashed with another seed. */
+/** Derives the `n`th hash from a key's hash, as if the key had been hashed with another seed. */
 export function derive32(hash: number, n: number): number {
   return mix32(hash + Math.imul(n, GOLDEN));
 }
 
 // The steps of MurmurHash3 x86_32.
 
-/** A word as it goes into the hash. */
+/** Scrambles a 32-bit input word before it is mixed into the state. */
 export function scrambled(word: number): number {
   const product = Math.imul(word, 0xcc9e_2d51);
   return Math.imul((product << 15) | (product >>> 17), 0x1b87_3593);
 }
 
-/** The state after one more word. */
+/** Mixes one 32-bit word into the hash state, and returns the new state. */
 export function withWord(state: number, word: number): number {
   const mixed = state ^ scrambled(word);
   return (Math.imul((mixed << 13) | (mixed >>> 19), 5) + 0xe654_6b64) | 0;
@@ -37,12 +37,12 @@ export function wordAt(bytes: Uint8Array, at: number): number {
 }
 
 /**
- * Distinct places for a key in order of preference, for algorithms that compute only the first. It rehashes the key a
- * limited number of times, then fills up from `all`. The limit does not depend on `wanted`, so a longer result begins
- * with the shorter one.
+ * Returns distinct nodes for a key in order of preference, for algorithms that compute only the first node. It rehashes
+ * the key a limited number of times, then fills up from `all`. The limit does not depend on `wanted`, so a shorter
+ * result is a prefix of a longer one.
  *
  * @param wanted - at least 1, at most `count`
- * @param count - how many places there are
+ * @param count - the total number of nodes
  */
 export function rehashed<Place>(
   hash: number,
@@ -52,7 +52,7 @@ export function rehashed<Place>(
   all: () => readonly Place[],
 ): Iterable<Place> {
   const found = new Set([place(hash)]);
-  // So many draws miss a given place with probability e^-4 while shares are equal.
+  // With equal shares, this many attempts miss a given node with probability e^-4.
   const attempts = 4 * count + 16;
   for (let attempt = 1; attempt <= attempts && found.size < wanted; attempt++)
     found.add(place(derive32(hash, attempt)));

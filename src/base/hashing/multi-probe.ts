@@ -83,7 +83,7 @@ class Probed implements Layout {
     return best;
   }
 
-  /** By the distance of each node from its nearest probe. The nearest of all is what `first` finds among successors. */
+  /** Ranks nodes by their distance from the nearest probe. The closest node is the one that `first` returns. */
   preferred(hash: number, wanted: number): Iterable<number> {
     const nearest = new Float64Array(this.#points.length).fill(Infinity);
     for (let probe = 0; probe < this.#probes; probe++) {

@@ -8,7 +8,7 @@ import { Ring } from './ring.js';
 
 const POINTS_PER_WEIGHT = 160;
 const MAX_WEIGHT = 65_535;
-/** Makes 2^24 points. */
+/** This total weight yields about 2^24 virtual nodes. */
 const MAX_TOTAL_WEIGHT = 104_857;
 
 /**
@@ -69,7 +69,10 @@ export class NginxRing extends Ring {
   }
 }
 
-/** The CRC-32 of host, zero byte and port. A port is digits behind the last colon; a socket's path has none. */
+/**
+ * The CRC-32 of the host, a zero byte and the port. The port is the digits after the last colon; a Unix socket has
+ * none.
+ */
 function baseOf(server: string): number {
   const [, host, port] = /^unix:(.*)$/is.exec(server) ?? /^(.*):([0-9]*)$/s.exec(server) ?? [server, server];
   return crc32(bytesOf(`${host}\0${port ?? ''}`));

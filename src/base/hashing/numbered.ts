@@ -7,8 +7,8 @@ const NINE = 0x39;
 const ROOM = 24;
 
 /**
- * `hashKey32` of a text with 0, 1 ... `count` - 1 written behind it. Many times as fast as one by one: what does not
- * change is hashed once, and the digits are counted on in place.
+ * Computes `hashKey32(prefix + i)` for each i from 0 to `count - 1`. Much faster than separate calls: the prefix is
+ * hashed once, and the digits are incremented in place.
  */
 export function hashNumbered(text: string, count: number): Uint32Array {
   const hashes = new Uint32Array(count);
@@ -25,14 +25,14 @@ export function hashNumbered(text: string, count: number): Uint32Array {
     let hash = state;
     let at = fixed;
     for (; at + 4 <= end; at += 4) hash = withWord(hash, wordAt(bytes, at));
-    hash ^= scrambled(wordAt(bytes, at)); // what is behind the end is 0, and changes nothing
+    hash ^= scrambled(wordAt(bytes, at)); // the bytes after the end are 0, so they do not affect the hash
     hashes[number] = mix32(hash ^ end);
     end = countOn(bytes, start, end);
   }
   return hashes;
 }
 
-/** Adds 1 to the number whose digits are at these places. Returns where it ends now. */
+/** Increments the decimal number in `bytes` from `start` to `end`. Returns its new end offset. */
 function countOn(bytes: Uint8Array, start: number, end: number): number {
   let at = end - 1;
   while (at >= start && bytes[at] === NINE) bytes[at--] = ZERO;

@@ -1,9 +1,9 @@
-/** The points of nodes while a ring is built. @group Inner */
+/** Collects the points (virtual nodes) of a ring while it is built. @group Inner */
 export class PointList {
   #hashes: Uint32Array = new Uint32Array(256);
   #nodes: Uint32Array = new Uint32Array(256);
   #length = 0;
-  /** Whether the numbers of the nodes ascend. */
+  /** Whether the points are already sorted by node index. */
   #isAscending = true;
 
   /** Adds a point of the node with this number. */
@@ -20,7 +20,7 @@ export class PointList {
     this.#nodes.fill(node, at, this.#length);
   }
 
-  /** Makes room for points of a node. Returns where they begin. */
+  /** Reserves space for `count` points of a node, and returns the start offset. */
   #reserve(count: number, node: number): number {
     const at = this.#length;
     this.#length += count;
@@ -37,7 +37,7 @@ export class PointList {
     let hashes = this.#hashes.subarray(0, this.#length);
     let nodes = this.#nodes.subarray(0, this.#length);
     if (!this.#isAscending) [nodes, hashes] = sortedBy(nodes, hashes);
-    this.#isAscending = false; // the arrays are in another order from here on
+    this.#isAscending = false; // sorting reorders the arrays
     return new Points(...sortedBy(hashes, nodes));
   }
 }
@@ -52,13 +52,12 @@ const DIGIT_BITS = 11;
 const DIGITS = 2 ** DIGIT_BITS;
 
 /**
- * Pairs in order of their keys; equal keys stay as they are. A radix sort: O(length), whatever the keys. The result is in
- * new arrays, and those given are left in some order.
+ * A stable radix sort of key-value pairs, in O(length). Returns new arrays, and uses the input arrays as scratch space.
  */
 function sortedBy(keys: Uint32Array, values: Uint32Array): [Uint32Array, Uint32Array] {
   const { length } = keys;
   let [toKeys, toValues]: [Uint32Array, Uint32Array] = [new Uint32Array(length), new Uint32Array(length)];
-  // Three rounds, an odd number, end in the new arrays.
+  // The number of passes (three) is odd, so the result ends up in the new arrays.
   for (let shift = 0; shift < 32; shift += DIGIT_BITS) {
     const starts = new Uint32Array(DIGITS + 1);
     for (let i = 0; i < length; i++) starts[((keys[i]! >>> shift) & (DIGITS - 1)) + 1]!++;
@@ -73,7 +72,7 @@ function sortedBy(keys: Uint32Array, values: Uint32Array): [Uint32Array, Uint32A
   return [keys, values];
 }
 
-/** The number of a node that has gone, for {@link Points.changed}. */
+/** The node index that marks a removed node in {@link Points.changed}. */
 const GONE = 0xffff_ffff;
 
 /** Splits values of the form `hash * 2^20 + node` into hashes and node numbers. */
@@ -96,7 +95,7 @@ export class Points {
   readonly length: number;
   readonly #hashes: Uint32Array;
   readonly #nodes: Uint32Array;
-  /** For each value of the highest bits: the first point whose hash has at least these. */
+  /** The search index: for each hash prefix, the first point whose hash has that prefix or a higher one. */
   readonly #starts: Uint32Array;
   readonly #shift: number;
 
@@ -110,7 +109,7 @@ export class Points {
     this.length = length;
     this.#hashes = hashes;
     this.#nodes = nodes;
-    // One start for two to four points: a search then stays within a line of the cache.
+    // One index entry per two to four points keeps a search within one cache line.
     const bits = Math.max(1, 30 - Math.clz32(length));
     this.#shift = 32 - bits;
     this.#starts = new Uint32Array(2 ** bits);
@@ -145,7 +144,8 @@ export class Points {
   /**
    * Merges these points with `others`, and renumbers the nodes. O(length), with no hashing or sorting.
    *
-   * @param numbers - maps each old node number to the new one, keeping their order; `GONE` drops the points of a node
+   * @param numbers - maps each old node number to the new one, keeping their order; `REMOVED` drops the points of a
+   *   node
    * @param others - the points to add; `otherNumbers` maps their node numbers to those of the result
    */
   changed(numbers: Uint32Array, others: Points, otherNumbers: Uint32Array): Points {
@@ -169,7 +169,10 @@ export class Points {
   }
 }
 
-/** Adds the points of these nodes, each under the index of its node here, as many as its size says. */
+/**
+ * Adds the points of `nodes` to `points`, each tagged with its node's index. `sizes` determines how many points each
+ * node gets.
+ */
 type AddPoints = (nodes: readonly string[], sizes: readonly number[], points: PointList) => void;
 
 /** Caches points between changes. Only new or resized nodes are hashed. */
@@ -179,7 +182,7 @@ export class KeptPoints {
   #points = new PointList().sorted();
 
   /**
-   * The points of these nodes from now on, each under the index of its node.
+   * Replaces the node list, and returns the points of all nodes, each tagged with its node's index.
    *
    * @param nodes - in ascending order
    */

@@ -37,14 +37,14 @@ export class RendezvousHash extends LaidOut {
   /** @internal */
   protected layOut(names: readonly string[], weights: readonly number[]): Layout {
     const hashes = Uint32Array.from(names, (name) => refuseBigint(this.#nodeHash(name, 0)));
-    // A second hash sets nodes apart whose first ones collide: one of them would have no keys at all.
+    // A second hash separates nodes whose first hashes collide. Otherwise one of them would get no keys.
     const offsets = Uint32Array.from(names, (name) => refuseBigint(this.#nodeHash(name, 1)));
     const equal = weights.every((weight) => weight === weights[0]);
     return equal ? new EqualScores(hashes, offsets) : new Scores(hashes, offsets, Float64Array.from(weights));
   }
 }
 
-/** Scores while all weights are equal: the higher the random bits, the higher the score. */
+/** The layout for equal weights, in which the raw hash serves as the score. */
 class EqualScores implements Layout {
   readonly #hashes: Uint32Array;
   readonly #offsets: Uint32Array;
@@ -58,7 +58,7 @@ class EqualScores implements Layout {
     const hashes = this.#hashes;
     const offsets = this.#offsets;
     let best = 0;
-    let most = 0; // and not -1: all values are then unsigned integers, which are compared faster than doubles
+    let most = 0; // not -1, so that all values stay unsigned integers, which compare faster than doubles
     for (let node = 0; node < hashes.length; node++) {
       const bits = mix32((hash ^ hashes[node]!) + offsets[node]!);
       if (bits <= most) continue;
@@ -74,7 +74,7 @@ class EqualScores implements Layout {
   }
 }
 
-/** Scores by weight. The highest score -w / ln u is the lowest cost -ln u / w. */
+/** The layout for unequal weights. Maximizing the score -w / ln u is the same as minimizing the cost -ln u / w. */
 class Scores implements Layout {
   readonly #hashes: Uint32Array;
   readonly #offsets: Uint32Array;
@@ -92,7 +92,7 @@ class Scores implements Layout {
     for (let node = 0; node < this.#hashes.length; node++) {
       const bits = mix32((hash ^ this.#hashes[node]!) + this.#offsets[node]!);
       const weight = this.#weights[node]!;
-      // 1 - u is a lower bound of -ln u, also as computed: of n nodes about ln n need the logarithm.
+      // 1 - u is a lower bound of -ln u, even after rounding. So only about ln n of n nodes need the logarithm.
       if ((1 - unitOf(bits)) / weight >= least) continue;
       const cost = minusLog(bits) / weight;
       if (cost >= least) continue;
@@ -111,7 +111,7 @@ class Scores implements Layout {
   }
 }
 
-/** The numbers of the lowest costs; of equal ones, which may be infinite, the lower number comes first. */
+/** The indexes of the `wanted` lowest costs. Ties, including infinite costs, go to the lower index. */
 function byCost(costs: Float64Array | Uint32Array, wanted: number): number[] {
   const compare = (a: number, b: number): number => (costs[a]! < costs[b]! ? -1 : costs[a]! > costs[b]! ? 1 : a - b);
   return Array.from(costs, (_, node) => node)
@@ -119,20 +119,22 @@ function byCost(costs: Float64Array | Uint32Array, wanted: number): number[] {
     .slice(0, wanted);
 }
 
-/** The number strictly between 0 and 1 that 32 random bits stand for: the middle of their interval. Exact. */
+/** Maps 32 random bits to the midpoint of their interval in (0, 1), without rounding. */
 export function unitOf(bits: number): number {
   return (bits + 0.5) / 2 ** 32;
 }
 
 /**
- * -ln of {@link unitOf}, to 15 digits. `Math.log` may differ in its last bit from one engine to the next, and then two
- * processes could place a key differently; here are only operations that IEEE 754 defines to the last bit.
+ * Computes -ln of {@link unitOf}, to 15 digits. `Math.log` may differ in its last bit between engines, so two processes
+ * could place a key differently. This function uses only operations that IEEE 754 specifies exactly.
  *
- * Strictly decreasing in `bits`: neighbours differ by more than 10^-10 of their value. Never below 1 - `unitOf(bits)`, by
- * ln x <= x - 1: both hold with a margin far above the error, and tests hold them where it is least.
+ * It is strictly decreasing in `bits`, since adjacent results differ by more than 10^-10 of their value. It is never
+ * below `1 - toUnitInterval(bits)`, since ln x <= x - 1. Both margins far exceed the rounding error, and tests check
+ * them where they are smallest.
  */
 export function minusLog(bits: number): number {
-  // u = fraction / 2^exponent, exactly: in [1/2, 1), then in [0.707, 1.414), so that nothing cancels near u = 1.
+  // Split u exactly into fraction / 2^exponent. The fraction starts in [1/2, 1), and is moved to [0.707, 1.414) to
+  // avoid cancellation near u = 1.
   let exponent = Math.clz32(bits);
   let fraction = bits === 0 ? 0.5 : (((bits << exponent) >>> 0) + ((1 << exponent) >>> 0) / 2) / 2 ** 32;
   if (fraction < Math.SQRT1_2) {

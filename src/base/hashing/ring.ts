@@ -29,8 +29,8 @@ export abstract class Ring extends LaidOut {
   protected abstract addPoints(nodes: readonly string[], weights: readonly number[], points: PointList): void;
 
   /**
-   * For rings on which the points of a node follow from its name and one number: that number for each node. `addPoints` is
-   * then given these in place of weights, and only the nodes that came or whose number changed.
+   * Enables point caching, for rings in which a node's points depend only on its name and one number, its size. Returns
+   * the size of each node. `addPoints` then receives sizes instead of weights, and only for new or resized nodes.
    *
    * @internal
    */
@@ -38,14 +38,14 @@ export abstract class Ring extends LaidOut {
     return null;
   }
 
-  /** Whether points with equal hashes count once, for the name that comes first. @internal */
+  /** Whether points with equal hashes are deduplicated, in favour of the first node by name. @internal */
   protected countsEqualPointsOnce(): boolean {
     return false;
   }
 
   /** The number of virtual nodes on the ring. */
   get points(): number {
-    return this.get('') === undefined ? 0 : this.#circle!.count(); // a lookup lays them out
+    return this.get('') === undefined ? 0 : this.#circle!.count(); // the lookup builds the layout
   }
 
   /** @internal */
@@ -57,7 +57,10 @@ export abstract class Ring extends LaidOut {
   }
 }
 
-/** If all weights are too small for a point, the circle is empty and finds no node. */
+/**
+ * Looks up keys on the sorted points. If all weights are too small for a point, the ring is empty and lookups find no
+ * node.
+ */
 class Circle implements Layout {
   readonly #points: Points;
   readonly #isDistinct: boolean;
@@ -108,7 +111,7 @@ export interface HashRingOptions {
 
 /** Above this total, points are scaled down. It equals Envoy's largest ring. */
 const MAX_WEIGHED_POINTS = 2 ** 23;
-/** From this many points per node, `hashNumbered` is faster. */
+/** From this many points per node, `hashSequence` is faster. */
 const MANY_POINTS = 1024;
 
 /**

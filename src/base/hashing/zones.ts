@@ -35,12 +35,15 @@ export function spreadOverZones(hash: ConsistentHash, key: KeyLike, count: numbe
 
 interface PlacedNode {
   readonly name: string;
-  /** In the order of preference. */
+  /** The node's index in the key's order of preference. */
   readonly position: number;
   readonly path: readonly string[];
 }
 
-/** The first of each zone at this depth in order of preference, then the second of each, and so on. */
+/**
+ * Interleaves the zones at this depth: the first node of each zone in order of preference, then the second of each, and
+ * so on.
+ */
 function spread(nodes: readonly PlacedNode[], depth: number): PlacedNode[] {
   const zones = grouped(nodes, ({ path }) => path[depth]);
   if (zones.size === 1 && nodes.every(({ path }) => path.length <= depth)) return [...nodes];

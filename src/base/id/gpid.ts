@@ -37,7 +37,10 @@ export type WithGpidOrText<Options> = Omit<Options, 'gpid'> & {
 };
 
 const MAX_UINT32 = 0xffff_ffff;
-/** The longest text: a full IPv6 address (39), a port (5), a safe integer (16), two 32-bit numbers (10), separators. */
+/**
+ * The longest gpid string: a full IPv6 address (39), a port (5), a safe integer (16), two 32-bit numbers (10),
+ * separators.
+ */
 const MAX_LENGTH = 39 + 5 + 16 + 10 + 10 + 4;
 const ZERO = '0'.charCodeAt(0);
 const COLON = ':'.charCodeAt(0);
@@ -59,7 +62,9 @@ export function formatGpid(gpid: Gpid | string): string {
   return gpid.nonce === undefined ? text : `${text}-${checkNumber('nonce', gpid.nonce, { min: 0, max: MAX_UINT32 })}`;
 }
 
-/** Parses an id that the program itself passes, so a wrong text is a wrong call. @throws InvalidOptionError */
+/**
+ * Parses an id that is passed as an option, so an invalid string is the caller's mistake. @throws InvalidOptionError
+ */
 export function parseOption<Id>(name: string, text: string, parse: (text: string) => Id): Id {
   try {
     return parse(text);
@@ -88,7 +93,7 @@ const TO_STRING: PropertyDescriptor = {
   configurable: true,
 };
 
-/** As {@link parseGpid}, without the cost of adding `toString`: for gpids that no user sees. */
+/** Like {@link parseGpid}, without the cost of adding `toString`. For gpids that are never returned to users. */
 export function parseGpidFields(text: string): Gpid {
   if (typeof text !== 'string' || text.length > MAX_LENGTH)
     throw new MalformedError(`a gpid must be a string of at most ${MAX_LENGTH} characters`);
@@ -135,7 +140,10 @@ export function isRestartOf(newer: Gpid | string, older: Gpid | string): boolean
   return newer.ip === older.ip && newer.port === older.port && newer.startTimeUs > older.startTimeUs;
 }
 
-/** The fields of a gpid in either form. `''` and `{}` are accepted: they may stand for "no run is known". */
+/**
+ * The fields of a gpid that is given as an object or a string. `''` and `{}` are accepted, as placeholders for an
+ * unknown process.
+ */
 function fieldsOf(name: string, gpid: Gpid | string): Gpid {
   if (typeof gpid === 'string' && gpid !== '') return parseGpidFields(gpid);
   if (gpid === undefined || gpid === null) throw new InvalidOptionError(name, gpid, 'a gpid or its text');
@@ -149,7 +157,7 @@ function fieldBefore(text: string, next: number): number {
   return at;
 }
 
-/** The number in a part of a text; `NaN` unless that is digits without a leading zero. */
+/** Parses a substring as a decimal number. Returns `NaN` unless it consists of digits without a leading zero. */
 function decimalAt(text: string, start: number, end: number): number {
   if (start === end || (text.charCodeAt(start) === ZERO && end > start + 1)) return NaN;
   let value = 0;

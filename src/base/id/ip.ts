@@ -15,7 +15,7 @@ export function canonicalIp(text: string): string | null {
   return groups === null ? null : formatIpv6(groups);
 }
 
-/** The eight 16-bit groups; `null` when the text is no IPv6 address. */
+/** Parses an IPv6 address into its eight 16-bit groups. Returns `null` if it is invalid. */
 function parseIpv6(text: string): number[] | null {
   const halves = withoutDots(text)?.split('::');
   if (halves === undefined || halves.length > 2) return null;
@@ -26,7 +26,7 @@ function parseIpv6(text: string): number[] | null {
   return [...head, ...new Array<number>(missing).fill(0), ...tail];
 }
 
-/** Writes a trailing IPv4 address as the two groups that it stands for. */
+/** Converts a trailing IPv4 address to two hexadecimal groups. */
 function withoutDots(text: string): string | null {
   if (!text.includes('.')) return text;
   const ipv4 = text.slice(text.lastIndexOf(':') + 1);
@@ -52,7 +52,7 @@ function formatIpv6(groups: readonly number[]): string {
   return `${hex.slice(0, zeros.start).join(':')}::${hex.slice(zeros.start + zeros.length).join(':')}`;
 }
 
-/** The longest run of zero groups, the first of several. */
+/** The longest run of zero groups. On a tie, the first run wins. */
 function longestZeros(groups: readonly number[]): { start: number; length: number } {
   let best = { start: 0, length: 0 };
   let start = 0;

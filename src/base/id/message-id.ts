@@ -45,7 +45,10 @@ export interface MessageIdsOptions {
 
 const SAME_IDS = 'messageIds was called twice for one gpid, and both generators make the same ids; share one generator';
 
-/** The first id of the latest generator. One is enough to remember, since a process has one gpid. */
+/**
+ * The first id of the latest generator, to detect a duplicate generator. One id is enough, since a process has one
+ * gpid.
+ */
 let latestFirstId = '';
 
 const SHARED_GPID =
@@ -53,7 +56,7 @@ const SHARED_GPID =
 
 let sharedPrefix = '';
 
-/** Notes a gpid that other threads can have too, so that {@link messageIds} warns of it. */
+/** Records a gpid that other threads may share, so that {@link messageIds} can warn about it. */
 export function noteSharedGpid(gpid: Gpid): void {
   sharedPrefix = `${formatGpid(gpid)}/`;
 }
@@ -66,7 +69,7 @@ interface Counter {
   next: number;
 }
 
-/** Notes the pid and start time that all gpids of this process have. */
+/** Records the pid and start time that all gpids of this process share. */
 export function noteLocalGpid(gpid: Gpid): void {
   local = gpid;
 }

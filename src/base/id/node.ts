@@ -34,7 +34,7 @@ export interface LocalGpidOptions {
 const LEAST_USUAL_PID = 300;
 
 let drawn: number | undefined;
-/** Kept, so that the gpid stays the same when the network changes. */
+/** Cached, so that the gpid stays the same when the network changes. */
 let foundIp: string | undefined;
 
 /**
@@ -51,7 +51,7 @@ export function localGpid(options: Partial<LocalGpidOptions> = {}): Gpid {
   const chosen = nonce === true ? (drawn ??= randomBytes(4).readUInt32BE()) : nonce;
   const startTimeUs = Math.round(performance.timeOrigin * 1000);
   const fields: Gpid = { ip, port, startTimeUs, pid: process.pid };
-  const gpid = parseGpid(formatGpid(chosen === false ? fields : { ...fields, nonce: chosen })); // checked, canonical
+  const gpid = parseGpid(formatGpid(chosen === false ? fields : { ...fields, nonce: chosen })); // the round trip validates and canonicalizes the fields
   if (gpid.ip === '0.0.0.0' || gpid.ip === '::')
     throw new InvalidOptionError('ip', ip, 'the address at which other machines reach this one');
   noteLocalGpid(fields);

@@ -1,8 +1,8 @@
-/** No level. */
+/** The level of a vertex that is not in the level graph. */
 const NONE = -1;
 
-// An arc is four numbers side by side, and the arcs from a vertex are neighbours: a search reads memory in order. Arcs are
-// named by their place; TWIN is that of the other direction.
+// Each arc takes four consecutive array elements, and is identified by its offset. TWIN holds the offset of the reverse
+// arc. The arcs from one vertex are contiguous, so searches read memory sequentially.
 const ARC = 4;
 const TO = 0;
 const TWIN = 1;
@@ -10,18 +10,18 @@ const CAPACITY = 2;
 const COST = 3;
 
 /**
- * A network for maximum flows of least cost: successive shortest paths (Busacker and Gowen 1960), where all paths of
- * one length are filled together, level by level (Dinic 1970). Costs are
- * whole numbers of at least 0. Which of several equal flows is found depends on the order of the edges only.
+ * Solves minimum-cost maximum flow by successive shortest paths (Busacker and Gowen 1960). All paths of equal cost are
+ * augmented together, with blocking flows (Dinic 1970). Costs are non-negative integers. Ties between optimal flows
+ * depend only on the order of the edges.
  */
 export class FlowNetwork {
   readonly #vertices: number;
-  /** Four numbers an edge, as they were added: from, to, capacity, cost. */
+  /** The edges in insertion order, as four numbers each: from, to, capacity, cost. */
   readonly #edges: Int32Array;
   readonly #arcs: Int32Array;
-  /** By edge: its arc. */
+  /** The offset of each edge's forward arc. */
   readonly #arcOf: Int32Array;
-  /** By vertex: its first arc. The arcs end where those of the next vertex begin. */
+  /** The offset of each vertex's first arc. Its arcs end where the next vertex's arcs begin. */
   readonly #first: Int32Array;
   #count = 0;
 
@@ -42,7 +42,7 @@ export class FlowNetwork {
     this.#distance = new Float64Array(vertices);
   }
 
-  /** Adds an edge and returns its number. No more edges than the constructor was told. */
+  /** Adds an edge and returns its index. Do not exceed the edge count passed to the constructor. */
   edge(from: number, to: number, capacity: number, cost: number): number {
     this.#edges.set([from, to, capacity, cost], 4 * this.#count);
     return this.#count++;
@@ -53,7 +53,7 @@ export class FlowNetwork {
     return this.#arcs[this.#arcs[this.#arcOf[edge]! + TWIN]! + CAPACITY]!;
   }
 
-  /** Sends as much as can be sent, at the least cost, and returns how much it is. */
+  /** Computes the minimum-cost maximum flow, and returns its value. */
   run(source: number, sink: number): number {
     this.#connect();
     let sent = 0;
@@ -63,7 +63,7 @@ export class FlowNetwork {
     return sent;
   }
 
-  /** Lays the arcs out, in the order of their vertices. */
+  /** Builds the residual graph, with the arcs grouped by source vertex. */
   #connect(): void {
     const edges = this.#edges.subarray(0, 4 * this.#count);
     const first = this.#first.fill(0);
@@ -92,7 +92,10 @@ export class FlowNetwork {
     this.#arcs[arc + COST] = cost;
   }
 
-  /** Finds least costs by Bellman-Ford, since reverse arcs cost less than 0. Returns whether the sink is reached. */
+  /**
+   * Computes shortest distances with Bellman-Ford, since reverse arcs have negative costs. Returns whether the sink is
+   * reachable.
+   */
   #measure(source: number, sink: number): boolean {
     const [arcs, first] = [this.#arcs, this.#first];
     const distance = this.#distance.fill(Infinity);
@@ -119,7 +122,9 @@ export class FlowNetwork {
     return distance[sink]! < Infinity;
   }
 
-  /** Numbers the vertices by their steps from the source along shortest paths. Whether the sink is still reached. */
+  /**
+   * Builds the level graph by breadth-first search along shortest paths. Returns whether the sink is still reachable.
+   */
   #layer(source: number, sink: number): boolean {
     const [arcs, first] = [this.#arcs, this.#first];
     const level = this.#level.fill(NONE);
@@ -138,7 +143,7 @@ export class FlowNetwork {
     return level[sink] !== NONE;
   }
 
-  /** Fills paths whose every step leads one level on, until there is none. */
+  /** Augments paths in the level graph until none is left. Returns the added flow. */
   #fill(source: number, sink: number): number {
     this.#current.set(this.#first.subarray(0, this.#vertices));
     const path: number[] = [];
@@ -162,7 +167,7 @@ export class FlowNetwork {
     }
   }
 
-  /** The first arc that is left from here to the next level; behind the last one when there is none. */
+  /** The next usable arc from a vertex to the next level; the end of its arcs if there is none. */
   #nextArc(at: number): number {
     const end = this.#first[at + 1]!;
     let arc = this.#current[at]!;

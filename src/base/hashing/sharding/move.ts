@@ -22,7 +22,9 @@ export function movesBetween(shard: number, before: readonly string[], after: re
   }));
 }
 
-/** The nodes of a shard after a move: the new one has the place of the old. @throws InvalidOptionError */
+/**
+ * The nodes of a shard after a move. The new node takes the old node's position in the list. @throws InvalidOptionError
+ */
 export function afterMove(nodes: readonly string[], { shard, from, to }: Move): string[] {
   if (to !== null && nodes.includes(to))
     throw new InvalidOptionError('to', to, `a node that does not hold shard ${shard} already`);

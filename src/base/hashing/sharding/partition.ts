@@ -9,15 +9,15 @@ export interface KeyRange {
   readonly end: string | null;
 }
 
-/** How keys are divided among shards, each of which has an index here and an id that outlives changes. */
+/** Divides keys among shards. Each shard has an index, which splits and merges can shift, and a stable id. */
 export type Partition = HashPartition | RangePartition;
 
-/** The most shards of a map. */
+/** The maximum number of shards in a map. */
 export const MAX_SHARDS = 65_536;
-/** The longest split key, in units of UTF-16. */
+/** The maximum length of a split key, in UTF-16 code units. */
 const MAX_SPLIT_KEY_LENGTH = 4096;
 
-/** Shard i has the hashes from i/count to (i + 1)/count of all. */
+/** Shard i owns the part of the hash space from i/count to (i + 1)/count. */
 export class HashPartition {
   readonly by = 'hash';
 
@@ -59,7 +59,7 @@ export class RangePartition {
   constructor(
     readonly starts: readonly string[],
     readonly ids: readonly number[],
-    /** The id of the next shard: ids are not used again, so that nobody takes one shard for another. */
+    /** The id for the next new shard. Ids are never reused, so a stale id cannot refer to another shard. */
     readonly nextId: number,
     encoded: readonly Uint8Array[] = starts.map(encode),
   ) {
@@ -123,12 +123,12 @@ export class RangePartition {
   }
 }
 
-/** A copy: what `bytesOf` gives may be valid until the next call only. */
+/** Copies the bytes, because `bytesOf` may return a shared buffer. */
 function encode(start: string): Uint8Array {
   return bytesOf(start).slice();
 }
 
-/** The order of keys: that of their UTF-8, byte by byte, a prefix first. It is the order of code points, everywhere. */
+/** Compares keys by their UTF-8 bytes. This equals code point order, on every platform. */
 export function compareKeys(a: string, b: string): number {
   return compareBytes(bytesOf(a).slice(), bytesOf(b));
 }

@@ -8,7 +8,7 @@ import { movesBetween, type Move } from './move.js';
 import { MAX_REPLICAS } from './shard-map-json.js';
 import { checkMap, type ShardMap } from './shard-map.js';
 
-/** How many pairs of a shard and a node are looked at: some 70 bytes of memory each while a plan is made. */
+/** The maximum number of shard-node pairs to consider. Each takes about 70 bytes during planning. */
 const MAX_PLACES = 2 ** 22;
 
 /** Options of {@link rebalance}. */
@@ -75,7 +75,7 @@ interface Place {
   readonly zone: string;
 }
 
-/** The nodes that are to hold something, in ascending order. Without zones all are in one. */
+/** The nodes with a positive weight, sorted by name. Without `zoneOf`, all nodes are in one zone. */
 function placesOf(nodes: NodesLike, zoneOf: (node: string) => string = () => ''): Place[] {
   checkFunction('zoneOf', zoneOf);
   const weights = new Map(checkNodes(nodes));
@@ -88,13 +88,14 @@ function checkZone(node: string, zone: string): string {
   throw new InvalidOptionError(`zoneOf(${JSON.stringify(node)})`, zone, 'the name of a zone');
 }
 
-/** The nodes that a shard may go to, and their edges in the network. */
+/** A shard's candidate nodes, and the network edge that leads to each. */
 interface Links {
+  /** The indexes of the candidate nodes. */
   readonly places: number[];
   readonly edges: number[];
 }
 
-/** Which nodes hold which shards, as a flow: source, shards, shards in zones, nodes, sink. */
+/** Solves replica placement as a minimum-cost flow: source → shard → shard in a zone → node → sink. */
 class Placement {
   readonly #map: ShardMap;
   readonly #replicas: number;
@@ -110,11 +111,11 @@ class Placement {
     this.#shares = this.#fairShares();
   }
 
-  /** The nodes of each shard. */
+  /** Returns the planned nodes of each shard. */
   targets(): string[][] {
     const { shards } = this.#map;
     if (shards.length * this.#places.length <= MAX_PLACES) return this.#place(allChoices(shards.length, this.#zones))!;
-    this.#requireRoom(shards.length * Math.min(this.#replicas + 1, this.#places.length)); // each has more choices than it needs
+    this.#requireRoom(shards.length * Math.min(this.#replicas + 1, this.#places.length)); // fail early: each shard has more candidates than replicas
     const numbers = new Map(this.#places.map(({ node }, place) => [node, place]));
     const holders = shards.map(({ nodes }) => nodes.map((node) => numbers.get(node)).filter((n) => n !== undefined));
     const field = { holders, zones: this.#zones, shares: this.#shares, replicas: this.#replicas };
@@ -124,18 +125,18 @@ class Placement {
     }
   }
 
-  /** The nodes of each shard, among those that it may go to; null when these do not admit a fair plan. */
+  /** Chooses each shard's nodes from its candidates. Returns null if the candidates allow no fair plan. */
   #place(choices: readonly Choices[]): string[][] | null {
     const network = this.#networkFor(choices);
     const { links, optional } = this.#connect(network, choices);
     const total = choices.length * this.#replicas;
-    // There is a fractional flow, the fair shares, so there is one in whole numbers, if all nodes may be chosen.
+    // The fair shares form a fractional flow, so an integral flow exists if every node is a candidate.
     const needed = sum(this.#shares.map(Math.floor)) + choices.length * sum(this.#zones.map(({ min }) => min));
     if (network.run(0, 1) < total || sum(optional.map((edge) => network.flow(edge))) > 2 * total - needed) return null;
     return links.map((ofShard, shard) => {
       const chosen = ofShard.places.filter((_, i) => network.flow(ofShard.edges[i]!) > 0).sort((a, b) => a - b);
       const nodes = chosen.map((place) => this.#places[place]!.node);
-      const first = shard % this.#replicas; // not always the same node before the others: the first is the primary
+      const first = shard % this.#replicas; // rotate the list to spread the primaries, which come first
       return [...nodes.slice(first), ...nodes.slice(0, first)];
     });
   }
@@ -148,7 +149,7 @@ class Placement {
     return new FlowNetwork(2 + shards + pools + places, shards + 2 * pools + pairs + 2 * places);
   }
 
-  /** @param pairs - of a shard and a node that it may go to */
+  /** Throws if there are too many shard-node pairs to plan with. */
   #requireRoom(pairs: number): void {
     if (pairs <= MAX_PLACES) return;
     const allowed = `lower for ${this.#map.shards.length} shards on ${this.#places.length} nodes; or use fewer shards`;
@@ -187,7 +188,7 @@ class Placement {
     return { links, optional };
   }
 
-  /** How many replicas each node shall hold, as a fraction. */
+  /** Each node's fair number of replicas, which may be fractional. */
   #fairShares(): number[] {
     const shards = this.#map.shards.length;
     const weightOf = (places: readonly number[]): number => sum(places.map((place) => this.#places[place]!.weight));
@@ -254,10 +255,10 @@ function snap(share: number): number {
 }
 
 /**
- * How many of `replicas` a zone may have, and must, so that each zone with nodes left is used once before any twice, and
- * so on.
+ * The minimum and maximum number of a shard's replicas in each zone. Every zone with unused nodes gets one replica
+ * before any zone gets two, and so on.
  *
- * @param sizes - the nodes of each zone, at least `replicas` together
+ * @param sizes - the node count of each zone; the total must be at least `replicas`
  */
 export function zoneLimits(
   replicas: number,
@@ -269,28 +270,29 @@ export function zoneLimits(
   return sizes.map((size) => ({ min: Math.min(size, level), max: Math.min(size, level + 1) }));
 }
 
-/** The nodes that are a zone, by number, and how many replicas of a shard it has at least and at most. */
+/** A zone's nodes, and the minimum and maximum number of replicas of one shard that it may hold. */
 export interface Zone {
+  /** The indexes of the nodes in this zone. */
   readonly places: readonly number[];
   readonly min: number;
   readonly max: number;
 }
 
-/** Where a shard may go: by the number of a zone, its nodes in the order in which they are tried. */
+/** A shard's candidate nodes, keyed by zone index, in the order in which they are tried. */
 export type Choices = ReadonlyMap<number, readonly number[]>;
 
-/** All nodes, for each shard in another order. */
+/** Makes every node a candidate, in a different order for each shard. */
 function allChoices(shards: number, zones: readonly Zone[]): Choices[] {
   const choicesOf = (shard: number): Choices => new Map(zones.map(({ places }, i) => [i, inTurn(places, shard)]));
   return Array.from({ length: shards }, (_, shard) => choicesOf(shard));
 }
 
-/** What {@link someChoices} chooses from. */
+/** The input of {@link someChoices}. */
 export interface Field {
-  /** By shard: who holds it now. */
+  /** For each shard, the indexes of the nodes that currently hold it. */
   readonly holders: readonly (readonly number[])[];
   readonly zones: readonly Zone[];
-  /** How many replicas each node shall hold. */
+  /** The target number of replicas on each node. */
   readonly shares: readonly number[];
   readonly replicas: number;
 }
@@ -303,7 +305,7 @@ const ROOM = 2 ** 20;
  * needs. Shards that lack replicas get extra candidates, so that they need not displace others. The total grows with
  * the replicas, not with shards times nodes.
  *
- * @param breadth - how many more than needed
+ * @param breadth - the number of spare candidates
  */
 function someChoices({ holders, zones, shares, replicas }: Field, breadth: number): Choices[] {
   const shards = holders.length;
@@ -323,7 +325,7 @@ function someChoices({ holders, zones, shares, replicas }: Field, breadth: numbe
   });
   lacking.forEach((share, place) => {
     const count = Math.min(shards, Math.ceil((Math.max(0, share) * breadth) / 2) + breadth);
-    // Evenly spaced, and for each node beginning elsewhere.
+    // Offer the node to evenly spaced shards, with a different start for each node.
     for (let i = 0; i < count; i++) chosen[(place + Math.floor((i * shards) / count)) % shards]!.add(place);
   });
   return chosen.map((places) => grouped(places, (place) => zoneOf[place]!));

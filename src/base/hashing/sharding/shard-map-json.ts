@@ -25,7 +25,7 @@ export interface RangeShardMapJson {
   readonly shards: readonly { readonly id: number; readonly start: string; readonly nodes: readonly number[] }[];
 }
 
-/** What a map consists of. */
+/** The internal fields of a shard map. */
 export interface ShardMapParts {
   readonly epoch: number;
   readonly partition: Partition;
@@ -35,11 +35,11 @@ export interface ShardMapParts {
 
 /** The largest epoch or next id that is parsed. It leaves half of the safe integers for later changes. */
 const MAX_EPOCH = 2 ** 52;
-/** The most nodes of a map. */
+/** The maximum number of nodes in a map. */
 const MAX_NODES = 65_536;
-/** The most replicas of a shard. */
+/** The maximum number of replicas of a shard. */
 export const MAX_REPLICAS = 64;
-/** The longest name of a node, in units of UTF-16. */
+/** The maximum length of a node name, in UTF-16 code units. */
 export const MAX_NODE_LENGTH = 1024;
 
 /** Whether a value can be the name of a node in a map. */
@@ -47,7 +47,7 @@ export function isNodeName(value: unknown): value is string {
   return typeof value === 'string' && value !== '' && value.length <= MAX_NODE_LENGTH;
 }
 
-/** O(shards and their nodes). */
+/** Converts a map to its JSON form. O(shards + replicas). */
 export function formatShardMap({ epoch, partition, replicas }: ShardMapParts): ShardMapJson {
   const nodes = [...new Set(replicas.flat())].sort();
   const numbers = new Map(nodes.map((node, number) => [node, number]));
@@ -102,7 +102,7 @@ function record(value: unknown, what: string): Record<string, unknown> {
 
 function list(value: unknown, what: string, min: number, max: number): readonly unknown[] {
   return Array.isArray(value) && value.length >= min && value.length <= max
-    ? Array.from<unknown>(value) // without holes
+    ? Array.from<unknown>(value) // fills holes, which `forEach` and `map` would skip
     : fail(what, `a list of ${min} to ${max} items`);
 }
 

@@ -244,7 +244,7 @@ function shardsOf(partition: Partition, replicas: readonly (readonly string[])[]
   return Object.freeze(replicas.map(shard));
 }
 
-/** Maps are shared, so a change in place would reach other users without a new epoch. */
+/** Shards are frozen because maps are shared: a mutation would reach other users without a new epoch. */
 function freezeShard({ id, nodes, range }: Shard): Shard {
   return Object.freeze({ id, nodes: Object.freeze([...nodes]), range: range === null ? null : Object.freeze(range) });
 }

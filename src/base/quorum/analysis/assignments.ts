@@ -4,12 +4,12 @@ import { Remainders, type Remainder } from '../remainder.js';
 import { isSystem, type Part, type QuorumSystem } from '../system.js';
 import { namesOnce } from './failures.js';
 
-/** The limit on distinct remainders. */
+/** The maximum number of distinct states in one step of the dynamic program. */
 const MAX_STATES = 50_000;
 /** The work limit in copied numbers (a few seconds), and the fixed cost of a step. */
 const MAX_COPIED = 300_000_000;
 const STEP = 50;
-/** How many sums of weights may be looked at where each member is named once, and how many may be in memory. */
+/** Limits on the weight sums that `measureParts` visits in total, and holds in memory at once. */
 const MAX_SUMS = 50_000_000;
 const MAX_SUMS_AT_ONCE = 1_000_000;
 
@@ -38,9 +38,10 @@ export interface Measured {
 }
 
 /**
- * Measures all sets of members. Where each member is named once, part by part: O(parts * sums of weights). Else by dynamic
- * programming over the members: assignments that leave the same to be decided become one, so that grids and walls of a
- * hundred members need some hundred thousand steps and not 2^n.
+ * Computes a measure over all sets of members. If each member appears only once, the parts are measured independently,
+ * in O(parts * distinct weight sums). Otherwise it uses dynamic programming over the members, and merges up/down
+ * assignments that leave the same remaining problem. A grid or wall of 100 members then takes a few hundred thousand
+ * steps instead of 2^n.
  *
  * @throws QuorateError with code `quorums-too-complex` when that takes too many steps
  */
@@ -58,7 +59,7 @@ function measureParts(part: Part, measure: Measure, budget: Budget): Measured {
   const { threshold, parts, weights } = part;
   let open = weights.reduce((sum, weight) => sum + weight, 0);
   let [quorum, none] = [measure.none, measure.none];
-  // By the weight that is satisfied so far, ascending, while that decides nothing.
+  // The undecided states, sorted by the weight that is satisfied so far.
   let states: Sums = { sums: [], values: [] };
   const add = (into: Sums, sum: number, value: number): void => {
     if (sum >= threshold) quorum = measure.either(quorum, value);
@@ -90,7 +91,7 @@ interface Sums {
   readonly values: number[];
 }
 
-/** All sums without and with one weight more, ascending. */
+/** Visits each sum both without and with `weight` added, in ascending order. */
 function eachSum(
   { sums, values }: Sums,
   weight: number,

@@ -19,7 +19,7 @@ export function resilience(system: QuorumSystem | ReadWriteSystem): number {
   if (isPair(system)) return Math.min(resilience(system.read), resilience(system.write));
   const { threshold, parts, weights } = system;
   if (weights.reduce((sum, weight) => sum + weight, 0) < threshold) return -1;
-  // Where every part is needed the weakest counts, also when parts have members in common.
+  // If every part is required, the weakest part decides, even if parts share members.
   if (threshold === parts.length && weights.every((weight) => weight === 1))
     return Math.min(...parts.map((part) => (isSystem(part) ? resilience(part) : 0)));
   if (namesOnce(system)) {

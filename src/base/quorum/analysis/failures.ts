@@ -1,6 +1,6 @@
 import { isSystem, type QuorumSystem } from '../system.js';
 
-/** Whether each member is named once, so that no two parts have one in common. */
+/** Whether each member appears only once in the system, so that all parts are disjoint. */
 export function namesOnce(system: QuorumSystem): boolean {
   const count = ({ parts }: QuorumSystem): number =>
     parts.reduce((sum, part) => sum + (isSystem(part) ? count(part) : 1), 0);
@@ -8,8 +8,8 @@ export function namesOnce(system: QuorumSystem): boolean {
 }
 
 /**
- * The least failures among the members of value 1 after which they contain no quorum; `most + 1` when it takes more than
- * `most`. For systems that name each member once. O(parts * most).
+ * The fewest failures that leave the live members (value 1) without a quorum; `maxFailures + 1` if more are needed.
+ * Requires that each member appears only once. O(parts * maxFailures).
  */
 export function fatalFailures({ program }: QuorumSystem, values: ArrayLike<number>, most: number): number {
   // The failures needed to stop each system, in the postfix order of `program`.
@@ -21,7 +21,7 @@ export function fatalFailures({ program }: QuorumSystem, values: ArrayLike<numbe
     const weighed = program[at++]!;
     const first = needed.length - inner;
     let total = 0;
-    // By how many failures: the most weight that they can take away.
+    // A knapsack table: the most weight that each number of failures can remove.
     const lost = new Array<number>(most + 1).fill(0);
     for (let i = 0; i < parts; i++) {
       const failures = i < inner ? needed[first + i]! : values[program[at + i]!]!;

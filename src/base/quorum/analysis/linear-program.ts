@@ -15,22 +15,21 @@ const MAX_PIVOTS = 100_000;
 const TOLERANCES = [2e-7, 1e-5];
 const ATTEMPTS = TOLERANCES.flatMap((tolerance) => PRECISIONS.map((precision) => ({ precision, tolerance })));
 
-/** One variable, at least 0. */
+/** A non-negative variable of the linear program. */
 export interface Column {
-  /** What it costs, at least 0. */
+  /** The variable's coefficient in the objective; never negative. */
   readonly cost: number;
-  /** Its coefficient in each row that it is in. */
+  /** The variable's coefficient in each row in which it appears. */
   readonly coefficients: readonly Entry[];
-  /** What it can be at most, where it costs nothing. */
+  /** An upper bound on the variable, used if its cost is 0. */
   readonly atMost: number;
 }
 
 type Entry = readonly [row: number, value: number];
 
 /**
- * A constraint of a linear program: the sum of all columns, each times its coefficient, must be at most `max`, or equal
- * 1. In a row that must equal 1, a larger sum would only cost more: its coefficients are not negative, nor are those of
- * the same columns in rows with a maximum.
+ * A constraint: the weighted sum of the columns must be at most `max`, or exactly one. The columns of an equality row
+ * have no negative coefficients in any row, so a larger sum could only cost more.
  */
 export type Row = { readonly max: number } | { readonly equal: 1 };
 
@@ -40,12 +39,11 @@ interface Program {
 }
 
 /**
- * The values of the columns for which the costs are least, or null when the rows contradict each other. Done by the package
- * `yalps`: the simplex method, in a dense table of rows x columns. About once in a thousand programs rounding leads such
- * tables astray, so no result is believed: the dual program is solved too, each solution of which is a bound of the costs,
- * and both must agree.
+ * Returns the column values that minimize the cost, or null if the program is infeasible. Uses the dense simplex solver
+ * of `yalps`. Rounding errors make about one result in a thousand wrong, so each result is verified: its cost must
+ * match the lower bound from the dual program.
  *
- * @throws QuorateError with code `missing-package`; with code `quorums-too-complex` when they never do
+ * @throws QuorateError with code `missing-package`; with code `quorums-too-complex` if no result can be verified
  */
 export async function minimizeCost(columns: readonly Column[], rows: readonly Row[]): Promise<number[] | null> {
   const yalps = await loadYalps();
@@ -68,7 +66,10 @@ export async function minimizeCost(columns: readonly Column[], rows: readonly Ro
   throw new QuorateError('quorums-too-complex', `the best strategy was not found; ${remedy}`);
 }
 
-/** @returns null when the package says that the rows contradict each other; numbers that prove nothing when it gave up */
+/**
+ * @returns null if the solver reports that the program is infeasible. Other results are unverified, and arbitrary if
+ *   the solver gave up
+ */
 function solvePrimal({ solve }: Yalps, { columns, rows }: Program, precision: number): number[] | null {
   const { status, variables } = solve<number, number>(
     {
@@ -102,7 +103,7 @@ function isFeasible({ columns, rows }: Program, values: readonly number[], toler
  * the solver's prices are inexact.
  */
 function boundOf({ solve }: Yalps, { columns, rows }: Program, precision: number, cost: number): number {
-  // A row with a maximum has a price that is not above 0, and variables are not below.
+  // The price of a `max` row is never positive, but solver variables are never negative, so flip its sign.
   const sign = rows.map((row) => ('equal' in row ? 1 : -1));
   const limits = rows.map((row) => ('equal' in row ? row.equal : row.max));
   const entries: [number, number][][] = rows.map((_, row) => [[-1, sign[row]! * limits[row]!]]);
@@ -132,7 +133,8 @@ function lackOf({ columns, rows }: Program, price: readonly number[], cost: numb
     const worth = column.coefficients.reduce((sum, [row, value]) => sum + price[row]! * value, 0);
     const lacks = worth - column.cost;
     if (lacks <= 0) continue;
-    // Columns in a row that must be 1 are there once together; others as often as their costs or a maximum let them.
+    // The columns of an equality row sum to 1, so only their largest shortfall counts. Other columns are bounded by
+    // their cost or by `atMost`.
     const only = column.coefficients.find(([row]) => 'equal' in rows[row]!);
     if (only !== undefined) most[only[0]] = Math.max(most[only[0]]!, lacks);
     else lack += lacks * (column.cost > 0 ? cost / column.cost : column.atMost);

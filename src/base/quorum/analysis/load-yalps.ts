@@ -1,13 +1,13 @@
 import type { solve } from 'yalps';
 import { exportsOf, notLoaded } from '../../core/optional-package.js';
 
-/** The package `yalps`, as far as it is used. */
+/** The subset of `yalps` that this library uses. */
 export interface Yalps {
   readonly solve: typeof solve;
 }
 
 /**
- * Loads the package `yalps`, an optional peer: only those who look for optimal strategies install it.
+ * Loads `yalps`, an optional peer dependency that only optimal strategies need.
  *
  * @throws QuorateError with code `missing-package`
  */

@@ -63,7 +63,7 @@ export function minimalSets(system: QuorumSystem, limit: number): Positions[] {
 /** The cost, in steps, of adding one member to a sorted set and to its key. */
 const STEPS_A_MEMBER = 50;
 
-/** Members who satisfy some of the parts, and the weight of these. */
+/** A set of members that satisfies some of the parts, and the total weight of those parts. */
 interface Combination {
   readonly set: Positions;
   readonly weight: number;
@@ -77,7 +77,7 @@ interface Combination {
 function candidatesOf(part: Part, positions: ReadonlyMap<NodeId, number>, limit: number, work: Work): Positions[] {
   if (!isSystem(part)) return [[positions.get(part)!]];
   const { threshold, parts, weights } = part;
-  // Heaviest first: then the part that reaches the threshold is the lightest, and without it or any other it is not reached.
+  // Add the heaviest parts first. The part that reaches the threshold is then the lightest, so no part is redundant.
   const order = weights.map((_, i) => i).sort((a, b) => weights[b]! - weights[a]!);
   const choices = order.map((i) => candidatesOf(parts[i]!, positions, limit, work));
   const left = new Array<number>(order.length + 1).fill(0);
@@ -108,7 +108,7 @@ function union(one: Positions, other: Positions): Positions {
 }
 
 /**
- * The minimal sets that are quorums whichever `failures` of their members fail, as positions in `members`.
+ * The minimal sets that remain quorums after any `failures` of their members fail, as positions in `members`.
  *
  * @throws QuorateError with code `quorums-too-many`
  */
@@ -118,8 +118,8 @@ export function resilientSets(system: QuorumSystem, failures: number, limit: num
 }
 
 /**
- * The resilient sets that a strategy may want when latency matters: for each latency, those minimal among the sets that
- * answer within it. A set may need a member more than is minimal, one that is fast, to answer in time.
+ * The candidate resilient sets when latency matters: for each latency bound, the minimal sets that respond within it.
+ * Such a set may need an extra, fast member that resilience alone would not require.
  */
 export function fastResilientSets(
   system: QuorumSystem,
@@ -138,7 +138,10 @@ export function fastResilientSets(
   return [...found.values()].sort(compareSets);
 }
 
-/** Tells whether the members of value 1 are a quorum when any `failures` of them fail. Leaves the values as they were. */
+/**
+ * Creates a predicate: whether the live members (value 1) remain a quorum after any `failures` of them fail. The
+ * predicate leaves `values` unchanged.
+ */
 function survivalOf(system: QuorumSystem, failures: number, work: Work): (values: Float64Array) => boolean {
   const { members, program } = system;
   const isQuorum = (values: Float64Array): boolean => {
@@ -148,7 +151,7 @@ function survivalOf(system: QuorumSystem, failures: number, work: Work): (values
   const survives = (values: Float64Array, left: number): boolean => {
     if (!isQuorum(values)) return false;
     if (left === 0) return true;
-    // Failures that leave no quorum hit each quorum, so also this one: at least one of them is in it.
+    // A fatal set of failures intersects every quorum, so it is enough to try the members of one minimal quorum.
     work.add(2 * members.length * program.length);
     const present = members.filter((_, i) => values[i] === 1);
     return minimize(system, present).every((member) => {
@@ -171,7 +174,7 @@ function setsThat(system: QuorumSystem, holds: (values: Float64Array) => boolean
   const { length } = system.members;
   const found: Positions[] = [];
   const values = new Float64Array(length).fill(1);
-  // `values` has the chosen members before `from`, and all from there on.
+  // Invariant: `values` marks the chosen members before `from`, and every member from `from` on.
   const visit = (from: number, chosen: Positions): void => {
     if (!holds(values)) return;
     if (!holdsOnly(chosen)) {

@@ -22,7 +22,7 @@ export class NoStrategyError extends QuorateError {
   }
 }
 
-/** @throws InvalidOptionError; NoStrategyError when not even all members are a quorum that survives so many failures */
+/** @throws InvalidOptionError; NoStrategyError if even the set of all members cannot survive this many failures */
 export function requireResilience(system: QuorumSystem | ReadWriteSystem, failures: number): number {
   checkNumber('resilience', failures, { min: 0 });
   const most = failures === 0 ? 0 : resilience(system);

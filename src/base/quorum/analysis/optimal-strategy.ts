@@ -117,7 +117,10 @@ function checkProblem(options: OptimalStrategyOptions): Problem {
   };
 }
 
-/** @throws NoStrategyError naming the limit that cannot be kept even alone, and what could be */
+/**
+ * @throws NoStrategyError that names a limit that cannot be met even alone, with the best possible value, or else all
+ *   limits
+ */
 async function explain(problem: Problem): Promise<never> {
   const { limits, workloads } = problem;
   const readFraction = workloads.map(({ fraction, probability }) => [fraction, probability] as const);
@@ -147,26 +150,26 @@ interface Problem {
   /** All members of the system. */
   readonly ids: readonly NodeId[];
   readonly capacities: ReadonlyMap<NodeId, Capacity>;
-  /** Null when nobody asks for latencies. */
+  /** Null unless latency is optimized or limited. */
   readonly latenciesMs: ReadonlyMap<NodeId, number> | null;
 }
 
-/** The quorums of one kind of request: a strategy has probabilities that add up to 1 for each kind. */
+/** The quorums for one kind of request, such as reads. A strategy's probabilities sum to 1 for each kind. */
 interface Kind {
   readonly system: QuorumSystem;
   readonly quorums: readonly (readonly NodeId[])[];
-  /** How much of the work it is. */
+  /** The fraction of all requests that are of this kind. */
   readonly share: number;
-  /** What one picked quorum adds to the load of its member, at a read fraction. */
+  /** The load that picking a quorum adds to one of its members, at the given read fraction. */
   readonly loadAt: (capacity: Capacity, fraction: number) => number;
 }
 
-/** A column and what it adds to each measure. */
+/** A column with its contribution to each measure. */
 interface MeasuredColumn extends Pick<Column, 'coefficients'> {
   readonly measures: Readonly<Record<Measure, number>>;
 }
 
-/** The strategy with the least of one measure, or null when none keeps the limits. */
+/** The strategy that minimizes one measure, or null if no strategy meets the limits. */
 async function findStrategy(problem: Problem, optimize: Measure, limits: Problem['limits']): Promise<Strategy | null> {
   const kinds = kindsOf(problem);
   const { columns, rows } = programOf(problem, kinds, optimize === 'load' || limits.load !== undefined);
@@ -206,7 +209,7 @@ function kindsOf({ system, workloads, ...problem }: Problem): Kind[] {
   return [kind(system, 1, (capacity, fraction) => fraction / capacity.read + (1 - fraction) / capacity.write)];
 }
 
-/** The candidate quorums. Any other contains one of these that is no worse. */
+/** The candidate quorums. Every other quorum is a superset of a candidate that is at least as good. */
 function quorumsOf(
   system: QuorumSystem,
   { failures, maxQuorums: limit, latenciesMs: latencies }: Pick<Problem, 'failures' | 'maxQuorums' | 'latenciesMs'>,
@@ -218,7 +221,7 @@ function quorumsOf(
   return fastResilientSets(system, { failures, latenciesMs, limit }).map((set) => named(members, set));
 }
 
-/** What 1 in the linear program stands for, so that its coefficients are near 1. */
+/** The scale of each measure in the linear program, chosen to keep the coefficients near 1. */
 function unitsOf({ capacities, latenciesMs }: Problem): Record<Measure, number> {
   const highest = Math.max(...Array.from(capacities.values(), ({ read, write }) => Math.max(read, write)), 0);
   const slowest = Math.max(...(latenciesMs?.values() ?? []), 0);
@@ -226,9 +229,9 @@ function unitsOf({ capacities, latenciesMs }: Problem): Record<Measure, number> 
 }
 
 /**
- * Columns: the probability of each quorum of each kind, then for each read fraction the load at it. Rows: the sum of the
- * probabilities of each kind is 1; the load of each member at each read fraction is at most the load at it. Without loads
- * where they do not matter.
+ * Builds the linear program. The columns are the probability of each quorum, then the maximum load at each read
+ * fraction. The rows require that each kind's probabilities sum to 1, and that no member exceeds the maximum load.
+ * Loads are omitted unless `hasLoads` is true.
  */
 function programOf(
   problem: Problem,

@@ -4,10 +4,10 @@ import type { NodeId } from '../../core/node-id.js';
 /** A set of members: their positions in `members`, ascending. */
 export type Positions = readonly number[];
 
-/** How many quorums are listed at most, unless told otherwise. */
+/** The default maximum number of quorums to list. */
 export const DEFAULT_LIMIT = 100_000;
 
-/** Orders sets as words are in a dictionary. */
+/** Orders sets lexicographically. */
 export function compareSets(one: Positions, other: Positions): number {
   for (let i = 0; i < one.length && i < other.length; i++) if (one[i] !== other[i]) return one[i]! - other[i]!;
   return one.length - other.length;
@@ -18,13 +18,13 @@ export function named(members: readonly NodeId[], set: Positions): NodeId[] {
   return set.map((i) => members[i]!);
 }
 
-/** @returns the error that there are more quorums than a limit */
+/** Creates the error for a system with more than `limit` quorums. */
 export function tooMany(limit: number): QuorateError {
   const remedy = 'raise the limit, use fewer members, or nest them in groups';
   return new QuorateError('quorums-too-many', `the system has more than ${limit} quorums; ${remedy}`);
 }
 
-/** How many steps each quorum may take. One is about a nanosecond, so that it is given up after some seconds. */
+/** The step budget per quorum. A step takes about a nanosecond, so a search gives up after a few seconds. */
 const STEPS_EACH = 20_000;
 
 /** Counts and limits the steps of a search, since a few large quorums can cost as much as many small ones. */
@@ -37,7 +37,7 @@ export class Work {
     this.#left = STEPS_EACH * Math.max(limit, DEFAULT_LIMIT);
   }
 
-  /** @throws QuorateError with code `quorums-too-many` when it was too much */
+  /** @throws QuorateError with code `quorums-too-many` if the budget is exhausted */
   add(steps: number): void {
     this.#left -= steps;
     if (this.#left >= 0) return;

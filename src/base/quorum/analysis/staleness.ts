@@ -64,7 +64,7 @@ export interface PartialQuorums {
 /** Far above any real cluster, but small enough to compute with. */
 const MAX_MEMBERS = 1_000_000_000;
 
-/** How many delays of replicas are drawn at most, which takes minutes. */
+/** The limit on trials times members. Sampling this many takes minutes. */
 const MAX_DRAWN = 1_000_000_000;
 
 /** @throws InvalidOptionError */
@@ -87,7 +87,7 @@ export function staleProbability(options: PartialQuorums & { readonly versions?:
   checkCounts(options);
   const { members, read, write } = options;
   const versions = checkNumber('versions', options.versions ?? 1, { min: 1 });
-  // The chance is the same with R and W exchanged, so the lesser one says how many factors there are.
+  // The probability is symmetric in R and W, so loop over the smaller one.
   const [few, many] = read < write ? [read, write] : [write, read];
   let misses = 1;
   for (let i = 0; i < few && misses > 0; i++) misses *= Math.max(0, members - many - i) / (members - i);
@@ -158,8 +158,8 @@ export function sampleStaleness(options: StalenessOptions): Staleness {
 }
 
 /**
- * Draws one write and one read, and returns how long after the acknowledgement the read must begin to see the write:
- * from then on always. Less than 0 when the replica has it before the write is acknowledged.
+ * Samples one write and one read. Returns the earliest time after the acknowledgement at which the read can begin and
+ * still see the write. Negative if the write is visible before it is acknowledged.
  */
 function visibleFrom({ members, read, write, delays, random }: StalenessOptions): number {
   const acknowledged: number[] = [];
@@ -172,12 +172,14 @@ function visibleFrom({ members, read, write, delays, random }: StalenessOptions)
     reads.push({ answered: asked + draw('respond'), from: arrival - asked });
   }
   const done = acknowledged.sort((a, b) => a - b)[write - 1]!;
-  // Who answers first does not depend on when the read begins.
+  // The order of the responses does not depend on when the read begins.
   const first = reads.sort((a, b) => a.answered - b.answered).slice(0, read);
   return Math.min(...first.map(({ from }) => from)) - done;
 }
 
-/** Returns a duration as a number: as text, it would be joined instead of added. @throws InvalidOptionError */
+/**
+ * Converts a duration to a number, because a string would be concatenated instead of added. @throws InvalidOptionError
+ */
 function checkMs(name: string, value: unknown): number {
   const ms = Number(value);
   if (Number.isNaN(ms)) throw new InvalidOptionError(name, value, 'a number of milliseconds');
