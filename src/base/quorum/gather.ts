@@ -135,19 +135,19 @@ export async function gather<Answer>(
   return await decision.promise;
 }
 
-/** How long to wait unless the caller says otherwise, in milliseconds. */
+/** The default of the option `timeoutMs`. */
 export const DEFAULT_TIMEOUT_MS = 5000;
 /** The range of delays that timers support. */
 const WAITS = { min: 1, max: 0x7fff_ffff, integer: false };
 
-// The states of a member, ordered for `hasReached`. A quorum at YES has won. One at PENDING can win with the members
-// already asked, and one at NOT_ASKED only if more are asked.
+// The states of a member, ordered for `hasReached`. If a quorum reaches YES, the call succeeds. If a quorum reaches
+// PENDING, the members already asked may be enough. If it only reaches NOT_ASKED, more members must be asked.
 const YES = 1;
 const PENDING = 0;
 const NOT_ASKED = -1;
 const NOT_YES = -2;
 
-/** One call of `gather`: whom it has asked, and what they have said. */
+/** The state of one `gather` call: which members were asked, and how they responded. */
 class Gathering<Answer> {
   readonly #request: MemberRequest<Answer>;
   readonly #system: QuorumSystem;
@@ -157,7 +157,7 @@ class Gathering<Answer> {
   readonly #no = new Map<NodeId, unknown>();
   readonly #unknown = new Map<NodeId, unknown>();
   readonly #pending = new Set<NodeId>();
-  /** Of all requests, except those whose accepted answer has a body to read. */
+  /** The controllers of all requests, except accepted responses whose body the caller must still read. */
   readonly #abortable = new Set<AbortController>();
   /** The state of each member, in the order of `system.members`. */
   readonly #states: number[];
@@ -168,7 +168,7 @@ class Gathering<Answer> {
   readonly #unwatch: Cancel | undefined;
   #isDecided = false;
 
-  /** Asks the first members. Throws what `gather` rejects with when its arguments are wrong. */
+  /** Validates the arguments, and sends the first requests. `gather` turns an exception into a rejection. */
   constructor(
     request: MemberRequest<Answer>,
     system: QuorumSystem,
@@ -209,7 +209,10 @@ class Gathering<Answer> {
     this.#advance();
   }
 
-  /** Asks a member if allowed. Returns whether it did, and the result is still open. Answers always come later. */
+  /**
+   * Sends the request to a member, if allowed. Returns true if it was sent and the call is still undecided. Responses
+   * are always handled asynchronously.
+   */
   #ask(place: number): boolean {
     const states = this.#states;
     const member = this.#system.members[place]!;
@@ -220,7 +223,7 @@ class Gathering<Answer> {
     this.#pending.add(member);
     this.#abortable.add(controller);
     const take = (result: Map<NodeId, unknown>, answer: unknown): void => {
-      if (!this.#pending.delete(member)) return; // too late
+      if (!this.#pending.delete(member)) return; // the call has already timed out or been aborted
       result.set(member, answer);
       if (result === this.#yes && holdsBody(answer)) this.#abortable.delete(controller);
       keepLinked(answer, controller, this.#options.signal);
@@ -250,12 +253,15 @@ class Gathering<Answer> {
     try {
       return !mayAsk || ignoreRejection(mayAsk(member)) !== false;
     } catch (error) {
-      this.#giveUp(error); // nobody would catch it in the callback of a timer
+      this.#giveUp(error); // rethrowing would be an uncaught exception in the hedge timer
       return false;
     }
   }
 
-  /** Asks more members if a quorum needs them. Decides as soon as it can. Ends when no answer is pending. */
+  /**
+   * Asks more members if a quorum needs them, settles the call once the result is certain, and cleans up when no
+   * response is pending.
+   */
   #advance(): void {
     const canReach = (state: number): boolean => hasReached(this.#system, this.#states, state);
     while (!this.#isDecided && !canReach(PENDING) && canReach(NOT_ASKED))
@@ -274,7 +280,7 @@ class Gathering<Answer> {
     this.#settled.resolve(this.#gathered());
   }
 
-  /** @param toError - makes the caller's error, after pending members are marked as unknown */
+  /** @param toError - creates the caller's error, after pending members are marked as unknown */
   #giveUp(reason: unknown, toError = (): unknown => reason): void {
     this.#isDecided = true;
     for (const member of this.#pending) this.#unknown.set(member, reason);
@@ -299,7 +305,10 @@ class Gathering<Answer> {
   }
 }
 
-/** Whether the empty set is a quorum only because of an empty majority, which would acknowledge a write that nobody has. */
+/**
+ * Whether the empty set is a quorum only because of an empty majority. Such a system would acknowledge a write that no
+ * member stored.
+ */
 function lacksMembers(system: QuorumSystem): boolean {
   const nobody = system.members.map(() => NOT_ASKED);
   return hasReached(system, nobody, YES) && !isVacuous(system);
@@ -312,7 +321,7 @@ function isVacuous(part: Part): boolean {
   return part.weights.reduce((sum, weight, i) => sum + (isVacuous(part.parts[i]!) ? weight : 0), 0) >= part.threshold;
 }
 
-/** Whether an error says that nothing has happened. */
+/** Whether an error proves that the request had no effect. */
 function isRefusal(error: unknown): boolean {
   return isQuorateError(error) && error.outcome === 'failed';
 }
@@ -337,7 +346,7 @@ function needed(system: QuorumSystem, states: readonly number[]): number[] {
   return open.filter((place) => asked[place] === NOT_ASKED);
 }
 
-/** How many errors of members the message has. */
+/** The maximum number of member errors to include in the message. */
 const MOST_REASONS = 3;
 
 /**
@@ -369,7 +378,9 @@ export class QuorumNotReachedError extends QuorateError implements Gathered<unkn
   }
 }
 
-/** Who must agree: `2 of 3 members (a, b, c)`, or the expression of a system that does not only count. */
+/**
+ * Describes the required quorum: `2 of 3 members (a, b, c)` for a simple threshold, or else the system's expression.
+ */
 function formatNeed(system: QuorumSystem): string {
   const { members, threshold, parts, weights } = system;
   const counts = parts.every((part, i) => typeof part === 'string' && weights[i] === 1);

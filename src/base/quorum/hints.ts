@@ -111,7 +111,7 @@ export class Hints<Value> {
   }
 }
 
-/** Values in order, of which the first is removed in O(1) on average. `shift` of an array with many moves all others. */
+/** A queue with amortized O(1) removal. `Array.shift` is O(n) for large arrays. */
 export class Fifo<Value> {
   readonly #values: (Value | undefined)[] = [];
   #start = 0;
@@ -130,7 +130,7 @@ export class Fifo<Value> {
   }
 
   removeFirst(): void {
-    this.#values[this.#start++] = undefined; // it need not stay in memory
+    this.#values[this.#start++] = undefined; // release it for garbage collection
     if (2 * this.#start < this.#values.length) return;
     this.#values.splice(0, this.#start);
     this.#start = 0;

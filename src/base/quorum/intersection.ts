@@ -4,7 +4,7 @@ import { hasReached } from './reached.js';
 import { Remainders, type Remainder } from './remainder.js';
 import { checkSystem, type QuorumSystem } from './system.js';
 
-/** How many partial assignments {@link disjointQuorums} remembers before it gives up. */
+/** How many failed partial assignments {@link disjointQuorums} memoizes before it gives up. */
 const MAX_REMEMBERED = 50_000;
 
 /** Two quorums that must share a member do not. Code `quorums-disjoint`. */
@@ -47,7 +47,7 @@ export function disjointQuorums(first: QuorumSystem, second: QuorumSystem): [Nod
   /** True for members assigned to the first quorum, false for the second. */
   const sides = new Map<NodeId, boolean>();
   const failed = new Set<string>();
-  /** Gives members to one side or the other, until each side has a quorum. */
+  /** A backtracking search that assigns each member to one side, until both sides have a quorum. */
   const assign = (from: number, one: Remainder, other: Remainder): boolean => {
     if (one.key === '-' || other.key === '-') return false;
     if (one.key === '+' && other.key === '+') return true;
@@ -86,7 +86,7 @@ export function requireIntersection(
   if (quorums !== null) throw new DisjointQuorumsError(names, quorums, remedy);
 }
 
-/** Leaves out members as long as the rest is a quorum. */
+/** Shrinks a quorum to a minimal one, by dropping members while the rest is still a quorum. */
 export function minimize(system: QuorumSystem, quorum: readonly NodeId[]): NodeId[] {
   const present = new Set(quorum);
   const values = system.members.map((member): number => (present.has(member) ? 1 : 0));

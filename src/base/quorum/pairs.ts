@@ -11,7 +11,7 @@ export interface ReadWriteSystem {
   readonly write: QuorumSystem;
 }
 
-/** Whether it is a pair of systems, and not one. @throws InvalidOptionError for what is neither */
+/** Distinguishes a read/write pair from a single system. @throws InvalidOptionError for any other value */
 export function isPair(system: QuorumSystem | ReadWriteSystem): system is ReadWriteSystem {
   const value: unknown = system;
   if (typeof value === 'object' && value !== null && 'read' in value) return true;

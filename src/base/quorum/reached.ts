@@ -1,13 +1,14 @@
 import { InvalidOptionError } from '../core/errors.js';
 import { checkSystem, MAX_QUORUM_PARTS, type QuorumSystem } from './system.js';
 
-// Not typed arrays: engines would return their integers as boxed doubles, which then spread to logs and messages.
+// Scratch stacks, shared by all evaluations. They are not typed arrays, because engines would return those integers as
+// boxed doubles, which then spread to logs and messages.
 const values = Array.from({ length: MAX_QUORUM_PARTS }, () => 0);
 const weights = /* @__PURE__ */ values.slice();
 
 /**
- * Whether the members whose value is at least `least` are a quorum, which is `reached(system, of) >= least`. O(parts), and
- * allocates nothing.
+ * Whether the members whose value is at least `min` form a quorum. Equivalent to
+ * `reached(system, memberValues) >= min`, but O(parts). Allocates nothing.
  */
 export function hasReached({ program }: QuorumSystem, of: ArrayLike<number>, least: number): boolean {
   let top = 0;
@@ -51,7 +52,7 @@ export function highestReached({ program, members }: QuorumSystem, of: ArrayLike
     const parts = program[at++]!;
     const inner = program[at++]!;
     const weighed = program[at++]!;
-    top -= inner; // the values of the inner systems are here
+    top -= inner; // pop the results of the nested systems
     for (let i = 0; i < parts; i++) {
       let value = i < inner ? values[top + i]! : of[program[at + i]!]!;
       if (typeof value !== 'number' || Number.isNaN(value))
@@ -73,7 +74,10 @@ export function highestReached({ program, members }: QuorumSystem, of: ArrayLike
   return values[0]!;
 }
 
-/** Makes a value that is not a number sort correctly. Bigints and dates already do, but as text '10' is less than '9'. */
+/**
+ * Makes a value that is not a number sort correctly. Bigints and dates already do, but as strings, '10' is less than
+ * '9'.
+ */
 function comparable(member: string, value: unknown, missing: number): number {
   if (value === undefined || value === null || Number.isNaN(value)) return missing;
   const number = Number(value);

@@ -6,50 +6,53 @@ const WON = -1;
 const LOST = -2;
 const INSIDE = -3;
 
-/** A key can have a character for each weight up to this. */
+/** Weights below this fit into one character of a key. */
 const MAX_SMALL_WEIGHT = 0xff00;
 
 /**
- * The undecided part of a system after some members were put in or out of a set. Remainders with equal keys and the
- * same open members behave alike, so a search visits only one of them.
+ * The state of a system after some members were assigned in or out of a set. States with equal keys and the same
+ * unassigned members are equivalent, so a search visits only one of them.
  */
 export interface Remainder {
-  /** `+` when a quorum is in the set, `-` when none can be any more. */
+  /** Identifies the state. It is `+` once the set contains a quorum, and `-` once a quorum is impossible. */
   readonly key: string;
-  /** The weight that is in the set, of each inner system, outer ones first; then in the same order the weight that is not. */
+  /**
+   * The first half holds the included weight of each nested system, in preorder. The second half holds the excluded
+   * weights.
+   */
   readonly weights: readonly number[];
 }
 
-/** A system, or one within it. */
+/** One system in the flattened tree of nested systems. */
 interface Threshold {
   readonly threshold: number;
   readonly total: number;
-  /** The place of the system that it is a part of, and its weight there. */
+  /** The index of the parent system. `weight` is this system's weight in that parent. */
   readonly parent: number;
   readonly weight: number;
-  /** The place behind the last system within it. */
+  /** The index after this system's last descendant. */
   end: number;
 }
 
-/** The remainders of one system. */
+/** Evaluates a quorum system incrementally, one member at a time. */
 export class Remainders {
-  /** Nobody is assigned. */
+  /** The initial state, with no member assigned. */
   readonly start: Remainder;
   readonly #thresholds: Threshold[] = [];
   readonly #areSmall: boolean;
-  /** Where each member is named, with its weight there. */
+  /** For each member, the systems in which it appears, and its weight in each. */
   readonly #named = new Map<NodeId, { readonly at: number; readonly weight: number }[]>();
 
   constructor(system: QuorumSystem) {
     this.#append(system, 0, 0);
     this.#areSmall = this.#thresholds.every(({ total }) => total < MAX_SMALL_WEIGHT);
     const weights = new Array<number>(2 * this.#thresholds.length).fill(0);
-    // Some are decided from the start: everything is a quorum, or nothing.
+    // Some systems are decided from the start, because every set or no set is a quorum.
     for (let at = this.#thresholds.length; at-- > 0;) for (const isIn of [true, false]) this.#add(weights, at, 0, isIn);
     this.start = this.#remainderOf(weights);
   }
 
-  /** What is left when one member more is in the set or not. O(inner systems). */
+  /** Returns the state after one more member is included or excluded. O(nested systems). */
   with(remainder: Remainder, member: NodeId, isIn: boolean): Remainder {
     const named = this.#named.get(member);
     if (named === undefined) return remainder;
@@ -70,7 +73,7 @@ export class Remainders {
     own.end = this.#thresholds.length;
   }
 
-  /** Adds weight to what is in the set or not, and decides the system if that does, and those around it. */
+  /** Adds included or excluded weight to a system. If that decides the system, propagates the result to its parent. */
   #add(weights: number[], at: number, weight: number, isIn: boolean): void {
     if (weights[at]! < 0) return;
     const { length } = this.#thresholds;

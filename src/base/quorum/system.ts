@@ -27,7 +27,7 @@ export interface QuorumSystem {
    * part's position in `members`, nested systems first (their positions are unused), and then the weights.
    */
   readonly program: readonly number[];
-  /** Set by `and()`: all of no members agree, whereas there is no majority of them. @internal */
+  /** Set by `and()` without parts, which is vacuously satisfied. An empty majority is not. @internal */
   readonly isVacuous?: true;
 }
 
@@ -35,7 +35,7 @@ export interface QuorumSystem {
 export const MAX_QUORUM_PARTS = 1024;
 
 /**
- * The system of these parts, of which `threshold` must be a weight that they can reach.
+ * Creates and compiles a system. `threshold` must not exceed the total weight of the parts.
  *
  * @internal
  * @throws InvalidOptionError
@@ -65,7 +65,7 @@ function append(
   const inner: number[] = [];
   const outer: number[] = [];
   const places: number[] = [];
-  let count = checkCount(parts.length); // before they are arguments of a call
+  let count = checkCount(parts.length); // check first: spreading a huge list below would overflow the stack
   parts.forEach((part, i) => {
     if (isSystem(part)) {
       count += append(part, positions, program);
@@ -81,7 +81,7 @@ function append(
   return count;
 }
 
-/** Whether a part is a system of its own. */
+/** Whether a part is a nested system rather than a member. */
 export function isSystem(part: unknown): part is QuorumSystem {
   return typeof part === 'object' && part !== null && 'program' in part;
 }

@@ -54,7 +54,7 @@ export function grid(rows: readonly (readonly NodeId[])[]): QuorumSystem {
   return and(or(...checked.map((row) => and(...row))), or(...columns.map((column) => and(...column))));
 }
 
-/** Returns the rows. @throws InvalidOptionError when they are not a grid */
+/** Validates the rows of a grid, and returns them. @throws InvalidOptionError */
 export function checkGrid(rows: readonly (readonly NodeId[])[]): Rows {
   const checked = checkRows(rows);
   const uneven = checked.find((row) => row.length !== checked[0]!.length);
@@ -130,7 +130,7 @@ export function hierarchical(groups: readonly (readonly NodeId[] | Readonly<Reco
   );
   const members = pairs.flatMap((group) => group.map(([id]) => id));
   checkMembers('groups', members);
-  const voting = pairs.filter((group) => group.some(([, weight]) => Number(weight) !== 0)); // `weighted` checks them
+  const voting = pairs.filter((group) => group.some(([, weight]) => Number(weight) !== 0)); // `weighted` validates the weights
   if (voting.length === 0)
     throw new InvalidOptionError('groups', `${pairs.length} groups`, 'at least one group with a weight above 0');
   return choose(majoritySize(voting.length), ...voting.map((group) => weighted(group)));
@@ -170,7 +170,7 @@ export function masking(members: readonly NodeId[], faults: number): QuorumSyste
   return byzantine(members, faults, 4);
 }
 
-/** Two quorums share `times - 2` times the faults and one more. */
+/** A threshold system in which any two quorums share at least `(factor - 2) * faults + 1` members. */
 function byzantine(members: readonly NodeId[], faults: number, times: number): QuorumSystem {
   const list = checkMembers('members', members);
   checkNumber('faults', faults, { min: 0 });

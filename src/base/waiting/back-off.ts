@@ -27,17 +27,17 @@ export interface RetryOptions extends BackOff {
   readonly news?: (() => AbortSignal) | undefined;
 }
 
-/** More doublings than any limit needs, and few enough for a finite result. */
+/** Large enough to reach any limit, and small enough to keep the result finite. */
 const MAX_DOUBLINGS = 52;
 
-/** A time that doubles up to a limit. Without jitter: for a pause between attempts, use {@link backOffMs}. */
+/** Doubles `firstMs` `times` times, up to `maxMs`. Adds no jitter: for retries, use {@link backOffMs}. */
 export function doubled(firstMs: number, times: number, maxMs = Infinity): number {
   return Math.min(firstMs * 2 ** Math.min(times, MAX_DOUBLINGS), maxMs);
 }
 
 /**
- * The pause before the next attempt: from half to all of a time that doubles. The random half spreads out clients that failed together;
- * the fixed half keeps a loop from spinning.
+ * Exponential backoff with equal jitter: a random delay between half and all of the doubled time. The random half
+ * spreads out clients that failed together; the fixed half keeps a loop from spinning.
  *
  * @param failures - how many attempts have failed, from 1
  */
@@ -46,10 +46,11 @@ export function backOffMs(backOff: BackOff, failures: number, random: () => numb
 }
 
 /**
- * The pause after a failure, which news cut short. Also ends when the signal aborts, and does not keep the process alive.
+ * Waits for the backoff after a failure, unless `wakeUp` or `options.signal` aborts first. Does not keep the process
+ * alive.
  *
- * @param news - what `options.news` gave before the attempt
- * @returns how many failures count from now on
+ * @param wakeUp - the signal that `options.news` returned before the attempt
+ * @returns the new failure count, which is 0 after a wake-up
  */
 export async function pauseUntilNews(options: RetryOptions, failures: number, news: AbortSignal): Promise<number> {
   const { clock, signal, random } = options;
@@ -60,10 +61,11 @@ export async function pauseUntilNews(options: RetryOptions, failures: number, ne
 }
 
 /**
- * Repeats an awaited call while it fails with a temporary error. Keeps the process alive. A `withLimit` around it names the last error.
+ * Retries a call while it fails with a temporary error. Keeps the process alive. If an enclosing {@link withLimit}
+ * times out, its error includes the last failure.
  *
- * @param mayRetry - whether to repeat after this error
- * @throws the first other error; the reason of the signal
+ * @param mayRetry - whether to retry after this error
+ * @throws the first error that is not retried; `signal.reason`
  */
 export async function retryTemporary<Result>(
   options: RetryOptions,
@@ -89,7 +91,7 @@ export async function retryTemporary<Result>(
 }
 
 /**
- * Repeats background work until it succeeds, and reports each error. Does not keep the process alive.
+ * Retries background work until it succeeds, and reports each error. Does not keep the process alive.
  *
  * @throws the reason of the signal; ClosedError
  */

@@ -3,13 +3,13 @@ import { soon } from './timers.js';
 
 /** Options of {@link Batch}. */
 export interface BatchOptions<Item> {
-  /** With it, each batch waits for the items of the present turn. */
+  /** If set, each batch first collects the items added in the current turn of the event loop. */
   readonly clock?: Clock;
-  /** How much of the limit an item takes. @defaultValue 1 */
+  /** How much an item counts towards the batch size limit. @defaultValue 1 */
   readonly weightOf?: (item: Item) => number;
 }
 
-/** Does something for several items at once, one batch after another: items that come meanwhile share the next one. */
+/** Processes items in batches, one batch at a time. Items that arrive during a batch share the next one. */
 export class Batch<Item> {
   readonly #work: (items: readonly Item[]) => Promise<void>;
   readonly #limit: number;
@@ -44,7 +44,7 @@ export class Batch<Item> {
     this.#isRunning = false;
   }
 
-  /** At least one item, however heavy. */
+  /** The size of the next batch: at least one item, even if that item exceeds the limit. */
   #nextSize(): number {
     let weight = 0;
     const size = this.#waiting.findIndex(({ item }) => (weight += this.#options.weightOf?.(item) ?? 1) > this.#limit);

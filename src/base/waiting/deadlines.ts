@@ -2,24 +2,24 @@ import { EventQueue } from '../collections/event-queue.js';
 import type { Cancel, Clock } from '../core/clock.js';
 import { onDeadline } from './timers.js';
 
-/** How many that are over may be held besides as many as are open. */
+/** The queue is compacted when finished calls outnumber open calls by more than this. */
 const MANY = 64;
 
-/** What {@link Deadlines} are made with. */
+/** Options of {@link Deadlines}. */
 export interface DeadlinesOptions<Call> {
   readonly clock: Clock;
   /** How many calls are open. */
   readonly count: () => number;
   /** Whether a call that was added with this deadline is still open. */
   readonly isOpen: (call: Call, deadline: number) => boolean;
-  /** Ends a call whose time is up. */
+  /** Called for each call that times out. */
   readonly expire: (call: Call) => void;
 }
 
-/** Ends calls whose time is up, by one timer for all of them. O(log n) for each call, whatever becomes of the others. */
+/** Times out many calls with a single timer, in O(log n) per call. */
 export class Deadlines<Call> {
   readonly #options: DeadlinesOptions<Call>;
-  /** The calls that were added, also those that have ended meanwhile: they are dropped when they are more than the others. */
+  /** The calls by deadline. Finished calls are removed lazily, once they outnumber the open calls. */
   readonly #calls = new EventQueue<Call>();
   #timerAt = Infinity;
   #cancelTimer: Cancel = () => {};
@@ -31,7 +31,7 @@ export class Deadlines<Call> {
   /** Adds an open call. */
   add(call: Call, deadline: number): void {
     const { count, isOpen } = this.#options;
-    // What is held for long is copied by the garbage collector, with all that it leads to.
+    // Drop finished calls early. Otherwise the garbage collector must copy them, and everything they reference.
     while (this.#calls.size > 0 && !isOpen(this.#calls.next!, this.#calls.nextAt)) this.#calls.take();
     if (this.#calls.size > 2 * count() + MANY) this.#calls.retain(isOpen);
     this.#calls.add(deadline, call);

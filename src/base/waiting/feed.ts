@@ -2,9 +2,9 @@ import type { Cancel } from '../core/clock.js';
 import { deferred, type Deferred } from './limit.js';
 import { onAbort } from './signals.js';
 
-/** What a {@link Feed} is made with. */
+/** Options of a {@link Feed}. */
 interface FeedOptions<Value> {
-  /** The value now, as plain data; `undefined` while there is none. */
+  /** Returns the current value, as plain data; `undefined` while there is none. */
   readonly newest: () => Value | undefined;
   /** Stops the source. Called once, however the feed ends. */
   readonly stop?: () => void;
@@ -13,8 +13,9 @@ interface FeedOptions<Value> {
 }
 
 /**
- * The newest value of something, such as a list of servers: at once, and again whenever it differs. A slow reader skips values, so
- * nothing piles up. When its source is closed, a feed ends; when its signal aborts or its source fails, it throws.
+ * An async iterator that yields the current value of a source, such as a server list, and then each change. A slow
+ * reader skips values, so nothing is buffered. Iteration ends when the source closes, and throws if the signal aborts
+ * or the source fails.
  */
 export class Feed<Value> implements AsyncIterableIterator<Value> {
   readonly #options: FeedOptions<Value>;
@@ -30,18 +31,18 @@ export class Feed<Value> implements AsyncIterableIterator<Value> {
     this.#unwatch = signal && onAbort(signal, () => this.fail(signal.reason));
   }
 
-  /** The value may have changed. */
+  /** Wakes the reader, because the value may have changed. */
   changed(): void {
     this.#change?.resolve();
     this.#change = undefined;
   }
 
-  /** The source is closed. */
+  /** Ends the iteration, because the source has closed. */
   end(): void {
     this.#stop('ended');
   }
 
-  /** The source has failed for good. */
+  /** Makes the iteration throw, because the source has failed permanently. */
   fail(reason: unknown): void {
     this.#stop({ reason });
   }

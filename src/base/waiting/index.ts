@@ -1,6 +1,6 @@
 /**
- * The one way to wait. A wait has three duties: it keeps the process alive, it follows its signal, and it counts an answer that came in
- * time. Background work opts out of the first by name.
+ * All waiting goes through these helpers. Each wait keeps the process alive, honours its abort signal, and handles
+ * responses that arrived in time before it times out. Background work explicitly opts out of keeping the process alive.
  */
 export { backOffMs, doubled, pauseUntilNews, retryForever, retryTemporary } from './back-off.js';
 export type { BackOff, RetryOptions } from './back-off.js';

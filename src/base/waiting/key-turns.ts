@@ -1,7 +1,9 @@
 import { OverloadedError } from '../core/errors.js';
 import { deferred, unlessAborted, withLimit, type ActionLimit } from './limit.js';
 
-/** Runs the work for each key one after another, in the order of the calls. Work keeps its turn until it ends. */
+/**
+ * A FIFO mutex per key: work for the same key runs serially, in call order. The lock is held until the work settles.
+ */
 export class KeyTurns<Key> {
   readonly #what: string;
   readonly #maxWaiting: number;
@@ -9,7 +11,7 @@ export class KeyTurns<Key> {
   readonly #queues = new Map<Key, Set<() => void>>();
 
   /**
-   * @param what - what waits, for the `OverloadedError`
+   * @param label - names the queue, for the `OverloadedError`
    * @param maxWaiting - how many calls may wait for one key
    */
   constructor(what: string, maxWaiting = 10_000) {
@@ -17,14 +19,22 @@ export class KeyTurns<Key> {
     this.#maxWaiting = maxWaiting;
   }
 
-  /** The signal ends the call, even if the work has begun. @throws OverloadedError; the reason of the signal */
+  /**
+   * Runs `work` under the key's lock. An abort rejects the call even after the work has begun.
+   *
+   * @throws OverloadedError; `signal.reason`
+   */
   async run<Result>(key: Key, signal: AbortSignal | undefined, work: () => Promise<Result>): Promise<Result> {
     signal?.throwIfAborted();
     const wait = (turn: Promise<void>): Promise<void> => unlessAborted(turn, signal);
     return unlessAborted(this.#run(key, wait, work), signal);
   }
 
-  /** The limit ends only the wait for the turn. @throws OverloadedError, TimeoutError; the reason of the signal */
+  /**
+   * Like `run`, but the limit applies only to the wait for the lock.
+   *
+   * @throws OverloadedError, TimeoutError; `signal.reason`
+   */
   startWithin<Result>(key: Key, limit: ActionLimit, work: () => Promise<Result>): Promise<Result> {
     return this.#run(key, (turn) => withLimit({ ...limit, outcome: 'failed' }, () => turn), work);
   }
@@ -41,7 +51,7 @@ export class KeyTurns<Key> {
       const { promise, resolve } = deferred();
       queue.add(resolve);
       await wait(promise).catch((error: unknown) => {
-        if (!queue.delete(resolve)) this.#pass(key); // its turn came at the same moment
+        if (!queue.delete(resolve)) this.#pass(key); // the lock was granted just as the wait failed, so pass it on
         throw error;
       });
     }

@@ -4,23 +4,25 @@ import { holdProcess } from './process-hold.js';
 import { keepLastError, onAbort } from './signals.js';
 import { onDeadline } from './timers.js';
 
-/** What ends a wait. */
+/** The timeout and abort signal that limit a wait. */
 export interface Limit {
   readonly clock: Clock;
   /** @defaultValue `Infinity` */
   readonly timeoutMs?: number | undefined;
   readonly signal?: AbortSignal | undefined;
-  /** Whether the process may end during the wait. @defaultValue false */
+  /** Whether the process may exit during the wait. @defaultValue false */
   readonly letsProcessEnd?: boolean | undefined;
 }
 
-/** The limit of an action. */
+/** Options of {@link withLimit}. */
 export interface ActionLimit extends Limit {
-  /** Whose answer is awaited, for the `TimeoutError`. */
+  /** Names the operation or peer in the `TimeoutError`. */
   readonly what: string;
-  /** Of the `TimeoutError`. @defaultValue `'unknown'` */
+  /** The outcome of the `TimeoutError`. @defaultValue `'unknown'` */
   readonly outcome?: Outcome;
-  /** Whether the result is the action's own, also after its signal aborted: for an action that must clean up first. @defaultValue false */
+  /**
+   * Whether to await the action's own result even after its signal aborts, so that it can clean up. @defaultValue false
+   */
   readonly awaitsAction?: boolean;
 }
 
@@ -31,7 +33,7 @@ export interface Deferred<Value = void> {
   readonly reject: (reason: unknown) => void;
 }
 
-/** Makes a {@link Deferred}. */
+/** Creates a {@link Deferred}. */
 export function deferred<Value = void>(): Deferred<Value> {
   let resolve!: Deferred<Value>['resolve'];
   let reject!: Deferred<Value>['reject'];
@@ -40,9 +42,10 @@ export function deferred<Value = void>(): Deferred<Value> {
 }
 
 /**
- * The three duties of a wait, for code with callbacks. They end with the first callback, or when the returned function is called.
+ * The callback form of a limited wait: starts the timeout, watches the signal, and keeps the process alive. All three
+ * stop when either callback fires, or when the returned function is called.
  *
- * @throws the reason of a signal that has aborted already
+ * @throws `signal.reason` if the signal is already aborted
  */
 export function watchLimit(limit: Limit, onTimeout: () => void, onSignal: (reason: unknown) => void): Cancel {
   const { clock, timeoutMs = Infinity, signal } = limit;
@@ -59,9 +62,10 @@ export function watchLimit(limit: Limit, onTimeout: () => void, onSignal: (reaso
 }
 
 /**
- * Runs an action within a limit. At the limit, the action's signal aborts and the call rejects, even if the action goes on.
+ * Runs an action with a timeout and an abort signal. When either fires, the action's signal aborts and the call
+ * rejects, even if the action continues.
  *
- * @throws TimeoutError, which names the last error of `noteError`; the reason of the signal; what the action throws
+ * @throws TimeoutError, whose cause is the last error passed to `recordLastError`; `signal.reason`; the action's error
  */
 export async function withLimit<Result>(
   limit: ActionLimit,
@@ -72,7 +76,7 @@ export async function withLimit<Result>(
   const controller = new AbortController();
   const last = keepLastError(controller.signal, limit.signal);
   const giveUp = (reason: unknown): void => {
-    if (!awaitsAction) reject(reason); // first, since the action may reject because of its signal
+    if (!awaitsAction) reject(reason); // reject before aborting, or the action's own rejection could win
     controller.abort(reason);
   };
   const end = watchLimit(
@@ -84,7 +88,7 @@ export async function withLimit<Result>(
   try {
     Promise.resolve(action(controller.signal)).then(resolve, reject);
   } catch (error) {
-    reject(error); // not thrown, since the action may have aborted the signal, and so rejected the promise
+    reject(error); // do not throw: `promise` may already be rejected, and must still be awaited
   }
   try {
     return await promise;
@@ -103,7 +107,11 @@ export function waitAtMost<Value>(limit: Limit, promise: Promise<Value>): Promis
   });
 }
 
-/** Waits for a promise until the signal aborts: a step of a wait that holds the process already. @throws the reason of the signal */
+/**
+ * Waits for a promise unless the signal aborts. Does not keep the process alive, so use it inside a wait that does.
+ *
+ * @throws `signal.reason`
+ */
 export function unlessAborted<Value>(promise: Promise<Value>, signal: AbortSignal | undefined): Promise<Value> {
   if (signal === undefined) return promise;
   return new Promise((resolve, reject) => {

@@ -17,7 +17,7 @@ export function pauseInBackground(clock: Clock, ms: number, signal?: AbortSignal
   return new WakeablePause(clock).wait(ms, signal);
 }
 
-/** The pause of a loop in the background, which new work can end early. For one loop; it does not keep the process alive. */
+/** A sleep for one background loop, which new work can interrupt. It does not keep the process alive. */
 export class WakeablePause {
   readonly #clock: Clock;
   #end: (() => void) | null = null;

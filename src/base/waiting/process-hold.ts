@@ -2,7 +2,7 @@ import type { Cancel, Clock } from '../core/clock.js';
 import { systemClock } from '../core/system.js';
 import type { SimulatedClock } from './simulated.js';
 
-/** A timer of Node.js. That of a browser is a number, and has neither method. */
+/** A Node.js timer. A browser's timer is a number, and has neither method. */
 interface Timer {
   ref?(): void;
   unref?(): void;
@@ -11,7 +11,10 @@ interface Timer {
 /** The longest interval that platforms accept. */
 const RARELY_MS = 0x7fff_ffff;
 
-/** Only keeps the process alive. Made once, since a new timer costs as much as half a command. */
+/**
+ * A no-op timer that keeps the process alive. It is reused, because creating a timer costs half as much as running a
+ * command.
+ */
 let timer: Timer | null = null;
 let holds = 0;
 
@@ -45,7 +48,7 @@ export function processHolds(): number {
 
 const ofBackground = /* @__PURE__ */ new WeakSet<AbortSignal>();
 
-/** Marks the signal of work that no caller awaits, so that the sockets of that work can let the process end. */
+/** Marks a signal as belonging to background work, whose sockets should not keep the process alive. */
 export function forBackground(signal: AbortSignal): AbortSignal {
   ofBackground.add(signal);
   return signal;

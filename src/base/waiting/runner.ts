@@ -15,13 +15,16 @@ export const GRACE_MS = 1000;
 /** How often a stuck handler is reported. */
 const REMINDER_MS = 60_000;
 
-/** Further stuck handlers keep their share of `concurrency`, which bounds their number. */
+/** Beyond this many, stuck handlers keep their concurrency slots, so their number stays bounded. */
 const MAX_STUCK = 1000;
 
-/** No handler starts after this much of one turn of the event loop, so that leases can be renewed between starts. */
+/**
+ * The time budget for starting handlers in one event loop turn. Later starts are deferred, so that leases can be
+ * renewed in between.
+ */
 const TURN_MS = 10;
 
-/** Checks the option `maxStuckMs`, or gives its default (decision 30). @throws InvalidOptionError */
+/** Checks the option `maxStuckMs`, or returns its default (decision 30). @throws InvalidOptionError */
 export function checkMaxStuck(given: number | undefined, timeoutMs: number): number {
   const range = { min: 0, max: Infinity, integer: false };
   return checkNumber('maxStuckMs', given ?? Math.max(10 * timeoutMs, 600_000), range);
@@ -30,8 +33,8 @@ export function checkMaxStuck(given: number | undefined, timeoutMs: number): num
 const ATTEMPT = /* @__PURE__ */ Symbol('attempt');
 
 /**
- * The property `signal` of a handler's argument. It is an own property, so that `{ ...job }` has it. All arguments share
- * the getter, since V8 is slow to make and collect objects that each have their own.
+ * The descriptor of the `signal` property on a handler's argument. It is an own property, so that `{ ...job }` has it.
+ * All arguments share the getter, since V8 is slow to create and collect objects that each have their own getter.
  */
 const SIGNAL = {
   enumerable: true,
@@ -50,15 +53,15 @@ const TO_JSON = {
   },
 };
 
-/** One call of a user's handler, and the means to stop it. */
+/** One abortable call of a user's handler. */
 export class Attempt {
-  /** Why the handler must stop; `undefined` until then. */
+  /** The abort reason; `undefined` until the attempt is aborted. */
   reason: unknown;
   /** Whether the runner has stopped waiting for a handler that still runs. */
   isAbandoned = false;
-  /** For the runner: called at the first abort. */
+  /** Set by the runner, and called on the first abort. */
   onAbort: (() => void) | undefined;
-  /** Both are made on first use, since a controller costs more than the rest of an empty job. */
+  /** Both controllers are created lazily, since a controller costs more than the rest of an empty job. */
   #stop: AbortController | undefined;
   #release: AbortController | undefined;
   #last: LastError | undefined;
@@ -71,14 +74,17 @@ export class Attempt {
     return this.#stop.signal;
   }
 
-  /** Completes a handler's argument with a `signal` that is made on first use. */
+  /** Adds a lazily created `signal` to a handler's argument. */
   addSignalTo<Fields extends object>(fields: Fields): Fields & { readonly signal: AbortSignal } {
     Object.defineProperty(fields, ATTEMPT, { value: this });
     Object.defineProperty(fields, 'toJSON', TO_JSON);
     return Object.defineProperty(fields, 'signal', SIGNAL) as Fields & { readonly signal: AbortSignal };
   }
 
-  /** Compatibility: a handler that never read its signal may succeed after an abort, since it cannot have returned early. */
+  /**
+   * Whether the handler has read its signal. Compatibility: if not, it may succeed after an abort, since it cannot have
+   * returned early.
+   */
   get hasSignal(): boolean {
     return this.#stop !== undefined;
   }
@@ -88,12 +94,12 @@ export class Attempt {
     return this.#last?.error;
   }
 
-  /** Aborts when the attempt gives up its key. */
+  /** A signal that aborts when `release` is called. */
   get released(): AbortSignal {
     return (this.#release ??= new AbortController()).signal;
   }
 
-  /** Tells the handler to stop. The first reason stays. */
+  /** Aborts the handler's signal. Only the first call has an effect. */
   abort(reason: unknown): void {
     if (this.reason !== undefined) return;
     this.reason = reason;
@@ -106,40 +112,46 @@ export class Attempt {
     if (this.reason !== undefined) throw this.reason;
   }
 
-  /** Aborts, and gives up the key after the grace period: the lease has ended, or the owner closes. */
+  /**
+   * Aborts the attempt, and frees its key after the grace period even if the handler is stuck. Used when the lease is
+   * lost or the owner closes.
+   */
   release(reason: unknown): void {
     (this.#release ??= new AbortController()).abort();
     this.abort(reason);
   }
 }
 
-/** What a {@link Runner} is made with. */
+/** Options of a {@link Runner}. */
 interface RunnerOptions {
   /** Names the handler in warnings, such as `the handler of the queue mails`. */
   readonly name: string;
   readonly warnOnce: WarnOnce;
   readonly clock: Clock;
-  /** The time limit of an attempt; may be `Infinity`. */
+  /** The timeout of an attempt; may be `Infinity`. */
   readonly timeoutMs: number;
-  /** Gets the reports of stuck handlers. */
+  /** Receives the errors about stuck handlers. */
   readonly report: Report;
-  /** Makes the reason of an abort at the time limit. @defaultValue a `TimeoutError` */
+  /** Creates the abort reason for a timeout. @defaultValue a `TimeoutError` */
   readonly tooLong?: (what: string, lastError: unknown) => Error;
 }
 
-/** How one attempt is run. */
+/** Options of one attempt. */
 interface Terms {
   /** Names the work in messages, such as `the job 7`. */
   readonly what: string;
-  /** Names it in a simulation, beside the handler. @defaultValue `what` */
+  /** Names the work in a simulation. @defaultValue the same name as in messages */
   readonly item?: string;
-  /** How long a stuck handler is awaited: `maxStuckMs` if it has a key, and 0 if no work depends on its end. */
+  /** How long to wait for a stuck handler: `maxStuckMs` if it holds a key, and 0 if it blocks no other work. */
   readonly holdMs: number;
   /** Aborts the attempt. */
   readonly signal?: AbortSignal;
   /** Ends the wait for a stuck handler, but does not abort the attempt. */
   readonly holdUntil?: AbortSignal;
-  /** Called when the wait for a stuck handler begins. The owner then lets another key use its share of `concurrency`. */
+  /**
+   * Called when the wait for a stuck handler begins. The owner then gives the handler's concurrency slot to another
+   * key.
+   */
   readonly onStuck?: (() => void) | undefined;
 }
 
@@ -149,7 +161,10 @@ interface Turn {
   readonly ended: Promise<void>;
 }
 
-/** The one way to run a user's handler: its start, time limit, signal and grace period. `verdictOf` judges its errors. */
+/**
+ * Runs user handlers for all components, with paced starts, a timeout, an abort signal and a grace period.
+ * `decideRetry` handles their errors.
+ */
 export class Runner {
   readonly #options: RunnerOptions;
   #turn: Turn | undefined;
@@ -167,10 +182,10 @@ export class Runner {
 
   /**
    * Calls a handler, and settles when it has ended or is abandoned. An aborted attempt fails even if the handler
-   * returns, since its work may be incomplete. The exception is a handler that never took its signal and kept its time
-   * limit.
+   * returns, since its work may be incomplete. The exception is a handler that never read its signal and did not time
+   * out.
    *
-   * @throws what the handler throws; the reason of the abort
+   * @throws the handler's error; the abort reason
    */
   run(terms: Terms, call: (attempt: Attempt) => unknown, attempt = new Attempt()): Promise<unknown> {
     return this.inTurn(() => this.#run(terms, call, attempt)) as Promise<unknown>;
@@ -209,7 +224,10 @@ export class Runner {
     }
   }
 
-  /** Calls `abandon` when an aborted handler has had all its time, unless the returned function is called first. */
+  /**
+   * Calls `abandon` once the grace period and the wait for a stuck handler are over. The returned function cancels
+   * that.
+   */
   #afterAbort(terms: Terms, attempt: Attempt, abandon: () => void): Cancel {
     const ended = new AbortController();
     const wait = async (): Promise<void> => {
@@ -223,7 +241,7 @@ export class Runner {
     return () => ended.abort();
   }
 
-  /** Waits for a stuck handler, and reports it again and again. */
+  /** Waits up to `holdMs` for a stuck handler, and reports it periodically. */
   async #hold({ what, holdMs, onStuck }: Terms, attempt: Attempt, signal: AbortSignal): Promise<void> {
     const { clock, report } = this.#options;
     this.#stuck++;

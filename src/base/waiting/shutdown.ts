@@ -38,11 +38,14 @@ const EXIT_AFTER_MS = 30_000;
 const RESUME_EVERY_MS = 1000;
 const ANY_TIME = { min: 0, max: Infinity, integer: false };
 
-/** In the order in which they were added. */
+/** The registered stop functions, in order of registration. */
 const parts: Part[] = [];
 let isStopping = false;
 let stopped = Promise.resolve();
-/** Compatibility: whether a handler stayed after the first signal. That of Nest removes itself when it is done, and raises the signal again. */
+/**
+ * Compatibility: whether another handler remained after the first signal. Nest's handler removes itself when it is done
+ * and raises the signal again, which must not count as a second signal.
+ */
 let mayBeRaisedAgain = false;
 
 /**
@@ -69,7 +72,7 @@ export function stopOnSignals(stop: () => unknown, options: StopOnSignalsOptions
     log: options.log,
     report: reporter(options, 'a part of the program did not stop'),
   };
-  // Before other handlers, since those of `once` cannot be counted after they ran.
+  // Prepend the listener, so that it can count `once` handlers before they remove themselves.
   if (parts.push(part) === 1 && !isStopping) for (const signal of SIGNALS) process.prependListener(signal, onSignal);
   return () => {
     if (parts.includes(part)) parts.splice(parts.indexOf(part), 1);
@@ -81,7 +84,7 @@ function onSignal(signal: NodeJS.Signals): void {
   const isOurs = process.listenerCount(signal) - passiveHandlers() <= 1;
   if (!isStopping) {
     isStopping = true;
-    const lasting = process.rawListeners(signal).filter((handler) => !('listener' in handler)); // not those of `once`
+    const lasting = process.rawListeners(signal).filter((handler) => !('listener' in handler)); // excludes `once` handlers
     mayBeRaisedAgain = lasting.length - passiveHandlers() > 1;
     process.on('uncaughtException', ignoreClosed);
     const graceMs = graceOfHandlers();
@@ -96,7 +99,7 @@ function onSignal(signal: NodeJS.Signals): void {
     if (!mayBeRaisedAgain) exit(signal);
     mayBeRaisedAgain = false;
   }
-  if (isOurs) void stopped.then(() => setImmediate(exit, signal)); // after warnings were printed
+  if (isOurs) void stopped.then(() => setImmediate(exit, signal)); // let pending warnings print first
 }
 
 async function resumeUntilStopped(): Promise<void> {
@@ -110,7 +113,10 @@ function graceOfHandlers(): number {
   return given.length === 0 ? EXIT_AFTER_MS : Math.max(...given);
 }
 
-/** The program must not go on serving with its parts closed. */
+/**
+ * Exits when the program's own handler has not done so in time. The program must not keep serving with its parts
+ * closed.
+ */
 function exitLate(signal: NodeJS.Signals, logging: LogOptions): void {
   const found = `the program's handler of ${signal} did not end the process in time, so it ends now`;
   warn(logging, 'timeout', `${found}; end it in that handler, or set exitAfterMs of stopOnSignals`);
@@ -156,7 +162,8 @@ function stopListening(): void {
 
 function exit(signal: NodeJS.Signals): void {
   stopListening();
-  // After the other listeners, in which loggers write their last lines. So that the parent sees the signal.
+  // Re-raise the signal, so that the parent process sees it. This runs after the other exit listeners, in which loggers
+  // flush.
   process.once('exit', () => process.kill(process.pid, signal));
-  process.exit(128 + constants.signals[signal]); // process 1 ignores signals for which it has no handler
+  process.exit(128 + constants.signals[signal]); // the exit code is for PID 1, which ignores unhandled signals
 }

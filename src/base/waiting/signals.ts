@@ -1,15 +1,15 @@
 import type { Cancel } from '../core/clock.js';
 import { InvalidOptionError } from '../core/errors.js';
 
-/** The last error of the attempts within a time limit. */
+/** Holds the latest retry error within a `withLimit` call, so that a timeout can report it. */
 export interface LastError {
   error?: unknown;
-  /** That of the limit around this one. */
+  /** The holder of the enclosing call. */
   readonly outer: LastError | undefined;
 }
 
 const listeners = new WeakMap<AbortSignal, Set<() => void>>();
-/** By the signal of a wait, which reaches all its attempts. */
+/** Keyed by the wait's signal, because that signal is passed to every attempt. */
 const lastErrors = new WeakMap<AbortSignal, LastError>();
 
 /**
@@ -49,8 +49,8 @@ function abort(this: AbortSignal): void {
 }
 
 /**
- * Aborts a controller with the first of some signals, until the returned function is called. `AbortSignal.any` leaks memory on
- * long-lived signals.
+ * Aborts a controller as soon as any of the signals aborts, until the returned function is called. `AbortSignal.any`
+ * leaks memory on long-lived signals.
  */
 export function linkAbort(controller: AbortController, signals: readonly (AbortSignal | undefined)[]): Cancel {
   const given = signals.filter((signal) => signal !== undefined);
@@ -64,12 +64,17 @@ export function linkAbort(controller: AbortController, signals: readonly (AbortS
   };
 }
 
-/** What an object keeps from being garbage collected: a result its signal, and a signal its controller and its source. */
+/**
+ * Strong references that prevent garbage collection. A result retains its signal, and a signal retains its controller
+ * and its parent signal.
+ */
 const retained = new WeakMap<object, object>();
 /* eslint-disable no-restricted-globals -- only links that nobody can observe any more are collected */
 let unlinker: FinalizationRegistry<WeakRef<Cancel>> | undefined;
 
-/** Whether a value is a `Response`, a stream or its reader. A socket is none: it outlives its call. */
+/**
+ * Whether a value is a `Response`, a stream or its reader. Sockets are excluded, because a socket outlives its call.
+ */
 function isBody(value: unknown): boolean {
   if (typeof value !== 'object' || value === null) return false;
   return (
@@ -80,7 +85,10 @@ function isBody(value: unknown): boolean {
   );
 }
 
-/** Clients such as undici and axios return the body as a field. Getters are not called. */
+/**
+ * Whether a result is or contains a streaming body. Clients such as undici and axios return the body as a field.
+ * Getters are not called.
+ */
 export function holdsBody(result: unknown): result is object {
   if (typeof result !== 'object' || result === null) return false;
   if (Array.isArray(result)) return result.some(isBody);
@@ -127,14 +135,16 @@ export async function withAnySignal<Result>(
   }
 }
 
-/** From now on {@link noteError} with this signal writes to the result, and to the limits around it. */
+/** Creates the holder to which {@link noteError} writes for this signal, and chains it to the holder of `outer`. */
 export function keepLastError(signal: AbortSignal, outer: AbortSignal | undefined): LastError {
   const last = { outer: outer && lastErrors.get(outer) };
   lastErrors.set(signal, last);
   return last;
 }
 
-/** Notes how an attempt ended, so that a timeout of the wait can name the error. After a success, call it without one. */
+/**
+ * Records an attempt's error, so that all enclosing timeouts can report it. Omit `error` to clear it after a success.
+ */
 export function noteError(signal: AbortSignal | undefined, error?: unknown): void {
   for (let last = signal && lastErrors.get(signal); last !== undefined; last = last.outer) last.error = error;
 }

@@ -4,23 +4,27 @@ import type { Cancel, Clock } from '../core/clock.js';
 export interface Activity {
   /** Names the code, such as `the handler of the queue mails`. */
   readonly code: string;
-  /** Names the stored work that it runs for, such as `the job 7`. */
+  /** Names the work item that the code processes, such as `the job 7`. */
   readonly item?: string;
 }
 
-/** What the clock of a simulated app has besides a {@link Clock}. It skips idle time, in which `now` stands still. */
+/**
+ * The extra hooks of a simulated app's clock. A simulation skips idle time, and `now` does not count the skipped time.
+ */
 export interface SimulatedClock extends Clock {
   /** The same clock, but its `now` counts skipped time. */
   readonly withLeaps?: Clock;
   /** Replaces `holdProcess`. */
   hold?(): Cancel;
-  /** Says that a poll every `pollMs` will find work in `dueInMs`. That time must not be skipped. */
+  /**
+   * Declares that a poll every `pollMs` will find work in `dueInMs`, so the simulation must not skip past that time.
+   */
   expectWork?(dueInMs: number, pollMs: number): void;
-  /** Runs the user's code so that faults can strike in it. */
+  /** Runs the user's code with fault injection. */
   observe?<Result>(activity: Activity, work: () => Result): Promise<Awaited<Result>>;
 }
 
-/** Calls the user's code. In a simulation, faults can strike in it. */
+/** Calls the user's code. A simulation may inject faults into the call. */
 export function observed<Result>(
   clock: SimulatedClock,
   describe: () => Activity,
@@ -29,7 +33,10 @@ export function observed<Result>(
   return clock.observe?.(describe(), work) ?? work();
 }
 
-/** The clock for code that compares `now` with the time of day. Outside a simulation, it is the given one. */
+/**
+ * Returns a clock whose `now` includes skipped time, for code that compares `now` with wall-clock time. Outside a
+ * simulation, returns `clock` itself.
+ */
 export function withLeaps(clock: SimulatedClock): Clock {
   return clock.withLeaps ?? clock;
 }

@@ -1,9 +1,9 @@
 import type { Cancel, Clock } from '../core/clock.js';
 
-/** The longest delay of the platform's timers: `systemClock` shortens others to it. */
+/** The longest delay that native timers support. `systemClock` caps longer delays at this value. */
 const LONGEST_TIMER_MS = 0x7fff_ffff;
 
-/** As `clock.after`, also for delays that are too long for one timer, and for `Infinity`. */
+/** Like `clock.after`, but supports `Infinity` and delays that are too long for one timer. */
 export function after(clock: Clock, ms: number, callback: () => void): Cancel {
   if (ms === Infinity) return () => {};
   if (!(ms > LONGEST_TIMER_MS)) return clock.after(ms, callback);
@@ -32,7 +32,7 @@ export function onDeadline(clock: Clock, ms: number, expire: (now: number) => vo
       if (!cancelled) expire(now);
     };
     if (clock.soon === undefined) return judge();
-    clock.soon(() => clock.soon!(judge)); // one turn to read the input, and one for the work that waits for the end of that turn
+    clock.soon(() => clock.soon!(judge)); // wait two turns: one to read the input, and one for the work that the input defers
   });
   return () => {
     cancelled = true;

@@ -20,21 +20,22 @@ export class FinalError extends QuorateError {
   }
 }
 
-/** A hundred years: every engine can add this to a time. */
+/** A hundred years, which every engine can add to a timestamp without overflow. */
 const MAX_PAUSE_MS = 3_153_600_000_000;
 
 /** A delay of this length, over 31 years, is most likely a Unix time. */
 export const UNIX_TIME_MS = 1e12;
 
-/** The pause after an attempt that the stop of its process has cut off. */
+/** The backoff after an attempt that a process shutdown interrupted. */
 const CUT_OFF_PAUSE_MS = 1000;
 
 const LATER = /* @__PURE__ */ Symbol.for('quorate.retry-later');
 
 /**
- * Throw this from the handler of a job to run the job again after `delayMs` milliseconds, for example after a status
- * 429. The attempt is not counted and not reported, and the job keeps its place in its key. A stream's consumer does the same
- * with a record, unless you set its `maxAttempts`. For other handlers it is an ordinary failure with `retryAfterMs`. Code `rate-limited`.
+ * Throw this from the handler of a job to run the job again after `delayMs` milliseconds, for example after an HTTP 429
+ * response. The attempt is not counted and not reported, and the job keeps its position among the jobs of its key. A
+ * stream's consumer does the same with a record, unless you set its `maxAttempts`. For other handlers it is an ordinary
+ * failure with `retryAfterMs`. Code `rate-limited`.
  */
 export class RetryLaterError extends QuorateError {
   static override get name(): string {
@@ -55,28 +56,31 @@ export class RetryLaterError extends QuorateError {
   }
 }
 
-/** How a part retries a handler. */
+/** The retry policy for a handler. */
 export interface RetryRules extends BackOff {
   /** @defaultValue `Infinity` */
   readonly maxAttempts?: number;
   /** Whether a {@link FinalError} is retried like any error. @defaultValue false */
   readonly retriesFinal?: boolean;
-  /** Fixed pauses in place of the back-off. The last one repeats. */
+  /** Fixed delays that replace the exponential backoff. The last delay repeats. */
   readonly pausesMs?: readonly number[] | undefined;
 }
 
-/** What follows from a failed attempt. */
+/** Whether and when to retry a failed attempt. */
 export interface Verdict {
-  /** Whether to give up. A part that may not skip work retries anyway. */
+  /** Whether to give up. Components that must not skip work retry anyway. */
   readonly isDead: boolean;
   /** The backoff before the next attempt, in whole milliseconds. */
   readonly pauseMs: number;
-  /** The delay of a {@link RetryLaterError}, for a part that can leave an attempt uncounted. */
+  /**
+   * If set, the work should be postponed by this delay without counting the attempt, as for a {@link RetryLaterError}.
+   * Not all components support this.
+   */
   readonly putOffMs: number | undefined;
 }
 
 /**
- * Judges what a handler threw, including its causes. Never throws.
+ * Decides whether and when to retry, from a handler's error and its causes. Never throws.
  *
  * @param attempt - the number of the failed attempt, from 1
  */
@@ -89,17 +93,17 @@ export function verdictOf(thrown: unknown, attempt: number, rules: RetryRules, r
   return {
     isDead: (isFinal && !retriesFinal) || attempt >= maxAttempts,
     pauseMs: Math.min(Math.ceil(Math.max(plannedMs, askedMs)), MAX_PAUSE_MS),
-    // At least 1 ms, or a job that is always put off could keep its worker in a busy loop.
+    // At least 1 ms, or a job that is always postponed could keep its worker in a busy loop.
     putOffMs: isFinal || laterMs === undefined ? undefined : Math.max(1, Math.ceil(laterMs)),
   };
 }
 
-/** What an error asks for. */
+/** The retry hints in an error and its causes. */
 interface Wishes {
   readonly isFinal: boolean;
   readonly retryAfterMs?: number | undefined;
   readonly laterMs?: number | undefined;
-  /** Compatibility: whether the handler called a part that a signal had closed. That is no fault of its work. */
+  /** Compatibility: whether the handler failed only because it called a component that was closed during shutdown. */
   readonly isCutOff?: boolean;
 }
 
@@ -113,6 +117,6 @@ function wishesOf(thrown: unknown): Wishes {
       isCutOff: isProcessStopping() && causes.some((cause) => isQuorateError(cause, 'closed')),
     };
   } catch {
-    return { isFinal: false }; // a getter of the error throws
+    return { isFinal: false }; // a getter on the error threw
   }
 }

@@ -10,9 +10,10 @@ export class WaitingCalls {
   }
 
   /**
-   * Resolves with the first result of `attempt`, which runs at each {@link check}; with `undefined` when the time is up.
+   * Runs `attempt` at each {@link check}, and resolves with its first defined result. Resolves with `undefined` on
+   * timeout.
    *
-   * @throws what `attempt` throws, and the reason of the signal
+   * @throws any error of `attempt`; `signal.reason`
    */
   until<Result>(limit: Limit, attempt: () => Result | undefined): Promise<Result | undefined> {
     return new Promise((resolve, reject) => {

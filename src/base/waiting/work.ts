@@ -4,40 +4,43 @@ import { waitAtMost } from './limit.js';
 /** How long background work gets to finish, in milliseconds. */
 export const DRAIN_MS = 8000;
 
-/** How long it then gets to close. Code that ignores its signal must not keep an engine open. */
+/** How long work gets to close after the drain times out. Code that ignores its signal must not keep an engine open. */
 export const CLOSE_MS = 1000;
 
-/** A part with the label values of its metrics. */
+/** A component, with the label values of its metrics. */
 export interface Measured {
   readonly part: object;
   readonly labels: readonly string[];
 }
 
-/** A part that runs the user's code. That code may call any engine, so it must end before one closes. */
+/** A component that runs user code. That code may call any engine, so it must finish before any engine closes. */
 export interface Work {
-  /** Requests may wait for handlers, and both may wait for `background` work. */
+  /** Determines the drain order: requests may depend on handlers, and both may depend on background work. */
   readonly kind: 'requests' | 'handlers' | 'background';
-  /** The engine, store or coordinator that it runs on. */
+  /** The engine, store or coordinator that the work runs on. */
   readonly owner?: object;
   readonly measured?: Measured;
-  /** Work without this drains only with its app. */
+  /** Whether user code is running. Work without this method is drained only when its own app closes. */
   isBusy?(): boolean;
-  /** Lets running code finish. Background work must go on until `handlersEnded` resolves. */
+  /** Lets running code finish. Background work must continue until `handlersEnded` resolves. */
   drain(handlersEnded?: Promise<unknown>): Promise<unknown>;
-  /** Ends the pause that `drain` began, unless the part or its engine was closed. */
+  /** Resumes the work after `drain`, unless the component or its engine was closed. */
   resume?(): void;
 }
 
-/** Weak, since a simulated crash closes nothing. */
+/** All registered work. The references are weak, because a simulated crash unregisters nothing. */
 const open = /* @__PURE__ */ new Set<WeakRef<Work>>();
 /** Work that was drained so that an engine could close. */
 const drained = /* @__PURE__ */ new Set<Work>();
-/** How many engines stop functions are closing. */
+/** The number of engines that are being closed from `stopOnSignals` callbacks. */
 let closingEngines = 0;
-/** Set from the first signal on. */
+/** Undefined until the first shutdown signal arrives. */
 let isInStopFunction: (() => boolean) | undefined;
 
-/** Registers work until the returned function is called. The part must keep that function, which holds the work. */
+/**
+ * Registers work until the returned function is called. The caller must retain that function, which protects the work
+ * from garbage collection.
+ */
 export function addWork(work: Work): Cancel {
   // eslint-disable-next-line no-restricted-globals -- only work that can never run again is collected
   const reference = new WeakRef(work);
@@ -59,7 +62,7 @@ export async function drainTogether(works: readonly Work[]): Promise<void> {
   await Promise.all([handlersEnded, drain('background', handlersEnded)]);
 }
 
-/** Calls `finish` after the handlers, and `close` if that has not ended 8 s from now. */
+/** Calls `finish` once the handlers have ended. If it is not done 8 s after this call, calls `close`. */
 export async function drainBackground(
   clock: Clock,
   handlersEnded: Promise<unknown> | undefined,
@@ -77,32 +80,32 @@ export function workOf(owners: readonly unknown[]): Work[] {
   return openWork().filter(({ owner }) => owner !== undefined && owners.includes(owner));
 }
 
-/** Notes that a signal stops the process. `isInside` tells whether its caller was called by a stop function. */
+/** Records that a shutdown signal has arrived. `isInside` returns whether it is called from within a stop function. */
 export function setStopping(isInside: () => boolean): void {
   isInStopFunction = isInside;
 }
 
-/** For tests that share a process: forgets all work, and the signal. */
+/** Clears all registered work and the shutdown state, for tests that share a process. */
 export function resetWork(): void {
   open.clear();
   drained.clear();
   isInStopFunction = undefined;
 }
 
-/** Whether a signal stops the process. */
+/** Whether a shutdown signal has arrived. */
 export function isProcessStopping(): boolean {
   return isInStopFunction !== undefined;
 }
 
 /**
- * Compatibility: serves programs that register each engine with `stopOnSignals`, where an app would order its parts.
- * Add no further kind of work to it.
+ * Calls `close`, usually at once. If a stop function calls this while other work is busy, all work in the process is
+ * drained first. An idle process is not drained, since a later stop function may need its workers.
  *
- * Calls `close`, usually at once. But if a stop function calls this while other work is busy, the work of the whole
- * process drains first. An idle process is left alone, since a later stop function may need its workers.
+ * Compatibility: this supports programs that register each engine with `stopOnSignals`, instead of letting an app order
+ * the shutdown. Do not extend it to further kinds of work.
  *
- * @param owner - whose work `close` ends by itself
- * @param ofApp - the work of the app that closes
+ * @param owner - the engine that is closing; `close` itself stops that engine's work
+ * @param appWork - the work of the app that is closing
  */
 export function afterOtherWork(
   owner: object | null,

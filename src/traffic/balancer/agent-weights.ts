@@ -21,7 +21,7 @@ export interface AgentReport {
 
 /** Limits the length of a report. */
 const MAX_LENGTH = 1024;
-/** As in HAProxy. */
+/** The maximum weight in HAProxy. */
 const MAX_ABSOLUTE_WEIGHT = 256;
 
 /**
@@ -37,7 +37,7 @@ export function parseAgentReport(text: string): AgentReport {
   const [line] = text.split(/[\r\n#]/, 1) as [string];
   const { weight, state, ...rest }: Words = line
     .toLowerCase()
-    .split(/[\s,]+/) // a byte-order mark is a space, too
+    .split(/[\s,]+/) // \s also matches a byte-order mark
     .reduce((words, word) => ({ ...words, ...meaningOf(word) }), {});
   return { ...rest, ...weight, ...state };
 }
@@ -66,7 +66,7 @@ function number(digits: string, word: string, max = Infinity): number {
   throw new MalformedError(`an agent reported ${JSON.stringify(word)}; its value must be a whole number${limit}`);
 }
 
-/** What the agent of a node has said. */
+/** The settings that a server's agent has reported. */
 interface Wishes {
   /** The requested fraction of the configured weight; `absoluteWeight` overrides it. */
   readonly part: number | undefined;
@@ -76,9 +76,9 @@ interface Wishes {
   readonly up: boolean;
 }
 
-/** A node as it was configured, and the wishes of its agent. */
+/** A server's configured state, with the settings from its agent. */
 interface Agent extends NodeState, Wishes {
-  /** The resulting weight, as passed to the balancer. */
+  /** The effective weight that was passed to the balancer. */
   readonly told: number;
 }
 
@@ -170,7 +170,7 @@ export class AgentWeights {
     // A different weight was set directly on the balancer, and becomes the configured one.
     const agent = weighed(weight === before.told ? changed : { ...changed, weight });
     this.#agents.set(node, agent);
-    if (this.#balancer.stateOf !== undefined && !this.#balancer.stateOf(node)) return; // removed directly
+    if (this.#balancer.stateOf !== undefined && !this.#balancer.stateOf(node)) return; // the server was removed directly from the balancer
     const available = isAvailable(agent);
     if (!available || !isAvailable(before)) this.#balancer.setAvailable(node, available);
     this.#balancer.add(node, agent.told);

@@ -37,14 +37,15 @@ export function deterministicAperture(
   const all = [...new Set(checkList('nodes', nodes, 'names'))].sort();
   const count = all.length;
   const weights = new Map<string, number>();
-  // In units of 1 / (clients x nodes) of the circle all arcs are whole numbers, so that nothing is rounded before the end.
+  // Measure the ring in units of 1 / (clients x nodes), so that all arcs are integers and only the final weights are
+  // rounded.
   const arcs = count === 0 ? 0 : Math.min(clients, Math.ceil((minNodes * clients) / count));
   const from = client * count;
   const to = from + arcs * count;
   for (let at = Math.floor(from / clients); at * clients < to; at++) {
     const node = all[at % count]!;
     const covered = Math.min(to, (at + 1) * clients) - Math.max(from, at * clients);
-    weights.set(node, (weights.get(node) ?? 0) + covered / clients); // the first may be the last as well
+    weights.set(node, (weights.get(node) ?? 0) + covered / clients); // an arc that wraps around can cover a node twice
   }
   return [...weights];
 }

@@ -112,8 +112,8 @@ export class NoNodeError extends QuorateError {
 }
 
 /**
- * Reads what a program passed to `done`. It never throws, since `done` is called in `finally` blocks and listeners.
- * An unclear value blames no server: `false` may mean "not ok" as well as "not failed".
+ * Normalizes the argument of `done`. It never throws, since `done` is called in `finally` blocks and listeners. An
+ * ambiguous value does not count as a failure: `false` may mean either "not ok" or "not failed".
  */
 export function readResult(given: unknown): RequestResult | undefined {
   if (given === undefined || given === null) return undefined;
@@ -125,17 +125,19 @@ export function readResult(given: unknown): RequestResult | undefined {
 function readOtherResult(given: NonNullable<unknown>): RequestResult | undefined {
   if (typeof given === 'object') {
     const { failed, aborted, name } = given as Readonly<Record<string, unknown>>;
-    // The body of an answer may list or count items that failed.
+    // A response body may have its own `failed` field, which lists or counts items.
     const isBody = Array.isArray(failed) || (typeof failed === 'number' && Object.keys(given).length > 1 && !aborted);
     if (('failed' in given || 'aborted' in given) && !isBody && !isPromise(failed))
       return { failed: Boolean(failed), aborted: Boolean(aborted) };
-    const isError = given instanceof Error || ('stack' in given && 'message' in given); // also from other realms
+    const isError = given instanceof Error || ('stack' in given && 'message' in given); // including errors from other realms
     if (isError) return name === 'AbortError' ? { aborted: true } : { failed: true };
   }
   return undefined;
 }
 
-/** Wraps a lease. The first `done` goes to that lease, and then to `ended`, as {@link readResult} reads it. */
+/**
+ * Wraps a lease. The first call of `done` is forwarded to the lease, and then to `onDone` with the normalized result.
+ */
 export function heardLease(lease: Lease, ended: (result: RequestResult | undefined) => void): Lease {
   let open = true;
   const done = (result?: RequestResult): void => {

@@ -9,18 +9,22 @@ export { checkFunction } from '../../base/core/options.js';
 /** Weights are capped here, so that their sums and products stay finite. */
 export const MAX_WEIGHT = 1e150;
 
-/** @throws InvalidOptionError unless it is a name with a weight */
+/** @throws InvalidOptionError unless the name and the weight are valid */
 export function checkNode(node: string, weight: number): void {
   if (typeof node !== 'string' || node === '') throw new InvalidOptionError('node', node, 'a name');
   if (!(typeof weight === 'number' && weight >= 0 && weight < Infinity))
     throw new InvalidOptionError(`weight of ${node}`, weight, 'a number from 0');
 }
 
-/** The nodes of a list, to be passed to `add`, which checks each. @throws InvalidOptionError for another shape */
+/**
+ * Normalizes nodes to `[name, weight]` pairs, whose values `add` then validates.
+ *
+ * @throws InvalidOptionError for any other shape
+ */
 export function checkNodes(nodes: NodesLike): (readonly [node: string, weight: number])[] {
   if (isWeights(nodes)) {
     const entries = Object.entries(nodes);
-    for (const [node, weight] of entries) checkNode(node, weight); // it may be an object of options
+    for (const [node, weight] of entries) checkNode(node, weight); // catches an options object passed as the nodes
     return entries;
   }
   return Array.from(checkList('nodes', nodes, 'names'), (node: unknown, i) => {
@@ -30,7 +34,7 @@ export function checkNodes(nodes: NodesLike): (readonly [node: string, weight: n
   });
 }
 
-/** Reads the argument of `setAvailable`. @throws InvalidOptionError for a promise, which would always be a yes */
+/** Reads the argument of `setAvailable`. @throws InvalidOptionError for a promise, which would always be truthy */
 export function checkAvailable(available: unknown): boolean {
   if (isPromise(available)) throw new InvalidOptionError('available', available, 'true or false');
   return Boolean(available);
@@ -53,7 +57,7 @@ export function hasNode(balancer: Pick<Balancer<never>, 'nodes' | 'stateOf'>, no
   return balancer.stateOf === undefined ? balancer.nodes.includes(node) : balancer.stateOf(node) !== undefined;
 }
 
-/** Whether it is a balancer, and without nodes. */
+/** Whether a value is a balancer without servers. */
 export function isEmpty(value: Pick<Balancer<never>, 'nodes'>): boolean {
   return (value as Partial<typeof value> | undefined)?.nodes?.length === 0;
 }

@@ -51,7 +51,7 @@ export interface ConsistentHashingOptions<Context> {
  * @typeParam Context - the argument of `pick`, such as a request, from which `key` extracts the key
  */
 export class ConsistentHashing<Context> extends UncountedMembers<Context> {
-  /** Literal, since builds that minify rename classes. @internal */
+  /** Spelled out, because minifiers rename classes. @internal */
   static override get name(): string {
     return 'ConsistentHashing';
   }
@@ -62,7 +62,7 @@ export class ConsistentHashing<Context> extends UncountedMembers<Context> {
   readonly #hash: ConsistentHash;
   readonly #maxInFlight: number;
   readonly #fallback: Balancer<Context>;
-  /** How many of the nodes that can be picked have fewer requests than `maxInFlight`. */
+  /** The number of active servers that are below `maxInFlight`. */
   #free = 0;
 
   /** @throws InvalidOptionError */
@@ -75,7 +75,7 @@ export class ConsistentHashing<Context> extends UncountedMembers<Context> {
     this.#maxInFlight = maxInFlight === undefined ? Infinity : checkNumber('maxInFlight', maxInFlight, { min: 1 });
     this.#fallback = checkEmpty('fallback', fallback, 'an empty balancer; servers are added to it for you');
     const list = checkNodes(nodes);
-    // All at once, since some algorithms place by the order in which nodes come.
+    // Pass all nodes at once, since placement in some algorithms depends on insertion order.
     this.#hash = checkFunction('hash', hash)(list.map(([node, weight]) => [node, placed(weight)]));
     const made = 'a ConsistentHash with the given nodes, such as new HashRing(nodes)';
     if (typeof (this.#hash as Partial<ConsistentHash> | undefined)?.add !== 'function')
@@ -99,7 +99,7 @@ export class ConsistentHashing<Context> extends UncountedMembers<Context> {
       throw error;
     }
     super.add(node, weight);
-    this.#tellFallback(this.memberOf(node)!); // it may be back, and still full
+    this.#tellFallback(this.memberOf(node)!); // a re-added server may still be full
   }
 
   /** {@inheritDoc Balancer.remove} */
@@ -122,8 +122,8 @@ export class ConsistentHashing<Context> extends UncountedMembers<Context> {
    * @throws NoNodeError if no server is available; OverloadedError if all available servers have `maxInFlight` requests
    */
   pick(context: Context): Lease {
-    const key = (this.#key(context) ?? '') as Key; // the hash decides how it reads a number
-    this.active(); // counts the free ones after a change
+    const key = (this.#key(context) ?? '') as Key; // numeric keys are passed to the hash unconverted
+    this.active(); // refreshes #freeCount after a change
     if (this.#free === 0) throw new OverloadedError('every available server', this.#maxInFlight);
     const member = key.length === 0 ? undefined : this.#preferred(key);
     if (member !== undefined) return this.#given(member);
@@ -173,7 +173,7 @@ export class ConsistentHashing<Context> extends UncountedMembers<Context> {
     return inFlight < this.#maxInFlight;
   }
 
-  /** Counts a request, if there is a limit. */
+  /** Returns a lease, and counts it as in flight if there is a limit. */
   #given(member: UncountedMember, lease = member.lease()): Lease {
     if (this.#maxInFlight === Infinity) return lease;
     if (++member.inFlight === this.#maxInFlight) this.#filled(member, -1);
@@ -183,9 +183,9 @@ export class ConsistentHashing<Context> extends UncountedMembers<Context> {
     });
   }
 
-  /** Records that a server has become full (-1), or has room again (1). */
+  /** Records that a server has become full (-1), or has capacity again (1). */
   #filled(member: UncountedMember, free: 1 | -1): void {
-    if (this.memberOf(member.node) !== member) return; // removed
+    if (this.memberOf(member.node) !== member) return; // the server was removed
     if (member.available && member.weight > 0) this.#free += free;
     this.#tellFallback(member);
   }
@@ -195,7 +195,7 @@ export class ConsistentHashing<Context> extends UncountedMembers<Context> {
   }
 }
 
-/** A server's weight in the hash. A draining server always has 1, so that all clients agree on its place. */
+/** A server's weight in the hash. A draining server always has 1, so that all clients agree on its placement. */
 function placed(weight: number): number {
   return weight === 0 ? 1 : weight;
 }

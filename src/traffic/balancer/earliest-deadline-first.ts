@@ -37,7 +37,9 @@ export class EarliestDeadlineFirst extends UncountedMembers {
   #deadlines = new Float64Array(0);
   /** When each server was last picked or added, as a counter. It breaks ties. */
   #turns = new Float64Array(0);
-  /** A tournament: the winner of places 2i and 2i + 1 is in place i; in the last places each node is by itself. */
+  /**
+   * A tournament tree: slot i holds the winner of slots 2i and 2i + 1. The leaves, in the second half, hold the nodes.
+   */
   #winners = new Int32Array(0);
   #now = 0;
   #limit = 0;
@@ -70,7 +72,7 @@ export class EarliestDeadlineFirst extends UncountedMembers {
     return node;
   }
 
-  /** Finds the winner of one match. It uses a mask, since a branch would often be mispredicted. */
+  /** Recomputes one slot of the tournament tree. It uses a mask, since a branch would often be mispredicted. */
   #play(place: number): void {
     const winners = this.#winners;
     const a = winners[2 * place]!;
@@ -102,7 +104,7 @@ export class EarliestDeadlineFirst extends UncountedMembers {
     for (let i = 0; i < picks; i++) this.#take();
   }
 
-  /** Skips most of the given picks at once, and returns how many remain. */
+  /** Advances the schedule by most of `picks` in one step, and returns how many picks remain. */
   #begin(picks: number): number {
     const steps = this.#steps;
     // Slightly early, so that rounding never gives a server an extra pick.

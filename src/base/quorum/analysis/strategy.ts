@@ -12,7 +12,7 @@ import { checkCapacity, checkLatencyMs, quorumLatencyMs, type Capacity, type Mem
  */
 export type ReadFraction = number | readonly (readonly [fraction: number, weight: number])[];
 
-/** A read fraction and how much of the time it holds. Probabilities add up to 1, and none is 0. */
+/** A read fraction and its probability. The probabilities of all workloads are positive and sum to 1. */
 export interface Workload {
   readonly fraction: number;
   readonly probability: number;
@@ -37,7 +37,7 @@ export function checkReadFraction(readFraction: ReadFraction): readonly Workload
     .map(([fraction, weight]) => ({ fraction, probability: weight / total }));
 }
 
-/** How much of the work is reading, on average. */
+/** The mean read fraction. */
 export function meanFraction(workloads: readonly Workload[]): number {
   return workloads.reduce((sum, { fraction, probability }) => sum + fraction * probability, 0);
 }
@@ -178,7 +178,7 @@ export class Strategy {
     return (fraction * share.read) / capacity.read + ((1 - fraction) * share.write) / capacity.write;
   }
 
-  /** The mean of something over all requests. What is never asked for is not computed. */
+  /** The mean of `metric` over all requests. Skips reads or writes if their fraction is 0. */
   #mean(
     readFraction: ReadFraction | undefined,
     of: (system: QuorumSystem, quorum: readonly NodeId[]) => number,
@@ -215,5 +215,5 @@ function pick(picked: readonly PickedQuorum[], draw: number): readonly NodeId[] 
     left -= probability;
     if (left < 0) return quorum;
   }
-  return picked.at(-1)!.quorum; // the probabilities add up to a little less than 1
+  return picked.at(-1)!.quorum; // rounding can leave the sum of the probabilities just below 1
 }

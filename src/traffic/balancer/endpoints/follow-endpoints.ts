@@ -91,8 +91,8 @@ export async function followEndpoints(
 }
 
 /**
- * Reports the failures of a source of servers. An empty registry and a closed source are normal, so only `onError` gets
- * those.
+ * Creates the error reporter for a source of servers. An empty registry and a closed source are normal, so they go to
+ * `onError` but are not logged.
  */
 export function sourceReporter(options: ReportOptions, source: object): Report {
   const report = reporter(options, 'the list of servers was not updated');
@@ -103,7 +103,7 @@ export function sourceReporter(options: ReportOptions, source: object): Report {
   };
 }
 
-/** The same values; throws the reason of the signal as soon as that aborts, even while the source does not answer. */
+/** Yields the values of `source`. Throws `signal.reason` as soon as the signal aborts, even if the source is stuck. */
 export async function* untilAborted<T>(
   source: AsyncIterable<T>,
   signal: AbortSignal | undefined,
@@ -156,25 +156,31 @@ function emptyListError(): EndpointsRefusedError {
   return error;
 }
 
-/** The remedy for a list of instances in place of servers. */
+/** The hint for a user who passes registry instances instead of endpoints. */
 export const USE_ENDPOINTS = '; with a registry, pass endpoints(), not watch() or list()';
 
-/** Whether the entries of a source come from different processes, so that an invalid one says nothing about the others. */
+/**
+ * Whether a source asks for invalid entries to be skipped. Its entries come from different processes, so the others are
+ * still valid.
+ */
 export function skipsInvalid(source: object): boolean {
   return (source as { readonly skipInvalid?: unknown }).skipInvalid === true;
 }
 
-/** What the last error of a source adds to "there are no servers"; `undefined` for none, and for an empty list. */
+/**
+ * The explanation to append to "there are no servers". Returns `undefined` if the source had no error, or only an empty
+ * list.
+ */
 export function reasonForNone(error: unknown): string | undefined {
   const isEmpty = error instanceof EndpointsRefusedError && error.isEmpty === true;
   return error === undefined || isEmpty ? undefined : reasonOf(error);
 }
 
 /**
- * What comes from outside, as endpoints without what else is in it.
+ * Validates an untrusted server list, and drops unknown fields.
  *
- * @param skipped - when it is given, invalid entries are left out and their errors are put here
- * @throws EndpointsRefusedError when any of it is wrong: half a list would look as if the other half were gone
+ * @param skipped - if given, invalid entries are skipped, and their errors are appended to this array
+ * @throws EndpointsRefusedError for any invalid entry otherwise, because a partial list would remove healthy servers
  */
 function checkEndpoints(list: unknown, maxNodes: number, skipped?: unknown[]): readonly Endpoint[] {
   if (!Array.isArray(list)) throw new EndpointsRefusedError(`it must be an array, but is ${describeValue(list)}`);
@@ -190,7 +196,7 @@ function checkEndpoints(list: unknown, maxNodes: number, skipped?: unknown[]): r
   return endpoints;
 }
 
-/** The endpoint, or what is wrong with it. */
+/** Returns the parsed endpoint, or an error message. */
 function readEndpoint(value: unknown, index: number): Endpoint | string {
   const fields = typeof value === 'string' ? { node: value } : value;
   const { node, weight, priority, zone } = (fields ?? {}) as { readonly [Field in keyof Endpoint]?: unknown };

@@ -75,20 +75,23 @@ export function clientAddress(connection: ClientConnection, options: ClientAddre
 const NODE = /^(?:([\d.]+)|\[([\da-f.]*:[\da-f.:]*)\])(?::(?:\d{1,5}|_[\w.-]+))?$/i;
 
 /**
- * A parameter of an element of `Forwarded`, or none, up to the semicolon or the end. RFC 7239 wants quotes around values with
- * colons or brackets, which many proxies leave out.
+ * Matches one optional parameter of a `Forwarded` element, up to a semicolon or the end. RFC 7239 requires quotes
+ * around values with colons or brackets, but many proxies omit them.
  */
 const PARAMETER = /[ \t]*(?:([!#$%&'*+.^_`|~\w-]+)=(?:([^\s",;\\]+)|"([^"\\]*(?:\\[^][^"\\]*)*)")[ \t]*)?(?:;|$)/y;
 
 /** Limits the work for one element, whose length the client chooses. */
 const MAX_LENGTH = 4096;
 
-/** The address in an element of `X-Forwarded-For`, canonical: plain, or with a port. `null` when it has none. */
+/** The canonical address in an `X-Forwarded-For` element, which may have a port; `null` if the element is invalid. */
 function forwardedForAddress(element: string): string | null {
   return element.length > MAX_LENGTH ? null : nodeAddress(element.trim());
 }
 
-/** The address in the `for` of an element of `Forwarded`, canonical; `null` for `unknown`, `_hidden`, and invalid elements. */
+/**
+ * The canonical address in the `for` parameter of a `Forwarded` element; `null` for `unknown`, `_hidden` and invalid
+ * elements.
+ */
 function forwardedAddress(element: string): string | null {
   if (element.length > MAX_LENGTH) return null;
   let node: string | undefined;
@@ -109,7 +112,7 @@ function nodeAddress(text: string): string | null {
   return canonicalIp(ipv4 ?? ipv6 ?? text);
 }
 
-/** Where the element of `X-Forwarded-For` begins that ends at `end`. */
+/** The start of the `X-Forwarded-For` element that ends at `end`. */
 function forwardedForStart(value: string, end: number): number {
   return end === 0 ? 0 : value.lastIndexOf(',', end - 1) + 1;
 }
@@ -134,7 +137,7 @@ function openingQuote(value: string, closing: number): number {
   return at;
 }
 
-/** The addresses that begin with the same bits. */
+/** A CIDR prefix. */
 interface Prefix {
   readonly bytes: Uint8Array;
   readonly bits: number;
@@ -172,7 +175,7 @@ function parsePrefix(entry: string, i: number): Prefix {
   return { bytes, bits };
 }
 
-/** Which bits of byte `i` are in a prefix. */
+/** The netmask for byte `i` of a prefix of `bits` bits. */
 function mask(bits: number, i: number): number {
   return 0xff & ~(0xff >> Math.min(8, Math.max(0, bits - 8 * i)));
 }
@@ -201,7 +204,7 @@ export function clientNetwork(address: string): string | undefined {
   return `${Array.from(bytes.subarray(0, IPV6_BYTES), (byte) => byte.toString(16).padStart(2, '0')).join('')}/64`;
 }
 
-/** The 4 or 16 bytes of an IP address; of an IPv4-mapped one the 4 of the IPv4 address. Undefined when it is none. */
+/** The 4 or 16 bytes of an IP address; undefined if it is invalid. An IPv4-mapped address gives 4 bytes. */
 export function ipBytes(text: string): Uint8Array | undefined {
   const canonical = canonicalIp(text);
   if (canonical === null) return undefined;
