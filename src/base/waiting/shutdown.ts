@@ -148,7 +148,10 @@ function ignoreClosed(error: unknown): void {
   if (!isQuorateError(error, 'closed') && process.listenerCount('uncaughtException') === 1) throw error;
 }
 
-/** Compatibility: the package `signal-exit`, which many others load, listens too. It acts only when it is the only listener. */
+/**
+ * Compatibility: counts the listeners of the widely used package `signal-exit`. They can be ignored, because they act
+ * only if there is no other listener.
+ */
 function passiveHandlers(): number {
   type Counted = Readonly<Record<PropertyKey, { readonly count?: number } | undefined>>;
   const version3 = (process as unknown as Counted)['__signal_exit_emitter__'];

@@ -8,13 +8,13 @@ import { TwoChoices } from './power-of-two-choices.js';
 
 /** The minimum latency, since a coarse clock may measure 0. */
 const LEAST_MS = 0.001;
-/** Below all other costs. */
+/** The cost of a server that was never picked. It is below all other costs, so that server is tried first. */
 const UNTRIED = 1e-300;
 /** Keeps every measured cost above `UNTRIED`. */
 const LEAST_GROWTH = 1e-290;
-/** Above all other costs. */
+/** The cost of a server whose first request is in flight. It is above all other costs. */
 const ON_TRIAL = 1e300;
-/** Costs are rescaled after this many times `decayMs`, so that they stay between these bounds. */
+/** Costs are rescaled after this many times `decayMs`, so that they stay between `UNTRIED` and `ON_TRIAL`. */
 const LONGEST = 300;
 
 /** Options of the strategies that pick by latency. */
@@ -39,7 +39,7 @@ export interface LatencyOptions {
   readonly failureLatencyMs?: number;
 }
 
-/** A node and what is known of its latency. */
+/** A server with its latency estimate. */
 export class LatencyMember extends CountedMember {
   /** The estimate in milliseconds; 0 until a request has ended. */
   latency = 0;
@@ -63,13 +63,13 @@ export class LatencyMember extends CountedMember {
   }
 }
 
-/** Knows the time, and learns from requests that have ended. */
+/** Provides the clock, and records the latency of finished requests. */
 interface Learner {
   readonly now: () => number;
   requestEnded(member: LatencyMember, began: number, result: RequestResult | undefined): void;
 }
 
-/** Counts a request until it is done, and then reports it to the learner. */
+/** Creates a lease that counts as in flight until `done`, and then reports its timing to the recorder. */
 function timedLease(member: LatencyMember, learner: Learner): Lease {
   const began = readTime('the result of now()', learner.now());
   member.inFlight++;
@@ -80,7 +80,7 @@ function timedLease(member: LatencyMember, learner: Learner): Lease {
     const ended = open;
     open = undefined;
     ended.ended();
-    if (ended.order === order) learner.requestEnded(ended, began, result); // else it was added again
+    if (ended.order === order) learner.requestEnded(ended, began, result); // skip if the server was removed and re-added
   };
   return { node: member.node, done };
 }

@@ -53,17 +53,19 @@ export class LatencyQuantile extends LatencyChoices<QuantileMember> {
   }
 }
 
-/** A quantile as it is known so far. */
+/** A running estimate of a latency quantile. */
 export interface QuantileEstimate {
-  /** 0 before the first. */
+  /** The estimate in milliseconds; 0 before the first sample. */
   latency: number;
-  /** How many recent requests the estimate covers. The more, the less the next one moves it. */
+  /**
+   * The number of recent requests that the estimate covers. The higher it is, the less a new sample moves the estimate.
+   */
   requests: number;
 }
 
 /**
  * Moves the estimate towards a latency, never past it. Steps up and down cancel out when the fraction `quantile` of
- * latencies is below the estimate. Steps shrink with more requests, up to 20 / (1 - quantile) of them. `remembered` is
+ * latencies is below the estimate. Steps shrink with more requests, up to 20 / (1 - quantile) of them. `retention` is
  * the weight of earlier requests, from 0 to 1.
  */
 export function learnQuantile(estimate: QuantileEstimate, latency: number, remembered: number, quantile: number): void {

@@ -2,7 +2,7 @@ import type { Lease, NodesLike } from './balancer.js';
 import { loadOf, Members, PlacedMember } from './members.js';
 
 class QueuedMember extends PlacedMember {
-  /** When it was last given or freed a request, or added, as a count of such events. */
+  /** A logical timestamp of when the server was added or its load last changed. It breaks ties. */
   turn = 0;
 }
 
@@ -21,12 +21,12 @@ class QueuedMember extends PlacedMember {
 export class LeastConnections extends Members<QueuedMember> {
   #turn = 0;
   #places: readonly QueuedMember[] = [];
-  /** The load and the turn of each server, by its place. */
+  /** The load and the tie-breaking timestamp of each active server, by index. */
   #loads = new Float64Array(0);
   #turns = new Float64Array(0);
   /**
-   * A tournament: place i has the winner of places 2 i and 2 i + 1, and the last n places have the n nodes themselves. Of five
-   * nodes, of which node 3 has the least load:
+   * A tournament tree: slot i holds the winner of slots 2i and 2i + 1, and the last n slots hold the n nodes. An
+   * example with five nodes, where node 3 has the least load:
    *
    *                   1: node 3
    *           2: node 3         3: node 1
@@ -69,7 +69,7 @@ export class LeastConnections extends Members<QueuedMember> {
   loadChanged(member: QueuedMember): void {
     const { place } = member;
     member.turn = ++this.#turn;
-    if (this.#places[place] !== member) return; // removed, or not available
+    if (this.#places[place] !== member) return; // the server is removed or unavailable
     const winners = this.#winners;
     const [loads, turns] = [this.#loads, this.#turns];
     loads[place] = loadOf(member);
@@ -86,8 +86,8 @@ export class LeastConnections extends Members<QueuedMember> {
 }
 
 /**
- * Which of two places has less load, or has waited longer. Has no branch on purpose: the result cannot be predicted, and a wrong
- * prediction costs more than the arithmetic.
+ * Returns the index of the server with less load, or on a tie the longer wait. Branchless on purpose: the outcome is
+ * unpredictable, and a misprediction costs more than the arithmetic.
  */
 function winnerOf(a: number, b: number, loads: Float64Array, turns: Float64Array): number {
   const lead = loads[b]! - loads[a]! || turns[b]! - turns[a]!;

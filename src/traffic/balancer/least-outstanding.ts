@@ -27,7 +27,7 @@ export interface LeastOutstandingOptions {
 export class LeastOutstanding extends Members<PlacedMember> {
   readonly #random: () => number;
   #last = -1;
-  /** Where the scan goes on. */
+  /** The index at which the next scan starts. */
   #next = 0;
   #places: readonly PlacedMember[] = [];
   /** A tree of minimums: entry i is the smaller of entries 2i and 2i + 1. The second half holds the servers' loads. */
@@ -70,13 +70,13 @@ export class LeastOutstanding extends Members<PlacedMember> {
     for (let i = half - 1; i > 0; i--) least[i] = Math.min(least[2 * i]!, least[2 * i + 1]!);
   }
 
-  /** The first place with the least load, from the next one on and around. */
+  /** The index of the first server with the least load, scanning from `#next` and wrapping around. */
   #find(): number {
     const least = this.#least;
     const half = least.length >> 1;
     let i = half + this.#next;
     while (least[i] !== least[1]) {
-      while (i % 2 === 1) i >>= 1; // nothing up to the end of this subtree; to the right of the whole tree comes the root again
+      while (i % 2 === 1) i >>= 1; // climb out of exhausted subtrees; past the last leaf, this wraps to the root
       i++;
     }
     while (i < half) {
@@ -88,7 +88,7 @@ export class LeastOutstanding extends Members<PlacedMember> {
 
   /** @internal */
   loadChanged(member: PlacedMember): void {
-    if (this.#places[member.place] !== member) return; // removed, or not available
+    if (this.#places[member.place] !== member) return; // the server is removed or unavailable
     const least = this.#least;
     let i = (least.length >> 1) + member.place;
     least[i] = loadOf(member);

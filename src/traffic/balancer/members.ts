@@ -36,9 +36,9 @@ export abstract class Members<M extends Member, Context = void> implements Balan
   /** Removed servers with open requests, which count again if the server is added back. */
   readonly #leaving = new Map<string, M>();
   #added = 0;
-  /** Undefined after a change; `null` when no node can be picked. */
+  /** The cached list of pickable servers. Undefined after a change; `null` if there are none. */
   #active: readonly M[] | undefined | null;
-  /** Grows whenever a node comes or goes. @internal */
+  /** Incremented whenever a server is added or removed. @internal */
   revision = 0;
 
   /** Picks a server for a request. @throws NoNodeError when all servers are down or have weight 0 */
@@ -48,7 +48,7 @@ export abstract class Members<M extends Member, Context = void> implements Balan
   /** Called after the pickable servers or their weights have changed. The list is never empty. @internal */
   protected changed(_active: readonly M[]): void {}
 
-  /** For constructors, once all options are set. @internal */
+  /** Adds the initial servers. Call it from the constructor, after all options are set. @internal */
   protected addAll(nodes: NodesLike): void {
     for (const [node, weight] of checkNodes(nodes)) this.add(node, weight);
   }
@@ -77,7 +77,7 @@ export abstract class Members<M extends Member, Context = void> implements Balan
     return this.#members.size;
   }
 
-  /** All, also those that cannot be picked. @internal */
+  /** All servers, including those that cannot be picked. @internal */
   protected members(): Iterable<M> {
     return this.#members.values();
   }
@@ -187,7 +187,7 @@ export abstract class UncountedMembers<Context = void> extends Members<Uncounted
   }
 }
 
-/** The place of the first node that was added after the one with this `order`; 0 when there is none. */
+/** The index of the first server that was added after `lastOrder`; 0 if there is none. */
 export function placeBehind(active: readonly Member[], last: number): number {
   const place = active.findIndex(({ order }) => order > last);
   return Math.max(0, place);
@@ -201,15 +201,15 @@ export function loadOf({ inFlight, weight }: CountedMember): number {
   return inFlight === 0 ? 0 : (inFlight + 1) / weight;
 }
 
-/** Keeps nodes in an order by load. */
+/** A strategy that keeps its servers ordered by load. */
 export interface ByLoad {
-  /** A node has one request more or fewer. */
+  /** Called when a server's number of requests in flight changes. */
   loadChanged(member: PlacedMember): void;
 }
 
-/** A node with a place among those that can be picked, which changes with its load. */
+/** A server that knows its index in the active list, and reports its load changes. */
 export class PlacedMember extends CountedMember {
-  /** Its number among those that can be picked; may be out of date for others. */
+  /** The server's index in the active list. May be stale while the server cannot be picked. */
   place = 0;
   readonly #byLoad: ByLoad;
 

@@ -15,9 +15,9 @@ export interface NginxIpHashOptions<Context> {
 const START = 89;
 const FACTOR = 113;
 const MODULUS = 6271;
-/** How often the address is hashed again while its server is down. */
+/** How many times the address is rehashed if its server is down. */
 const MAX_RETRIES = 20;
-/** What nginx hashes of clients on UNIX sockets. */
+/** The bytes that nginx hashes for clients on UNIX sockets. */
 const NO_ADDRESS = /* @__PURE__ */ new Uint8Array(3);
 
 /** A server with its current weight in the fallback round robin. */
@@ -38,7 +38,7 @@ class Peer extends UncountedMember {
  * @typeParam Context - the argument of `pick`, such as a request, from which `address` extracts the client's address
  */
 export class NginxIpHash<Context> extends Members<Peer, Context> {
-  /** Literal, since builds that minify rename classes. @internal */
+  /** Spelled out, because minifiers rename classes. @internal */
   static override get name(): string {
     return 'NginxIpHash';
   }
@@ -46,9 +46,9 @@ export class NginxIpHash<Context> extends Members<Peer, Context> {
   /** {@inheritDoc Balancer.weighting} */
   readonly weighting = 'placed';
   readonly #address: (context: Context) => string | null | undefined;
-  /** All, in the order in which they were added. */
+  /** All servers, including unavailable ones, in the order in which they were added. */
   #peers: readonly Peer[] = [];
-  /** 0 after a change, until the next pick. */
+  /** The cached sum of all weights. Reset to 0 by a change, and recomputed at the next pick. */
   #totalWeight = 0;
 
   /** @throws InvalidOptionError for an invalid option or server, including a weight that is not a whole number */
@@ -108,7 +108,10 @@ function hashedBytes(address: string | null | undefined): Uint8Array {
   return bytes.length === 4 ? bytes.subarray(0, 3) : bytes;
 }
 
-/** The smooth weighted round robin of nginx: the first of those that are furthest ahead, which then goes back by the total. */
+/**
+ * nginx's smooth weighted round robin: picks the first peer with the highest current weight, and subtracts the total
+ * weight from it.
+ */
 function roundRobin(peers: readonly Peer[]): Peer {
   let best = peers[0]!;
   let total = 0;

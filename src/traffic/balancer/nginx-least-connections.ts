@@ -3,7 +3,7 @@ import { CountedMember, Members } from './members.js';
 
 /** A server with its state in the smooth weighted round robin. */
 export class SmoothMember extends CountedMember {
-  /** Its current weight. */
+  /** The server's running score, called `current_weight` in nginx. */
   current = 0;
 }
 

@@ -15,14 +15,17 @@ export interface HmacSignerOptions {
   readonly previous?: readonly (string | Uint8Array)[];
 }
 
-/** 128 bits, beyond what can be tried out, if they are random. */
+/** 128 random bits are too many to brute-force. */
 const MIN_SECRET_BYTES = 16;
 const MAX_PREVIOUS = 3;
 
-/** Half of the output, the least that section 5 of RFC 2104 allows: a signature cannot be tried out but by requests. */
+/**
+ * Half of the HMAC output, the minimum that RFC 2104, section 5, allows. That is enough, since each guess costs an
+ * attacker a request.
+ */
 const SIGNATURE_BYTES = 16;
 
-/** Makes the key for this purpose only: no signature proves anything to a protocol with the same secret. */
+/** The label for key derivation, so that these signatures are not valid in other protocols that share the secret. */
 const PURPOSE = 'quorate/balancer/sessions 1';
 
 /**
@@ -42,7 +45,7 @@ export function hmacSigner(secret: string | Uint8Array, options: HmacSignerOptio
     sign: (text) => signature(key, text),
     verify(text, given) {
       const bytes = Buffer.from(given);
-      // Texts are compared, not what they stand for: of one signature there is one text.
+      // Compare the encoded strings, not the decoded bytes, so that each signature has only one valid encoding.
       return keys.some((one) => {
         const right = Buffer.from(signature(one, text));
         return right.length === bytes.length && timingSafeEqual(right, bytes);
@@ -51,7 +54,7 @@ export function hmacSigner(secret: string | Uint8Array, options: HmacSignerOptio
   };
 }
 
-/** Of the secret it says no more than its length. */
+/** Derives the signing key. Errors reveal only the secret's length. */
 function keyOf(option: string, secret: string | Uint8Array): KeyObject {
   const isSecret = typeof secret === 'string' || isBytes(secret);
   const length = isSecret ? Buffer.byteLength(secret) : 0;

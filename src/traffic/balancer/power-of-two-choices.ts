@@ -13,15 +13,19 @@ export abstract class TwoChoices<M extends CountedMember> extends Members<M> {
     this.#random = checkFunction('random', random);
   }
 
-  /** A number from 0 to below 1. @internal */
+  /** Returns a random number in [0, 1). @internal */
   protected draw(): number {
     return draw(this.#random);
   }
 
-  /** Whether the second is better than the first. @internal */
+  /** Whether the second server is a better choice than the first. @internal */
   protected abstract better(second: M, first: M): boolean;
 
-  /** The better one of two different nodes, the first if they tie; the only one if there is one. @internal */
+  /**
+   * Draws two distinct servers and returns the better one; ties go to the first. A single server is returned directly.
+   *
+   * @internal
+   */
   protected choose(): M {
     const active = this.active();
     const { length } = active;
@@ -29,7 +33,8 @@ export abstract class TwoChoices<M extends CountedMember> extends Members<M> {
     const place = Math.floor(drawn);
     const first = active[place]!;
     if (length === 1) return first;
-    // The fraction of the draw is uniform too. It picks among the other servers, so that the two always differ.
+    // The fractional part of the draw is uniform too. Reuse it to pick among the other servers, so that the two always
+    // differ.
     const other = Math.floor((drawn - place) * (length - 1));
     const second = active[other < place ? other : other + 1]!;
     return this.better(second, first) ? second : first;
@@ -85,7 +90,7 @@ export class PowerOfTwoChoices extends TwoChoices<CountedMember> {
     const total = sums.at(-1)!;
     const place = placeOf(sums, this.draw() * total);
     const first = active[place]!;
-    // Among the others: as if the first one were not there.
+    // Draw the second server from the rest, by skipping the first server's weight range.
     const point = this.draw() * (total - first.weight);
     const second = active[placeOf(sums, point < sums[place]! - first.weight ? point : point + first.weight)]!;
     // The second wins only if, with this request, it is no more loaded than the first is now.
@@ -109,7 +114,7 @@ export class PowerOfTwoChoices extends TwoChoices<CountedMember> {
   }
 }
 
-/** The place of the first sum above a point; the last place if rounding has put the point behind all. */
+/** The index of the first running sum above `point`, or the last index if rounding put `point` beyond the total. */
 function placeOf(sums: Float64Array, point: number): number {
   let low = 0;
   for (let high = sums.length - 1; low < high;) {
@@ -129,7 +134,7 @@ export class TwoChoicesByWeight extends PowerOfTwoChoices {
   }
 
   override pick(): Lease {
-    this.active(); // takes in changes
+    this.active(); // applies pending changes, which updates #hasEqualWeights
     return this.#areEqual ? this.choose().lease() : super.pick();
   }
 

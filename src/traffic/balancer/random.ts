@@ -17,7 +17,7 @@ export interface RandomOptions {
  * `RoundRobin` or `PowerOfTwoChoices`. O(1).
  */
 export class Random extends UncountedMembers {
-  /** Literal, since builds that minify rename classes. @internal */
+  /** Spelled out, because minifiers rename classes. @internal */
   static override get name(): string {
     return 'Random';
   }

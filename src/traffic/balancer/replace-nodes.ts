@@ -19,10 +19,10 @@ export function replaceNodes(
 }
 
 /**
- * As {@link replaceNodes}.
+ * Like {@link replaceNodes}, but can skip invalid servers.
  *
- * @param skipped - when it is given, a server whose name or weight is refused stays as it was, and its error is put here. Nothing changes
- * when all are refused.
+ * @param skipped - if given, a server with an invalid name or weight is left unchanged, and its error is appended to
+ *   this array. If all servers are invalid, the call throws and changes nothing.
  */
 export function replaceValidNodes(balancer: HasNodes, nodes: NodesLike, skipped?: unknown[]): void {
   const wanted = new Map(checkNodes(nodes));
@@ -32,7 +32,7 @@ export function replaceValidNodes(balancer: HasNodes, nodes: NodesLike, skipped?
   /** Whether the new list fits. Set when the balancer first turns out to be full. */
   let fits: boolean | undefined;
 
-  /** Makes room, where it must, by removing nodes that are not in the list. */
+  /** If the balancer is full, frees capacity by removing servers that are not in the new list. */
   const add = (node: string, weight: number): void => {
     for (;;) {
       const change = changeOf(balancer, node);
@@ -72,7 +72,7 @@ export function replaceValidNodes(balancer: HasNodes, nodes: NodesLike, skipped?
 /** Balancers have the two optional methods; `HealthChecks` and hashes do not. */
 type HasNodes = Parameters<typeof replaceNodes>[0] & Partial<Pick<Balancer, 'setAvailable' | 'stateOf'>>;
 
-/** A node that was added, changed or removed, with what was known of it before. */
+/** An undo record: a server that was added, changed or removed, with its previous state. */
 interface Change extends Partial<NodeState> {
   readonly node: string;
 }
@@ -93,7 +93,7 @@ function undo(balancer: HasNodes, changes: readonly Change[], before: ReadonlySe
   }
 }
 
-/** Whether a server was refused because the balancer is full. Errors about the server itself name it. */
+/** Whether a server was rejected because the balancer is full. An error about the server itself names that server. */
 function isFull(error: unknown, node: string): boolean {
   if (!isQuorateError(error, 'invalid-option')) return isQuorateError(error, 'overloaded');
   const { option, allowed } = error as InvalidOptionError;

@@ -33,12 +33,12 @@ export interface ReportedWeightsOptions {
   readonly errorPenalty?: number;
 }
 
-/** Reports of unknown servers are forgotten at the next update. */
+/** Bounds the memory for reports from unknown servers, which are dropped only at the next update. */
 const MAX_REPORTERS = 65_536;
 
 interface Reporter {
   weight: number;
-  /** Since when it has reported without a gap. */
+  /** The start of the server's current unbroken series of reports. */
   since: number;
   at: number;
 }

@@ -30,7 +30,7 @@ export interface StaticRoundRobinOptions {
  * arrive, a server may get no requests.
  */
 export class StaticRoundRobin extends Members<UncountedMember> {
-  /** Literal, since builds that minify rename classes. @internal */
+  /** Spelled out, because minifiers rename classes. @internal */
   static override get name(): string {
     return 'StaticRoundRobin';
   }
@@ -88,7 +88,8 @@ export class StaticRoundRobin extends Members<UncountedMember> {
   }
 
   /**
-   * The position in the new table: the slots that the remaining servers have used, plus a like share for new servers.
+   * The position in the new table: the slots that the remaining servers have used, plus a proportional share for new
+   * servers.
    */
   #had(active: readonly UncountedMember[]): number {
     const staying = new Set(active);

@@ -21,9 +21,9 @@ export interface WeightedRandomOptions {
  */
 export class WeightedRandom extends UncountedMembers {
   readonly #random: () => number;
-  /** Each node has a column of height 1, of which it keeps this much, */
+  /** The probability that each column selects its own server. */
   #keeps = new Float64Array(0);
-  /** and the rest is this node's. */
+  /** The server that each column selects otherwise: its alias. */
   #others = new Int32Array(0);
 
   /** @throws InvalidOptionError */
@@ -58,7 +58,7 @@ export class WeightedRandom extends UncountedMembers {
       keeps[long]! -= 1 - keeps[short]!;
       note(long);
     }
-    // The columns that are left are full, but for rounding.
+    // Any remaining columns have probability 1, apart from rounding errors.
     this.#keeps = keeps;
     this.#others = others;
   }

@@ -14,7 +14,7 @@ export interface BertierOptions extends ExpectedArrivalOptions {
 }
 
 const enum Own {
-  /** `Window.Own`. */
+  /** The mean prediction error. This index must equal `WindowSlot.End`. */
   Delay = 10,
   Deviation,
 }

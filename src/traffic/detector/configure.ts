@@ -15,7 +15,7 @@ import { qualityOfNfdE, qualityOfNfdS, type NfdEQuality, type NfdSQuality } from
 
 /** The maximum number of intervals within the detection time. */
 const MOST_INTERVALS = 1_000_000;
-/** The least shift and margin that detectors take, in milliseconds. */
+/** The smallest shift or margin that detectors accept. */
 const LEAST_SHIFT_MS = 0.001;
 const KEYS = 'loss delay mistakeRecurrenceMs mistakeDurationMs minIntervalMs';
 
@@ -125,7 +125,7 @@ interface Detection {
   readonly link: Link;
   readonly requirement: 'detectionTimeMs' | 'detectionBeyondDelayMs';
   readonly detectionMs: number;
-  /** What the shift must be for the formulas to hold. */
+  /** The smallest shift for which the formulas hold. */
   readonly leastShiftMs: number;
 }
 
@@ -142,7 +142,8 @@ function chooseInterval(wanted: MistakeRequirements, { link, requirement, detect
   const arrives = comesWithin(link, detectionMs);
   if (link.loss === 1) throw new UnattainableQualityError('mistakeDurationMs', durationMs, Infinity);
   if (arrives === 0) throw new UnattainableQualityError(requirement, detectionMs, null);
-  // A mistake ends with one of the heartbeats that come in time, on average after so many intervals; less rounding.
+  // A false positive ends at the next timely heartbeat, after 1 / arrives intervals on average. The epsilon allows for
+  // rounding.
   const to = Math.min(longest, arrives * durationMs * (1 - 2 * Number.EPSILON));
   if (to < from) throw new UnattainableQualityError('mistakeDurationMs', durationMs, from / arrives);
   const search = { link, detectionMs, from, to, arrives: link.worst ? 1 : arrives };
@@ -189,16 +190,16 @@ export class UnattainableQualityError extends QuorateError {
 const RESOLUTION = 1e-9;
 const WORST_RESOLUTION = 1e-3;
 
-/** What intervals are searched for. */
+/** The parameters of a search for the heartbeat interval. */
 export interface IntervalSearch {
   readonly link: Link;
-  /** The time for detection: an interval and the shift together. */
+  /** The detection time: one interval plus the shift. */
   readonly detectionMs: number;
   /** The shortest interval to consider. */
   readonly from: number;
   /** The longest interval to consider. */
   readonly to: number;
-  /** The probability that mistakes are ended by a heartbeat in time, or 1 to be on the safe side. */
+  /** The probability that a heartbeat arrives in time to end a false positive, or 1 for a conservative estimate. */
   readonly arrives: number;
 }
 
@@ -208,16 +209,19 @@ function shiftFor(detectionMs: number, intervalMs: number): number {
   return shiftMs + intervalMs > detectionMs ? shiftMs * (1 - Number.EPSILON) : shiftMs;
 }
 
-/** The mean time between mistakes: f of the paper's procedures. */
+/** The mean time between false positives: the function f in the paper. */
 function recurrenceMs({ link, detectionMs, arrives }: IntervalSearch, intervalMs: number): number {
   return intervalMs / (arrives * allMissing(link, intervalMs, shiftFor(detectionMs, intervalMs)));
 }
 
 /**
- * The longest interval whose mean time between mistakes reaches `wantedMs`, if any. It is exact to 1e-9, or to 0.1 %
- * where many intervals just miss. That time is a sawtooth: it rises with the interval, and drops where one heartbeat
- * fewer fits into the detection time. But the probability p that all are missing never falls as the interval grows. So
- * `limit / (arrives * p)` is an upper bound, and the longest interval that passes it is the next limit.
+ * Finds the longest interval whose mean time between false positives reaches `wantedMs`, if any. The result is exact to
+ * 1e-9, or to 0.1 % where many intervals narrowly fail.
+ *
+ * That mean time is a sawtooth: it rises with the interval, and drops whenever one heartbeat fewer fits into the
+ * detection time. But the probability p that all heartbeats are missing never falls as the interval grows. So
+ * `limit / (arrives * p)` is an upper bound, and the longest interval whose bound reaches `wantedMs` becomes the next
+ * limit.
  */
 function longestInterval(search: IntervalSearch, wantedMs: number): number | undefined {
   const { from } = search;
@@ -248,14 +252,15 @@ function longestPossible(search: IntervalSearch, limit: number, wantedMs: number
   return low;
 }
 
-/** The longest mean time between mistakes that any of the intervals gives, to 0.1 %. */
+/** The best mean time between false positives over all allowed intervals, to 0.1 %. Uses branch and bound. */
 function longestRecurrenceMs(search: IntervalSearch): number {
   const { from, to } = search;
   const recurrenceFrom = recurrenceMs(search, from);
   let best = Math.max(recurrenceFrom, recurrenceMs(search, to));
   const parts = [{ from, to, recurrenceFrom }];
   for (let part = parts.pop(); part !== undefined; part = parts.pop()) {
-    // No interval in it is longer than `to`, nor is the probability that all are missing less than at its beginning.
+    // Bound this range: no interval exceeds `to`, and the probability that all heartbeats are missing is lowest at
+    // `from`.
     if ((part.recurrenceFrom * part.to) / part.from <= 1.001 * best) continue;
     const middle = Math.sqrt(part.from * part.to);
     const recurrenceMiddle = recurrenceMs(search, middle);

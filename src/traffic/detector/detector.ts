@@ -2,22 +2,22 @@ import { InvalidOptionError } from '../../base/core/errors.js';
 import type { FailureDetector } from './failure-detector.js';
 import { CLOCKS_APART_MS, readTime } from './times.js';
 
-/** 64 KiB of numbers. */
+/** The maximum length of a shared state array (64 KiB). */
 const MOST_SHARED = 8192;
 /** How many slots at the start of a state hold times. */
 const TIMES = 2;
 let memory = /* @__PURE__ */ new Float64Array(0);
 let used = 0;
 
-/** The slots of state that all detectors have. Those of subclasses follow. */
+/** The state slots that all detectors have. The slots of subclasses follow them. */
 export const enum Slot {
-  /** Since when the next heartbeat is awaited; `-Infinity` at first. */
+  /** When the wait for the next heartbeat began; initially `-Infinity`. */
   From,
-  /** When the last heartbeat came; `-Infinity` when nothing can be learned from how long ago that was. */
+  /** When the last heartbeat arrived; `-Infinity` if the time since then must not be used as a sample. */
   Arrival,
   /** The highest sequence number; -1 at first. */
   Highest,
-  /** Where the numbers of subclasses begin. */
+  /** The first slot that subclasses may use. */
   Own,
 }
 
@@ -28,7 +28,7 @@ export const enum Slot {
  * Node.js, one live detector keeps its whole array in memory.
  */
 export abstract class Detector implements FailureDetector {
-  // Not #private fields: those make calls three times slower in a program with many kinds of detectors.
+  // These are not #private fields, which would make calls three times slower in a program with many kinds of detectors.
   /** @internal */
   protected readonly memory: Float64Array;
   /** The index of this detector's first slot. @internal */
@@ -51,12 +51,12 @@ export abstract class Detector implements FailureDetector {
     this.put(Slot.Highest, -1);
   }
 
-  /** The number in this slot. @internal */
+  /** Reads a state slot. @internal */
   protected at(slot: number): number {
     return this.memory[this.start + slot]!;
   }
 
-  /** Puts a number into this slot. @internal */
+  /** Writes a state slot. @internal */
   protected put(slot: number, value: number): void {
     this.memory[this.start + slot] = value;
   }
@@ -65,7 +65,7 @@ export abstract class Detector implements FailureDetector {
   abstract readonly threshold: number;
   /** How strongly the process is suspected: 0 or more, on the same detector-specific scale as `threshold`. */
   abstract suspicion(now: number): number;
-  /** The deadline, for a heartbeat that is awaited. @internal */
+  /** Computes the deadline, assuming that a heartbeat is expected. @internal */
   protected abstract due(): number;
   /** Called for a new heartbeat, while the slots still describe the previous one. @internal */
   protected learn(_at: number, _sequence: number): void {}
@@ -115,7 +115,7 @@ export abstract class Detector implements FailureDetector {
   }
 }
 
-/** The usual case, which needs no further check. */
+/** The fast path of validation: whether `time` is a finite number, and not before `last`. */
 function isInOrder(time: number, last: number): boolean {
   return typeof time === 'number' && time >= last && time < Infinity;
 }

@@ -36,7 +36,7 @@ abstract class DeviationPhi extends PhiAccrual {
     const { intervalMs = 1000, minStandardDeviationMs = 100, acceptablePauseMs = 3000 } = options;
     this.minDeviation = checkDuration('minStandardDeviationMs', minStandardDeviationMs);
     this.pause = checkNumber('acceptablePauseMs', acceptablePauseMs, { min: 0, integer: false });
-    // Bisection finds the number of deviations at which phi reaches the threshold.
+    // Bisect for the number of deviations at which phi reaches the threshold, and cache it in this class's one slot.
     let low = -64;
     let high = 64;
     for (let halvings = 0; halvings < 64; halvings++) {
@@ -48,10 +48,14 @@ abstract class DeviationPhi extends PhiAccrual {
     this.assume(checkDuration('intervalMs', intervalMs));
   }
 
-  /** The phi of a silence that is so many standard deviations longer than the mean interval: grows without end. @internal */
+  /**
+   * The phi of a silence that exceeds the mean interval by this many standard deviations. Increases without bound.
+   *
+   * @internal
+   */
   protected abstract phiAt(deviations: number): number;
 
-  /** Two samples, so that there is a standard deviation, as in Akka. @internal */
+  /** Seeds the window with two samples, so that there is a standard deviation, as in Akka. @internal */
   protected assume(interval: number): void {
     this.add(0.75 * interval);
     this.add(1.25 * interval);
@@ -95,7 +99,7 @@ export class LogisticPhi extends DeviationPhi {
   /** @internal */
   protected phiAt(deviations: number): number {
     const logit = deviations * (1.5976 + 0.070566 * deviations * deviations);
-    // log10(1 + e^logit), so that nothing overflows.
+    // Computes log10(1 + e^logit) without overflow.
     return (Math.max(logit, 0) + Math.log1p(Math.exp(-Math.abs(logit)))) / Math.LN10;
   }
 }
@@ -127,11 +131,14 @@ export class NormalPhi extends DeviationPhi {
 /** ln(sqrt(2 pi)). */
 const LOG_NORM = 0.918_938_533_204_672_8;
 
-/** The logarithm of the probability that a standard normal variable is above `x`, for x from 0, to about 1e-12. */
+/**
+ * The logarithm of the probability that a standard normal variable is above `x`, for x >= 0. Accurate to about 1e-12.
+ */
 function logTail(x: number): number {
   const logDensity = (-x * x) / 2 - LOG_NORM;
   if (x < 4) {
-    // P(0 < X < x) = density (x + x^3 / 3 + x^5 / (3 5) + ...): little is lost in the difference from one half.
+    // P(0 < X < x) = density * (x + x^3 / 3 + x^5 / (3 * 5) + ...). For x < 4, subtracting it from 0.5 loses little
+    // precision.
     let sum = 0;
     for (let term = x, n = 3; term > 1e-17; n += 2) {
       sum += term;
@@ -139,7 +146,7 @@ function logTail(x: number): number {
     }
     return Math.log(0.5 - Math.exp(logDensity) * sum);
   }
-  // Laplace's continued fraction, x + 1 / (x + 2 / (x + 3 / ...)), of which the rest f is about x + n / f.
+  // Laplace's continued fraction, x + 1 / (x + 2 / (x + 3 / ...)). Its tail f is estimated by solving f = x + n / f.
   let n = Math.ceil(60 / x) + 1;
   let fraction = (x + Math.sqrt(x * x + 4 * n)) / 2;
   for (; n > 0; n--) fraction = x + n / fraction;

@@ -1,6 +1,6 @@
 import { checkNumber } from '../../base/core/options.js';
 
-/** A length of time in milliseconds, at least a microsecond. @throws InvalidOptionError */
+/** Checks that a duration in milliseconds is at least a microsecond, and returns it. @throws InvalidOptionError */
 export function checkDuration(name: string, ms: number): number {
   return checkNumber(name, ms, { min: 0.001, integer: false });
 }

@@ -5,7 +5,7 @@ import { WindowedDetector } from './windowed-detector.js';
 
 /** A heartbeat is off schedule if it misses its expected arrival by more than this, and by more than an interval. */
 const OFF_SCHEDULE_MS = 1000;
-/** So many in a row are rarely the network's fault. */
+/** This many consecutive off-schedule heartbeats suggest a wrong `intervalMs` rather than network delays. */
 const MAX_OFF_SCHEDULE = 20;
 
 /** Options shared by the detectors that predict each heartbeat's arrival. */
@@ -34,7 +34,7 @@ export abstract class ExpectedArrival extends WindowedDetector {
   /** How long after the expected arrival the process is suspected, in milliseconds: above 0. @internal */
   protected abstract margin(): number;
 
-  /** When a heartbeat of the number 0 would arrive, by the estimate; NaN before the first sample. @internal */
+  /** The estimated arrival time of heartbeat 0; NaN before the first sample. @internal */
   protected origin(): number {
     return this.mean();
   }
@@ -64,7 +64,7 @@ export abstract class ExpectedArrival extends WindowedDetector {
   protected due(): number {
     const next = this.expected(this.at(Slot.Highest) + 1);
     if (this.at(Slot.Arrival) > -Infinity) return next + this.margin();
-    // Comparisons with NaN are false.
+    // Not Math.max: `next` is NaN before the first sample, and must then lose the comparison.
     const awaited = this.at(Slot.From) + this.intervalMs;
     return (next > awaited ? next : awaited) + this.margin();
   }

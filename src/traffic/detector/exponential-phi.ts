@@ -26,9 +26,9 @@ export interface ExponentialPhiOptions extends PhiAccrualOptions {
 export class ExponentialPhi extends PhiAccrual {
   /** @internal */
   protected readonly maxInterval: number;
-  /** Whether the user has set `maxIntervalMs`, which then always holds. @internal */
+  /** Whether the user set `maxIntervalMs`. If so, the detector never learns a longer interval. @internal */
   protected readonly isLimited: boolean;
-  /** More than for regular heartbeats, since random intervals are often long. @internal */
+  /** Higher than in the other phi detectors, since random intervals are often long. @internal */
   protected readonly maxOutliers = 7;
 
   /** @throws InvalidOptionError */

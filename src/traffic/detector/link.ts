@@ -115,14 +115,14 @@ function late({ delay }: Link, ms: number): number {
   throw new InvalidOptionError(`delay.exceeds(${ms})`, probability, 'a probability, from 0 to 1');
 }
 
-/** The probability that a heartbeat has not come so long after it was sent, which may be less than 0: p_j of the paper. */
+/** The probability that a heartbeat has not arrived `ms` after it was sent: p_j in the paper. `ms` may be negative. */
 export function missing(link: Link, ms: number): number {
   return ms < 0 ? 1 : link.loss + (1 - link.loss) * late(link, ms);
 }
 
-/** The probability that a heartbeat comes in less than that: q_0 of the paper. @throws InvalidOptionError */
+/** The probability that a heartbeat arrives in less than `ms`: q_0 in the paper. @throws InvalidOptionError */
 export function comesWithin(link: Link, ms: number): number {
-  const below = ms * (1 - Number.EPSILON / 2); // the next smaller number: what is above takes at least `ms`
+  const below = ms * (1 - Number.EPSILON / 2); // the next smaller double, so that Pr(D > below) = Pr(D >= ms)
   const atLeast = late(link, below);
   const atAll = late(link, 0);
   if (atLeast <= atAll) return (1 - link.loss) * (1 - atLeast);
@@ -131,8 +131,8 @@ export function comesWithin(link: Link, ms: number): number {
 }
 
 /**
- * The probability that at a freshness point all heartbeats are missing that would be fresh: u(0) of the paper. Stops when
- * it is at most `enough`, which the result then is too.
+ * The probability that no fresh heartbeat has arrived at a freshness point: u(0) in the paper. Returns early once the
+ * product falls to `cutoff` or below.
  */
 export function allMissing(link: Link, intervalMs: number, shiftMs: number, enough = 0): number {
   let all = 1;

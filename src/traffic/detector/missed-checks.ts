@@ -54,7 +54,7 @@ export class MissedChecks extends Detector {
   }
 }
 
-/** The number of the last check that is not after this time. */
+/** The index of the last check at or before this time. */
 function lastCheck(time: number, intervalMs: number): number {
   return Math.floor(time / intervalMs);
 }

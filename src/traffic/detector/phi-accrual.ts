@@ -51,7 +51,7 @@ export abstract class PhiAccrual extends WindowedDetector {
   protected record(interval: number): void {
     this.add(interval);
   }
-  /** The phi after so much silence, in milliseconds. @internal */
+  /** The phi after `silence` milliseconds without a heartbeat. @internal */
   protected abstract phi(silence: number): number;
 
   /** @internal */
@@ -76,7 +76,7 @@ export abstract class PhiAccrual extends WindowedDetector {
     if (interval <= step) this.outliers = 0;
   }
 
-  /** Starts the estimate again. @internal */
+  /** Discards the samples, and restarts the estimate from this interval. @internal */
   protected relearn(interval: number): void {
     this.clear();
     this.assume(interval);
@@ -89,7 +89,8 @@ export abstract class PhiAccrual extends WindowedDetector {
 
   /** Returns all that the detector has learned, as numbers for `restore`. */
   override state(): readonly number[] {
-    // The released format has no slot for the count. It is added to the arrival, which otherwise repeats `From`.
+    // The released state format has no slot for the outlier count. It is added to `LastArrival`, which otherwise equals
+    // `WaitStart`.
     return super.state().with(Slot.Arrival, this.at(Slot.Arrival) + this.outliers);
   }
 

@@ -59,7 +59,7 @@ export interface NfdEQualityOptions extends UnsynchronisedLink {
   readonly marginMs: number;
 }
 
-/** Far below the precision that is promised. */
+/** A probability far below the documented precision. */
 const NEGLIGIBLE = 1e-11;
 const NEVER = 1e-30;
 /** Beyond this many factors, the integral trades precision for time. */
@@ -72,7 +72,7 @@ const NEVER_MISTAKEN: MistakeQuality = {
   goodPeriodMs: Infinity,
   queryAccuracy: 1,
 };
-/** The first mistake never ends. */
+/** The quality if the first false positive never ends. */
 const ALWAYS_MISTAKEN: MistakeQuality = {
   mistakeRecurrenceMs: Infinity,
   mistakeDurationMs: Infinity,
@@ -144,9 +144,9 @@ function summary(mistakeRecurrenceMs: number, mistakeDurationMs: number, suspect
 }
 
 /**
- * How long the process is suspected, on average, until the next freshness point when it is suspected at one: the integral of
- * u(x) over an interval, divided by u(0) in each factor, since the product may be too small for a number. Undefined when it
- * is never suspected.
+ * Given a suspicion at one freshness point, the mean time that it lasts until the next one: the integral of u(x) / u(0)
+ * over an interval. The division is done factor by factor, to avoid underflow. Returns undefined if the process is
+ * never suspected.
  */
 function suspectedAfterFreshness(link: Link, intervalMs: number, shiftMs: number): number | undefined {
   if (missing(link, shiftMs) === 0) return undefined;
@@ -166,9 +166,9 @@ function suspectedAfterFreshness(link: Link, intervalMs: number, shiftMs: number
 }
 
 /**
- * The first heartbeat that may still come before the next freshness point. Those before it were sent so long ago that they have
- * come, or never will: that one of them comes is less likely than `NEGLIGIBLE`, all together. For the probability that heartbeat j
- * is missing an interval later is the one that j - 1 is missing now, so all their factors together are one quotient.
+ * The index of the first heartbeat that may still arrive before the next freshness point. The chance that any earlier
+ * heartbeat still arrives is below `NEGLIGIBLE`. That chance telescopes to a single quotient, because heartbeat j is as
+ * likely to be missing one interval later as j - 1 is now.
  */
 function firstThatMayCome(link: Link, intervalMs: number, shiftMs: number, last: number): number {
   const least = missing(link, shiftMs + intervalMs);
@@ -192,21 +192,21 @@ function splits(link: Link, intervalMs: number, shiftMs: number): number[] {
   return [...points].sort((one, other) => one - other);
 }
 
-/** The relative error that is aimed at. */
+/** The target relative error of the integral. */
 const TOLERANCE = 1e-12;
 /** The largest fraction of the integral that a step between two samples may hide. */
 const DOUBT = 1e-6;
 const MOST_HALVINGS = 60;
 
 /**
- * The integral of a function that is not negative and never grows, between ascending points at which it may jump or bend.
- * The error is below 1e-9 of it where the function is smooth between points, and rounding where it is constant.
+ * Integrates a non-negative, non-increasing function. It may jump or bend only at `points`, which must be ascending.
+ * The relative error is below 1e-9 where the function is smooth, and only rounding error where it is constant.
  *
- * Simpson's rule, adaptive. The values at both ends of a part say how much can hide between them; so no narrow step is
- * overlooked, and what is small beside the sum so far is not looked at closer.
+ * Uses adaptive Simpson's rule. The values at the ends of a segment bound the area that sampling can miss. So narrow
+ * steps are never overlooked, and segments that are negligible against the running total are not refined.
  *
- * @param blur - how near to a point values may already be those of its other side, by rounding
- * @param leeway - by how much errors may be larger, where values take long to compute: 1 or more
+ * @param pointError - the rounding uncertainty in the position of each point
+ * @param toleranceFactor - 1 or more; relaxes the tolerance if the function is expensive to evaluate
  */
 function integrateDecreasing(
   value: (x: number) => number,

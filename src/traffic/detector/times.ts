@@ -3,7 +3,7 @@ import { InvalidOptionError } from '../../base/core/errors.js';
 /** About 32 years: `Date.now()` is further than this from `performance.now()`. */
 export const CLOCKS_APART_MS = 1e12;
 
-/** A user's time in milliseconds. A `Date`, or a number as text, is converted. @throws InvalidOptionError */
+/** Validates a time in milliseconds. Converts a `Date` or a numeric string. @throws InvalidOptionError */
 export function readTime(name: string, time: unknown): number {
   return typeof time === 'number' && !isNaN(time) ? time : convertTime(name, time);
 }

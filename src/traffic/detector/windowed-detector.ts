@@ -1,20 +1,20 @@
 import { checkNumber } from '../../base/core/options.js';
 import { Detector } from './detector.js';
 
-/** The window's slots, followed by those of subclasses and the samples. Bundlers cannot inline `Slot.Own` here. */
+/** The state slots of the sample window. They are followed by the slots of subclasses, and then by the samples. */
 export const enum Window {
-  /** How many samples there are: `Slot.Own`. */
+  /** The number of samples. This index must equal `Slot.End`, which bundlers cannot inline here. */
   Count = 3,
-  /** Where the next one goes. */
+  /** The ring buffer index for the next sample. */
   Place,
-  /** What sums are relative to. */
+  /** The value that is subtracted from each sample before it is summed. */
   Shift,
   Sum,
   Squares,
-  /** The sums over this lap around the window. */
+  /** The sums over the current pass through the ring buffer. */
   LapSum,
   LapSquares,
-  /** Where the numbers of subclasses begin. */
+  /** The first slot that subclasses may use. */
   Own,
 }
 
@@ -62,7 +62,7 @@ export abstract class WindowedDetector extends Detector {
     this.memory.fill(0, this.start + Window.Count, this.start + Window.Own);
   }
 
-  /** Takes over the sums of the lap, with their mean as the shift. @internal */
+  /** Replaces the running sums with those of the completed pass, and recentres them on their mean. @internal */
   protected completeLap(): void {
     const sum = this.at(Window.LapSum);
     const offset = sum / this.size;
@@ -79,7 +79,7 @@ export abstract class WindowedDetector extends Detector {
     return this.at(Window.Shift) + this.at(Window.Sum) / this.at(Window.Count);
   }
 
-  /** The standard deviation of the samples, as a population; NaN when there are none. @internal */
+  /** The population standard deviation of the samples; NaN when there are none. @internal */
   protected deviation(): number {
     const offset = this.at(Window.Sum) / this.at(Window.Count);
     return Math.sqrt(Math.max(0, this.at(Window.Squares) / this.at(Window.Count) - offset * offset));

@@ -16,10 +16,10 @@ export interface HttpRequest {
   readonly headers: HeaderFields;
 }
 
-/** The names of header fields, of cookies and of parameters of `Forwarded`: a token of RFC 9110. */
+/** An RFC 9110 token: the syntax of header names, cookie names and `Forwarded` parameter names. */
 const TOKEN = /^[!#$%&'*+.^_`|~\w-]+$/;
 
-/** @throws InvalidOptionError when it cannot be the name of a header field or a cookie */
+/** @throws InvalidOptionError unless `name` is a valid header or cookie name */
 export function checkToken(option: string, name: string): string {
   if (typeof name === 'string' && TOKEN.test(name)) return name;
   throw new InvalidOptionError(option, name, "a name of letters, digits and !#$%&'*+-.^_`|~");
@@ -32,7 +32,7 @@ export function checkToken(option: string, name: string): string {
  */
 export function fieldValue(fields: HeaderFields, name: string, separator = ', '): string | undefined {
   if (isLookup(fields)) return fields.get(name) ?? undefined;
-  // Node.js has names in lower case. Others are searched only if that fails.
+  // Node.js lower-cases header names, so try that before a case-insensitive search.
   const key = Object.hasOwn(fields, name) ? name : Object.keys(fields).find((other) => other.toLowerCase() === name);
   const value = key === undefined ? undefined : fields[key];
   return typeof value === 'object' ? value.join(separator) : value;
@@ -97,15 +97,15 @@ export function cookieKey(name: string): (request: Pick<HttpRequest, 'headers'>)
 
 /** A part of a `Cookie` field between semicolons. */
 export interface CookiePair {
-  /** Without the white space around it. Empty for what has no equals sign. */
+  /** The trimmed name. Empty if the pair has no equals sign. */
   readonly name: string;
-  /** Without the white space around it, but with its quotes. */
+  /** The trimmed value, including any quotes. */
   readonly value: string;
-  /** All of it, as it came. */
+  /** The raw text of the pair. */
   readonly text: string;
 }
 
-/** The pairs of a `Cookie` field, in order, as RFC 6265 has user agents write them. O(length). Never throws. */
+/** Splits a `Cookie` header (RFC 6265) into its pairs, in order. O(length). Never throws. */
 export function cookiePairs(field: string): CookiePair[] {
   return field.split(';').map((text) => {
     const equals = text.indexOf('=');
@@ -145,7 +145,10 @@ export function uriKey(options: UriKeyOptions = {}): (request: Pick<HttpRequest,
   };
 }
 
-/** The parts of a request's target or URL, as they are written. `path` has the query and the fragment, or is `*`. Never throws. */
+/**
+ * Splits a request target or URL without decoding it. `path` includes the query and the fragment, or is `*`. Never
+ * throws.
+ */
 export function splitTarget(url: string): { readonly authority?: string; readonly path: string } {
   const absolute = url.startsWith('/') ? null : SCHEME_AND_AUTHORITY.exec(url);
   if (absolute === null) return { path: url };
@@ -153,7 +156,10 @@ export function splitTarget(url: string): { readonly authority?: string; readonl
   return { authority: absolute[1]!, path: rest.startsWith('/') ? rest : `/${rest}` };
 }
 
-/** Percent-encodes the UTF-8 in a target, which Node.js gives as one character for each byte. A URL would encode it twice. */
+/**
+ * Percent-encodes raw UTF-8 in a request target. Node.js delivers it as one character per byte, which `URL` would
+ * encode a second time.
+ */
 export function escapeBytes(target: string): string {
   const escape = (byte: string): string => `%${byte.charCodeAt(0).toString(16).toUpperCase()}`;
   return target.replace(/[\xc2-\xf4][\x80-\xbf]+/g, (bytes) => bytes.replace(/./g, escape));

@@ -98,7 +98,7 @@ function parseV2(bytes: Uint8Array): ProxyHeader | 'incomplete' {
   if (bytes.length < length) return 'incomplete';
   if (family === undefined) return { source: null, destination: null, length };
 
-  // Both addresses, then both ports.
+  // The header holds both addresses, followed by both ports.
   const { addressBytes, read } = family;
   const end = (which: 0 | 1): ProxyEndpoint => {
     const at = V2_FIXED_BYTES + which * addressBytes;

@@ -5,8 +5,8 @@ const TPKT_BYTES = 4;
 const CONNECTION_REQUEST = 0xe;
 /** The length of the headers before the cookie. */
 const FIXED_BYTES = 11;
-/** The length indicator of X.224 counts what follows it, up to 254. */
-const MAX_BYTES = 259; // TPKT_BYTES + 1 + 254: a sum would stay in every bundle
+/** The largest packet. The X.224 length indicator counts the bytes after it, at most 254. */
+const MAX_BYTES = 259; // TPKT_BYTES + 1 + 254, as a literal so that it can be tree-shaken
 
 /**
  * Reads the cookie from the first packet of a Remote Desktop client (`Cookie: mstshash=USER`, MS-RDPBCGR 2.2.1.1). Use

@@ -40,7 +40,7 @@ export type CookieSend<T> = (
   attempt: Attempt & Pick<CookiePick, 'forward' | 'respond'>,
 ) => T | Promise<T>;
 
-/** The arguments of a call behind the balancer: the context comes first, and may be left out. */
+/** Normalizes the arguments after `balancer`: inserts `undefined` if the optional context was omitted. */
 export function withContext(call: readonly unknown[]): readonly unknown[] {
   return typeof call[0] === 'function' && typeof call[1] !== 'function' ? [undefined, ...call] : call;
 }
@@ -51,11 +51,11 @@ export function attemptOf(lease: Lease, attempt: number, signal: AbortSignal): A
   return { ...more, attempt, signal };
 }
 
-/** The budgets of balancers for which no other one was given. */
+/** The default retry budget of each balancer. */
 const budgets = /* @__PURE__ */ new WeakMap<object, RetryBudget>();
 
 /**
- * The budget of an option, by default that of the balancer, on the clock of the first call.
+ * Returns `budget`, or else the balancer's default budget, which uses the clock of the first call.
  *
  * @throws InvalidOptionError
  */
@@ -67,7 +67,7 @@ export function budgetOf(balancer: object, clock: Clock, budget?: RetryBudget): 
   return found;
 }
 
-/** Checks what `retrying` and `hedged` have in common, and pays the request into the budget. */
+/** Validates the arguments that `retrying` and `hedged` share, and deposits the request into the retry budget. */
 export function beginAttempts<Context>(
   balancer: object,
   context: Context,
@@ -109,7 +109,7 @@ export function defaultLimits({ maxAttempts, budget }: Partial<Record<keyof Defa
   return { maxAttempts: maxAttempts === undefined, budget: budget === undefined };
 }
 
-/** What limits the attempts of one request. */
+/** The limits on the attempts of one request. */
 export interface AttemptRules {
   readonly budget: RetryBudget;
   readonly maxAttempts: number;
@@ -122,19 +122,20 @@ export interface AttemptRules {
   readonly defaults?: DefaultLimits;
   readonly clock: Clock;
   readonly signal?: AbortSignal | undefined;
-  /** When no further attempt may begin, by the clock. @defaultValue `Infinity` */
+  /** No attempt starts after this value of `clock.now()`. @defaultValue `Infinity` */
   readonly deadline?: number;
-  /** Whether an error is the answer of a healthy server, such as "sold out". @defaultValue none is */
+  /** Whether an error is a valid response from a healthy server, such as "sold out". @defaultValue always false */
   readonly isAnswer?: (error: unknown) => boolean;
   /**
-   * Whether no server began the work. Such an attempt does not count, and the next one is free.
+   * Whether an error proves that no server began the work. Such an attempt is not counted, and its retry costs no
+   * budget.
    *
-   * @defaultValue all count
+   * @defaultValue always false
    */
   readonly wasNotTaken?: (error: unknown) => boolean;
 }
 
-/** How {@link AttemptNodes.run} sends and repeats. */
+/** How {@link AttemptNodes.run} sends and retries a request. */
 export interface Repeating<T> extends BackOff {
   readonly send: (lease: Lease, attempt: number) => T | Promise<T>;
   /** Whether it is safe and useful to send the request again. */
@@ -142,18 +143,18 @@ export interface Repeating<T> extends BackOff {
   readonly random?: (() => number) | undefined;
   readonly onRetry?: ((node: string, error: unknown, attempt: number) => void) | undefined;
   /**
-   * With it, an untried server is asked at once. When there is none, it is called, and the request pauses and goes
-   * round all servers again, until the deadline. Without it, each retry follows a pause.
+   * If set, retries go to untried servers without a backoff. Once all servers were tried, this is called, and the
+   * request backs off and starts another round, until the deadline. If not set, every retry follows a backoff.
    */
   readonly onNoneLeft?: () => void;
-  /** How long the servers have asked to be left alone. It is added to the next pause. */
+  /** Returns the delay that the servers have requested. It is added to the next backoff. */
   readonly leastPauseMs?: () => number;
 }
 
 /**
- * The attempts of one request: whether there may be another, on which server, and what the balancer learns. `retrying`,
- * `hedged`, HTTP and RPC all go through it. Code with promises calls {@link run}; code that is driven by events takes
- * its steps.
+ * Tracks the attempts of one request: decides whether another is allowed, picks its server, and reports results to the
+ * balancer. Shared by `retrying`, `hedged`, HTTP and RPC. Promise-based code calls {@link run}; event-driven code calls
+ * the individual methods.
  */
 export class AttemptNodes<Context> {
   readonly rules: AttemptRules;
@@ -166,7 +167,7 @@ export class AttemptNodes<Context> {
   #begun = 0;
   /** Whether a failed connect may have followed a redirect, so that the attempt did put load on its server. */
   #mayBeOtherHost = false;
-  /** Those attempts that count towards `maxAttempts`. */
+  /** The number of attempts that count towards `maxAttempts`. */
   #counted = 0;
   #pauses = 0;
 
@@ -182,10 +183,10 @@ export class AttemptNodes<Context> {
   }
 
   /**
-   * Sends the request to one server after another, until one answers or it may not be repeated.
+   * Sends the request to one server after another, until it succeeds or must not be retried.
    *
-   * @param failure - of the attempts that were made before, if any
-   * @throws the error of the last attempt; what the balancer throws for the first; the reason of the signal
+   * @param failure - the error of an attempt that the caller has already made, if any
+   * @throws the error of the last attempt; the balancer's error for the first pick; `signal.reason`
    */
   async run<T>(repeating: Repeating<T>, failure?: { readonly error: unknown }): Promise<T> {
     const { signal } = this.rules;
@@ -206,7 +207,7 @@ export class AttemptNodes<Context> {
     }
   }
 
-  /** The server for the attempt after an error. @throws that error when there is to be none */
+  /** Backs off if needed, and picks the server for a retry. @throws `error` if no retry is allowed */
   async after(error: unknown, repeating: Repeating<unknown>): Promise<Lease> {
     const { signal, budget, wasNotTaken } = this.rules;
     const { mayRepeat, onRetry, onNoneLeft } = repeating;
@@ -229,13 +230,13 @@ export class AttemptNodes<Context> {
         return await this.acquireNext();
       } catch (none) {
         signal?.throwIfAborted();
-        // What an attempt met with says more than that there is no server.
+        // The attempt's error is more informative than the balancer's.
         if (onNoneLeft === undefined || !isQuorateError(none, 'no-node')) throw error;
       }
     }
   }
 
-  /** Resolves with whether time is left afterwards. */
+  /** Waits for the backoff. Returns false if no time is left for another attempt. */
   async #pause(repeating: Repeating<unknown>): Promise<boolean> {
     if (repeating.backoffMs === 0) return true;
     const ms = (repeating.leastPauseMs?.() ?? 0) + backOffMs(repeating, ++this.#pauses, repeating.random);
@@ -244,7 +245,7 @@ export class AttemptNodes<Context> {
     return this.leftMs > 0;
   }
 
-  /** Gives back a server that came just as the caller gave up. @throws the reason of the signal */
+  /** Releases a lease that was acquired just as the caller aborted. @throws `signal.reason` */
   dropIfAborted(lease: Lease): void {
     const { signal } = this.rules;
     if (signal?.aborted !== true) return;
@@ -252,7 +253,7 @@ export class AttemptNodes<Context> {
     throw signal.reason;
   }
 
-  /** Counts an attempt on this server. Needed only for one that was not picked here. */
+  /** Records an attempt on a server. Callers need this only if they picked the server themselves. */
   note(node: string): void {
     this.#tried.add((this.#lastNode = node));
     this.#begun++;
@@ -271,7 +272,7 @@ export class AttemptNodes<Context> {
     lease.done(result === FAILED && signal?.aborted !== true && isAnswer?.(error) === true ? ANSWERED : result);
   }
 
-  /** A server for a further attempt, if the rules allow one and `pick` finds it. Pays only then. */
+  /** Picks a server for an extra attempt, if the rules allow it. Charges the budget only if `pick` finds a server. */
   another(pick: () => Lease | undefined): Lease | undefined {
     const mustPay = this.#mustPay();
     const lease = this.#mayTryAgain() ? pick() : undefined;
@@ -279,7 +280,7 @@ export class AttemptNodes<Context> {
     return lease;
   }
 
-  /** Whether a further attempt may wait in a queue. If so, it is paid for. */
+  /** Returns whether a retry may wait in the balancer's queue, and if so charges the budget. */
   payToWait(): boolean {
     return queues.has(this.#balancer) && this.#mayTryAgain() && (!this.#mustPay() || this.rules.budget.withdraw());
   }
@@ -300,7 +301,7 @@ export class AttemptNodes<Context> {
     return within.some(({ nodes }) => nodes?.some((node) => !this.#tried.has(node)));
   }
 
-  /** A server that was not tried; one that was tried when there is no other. Waits where there is a queue. */
+  /** Picks an untried server if possible, or else any server. Waits if the balancer has a queue. */
   async acquireNext(): Promise<Lease> {
     const other = this.#tried.size === 0 ? undefined : this.tryOther();
     if (other !== undefined) return other;
@@ -314,8 +315,8 @@ export class AttemptNodes<Context> {
   }
 
   /**
-   * The pick of a retry that waits in a queue. A dead server is never full, and would get every attempt. So it is picked
-   * again only if there is no other to wait for.
+   * Picks a server for a queued retry. An unreachable server is never full and would get every attempt, so it is picked
+   * only if there is no other server to wait for.
    */
   pickReachable(): Lease {
     let lease: Lease;
@@ -329,14 +330,14 @@ export class AttemptNodes<Context> {
     return lease;
   }
 
-  /** A server that was not tried, or none of these, if there is one at once. Never throws. */
+  /** Picks a server outside `except` (by default, the tried servers), if one is free now. Never throws. */
   tryUntried(except: ReadonlySet<string> = this.#tried): Lease | undefined {
     return this.#try(() => pickExcept(this.#balancer, this.#context, except));
   }
 
   /**
-   * The same. When all others have failed, an ejected server comes back before its time: it may be the only healthy
-   * one.
+   * Like `tryUntried`, but ends an outlier ejection early if no other server is left. The ejected server may be the
+   * only healthy one.
    */
   tryOther(except: ReadonlySet<string> = this.#tried): Lease | undefined {
     const other = this.tryUntried(except);
@@ -345,7 +346,7 @@ export class AttemptNodes<Context> {
     return within.some((layer) => layer.endOther?.(except)) ? this.tryUntried(except) : undefined;
   }
 
-  /** A server that was not tried, else one that was, if there is one at once. Never throws. */
+  /** Picks an untried server, or else any server, if one is free now. Never throws. */
   tryAny(): Lease | undefined {
     return this.tryUntried() ?? this.#try(() => this.#balancer.pick(this.#context));
   }
@@ -354,7 +355,7 @@ export class AttemptNodes<Context> {
   #try(pick: () => Lease): Lease | undefined {
     const within = [...withAllInside(this.#balancer)] as Partial<Layer<Context>>[];
     const sessions = within.filter(({ remembersNodes }) => remembersNodes);
-    for (const layer of sessions) layer.isFurtherAttempt = true; // a session moves once the other server has answered
+    for (const layer of sessions) layer.isFurtherAttempt = true; // a session moves only after the new server has responded
     try {
       const lease = pick();
       this.note(lease.node);

@@ -27,7 +27,7 @@ export interface BackupsOptions<Context = void> extends GroupedOptions<Context> 
  * A pick costs the same as in the inner balancer.
  */
 export class Backups<Context = void> extends Grouped<boolean, Context> {
-  /** Literal, since builds that minify rename classes. @internal */
+  /** Spelled out, because minifiers rename classes. @internal */
   static override get name(): string {
     return 'Backups';
   }
@@ -63,7 +63,7 @@ export class Backups<Context = void> extends Grouped<boolean, Context> {
     return backup;
   }
 
-  /** Nothing is derived. @internal */
+  /** This layer has no cached state to update. @internal */
   protected changed(): void {}
 }
 

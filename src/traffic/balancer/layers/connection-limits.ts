@@ -36,14 +36,17 @@ export interface ConnectionLimitsOptions {
  * seldom reached.
  */
 export class ConnectionLimits<Context = void> extends Layer<Context> implements AsyncDisposable {
-  /** Literal, since builds that minify rename classes. @internal */
+  /** Spelled out, because minifiers rename classes. @internal */
   static override get name(): string {
     return 'ConnectionLimits';
   }
 
   readonly #maxPerNode: number;
   readonly #mayPanic: boolean;
-  /** If there is one inside, it blocks the full servers. It would take `setAvailable` for a recovery. */
+  /**
+   * An inner `SlowStart`, if any. Full servers are blocked through it, because it would mistake `setAvailable` for a
+   * recovery.
+   */
   readonly #slowStart: SlowStart<Context> | undefined;
   readonly #queue: ServerQueue;
   /** The open requests of each server. A removed server stays until it has none. */
@@ -162,19 +165,19 @@ export class ConnectionLimits<Context = void> extends Layer<Context> implements 
     else this.#slowStart.setFull(node, isFull);
   }
 
-  /** Whether there is a node for which to wait. */
+  /** Whether any available server is full, so that waiting can help. */
   #isAnyFull(): boolean {
     for (const node of this.#full) if (this.wasToldAvailable(node)) return true;
     return false;
   }
 }
 
-/** A server that was added past this layer cannot be limited. */
+/** Throws for a server that was added directly to an inner balancer, since this layer cannot limit it. */
 function refuseUnknown({ node }: Lease): never {
   throw new InvalidOptionError('the picked server', node, 'added to the outermost layer, not to an inner balancer');
 }
 
-/** @throws LayerOrderError if each group has its own */
+/** Finds the inner `SlowStart` layer. @throws LayerOrderError if it is inside a grouping layer */
 function slowStartIn<Context>(balancer: Balancer<Context>): SlowStart<Context> | undefined {
   if (balancer instanceof SlowStart) return balancer as SlowStart<Context>;
   if (balancer instanceof Layer) return slowStartIn((balancer as Layer<Context>).inside[0]!);

@@ -5,8 +5,8 @@ import { LayerOrderError, withAllInside, type Layer } from './layer.js';
 import { shareQueue } from './server-queue.js';
 
 /**
- * How many groups are chosen for a request by their weight or load. Each choice may look at all groups; when so many have no node
- * to give, most are full, and the rest is tried one after the other.
+ * The maximum number of groups to draw by weight or load for one request, since each draw is O(groups). If all of these
+ * fail, most groups are probably full, and the rest are tried in order.
  */
 export const MAX_CHOICES = 8;
 
@@ -25,14 +25,14 @@ export interface GroupedOptions<Context> {
  */
 export abstract class Grouped<Key, Context> implements Balancer<Context> {
   readonly #make: () => Balancer<Context>;
-  /** A balancer from `make`, by which the order of layers is checked before any group exists. */
+  /** A sample balancer from `make`, used to validate the layer order before any group exists. */
   readonly #sample: Balancer<Context>;
   readonly #groups = new Map<Key, Group<Key, Context>>();
-  /** In the order in which nodes came. */
+  /** The group of each server, in the order in which the servers were added. */
   readonly #groupOf = new Map<string, Group<Key, Context>>();
-  /** What part of its weight a node has while it starts slowly: `SlowStart` around says it. @internal */
+  /** Returns a server's slow-start factor. Set by an enclosing `SlowStart`. @internal */
   partOf: (node: string) => number = () => 1;
-  /** Grows whenever a node comes or goes. @internal */
+  /** Incremented whenever a server is added or removed. @internal */
   revision = 0;
 
   constructor(make: () => Balancer<Context>) {
@@ -51,12 +51,16 @@ export abstract class Grouped<Key, Context> implements Balancer<Context> {
 
   /** Chooses a group, and a server in it. @throws NoNodeError, or an error that servers are full */
   abstract pick(context: Context): Lease;
-  /** The group of a node. @throws InvalidOptionError if it is none @internal */
+  /** Returns the group key of a server. @throws InvalidOptionError if the key is invalid @internal */
   protected abstract keyOf(node: string): Key;
-  /** Nodes of a group, their weights, or which of them are available have changed. An empty one is gone. @internal */
+  /**
+   * Called after a group's servers, weights or availability change. An empty group has already been deleted.
+   *
+   * @internal
+   */
   protected abstract changed(group: Group<Key, Context>): void;
 
-  /** In the order in which the first nodes of each came. @internal */
+  /** The groups, in order of creation. @internal */
   protected get groups(): Iterable<Group<Key, Context>> {
     return this.#groups.values();
   }
@@ -84,9 +88,9 @@ export abstract class Grouped<Key, Context> implements Balancer<Context> {
   }
 
   /**
-   * A request for a node of the first group that has one.
+   * Picks from the first group that has a free server.
    *
-   * @throws NoNodeError, or that one is full if one is
+   * @throws OverloadedError if a group is full, or else NoNodeError
    * @internal
    */
   protected firstOf(groups: Iterable<Group<Key, Context> | undefined>, context: Context): Lease {
@@ -176,7 +180,7 @@ export function isLease(found: Lease | Error | undefined): found is Lease {
 interface Told {
   weight: number;
   available: boolean;
-  /** Its slow-start factor, rounded up to 128ths so that sums are exact. */
+  /** The server's slow-start factor, rounded up to 128ths so that sums are exact. */
   part: number;
 }
 

@@ -24,7 +24,7 @@ export interface HealthGateOptions {
  * Put it outside grouping layers such as `PriorityLevels`. To react to failed requests, use `OutlierEjection`.
  */
 export class HealthGate<Context = void> extends Layer<Context> implements Disposable {
-  /** Literal, since builds that minify rename classes. @internal */
+  /** Spelled out, because minifiers rename classes. @internal */
   static override get name(): string {
     return 'HealthGate';
   }
@@ -73,7 +73,7 @@ export class HealthGate<Context = void> extends Layer<Context> implements Dispos
     this.close();
   }
 
-  /** Whether the layer that ejects is inside this one or around it. */
+  /** Ends a recovered server's ejection. The `OutlierEjection` may be inside or outside this layer. */
   #endEjection(node: string): void {
     if (!this.#endsEjections) return;
     this.onRecovery?.(node);

@@ -79,23 +79,23 @@ export async function hedged<Context, T>(
   checkOptionKeys('hedged', options, 'idempotent budget delayMs maxAttempts signal clock');
   const delayMs = checkNumber('delayMs', options.delayMs, { min: 0, integer: false });
   const nodes = beginAttempts(balancer, context, send, options, 2);
-  const maxAttempts = readFlag(options.idempotent ?? true) ? Infinity : 1; // `nodes` applies the option
+  const maxAttempts = readFlag(options.idempotent ?? true) ? Infinity : 1; // the tracker enforces `options.maxAttempts`
   return new Hedge(nodes, { send, delayMs, maxAttempts, mayRepeat: (error) => !isSameEverywhere(error) }).run();
 }
 
-/** How a {@link Hedge} sends. */
+/** Options of a {@link Hedge}. */
 interface Hedging<T> {
   readonly send: Send<T>;
   readonly delayMs: number;
-  /** How many attempts it makes, also of those that do not count. */
+  /** A hard limit on attempts, including those that the tracker does not count. */
   readonly maxAttempts: number;
   /** Whether it is useful to send the request again after this error. */
   readonly mayRepeat: (error: unknown) => boolean;
-  /** Whether that is so on the same server, if there is no other. Default: yes */
+  /** Whether the retry may go to the same server, if there is no other. Default: true */
   readonly mayRepeatThere?: (error: unknown) => boolean;
 }
 
-/** One request whose attempts overlap. */
+/** One hedged request, whose attempts may overlap. */
 export class Hedge<Context, T> {
   readonly #nodes: AttemptNodes<Context>;
   readonly #hedging: Hedging<T>;
@@ -129,7 +129,7 @@ export class Hedge<Context, T> {
     this.#stopTimer();
     const hedge = (): void => void this.#beginAnother(() => this.#nodes.tryUntried());
     this.#stopTimer = this.#nodes.rules.clock.after(this.#hedging.delayMs, hedge);
-    this.#attempt(lease, ++this.#attempts).catch((error: unknown) => this.#fail(error)); // of the balancer
+    this.#attempt(lease, ++this.#attempts).catch((error: unknown) => this.#fail(error)); // only the balancer's own errors reach this handler
   }
 
   #beginAnother(pick: () => Lease | undefined): boolean {
@@ -168,7 +168,10 @@ export class Hedge<Context, T> {
     if (this.#underWay.size === 0 || (!mayRepeat && isAnswer?.(error) === true)) this.#fail(error);
   }
 
-  /** When no attempt is left running, the next one may wait for a free server. Returns whether it does. */
+  /**
+   * If no attempt is in flight, lets the next attempt wait in the queue for a free server. Returns whether it was
+   * queued.
+   */
   #retryFromQueue(error: unknown): boolean {
     if (this.#underWay.size > 0 || this.#attempts >= this.#hedging.maxAttempts || !this.#nodes.payToWait())
       return false;

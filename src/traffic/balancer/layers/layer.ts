@@ -8,7 +8,7 @@ import { shareQueue } from './server-queue.js';
 interface Told {
   weight: number;
   available: boolean;
-  /** The weight that was passed on. */
+  /** The effective weight that was passed to the inner balancer. */
   passedOn: number;
 }
 
@@ -65,7 +65,7 @@ export abstract class Layer<Context = void> implements Balancer<Context> {
   /** Called when a server's availability changes, before the inner balancer is updated. */
   protected availabilityChanged(_node: string, _available: boolean): void {}
 
-  /** Does what is due by now; called before each request. @internal */
+  /** Applies time-based changes that are due. Called before each pick. @internal */
   update(): void {}
 
   /**
@@ -110,7 +110,11 @@ export abstract class Layer<Context = void> implements Balancer<Context> {
     return this.#told.get(node);
   }
 
-  /** Grows whenever a node comes or goes; undefined when the balancer inside does not say it. @internal */
+  /**
+   * Incremented whenever a server is added or removed; undefined if the inner balancer does not track that.
+   *
+   * @internal
+   */
   get revision(): number | undefined {
     return (this.inner as Partial<Layer>).revision;
   }
@@ -168,7 +172,7 @@ export abstract class Layer<Context = void> implements Balancer<Context> {
   }
 }
 
-/** A balancer and all that are within it, from outside to inside. */
+/** Yields a balancer and all balancers nested in it, outermost first. */
 export function* withAllInside<Context>(balancer: Balancer<Context>): Generator<Balancer<Context>> {
   yield balancer;
   const inside = (balancer as Partial<Layer<Context>>).inside ?? [];
@@ -186,11 +190,11 @@ export class LayerOrderError extends QuorateError {
   }
 }
 
-/** A class, also an abstract one. */
+/** A balancer class, which may be abstract. */
 type Class = abstract new (...values: never[]) => Balancer<never>;
 
 /**
- * Refuses a balancer of some kind within a layer.
+ * Throws if `balancer` is or contains an instance of `forbidden`.
  *
  * @throws LayerOrderError
  */

@@ -16,7 +16,7 @@ import { Layer, refuseInside, withAllInside } from './layer.js';
  * @typeParam Context - the context of the inner balancer
  */
 export class OutlierEjection<Context = void> extends Layer<Context> {
-  /** Literal, since builds that minify rename classes. @internal */
+  /** Spelled out, because minifiers rename classes. @internal */
   static override get name(): string {
     return 'OutlierEjection';
   }
@@ -62,7 +62,8 @@ export class OutlierEjection<Context = void> extends Layer<Context> {
   }
 
   /**
-   * Ends the ejection of one server that is not in `tried`, if there is one, for a request that all others have failed.
+   * Ends the ejection of one server that is not in `tried`, if there is one. Used when a request has failed on all
+   * other servers.
    *
    * @internal
    */

@@ -45,7 +45,7 @@ export interface PreferLocalOptions<Context = void> extends GroupedOptions<Conte
  * A pick takes one random number and O(zones), or O(servers) at the first pick after a change.
  */
 export class PreferLocal<Context = void> extends Grouped<string, Context> {
-  /** Literal, since builds that minify rename classes. @internal */
+  /** Spelled out, because minifiers rename classes. @internal */
   static override get name(): string {
     return 'PreferLocal';
   }
@@ -57,7 +57,7 @@ export class PreferLocal<Context = void> extends Grouped<string, Context> {
   readonly #random: () => number;
   #stale = true;
   #localShare = 0;
-  /** With the weights that are available there. */
+  /** The other zones, each with the total weight of its available servers. */
   #others = new Map<Group<string, Context>, number>();
 
   /** @throws InvalidOptionError, LayerOrderError */
@@ -123,11 +123,11 @@ export class PreferLocal<Context = void> extends Grouped<string, Context> {
     let total = weight;
     for (const other of this.#others.values()) total += other;
     const healthy = (this.#overprovisioning * local.ready) / local.hosts;
-    // Without a share of clients the last one is infinite.
+    // Without `localShareOfClients`, the last term is Infinity and has no effect.
     return Math.min(1, healthy, weight / total / this.#localShareOfClients);
   }
 
-  /** The local zone, then others as they are drawn, then the rest. */
+  /** Yields the local zone, then a few zones drawn by weight, then the rest. */
   *#inTurn(): Generator<Group<string, Context> | undefined> {
     yield this.group(this.#zone);
     const left = new Map(this.#others);
@@ -140,7 +140,7 @@ export class PreferLocal<Context = void> extends Grouped<string, Context> {
   }
 }
 
-/** Chooses an item in proportion to its weight, by a number from 0 to 1. */
+/** Chooses an item in proportion to its weight, given a random number in [0, 1). */
 function byWeight<T>(weights: ReadonlyMap<T, number>, place: number): T | undefined {
   let total = 0;
   for (const weight of weights.values()) total += weight;
@@ -151,5 +151,5 @@ function byWeight<T>(weights: ReadonlyMap<T, number>, place: number): T | undefi
     at -= weight;
     if (at < 0) return item;
   }
-  return last; // by rounding
+  return last; // reached only through rounding errors, or if there are no items
 }

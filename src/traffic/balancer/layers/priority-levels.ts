@@ -53,7 +53,7 @@ export interface PriorityLevel {
  * A pick costs one random number and the level's pick. A change costs O(levels log levels).
  */
 export class PriorityLevels<Context = void> extends Grouped<number, Context> {
-  /** Literal, since builds that minify rename classes. @internal */
+  /** Spelled out, because minifiers rename classes. @internal */
   static override get name(): string {
     return 'PriorityLevels';
   }
@@ -62,7 +62,7 @@ export class PriorityLevels<Context = void> extends Grouped<number, Context> {
   readonly #overprovisioning: number;
   readonly #panicThreshold: number;
   readonly #random: () => number;
-  /** Those with hosts, in order of priority. */
+  /** The levels that have hosts, in order of priority. */
   #levels: readonly Group<number, Context>[] = [];
   #division: LoadDivision = { loads: [], panics: [] };
 
@@ -102,7 +102,8 @@ export class PriorityLevels<Context = void> extends Grouped<number, Context> {
     return checkNumber(`priority of ${node}`, this.#priorityOf(node), { min: 0 });
   }
 
-  // At once and not with the next pick: panic makes nodes available that `pickExcept` may have closed for that pick.
+  // Recompute now, not at the next pick: entering panic mode would re-enable servers that `pickExcept` disabled for
+  // that pick.
   /** @internal */
   protected changed(): void {
     this.#levels = Array.from(this.groups)

@@ -13,11 +13,11 @@ export interface PriorityLoadsOptions {
   readonly overprovisioning?: number;
 }
 
-/** How load is divided among levels, in their order. */
+/** How load is divided among the levels, in order of priority. */
 export interface LoadDivision {
-  /** Whole percentages that are 100 together; all 0 if nothing is healthy. */
+  /** Whole percentages that sum to 100; all 0 if no level is healthy. */
   readonly loads: readonly number[];
-  /** Which levels use all of their nodes. */
+  /** Whether each level is in panic mode, and so uses all its servers. */
   readonly panics: readonly boolean[];
 }
 
@@ -42,8 +42,8 @@ export function priorityLoads(healthShares: readonly number[], options: Priority
 }
 
 /**
- * The load of each level, and whether it panics. It does if less than `panicThreshold` of it is available, and all
- * levels together cannot take the load. If all panic, they share by their numbers of servers.
+ * Computes each level's load and panic mode. A level panics if its available fraction is below `panicThreshold`, and
+ * all levels together cannot take the load. If all levels panic, the load is divided by server count.
  */
 export function divideLoad(
   levels: readonly Pick<Group<number, never>, 'hosts' | 'available' | 'ready'>[],
@@ -66,13 +66,16 @@ export function checkOverprovisioning(overprovisioning = 1.4): number {
   return checkNumber('overprovisioning', overprovisioning, { min: 1, integer: false });
 }
 
-/** A whole number from 0 to 100. */
+/** The percentage of the full load that a level can take: a whole number from 0 to 100. */
 function healthOf(share: number, overprovisioning: number): number {
   // The epsilon keeps a whole number from being rounded down by a floating-point error.
   return Math.min(100, Math.floor(100 * overprovisioning * share + 1e-9));
 }
 
-/** Divides 100 among levels in order: each gets the part that it has of the total, as long as something is left. */
+/**
+ * Gives each level, in order, its percentage of `total` until 100 is used up. Any rounding remainder goes to the first
+ * level with a share.
+ */
 function percentages(parts: readonly number[], total: number): number[] {
   let left = 100;
   const loads = parts.map((part) => {

@@ -6,15 +6,18 @@ import type { WaitOptions } from '../../resilience/policy.js';
 import { WaitingQueue } from '../../resilience/waiting-queue.js';
 import type { Balancer } from '../balancer.js';
 
-/** How often waiting requests try again, in milliseconds. Only a pick notices that an ejection is over. */
+/**
+ * How often queued requests retry their pick. Polling is needed because only a pick notices that an ejection has
+ * expired.
+ */
 const TRY_EVERY_MS = 100;
 
 /** The queue of each `ConnectionLimits`, and of each layer around one. */
 export const queues = /* @__PURE__ */ new WeakMap<object, ServerQueue>();
 
 /**
- * Gives a layer the queue of a balancer inside it, and with it `acquire`. If several have a queue, as groups may,
- * requests wait in the first, and the others wake it.
+ * Shares an inner balancer's queue with a layer, and adds `acquire` to the layer. If several inner balancers have
+ * queues, as groups may, requests wait in the first queue, and the other queues wake it.
  */
 export function shareQueue<Context>(layer: Balancer<Context>, inner: Balancer<Context>): void {
   const queue = queues.get(inner);
@@ -27,12 +30,12 @@ export function shareQueue<Context>(layer: Balancer<Context>, inner: Balancer<Co
 }
 
 /**
- * The requests that wait while all servers are full. Each brings the `pick` of the outermost layer, so that all layers
- * see it as they see a request that did not wait.
+ * Queues requests while all servers are full. Each request carries the outermost layer's `pick`, so it passes through
+ * all layers like any other request.
  */
 export class ServerQueue {
   readonly timeoutMs: number;
-  /** The queue that the layers around use, which may be this one; undefined if there are no such layers. */
+  /** The queue that the enclosing layers use, which may be this one; undefined if there are no enclosing layers. */
   outer: ServerQueue | undefined;
   readonly #clock: Clock;
   readonly #waiting: WaitingQueue<() => object, object>;
@@ -56,25 +59,31 @@ export class ServerQueue {
     const free = this.length === 0 ? pickIfFree(pick) : undefined;
     if (free) return free;
     const waiting = this.#waiting.wait(pick, options) as Promise<T>;
-    waiting.catch(() => this.serveSoon()); // a retry that avoids a free server holds up the requests behind it
+    waiting.catch(() => this.serveSoon()); // a retry that avoided a free server may have blocked the requests behind it
     this.#keepTrying();
     return await waiting;
   }
 
-  /** A request has ended. Layers around must learn its result before the next pick: they may eject its server. */
+  /**
+   * Serves the queue after a request ends. This is deferred if there are enclosing layers, which may eject the server
+   * once they see the result.
+   */
   released(): void {
     if (this.outer === undefined) this.#waiting.serve(pickIfFree);
     else this.serveSoon();
   }
 
-  /** Serves in a microtask: a new list of servers comes as many changes, and is undone if one of them is refused. */
+  /**
+   * Serves the queue in a microtask. A new server list is applied as many changes, and is rolled back if one is
+   * rejected.
+   */
   serveSoon(): void {
     if (this.outer !== this) this.outer?.serveSoon();
     if (this.#willServe || this.length === 0) return;
     this.#willServe = true;
     queueMicrotask(() => {
       this.#waiting.serve(pickIfFree);
-      this.#willServe = false; // only now, or a pick that changes availability would repeat for ever
+      this.#willServe = false; // reset last, or a pick that changes availability would loop forever
     });
   }
 

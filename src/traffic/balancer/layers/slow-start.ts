@@ -33,10 +33,13 @@ export interface SlowStartOptions {
   readonly now?: () => number;
 }
 
-/** What else to use, for those that cannot start slowly. */
+/** The advice in the error for a strategy that does not support slow start. */
 const REMEDY = 'use EarliestDeadlineFirst, SmoothWeightedRoundRobin, WeightedRandom or LeastConnections';
 
-/** Why a kind of balancer cannot start slowly. A function, since bundlers keep templates at the top level. */
+/**
+ * Why each kind of weighting rules out slow start. Wrapped in a function, because bundlers cannot tree-shake top-level
+ * template strings.
+ */
 const refusals = () => ({
   ignored: `it ignores weights; ${REMEDY}`,
   whole: `its weights must be whole numbers; ${REMEDY}`,
@@ -57,7 +60,7 @@ const refusals = () => ({
  * @typeParam Context - the context of the inner balancer
  */
 export class SlowStart<Context = void> extends Layer<Context> {
-  /** Literal, since builds that minify rename classes. @internal */
+  /** Spelled out, because minifiers rename classes. @internal */
   static override get name(): string {
     return 'SlowStart';
   }
@@ -66,11 +69,11 @@ export class SlowStart<Context = void> extends Layer<Context> {
   readonly #exponent: number;
   readonly #minWeight: number;
   readonly #now: () => number;
-  /** Nodes that start, and since when. */
+  /** The servers in slow start, each with its start time. */
   readonly #starting = new Map<string, number>();
   readonly #full = new Set<string>();
   #toldAt = -Infinity;
-  /** Whether there was a request. */
+  /** Whether a request has been made. Servers added before that skip slow start. */
   #inUse = false;
 
   /**
@@ -102,7 +105,11 @@ export class SlowStart<Context = void> extends Layer<Context> {
     if (this.#starting.size > 0) this.#grow();
   }
 
-  /** Blocks a server for a `ConnectionLimits` around, without ending or restarting its slow start. @internal */
+  /**
+   * Blocks a full server for an enclosing `ConnectionLimits`, without ending or restarting its slow start.
+   *
+   * @internal
+   */
   setFull(node: string, isFull: boolean): void {
     if (isFull) this.#full.add(node);
     else this.#full.delete(node);

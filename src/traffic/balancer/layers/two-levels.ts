@@ -31,12 +31,13 @@ export interface TwoLevelsOptions<Context = void> extends GroupedOptions<Context
  * A pick costs one pick of a group and one of a server, plus O(servers in the group) after the group has changed.
  */
 export class TwoLevels<Context = void> extends Grouped<string, Context> {
-  /** Literal, since builds that minify rename classes. @internal */
+  /** Spelled out, because minifiers rename classes. @internal */
   static override get name(): string {
     return 'TwoLevels';
   }
 
-  // Not in `inside`: its nodes are groups, and one may have the name of a node.
+  // Picks the group. It is left out of `inside`, because its nodes are group names, which could collide with server
+  // names.
   readonly #groups: Balancer<Context>;
   readonly #groupOf: (node: string) => string;
   readonly #weightOf: ((group: string) => number) | undefined;
@@ -99,7 +100,7 @@ export class TwoLevels<Context = void> extends Grouped<string, Context> {
     this.#stale.add(key);
   }
 
-  /** Picks groups until one has a free server. The others are made unavailable, and listed in `closed`. */
+  /** Picks groups until one has a free server. The others are made unavailable, and listed in `disabled`. */
   #pickOpen(context: Context, closed: string[]): Lease {
     let full: QuorateError | undefined;
     for (let group = this.#pickGroup(context); group !== undefined; group = this.#pickGroup(context)) {
@@ -107,7 +108,7 @@ export class TwoLevels<Context = void> extends Grouped<string, Context> {
       if (isLease(found)) return heardLease(found, group.done);
       full ??= found;
       group.done(NOT_MADE);
-      if (closed.includes(group.node)) break; // it would come for ever
+      if (closed.includes(group.node)) break; // the balancer ignores availability, and would return this group forever
       closed.push(group.node);
       this.#groups.setAvailable(group.node, false);
       if (closed.length === MAX_CHOICES) return this.#pickBehind(group.node, context, full);
@@ -139,7 +140,7 @@ export class TwoLevels<Context = void> extends Grouped<string, Context> {
   }
 
   #refresh(): void {
-    if (this.#stale.size === 0) return; // to clear a set allocates, even an empty one
+    if (this.#stale.size === 0) return; // `Set.clear` allocates, even for an empty set
     for (const key of this.#stale) {
       const group = this.group(key);
       if (group === undefined) this.#groups.remove(key);

@@ -1,6 +1,6 @@
 import { checkNumber } from '../../../base/core/options.js';
 
-/** A power of two, so that a rotation is sixteen intervals where a tick is a 64th of one. */
+/** Must be a power of two. With 64 ticks per heartbeat interval, one rotation covers 16 intervals. */
 const BUCKETS = 1024;
 const WORDS = BUCKETS / 32;
 const NONE = -1;
@@ -12,12 +12,12 @@ const NONE = -1;
  * next deadline within a rotation.
  */
 export class DeadlineQueue {
-  /** How far ahead deadlines should be at most, in milliseconds: beyond that the next one takes longer to find. */
+  /** The span of one rotation. Deadlines further ahead are allowed, but are slower to find. */
   readonly horizonMs: number;
   /** Counts the entries and bitmap words that were read, as a measure of cost. */
   looks = 0;
   readonly #tickMs: number;
-  /** By index; `Infinity` for no deadline. */
+  /** The deadline of each entry; `Infinity` for none. */
   #deadlines = new Float64Array(0);
   #next = new Int32Array(0);
   #previous = new Int32Array(0);
@@ -28,7 +28,7 @@ export class DeadlineQueue {
   #count = 0;
   /** A lower bound on the ticks of all deadlines. */
   #lowest = 0;
-  /** Whether some deadline is exactly at that bound. */
+  /** Whether some deadline is known to fall exactly on the tick `#lowest`. */
   #exact = false;
 
   /** @throws InvalidOptionError */
@@ -37,24 +37,24 @@ export class DeadlineQueue {
     this.horizonMs = (BUCKETS - 1) * tickMs;
   }
 
-  /** When the next things are due: a multiple of the tick; `Infinity` when there is no deadline. */
+  /** When the next entries are due, rounded up to a tick; `Infinity` if there is no deadline. */
   get nextAt(): number {
     return this.#count === 0 ? Infinity : this.#nextTick() * this.#tickMs;
   }
 
-  /** The deadline of a thing; `Infinity` when it has none. */
+  /** The deadline of an entry; `Infinity` if it has none. */
   deadline(index: number): number {
     return index < this.#deadlines.length ? this.#deadlines[index]! : Infinity;
   }
 
-  /** Sets or moves the deadline of a thing; `Infinity` removes it. */
+  /** Sets or moves the deadline of an entry; `Infinity` removes it. */
   set(index: number, deadline: number): void {
     if (index >= this.#deadlines.length) this.#grow(index);
     if (this.#deadlines[index] !== Infinity) this.#unlink(index);
     if (deadline !== Infinity) this.#link(index, deadline);
   }
 
-  /** Takes out what is due, in the order of its ticks, and within a tick in the order in which it was set. */
+  /** Removes and returns the due entries, ordered by tick, and within a tick by insertion. */
   take(now: number): number[] {
     const due: number[] = [];
     const tick = Math.floor(now / this.#tickMs);
@@ -74,7 +74,7 @@ export class DeadlineQueue {
     }
   }
 
-  /** The first tick that is not before the time. */
+  /** The first tick at or after the deadline. */
   #tickOf(deadline: number): number {
     const tick = Math.ceil(deadline / this.#tickMs);
     return tick * this.#tickMs < deadline ? tick + 1 : tick; // the quotient may have been rounded down
@@ -131,7 +131,7 @@ export class DeadlineQueue {
         distance += 32 - (bucket & 31);
         continue;
       }
-      const skipped = 31 - Math.clz32(bits & -bits); // zeros below the lowest bit
+      const skipped = 31 - Math.clz32(bits & -bits); // count trailing zeros
       distance += skipped;
       if (distance < BUCKETS && this.#holds(bucket + skipped, this.#lowest + distance)) return this.#lowest + distance;
       distance++;

@@ -141,7 +141,7 @@ export class Heartbeats extends Emitter<HeartbeatsEvents> {
     this.#log = logIn(options);
     this.#report = reporter(options, 'heartbeats have too many peers');
     const run = new OwnRun(options.gpid, JSON.stringify([transport.id, channelName]), this.#clock);
-    const withRun = Object.create(options, { gpid: { value: run.gpid } }) as HeartbeatOptions; // keeps inherited options
+    const withRun = Object.create(options, { gpid: { value: run.gpid } }) as HeartbeatOptions; // preserves inherited options
     this.#machine = new HeartbeatMachine(withRun, initialState(options));
     this.#progressEveryMs = (progressTimeoutMs ?? Infinity) / 8;
     this.#self = transport.id;
@@ -153,7 +153,7 @@ export class Heartbeats extends Emitter<HeartbeatsEvents> {
         run.markUsed();
         if (!this.#channel.send(to, message)) this.#dropped++;
       },
-      store: async () => {}, // it writes nothing
+      store: async () => {}, // the machine has no durable state
       deliver: (output) => this.#deliver(output),
       failed: (error) => this.#fail(error, onErrorIn(options)),
     });

@@ -102,7 +102,7 @@ export class HeartbeatMachine implements Machine<
     return { ...this.#counters };
   }
 
-  /** Time has passed. */
+  /** Advances to `now`: detects a pause of this process, and queues a heartbeat if one is due. */
   #begin(now: number): void {
     if (now === this.#now) return;
     const late = now - this.wakeAt;
@@ -140,13 +140,13 @@ export class HeartbeatMachine implements Machine<
     }
   }
 
-  /** The number of the heartbeat that was due last. */
+  /** The sequence number of the latest heartbeat that is due. */
   #number(now: number): number {
     const number = Math.floor((now - this.#startedAt) / this.#options.intervalMs);
     return this.#due(number + 1) <= now ? number + 1 : number; // the quotient may have been rounded down
   }
 
-  /** When the heartbeat with that number is due. */
+  /** When the heartbeat with this sequence number is due. */
   #due(number: number): number {
     return this.#startedAt + number * this.#options.intervalMs;
   }

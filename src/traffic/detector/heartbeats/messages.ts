@@ -40,9 +40,9 @@ export const MAX_METADATA_CHARACTERS = 512;
 
 /** One day. */
 export const MAX_INTERVAL_MS = 86_400_000;
-/** How old a run may be, in milliseconds: a thousand years, within which times are exact to a hundredth of one. */
+/** The maximum uptime that a sender may claim: about 1,000 years. Within it, times are exact to 0.01 ms. */
 const MAX_AGE_MS = 2 ** 45;
-/** No gpid is longer. */
+/** An upper bound on the length of a gpid string. */
 const MAX_RUN_LENGTH = 96;
 
 type Fields = Readonly<Record<string, unknown>>;
@@ -71,7 +71,10 @@ function parseBeat(run: string, fields: Fields): Heartbeat | undefined {
   return newHeartbeat({ run, sequence, sentAt, intervalMs }, load as number | undefined, metadata);
 }
 
-/** Made of literals: objects that are made by spreading are ten times as slow to read (measured on Node 20). */
+/**
+ * Creates a heartbeat from object literals. Objects built by spreading are ten times as slow to read (measured on Node
+ * 20).
+ */
 export function newHeartbeat(
   { run, sequence, sentAt, intervalMs }: Pick<Heartbeat, 'run' | 'sequence' | 'sentAt' | 'intervalMs'>,
   load?: number,
@@ -85,7 +88,7 @@ export function newHeartbeat(
   return { type: 'beat', run, sequence, sentAt, intervalMs, load, metadata };
 }
 
-/** A plain object of strings, within the limits. */
+/** Whether a value is a plain object of strings, within the metadata limits. */
 function isMetadata(value: unknown): value is HeartbeatMetadata {
   if (typeof value !== 'object' || value === null || !isPlain(value)) return false;
   let entries = 0;

@@ -19,10 +19,10 @@ export class Monitor {
   readonly #tell: (output: HeartbeatOutput) => void;
   /** A guest moves to the end when it is gone, so that a restored monitor can rebuild the order of `#gone`. */
   readonly #peers = new Map<NodeId, Peer>();
-  /** Guests that are gone: those who went first are the first to be forgotten. */
+  /** Guests that are suspected or stopped, in eviction order: oldest first. */
   readonly #gone = new LinkedMap<NodeId, Peer>();
   readonly #queue: DeadlineQueue;
-  /** By their places in the queue. */
+  /** The peers by their index in the deadline queue. */
   readonly #byIndex: (Peer | undefined)[] = [];
   readonly #freeIndexes: number[] = [];
   graceUntil: number;
@@ -39,7 +39,7 @@ export class Monitor {
     for (const peer of state.peers) this.#restore(peer);
   }
 
-  /** When it is next to be woken; `Infinity` for never. */
+  /** When the next deadline check is due; `Infinity` for never. */
   get wakeAt(): number {
     return this.#queue.nextAt;
   }
@@ -93,17 +93,17 @@ export class Monitor {
     else this.#stopping(peer, message.run, now);
   }
 
-  /** The connection with a peer was lost. */
+  /** Handles the loss of the connection to a peer. */
   disconnected(id: NodeId, now: number): void {
     const peer = this.#peers.get(id);
     if (peer?.trusted !== true || !this.#options.suspectOnDisconnect) return;
     if (now >= this.graceUntil) return this.#suspect(peer, 'disconnected', now);
-    // Our own pause may have broken the connection, so it gets time to come back.
+    // A pause of this process may have broken the connection, so give the peer time to reconnect.
     peer.lostUntil = this.graceUntil;
     this.#lookAt(peer, peer.lostUntil, now);
   }
 
-  /** There is a connection with a peer, perhaps in place of one that was lost. */
+  /** Handles a new connection to a peer, which cancels any pending suspicion for a disconnect. */
   connected(id: NodeId): void {
     const peer = this.#peers.get(id);
     if (peer !== undefined) peer.lostUntil = Infinity;
@@ -127,7 +127,7 @@ export class Monitor {
       if (deadline <= now) late.push({ peer, deadline });
       else this.#lookAt(peer, deadline, now);
     }
-    // Sorted, since a restored machine has another order in its queue.
+    // Sort for determinism: a restored machine's queue has a different order.
     late.sort((a, b) => a.deadline - b.deadline || (a.peer.id < b.peer.id ? -1 : 1));
     for (const { peer } of late) this.#suspect(peer, peer.lostUntil <= now ? 'disconnected' : 'silence', now);
   }
@@ -141,7 +141,7 @@ export class Monitor {
     return undefined;
   }
 
-  /** Whether another peer fits, if necessary by forgetting a guest that is gone. */
+  /** Returns whether another peer fits. At `maxPeers`, it first tries to evict the oldest departed guest. */
   #makeRoom(): boolean {
     if (this.#peers.size < this.#options.maxPeers) return true;
     const { first } = this.#gone;
@@ -189,7 +189,7 @@ export class Monitor {
     this.#put(peer);
   }
 
-  /** Starts a new run of a peer, or revives one that seemed to have ended. */
+  /** Starts tracking a new incarnation of a peer, or revives one that was presumed dead. */
   #begin(peer: Peer, run: string, now: number): void {
     const previous = peer.run;
     const isOther = previous !== null && previous !== run;
@@ -208,7 +208,7 @@ export class Monitor {
     peer.heard(beat, now, now >= this.graceUntil);
     const deadline = peer.detector!.deadline();
     if (!peer.trusted) {
-      if (deadline <= now) return; // it took so long that the next one is late already
+      if (deadline <= now) return; // this heartbeat is so late that the next one is already overdue
       this.#become(peer, 'trusted', null, now);
       this.#tell({ type: 'trusted', peer: peer.id, run: beat.run });
     }
@@ -228,7 +228,10 @@ export class Monitor {
     this.#tell({ type: 'suspected', peer: peer.id, run: peer.run, reason });
   }
 
-  /** Only moves a peer's check earlier. An early check schedules the next, so heartbeats rarely touch the queue. */
+  /**
+   * Schedules a peer's deadline check, but never postpones one. An early check reschedules itself, so heartbeats rarely
+   * touch the queue.
+   */
   #lookAt({ index }: Peer, deadline: number, now: number): void {
     const queue = this.#queue;
     if (deadline >= queue.deadline(index)) return;

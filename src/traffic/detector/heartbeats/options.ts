@@ -66,9 +66,9 @@ export interface HeartbeatOptions {
   readonly pauseToleranceMs?: number;
 }
 
-/** {@link HeartbeatOptions}, checked and complete. */
+/** {@link HeartbeatOptions}, validated and with defaults applied. */
 export interface ResolvedHeartbeatOptions extends Required<Omit<HeartbeatOptions, 'gpid'>> {
-  /** The text of the gpid. */
+  /** The gpid as a string, which identifies this incarnation. */
   readonly run: string;
 }
 
@@ -94,7 +94,9 @@ export function resolveOptions(options: WithGpidOrText<HeartbeatOptions>): Resol
   };
 }
 
-/** A function without `return` would make a peer that nobody ever suspects. */
+/**
+ * Validates the result of the `detector` option. If that function forgot to return, the peer would never be suspected.
+ */
 function checkDetector(made: FailureDetector): FailureDetector {
   const { heartbeat, deadline } = Object(made) as Partial<FailureDetector>;
   if (typeof heartbeat === 'function' && typeof deadline === 'function') return made;

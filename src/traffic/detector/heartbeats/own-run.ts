@@ -4,12 +4,13 @@ import { formatGpid, parseGpidFields, type Gpid } from '../../../base/id/gpid.js
 
 const MAX_REMEMBERED = 10_000;
 
-/** How many runs each sender has used. Kept by clock, so that simulations do not affect each other. */
+/** How many incarnations each sender has announced. Keyed by clock, so that simulations do not affect each other. */
 const usedRuns = new WeakMap<Clock, Map<string, number>>();
 
 /**
- * The run that one `Heartbeats` announces. Its sequence numbers start from 1, so monitors would drop them as duplicates
- * if a predecessor had announced the same run. Each successor therefore adds a microsecond to the gpid's start time.
+ * The incarnation (the `run` field of heartbeats) that one `Heartbeats` instance announces. Each instance restarts its
+ * sequence numbers at 1, so monitors would drop them as duplicates if an earlier instance had used the same gpid. Each
+ * later instance therefore adds a microsecond to the gpid's start time.
  */
 export class OwnRun {
   readonly gpid: Gpid;
@@ -29,7 +30,7 @@ export class OwnRun {
     this.gpid = { ...fields, startTimeUs: fields.startTimeUs + this.#predecessors };
   }
 
-  /** Records that a monitor may have seen this run. */
+  /** Records that a monitor may have seen this incarnation. */
   markUsed(): void {
     if (this.#isUsed) return;
     this.#isUsed = true;

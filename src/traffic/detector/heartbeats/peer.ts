@@ -6,7 +6,7 @@ import type { SuspicionReason } from './commands.js';
 import type { Heartbeat, HeartbeatMessage, HeartbeatMetadata } from './messages.js';
 import type { PeerCondition, PeerState, RetiredRun } from './state.js';
 
-/** How many replaced runs are remembered, to recognise their late messages. */
+/** How many previous incarnations are remembered, to recognise their late messages. */
 const MAX_RETIRED = 4;
 /**
  * How far a sequence number may be off schedule. A minute exceeds usual delays, and limits the harm of a wrong number.
@@ -15,10 +15,13 @@ const STRAY_MS = 60_000;
 
 const NO_RUNS: readonly RetiredRun[] = [];
 
-/** A peer that is watched: its run, the numbers of its heartbeats, and its detector. */
+/**
+ * A watched peer: its current incarnation (`run`), its sequence numbers and its failure detector. {@link PeerState}
+ * describes the fields.
+ */
 export class Peer {
   readonly id: NodeId;
-  /** Its place in the queue of deadlines. */
+  /** The peer's index in the deadline queue. */
   readonly index: number;
   condition: PeerCondition = 'awaited';
   reason: SuspicionReason | null = null;
@@ -46,7 +49,7 @@ export class Peer {
     this.awaitedUntil = awaitedUntil;
   }
 
-  /** Goes on from a state. */
+  /** Restores a peer from a saved state. */
   static from(state: PeerState, index: number, detector: FailureDetector | null): Peer {
     const { id, awaitedUntil, origin, lookAt: _lookAt, detector: numbers, ...rest } = state;
     const peer = Object.assign(new Peer(id, index, awaitedUntil), rest);
@@ -86,7 +89,7 @@ export class Peer {
     return this.condition === 'trusted';
   }
 
-  /** When it is suspected unless a heartbeat comes before. */
+  /** When the peer will be suspected, unless a heartbeat arrives first. */
   get deadline(): number {
     return Math.min(this.lostUntil, this.condition === 'awaited' ? this.awaitedUntil : this.detector!.deadline());
   }
@@ -103,7 +106,10 @@ export class Peer {
     else this.awaitedUntil = this.silentFrom + firstHeartbeatMs;
   }
 
-  /** Remembers that the run has ended, to recognise its late heartbeats. `certain` is false if that is only likely. */
+  /**
+   * Records that the current incarnation has ended, to recognise its late heartbeats. `certain` is false if that is
+   * only likely.
+   */
   retire(now: number, certain: boolean): void {
     if (this.run === null || this.retired.some(({ run }) => run === this.run)) return;
     // Infinity if the run sent no heartbeat.
@@ -112,7 +118,7 @@ export class Peer {
     this.detector = null;
   }
 
-  /** Another run, or one that was taken for dead. What came of the one before is forgotten. */
+  /** Switches to a new or revived incarnation, and resets the heartbeat history. */
   begin(run: string): void {
     if (this.retired.length > 0) this.retired = this.retired.filter((retired) => retired.run !== run);
     this.run = run;
@@ -131,11 +137,12 @@ export class Peer {
       if (this.#origin + sequence * intervalMs - now <= STRAY_MS) return 'next';
       return trusted ? 'early' : 'renumbered';
     }
-    // A wrong high number may block the real ones. Once the peer is suspected, far lower numbers count again.
+    // A bogus high sequence number would block all real ones. So once the peer is suspected, accept much lower numbers
+    // again.
     return trusted || (last - sequence) * intervalMs <= STRAY_MS ? 'stale' : 'renumbered';
   }
 
-  /** Numbers begin with this heartbeat. */
+  /** Restarts sequence tracking at this heartbeat, with a new detector. */
   number({ sequence, intervalMs }: Heartbeat, detector: FailureDetector): void {
     this.detector = detector;
     this.intervalMs = intervalMs;
@@ -216,12 +223,12 @@ export function statusOf(peer: Peer, now: number): HeartbeatPeer {
 }
 
 /**
- * A message belongs to the `current` run, or `begins` a new one. The other verdicts drop it, and name its counter in
- * `HeartbeatCounters`.
+ * A message belongs to the `current` incarnation, or `begins` a new one. Any other verdict drops the message, and names
+ * the counter in `HeartbeatCounters` to increment.
  */
 type RunVerdict = 'current' | 'begins' | 'badRuns' | 'older' | 'retired' | 'stale';
 
-/** Compares the run of a message with the known runs of its peer. */
+/** Classifies a message by comparing its incarnation with the known incarnations of its sender. */
 export function judgeRun(
   known: Pick<Peer, 'condition' | 'run' | 'retired'>,
   message: Pick<HeartbeatMessage, 'type' | 'run'> & { readonly sequence?: number },
@@ -233,14 +240,14 @@ export function judgeRun(
   if (known.run === null) return 'begins';
   const isTrusted = known.condition === 'trusted';
   const retired = known.retired.find((one) => one.run === run);
-  // An earlier start means a late message of an old run, or a new run after the clock was set back.
+  // An earlier start time means a late message from an old incarnation, or a restart after the clock was set back.
   if (retired === undefined) return isTrusted && startedAt <= startOf(known.run)! ? 'older' : 'begins';
-  // A retired run that still sends new heartbeats is alive.
+  // A retired incarnation that still sends new heartbeats is alive.
   if (!isTrusted && message.type === 'beat' && message.sequence! > retired.lastDue) return 'begins';
   return run === known.run ? 'stale' : 'retired';
 }
 
-/** When a run began, by its own clock; `null` if the text is not a gpid. */
+/** When an incarnation started, by its own clock; `null` if `run` is not a gpid. */
 export function startOf(run: string): number | null {
   try {
     return parseGpidFields(run).startTimeUs;

@@ -5,7 +5,7 @@ import { checkLoad, checkMetadata, newHeartbeat, type HeartbeatMessage, type Hea
 import type { ResolvedHeartbeatOptions } from './options.js';
 import type { HeartbeatCounters, HeartbeatState } from './state.js';
 
-/** Beats to peers, all with one timer: heartbeat number i is due i intervals after the start. */
+/** Sends heartbeats to all target peers on one schedule: heartbeat i is due i intervals after the start. */
 export class Sender {
   readonly #options: ResolvedHeartbeatOptions;
   readonly #counters: HeartbeatCounters;
@@ -15,7 +15,7 @@ export class Sender {
   #load: number | null;
   #metadata: HeartbeatMetadata | null;
   #left: boolean;
-  /** The heartbeat that is to be sent. */
+  /** The heartbeat that the next `take` will send. */
   #beat: { readonly sequence: number; readonly sentAt: number } | null = null;
   /** The peers that must still get the `stopping` message. */
   #goodbyes: NodeId[] = [];
@@ -31,7 +31,7 @@ export class Sender {
     this.#left = state.left;
   }
 
-  /** To how many peers it beats. */
+  /** The number of peers that receive heartbeats. */
   get size(): number {
     return this.#targets.size;
   }
@@ -85,7 +85,7 @@ export class Sender {
     else this.#beat = { sequence, sentAt: now };
   }
 
-  /** What is to be sent. O(peers) at each heartbeat. */
+  /** Returns and clears the pending messages. O(peers) per heartbeat. */
   take(): Outgoing<HeartbeatMessage>[] {
     const { run, intervalMs } = this.#options;
     const messages: Outgoing<HeartbeatMessage>[] = [];

@@ -4,7 +4,7 @@ import type { SuspicionReason } from './commands.js';
 import type { HeartbeatMetadata } from './messages.js';
 import { resolveOptions, type HeartbeatOptions } from './options.js';
 
-/** All that changes in a `HeartbeatMachine`, as plain data. @group Machine */
+/** The mutable state of a `HeartbeatMachine`, as plain data. @group Machine */
 export interface HeartbeatState {
   /** When heartbeat number 0 was due; `-Infinity` before the first step. */
   startedAt: number;
@@ -31,7 +31,7 @@ export interface HeartbeatState {
  */
 export type PeerCondition = 'awaited' | 'trusted' | 'suspected' | 'stopped';
 
-/** What is known of a peer that is watched. @group Machine */
+/** The state of a watched peer. @group Machine */
 export interface PeerState {
   id: NodeId;
   condition: PeerCondition;
@@ -141,7 +141,7 @@ export function initialState(options: WithGpidOrText<HeartbeatOptions>): Heartbe
   };
 }
 
-/** Puts back the infinite times of a state that went through JSON, which writes them as `null`. */
+/** Restores the infinite times of a state that went through JSON, which writes them as `null`. */
 export function withInfinities(state: HeartbeatState): HeartbeatState {
   return {
     ...state,

@@ -121,7 +121,7 @@ export function checkCookieOptions(options: CookieSessionsOptions): void {
     );
 }
 
-/** What follows the value of a cookie. @throws InvalidOptionError */
+/** Formats the attributes that follow the value in `Set-Cookie`. @throws InvalidOptionError */
 export function cookieAttributes(options: CookieSessionsOptions): string {
   const { name, path = '/', domain, secure = false, httpOnly = true, sameSite } = options;
   if (!/^\/[ -:<-~]*$/.test(path))

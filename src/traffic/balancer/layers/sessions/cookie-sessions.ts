@@ -50,19 +50,19 @@ export interface CookieSessionsStatus {
   readonly invalid: number;
 }
 
-/** What a cookie was found to say. */
+/** A valid session token, with the server that it names. */
 interface Found extends CookieToken {
   readonly node: string;
 }
 
-/** What a request says of its session. */
+/** A request's `Cookie` header, its parsed pairs, and the session found in them. */
 interface Visit {
   readonly field: string;
   readonly pairs: readonly CookiePair[];
   readonly found: Found | undefined;
 }
 
-/** How many cookies of our name are checked. A browser may send one for each path. */
+/** The maximum number of same-named cookies to check. A browser may send one for each path. */
 const MAX_COOKIES = 8;
 
 /**
@@ -232,7 +232,7 @@ export class CookieSessions<Context = void> {
     return left.join(';').trim();
   }
 
-  /** Also where the prefix is expired or wrongly signed: the application has not set it. */
+  /** Strips the token prefix, even if it is expired or has a bad signature, because the application never set it. */
   #withoutPrefix({ text, value }: CookiePair): string {
     const split = splitPrefix(value);
     if (split === undefined || !this.#tokens.isToken(split.token)) return text;
@@ -260,15 +260,15 @@ export class CookieSessions<Context = void> {
   }
 }
 
-/** The `Cookie` field of a request, if a context is one. */
+/** The `Cookie` header of the context, if the context is an HTTP request. */
 function cookiesOf(context: unknown): string | null {
   const { headers } = Object(context) as Partial<HttpRequest>;
   return (headers && fieldValue(headers, 'cookie', '; ')) ?? null;
 }
 
 /**
- * Reads a `Set-Cookie` field as user agents do (RFC 6265, section 5.2): `before`, `value` and `behind` make it up again.
- * The name is empty for what has no equals sign. O(length). Never throws.
+ * Parses a `Set-Cookie` header as browsers do (RFC 6265, section 5.2). `before + value + behind` equals the input. The
+ * name is empty if there is no equals sign. O(length). Never throws.
  */
 function parseSetCookie(field: string): { name: string; before: string; value: string; behind: string } {
   const semicolon = field.indexOf(';');

@@ -4,19 +4,19 @@ import { ignoreRejection } from '../../../../base/core/returned.js';
 import type { Balancer } from '../../balancer.js';
 import type { Member, Members } from '../../members.js';
 
-/** What a cookie says of a session. */
+/** The session data in a cookie. */
 export interface CookieToken {
-  /** What stands for the node. */
+  /** The id of the session's server. */
   readonly id: string;
   /** When the session was last used and when it began, in seconds since the epoch. 0 where sessions have no expiry. */
   readonly lastUsed: number;
   readonly began: number;
 }
 
-/** The longest token that is looked at, in characters: what user agents keep of a cookie. */
+/** The longest token that is parsed. Browsers do not store longer cookies. */
 const MAX_TOKEN_LENGTH = 4096;
 
-/** The longest name of a node in a cookie: dates and a signature have room beside it. */
+/** The longest server id in a cookie. It leaves space for the timestamps and the signature. */
 const MAX_ID_LENGTH = 1024;
 
 /** The characters of a cookie value (RFC 6265), without our two separators. */
@@ -24,11 +24,11 @@ const OCTETS = '[!#-+\\--:<-[\\]-{}]+';
 const PART = new RegExp(`^${OCTETS}$`);
 const SECONDS = '([0-9a-z]{1,9})';
 
-/** Tokens as texts: `id`, `id|lastUsed|began`, and each with `|signature`. */
+/** Formats and parses tokens: `id` or `id|lastUsed|began`, optionally followed by `|signature`. */
 export class CookieTokens {
   /** Signed with each token, so that the signature is valid for no other use of the secret. */
   readonly #purpose: string;
-  /** Whether it says when the session was last used and when it began. */
+  /** Whether tokens include the session's timestamps. */
   readonly #dated: boolean;
   readonly #signer: Signer | undefined;
   readonly #pattern: RegExp;
@@ -42,7 +42,7 @@ export class CookieTokens {
     this.#pattern = new RegExp(`^((${OCTETS})${dates})${signature}$`);
   }
 
-  /** @throws InvalidOptionError when the signer makes what no cookie can have */
+  /** @throws InvalidOptionError if the signature is not cookie-safe */
   format({ id, lastUsed, began }: CookieToken): string {
     const text = this.#dated ? `${id}|${lastUsed.toString(36)}|${began.toString(36)}` : id;
     if (this.#signer === undefined) return text;
@@ -52,7 +52,7 @@ export class CookieTokens {
     throw new InvalidOptionError('signer', this.#signer, allowed);
   }
 
-  /** Undefined for anything but a token with a right signature. Never throws. */
+  /** Parses and verifies a token. Returns undefined if it is malformed or has a bad signature. Never throws. */
   parse(text: string): CookieToken | undefined {
     const match = this.#match(text);
     if (match === null) return undefined;
@@ -62,7 +62,7 @@ export class CookieTokens {
     return { id, lastUsed: this.#seconds(lastUsed), began: this.#seconds(began) };
   }
 
-  /** Whether it has the form of a token. Does not check the signature. */
+  /** Whether a string has the syntax of a token. Does not check the signature. */
   isToken(text: string): boolean {
     return this.#match(text) !== null;
   }
@@ -80,7 +80,10 @@ export class CookieTokens {
   }
 }
 
-/** Some libraries return the verified text for a yes. A promise or another object may hold a no. */
+/**
+ * Interprets the result of `verify`. Some libraries return the verified string on success. A promise or other object is
+ * rejected, since it may represent a failure.
+ */
 function isVerified(result: unknown): boolean {
   if (typeof result === 'boolean') return result;
   warnOnce(
@@ -91,21 +94,21 @@ function isVerified(result: unknown): boolean {
   return typeof ignoreRejection(result) !== 'object' && Boolean(result);
 }
 
-/** Whether a text can be the id of a node in a token, or a signature. */
+/** Whether a string is valid as a server id or signature in a token. */
 function isPart(text: unknown): text is string {
   return typeof text === 'string' && text.length <= MAX_ID_LENGTH && PART.test(text);
 }
 
-/** What separates a token from the value of the application, as HAProxy has it. Tokens have none. */
+/** Separates the token from the application's value, as in HAProxy. Tokens never contain it. */
 const SEPARATOR = '~';
 
-/** Puts a token before a value, within its quotes. */
+/** Prefixes a cookie value with a token, inside the quotes if the value is quoted. */
 export function withPrefix(token: string, value: string): string {
   const quote = value.startsWith('"') ? 1 : 0;
   return `${value.slice(0, quote)}${token}${SEPARATOR}${value.slice(quote)}`;
 }
 
-/** What is before the separator, without a quote, and the value without it; undefined when there is none. */
+/** The inverse of {@link withPrefix}. Returns undefined if there is no separator. */
 export function splitPrefix(value: string): { readonly token: string; readonly rest: string } | undefined {
   const at = value.indexOf(SEPARATOR);
   if (at === -1) return undefined;
@@ -138,19 +141,21 @@ export class NodeIds {
     this.#make = make;
   }
 
-  /** @throws InvalidOptionError when it can be in no cookie, or stands for another node as well */
+  /** @throws InvalidOptionError if the id is not cookie-safe, or another server has the same id */
   idOf(node: string): string {
     if (!this.#ids.has(node)) this.#refresh();
     return this.#ids.get(node) ?? this.#checked(node);
   }
 
-  /** The node for which it stands. O(1); O(nodes) after nodes have come or gone. @throws InvalidOptionError */
+  /** The server with this id. O(1), or O(servers) after the server list changes. @throws InvalidOptionError */
   nodeOf(id: string): string | undefined {
     if (!this.#byId.has(id)) this.#refresh();
     return this.#byId.get(id);
   }
 
-  /** Looks at all servers if any has come or gone. Balancers of users do not tell that. */
+  /**
+   * Rebuilds the maps if the server list has changed. Custom balancers have no revision, so they are always rescanned.
+   */
   #refresh(): void {
     const { revision } = this.#balancer as Partial<Members<Member>>;
     if (revision !== undefined && revision === this.#revision) return;
@@ -177,7 +182,7 @@ export class NodeIds {
   }
 }
 
-/** The name of a node as cookies may have it: other characters as four hexadecimal digits behind a percent sign. */
+/** Escapes a server name for a cookie. Each unsafe character becomes `%` and four hexadecimal digits. */
 export function nameAsId(node: string): string {
   return node.replace(/[^\w.:[\]-]/g, (unit) => `%${unit.charCodeAt(0).toString(16).padStart(4, '0')}`);
 }

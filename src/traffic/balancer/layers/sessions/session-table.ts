@@ -66,7 +66,7 @@ export interface SessionTableStatus {
 interface Session {
   readonly key: string;
   node: string;
-  /** When it was last used. */
+  /** When the session was last used. */
   usedAt: number;
   /** The request that moved the session. Cleared when another request reaches the new server. */
   mover: object | undefined;
@@ -74,7 +74,7 @@ interface Session {
   open: number;
 }
 
-/** Limits the memory that a client can take. */
+/** Limits the memory that one client can consume. */
 const MAX_KEY_LENGTH = 1024;
 
 /** How many expired sessions a pick deletes. It adds at most one, so the table shrinks. */
@@ -94,7 +94,7 @@ const EXPIRED_A_PICK = 2;
  * @typeParam Context - the argument of `pick`, such as a request, from which `key` extracts the key
  */
 export class SessionTable<Context> extends Layer<Context> {
-  /** Literal, since builds that minify rename classes. @internal */
+  /** Spelled out, because minifiers rename classes. @internal */
   static override get name(): string {
     return 'SessionTable';
   }
@@ -107,11 +107,11 @@ export class SessionTable<Context> extends Layer<Context> {
   readonly #maxSessions: number;
   readonly #refuse: boolean;
   readonly #now: () => number;
-  /** In the order in which they were last used. */
+  /** The sessions that can expire, least recently used first. */
   readonly #sessions = new LinkedMap<string, Session>();
-  /** Those that an open request keeps, in the same order. */
+  /** The sessions that an open request keeps alive, least recently used first. */
   readonly #kept = new LinkedMap<string, Session>();
-  /** How many sessions a node has; a node without any is not there. */
+  /** The session count of each server. Servers without sessions are omitted. */
   readonly #counts = new Map<string, number>();
   readonly #counters = { started: 0, moved: 0, expired: 0, evicted: 0 };
 
@@ -213,7 +213,7 @@ export class SessionTable<Context> extends Layer<Context> {
     });
   }
 
-  /** Deletes up to `most` expired sessions, oldest first. */
+  /** Deletes up to `limit` expired sessions, oldest first. */
   #expire(now: number, most: number): void {
     for (let i = 0; i < most; i++) {
       const { first } = this.#sessions;
@@ -232,14 +232,14 @@ export class SessionTable<Context> extends Layer<Context> {
     return lease;
   }
 
-  /** Handles a request that went to another server than its session's. The move lasts only if that server answers. */
+  /** Moves a session whose request went to a different server. The move is kept only if that request succeeds. */
   #elsewhere(session: Session, lease: Lease): Lease {
     const { node: home } = session;
     const mover = {};
     const waits = this.isFurtherAttempt;
     if (!waits) this.#move(session, lease.node, mover);
     return heardLease(lease, (result) => {
-      if (this.#find(session.key) !== session) return; // it is over
+      if (this.#find(session.key) !== session) return; // the session has ended
       if (waits && isAnswer(result) && session.node === home) this.#move(session, lease.node);
       if (session.mover === mover && !isAnswer(result) && this.has(home)) this.#move(session, home);
     });
