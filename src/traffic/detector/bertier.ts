@@ -14,7 +14,7 @@ export interface BertierOptions extends ExpectedArrivalOptions {
 }
 
 const enum Own {
-  /** The mean prediction error. This index must equal `WindowSlot.End`. */
+  /** The mean prediction error. This index must equal `Window.Own`. */
   Delay = 10,
   Deviation,
 }

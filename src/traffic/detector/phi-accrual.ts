@@ -89,8 +89,8 @@ export abstract class PhiAccrual extends WindowedDetector {
 
   /** Returns all that the detector has learned, as numbers for `restore`. */
   override state(): readonly number[] {
-    // The released state format has no slot for the outlier count. It is added to `LastArrival`, which otherwise equals
-    // `WaitStart`.
+    // The released state format has no slot for the outlier count. It is added to `Slot.Arrival`, which otherwise
+    // equals `Slot.From`.
     return super.state().with(Slot.Arrival, this.at(Slot.Arrival) + this.outliers);
   }
 

@@ -3,7 +3,7 @@ import { Detector } from './detector.js';
 
 /** The state slots of the sample window. They are followed by the slots of subclasses, and then by the samples. */
 export const enum Window {
-  /** The number of samples. This index must equal `Slot.End`, which bundlers cannot inline here. */
+  /** The number of samples. This index must equal `Slot.Own`, which bundlers cannot inline here. */
   Count = 3,
   /** The ring buffer index for the next sample. */
   Place,
