@@ -8,7 +8,7 @@ import { maxBatchOf, weightOf } from './values.js';
 
 const MAX_WAITING_MIB = 128;
 
-/** The share of a batch that a job takes, with its children. */
+/** The weight of a job and its children, which counts towards the batch limit. */
 export function weightOfJob({ input, meta, children }: NewJob): number {
   return (children?.jobs ?? []).reduce((sum, child) => sum + weightOfJob(child), weightOf(input, meta));
 }
@@ -39,15 +39,15 @@ export class Adder {
     this.#slow = new Batch(maxBatch, (requests) => this.#sendSlow(requests), joining);
   }
 
-  /** Call it before `add`. @throws OverloadedError */
+  /** Throws if the send buffer is full. Call it before `add`. @throws OverloadedError */
   checkRoom(): void {
     this.#buffer.checkRoom();
   }
 
   /**
-   * Adds all of some jobs or none.
+   * Adds the jobs atomically.
    *
-   * @param checked - rejects if they must not be added. Until it settles they keep their place in the order.
+   * @param checked - their validation. Until it settles, they keep their position in the send order.
    * @throws TimeoutError, ClosedError; the reason of the signal; QuorateError with code `queue-full`
    */
   async add(
@@ -67,12 +67,12 @@ export class Adder {
       mayHaveHappened: false,
       hasFailed: false,
     };
-    request.result.promise.catch(() => {}); // the caller may leave before it awaits the result
+    request.result.promise.catch(() => {}); // the caller may abort before it awaits the result
     checked.then(() => request.ready.resolve(), request.result.reject);
     checkSignal(signal);
     this.#lastFast = this.#enter(this.#fast, request);
     try {
-      // The batch has the same limit, and names the last error.
+      // Wait slightly longer than the batch's own timeout, whose error is more useful: it names the last failure.
       const added = await waitAtMost({ clock, signal, timeoutMs: timeoutMs * 1.1 }, request.result.promise);
       if (added === undefined)
         throw new TimeoutError(engine.name, timeoutMs, { outcome: request.isSent ? 'unknown' : 'failed' });
@@ -83,7 +83,7 @@ export class Adder {
     }
   }
 
-  /** Resolves when all that was added so far has its answer. */
+  /** Resolves when every earlier `add` has settled. */
   flushed(): Promise<void> {
     return this.#lastFast.then(() => this.#lastSlow);
   }

@@ -5,7 +5,7 @@ import { whileAnyWaits } from '../engine-client/send-buffer.js';
 import type { NewJob, UpsertedJob } from './engine.js';
 import type { Link } from './link.js';
 
-/** For each job, whether it is new. With `ifWaiting`, the id of the job that stands for it. */
+/** For each job, whether it is new. With `ifWaiting`, the id of the job that was added, kept or replaced. */
 export type Answers = readonly (boolean | string)[];
 
 /** The jobs of one call, all for one queue. All of them are added, or none. */
@@ -13,7 +13,7 @@ export interface Request {
   readonly jobs: readonly NewJob[];
   readonly ifWaiting: UpsertedJob['ifWaiting'] | undefined;
   readonly weight: number;
-  /** Resolves when the jobs have passed their check, or the caller has left. */
+  /** Resolves when the jobs have passed validation, or the caller has stopped waiting. */
   readonly ready: Deferred;
   readonly result: Deferred<Answers>;
   isSent: boolean;
@@ -27,7 +27,7 @@ export function fail(request: Request, error: unknown): void {
   request.result.reject(error);
 }
 
-/** The keys of some jobs and of their children, each with its queue. */
+/** The keys of the jobs and of their children, each prefixed with its queue. */
 export function keysOf({ jobs }: Pick<Request, 'jobs'>): string[] {
   return jobs.flatMap(({ queue, key, children }) => [
     ...(key === null ? [] : [`${queue}/${key}`]),
@@ -36,10 +36,10 @@ export function keysOf({ jobs }: Pick<Request, 'jobs'>): string[] {
 }
 
 /**
- * Sends requests in few calls, and answers their callers. Never rejects.
+ * Sends requests in as few engine calls as possible, and settles their results. Never rejects.
  *
- * @param givesWay - whether to stop at an id that an open transaction holds
- * @returns the requests that were not sent for that reason
+ * @param givesWay - whether to stop, instead of waiting, at a job id that an open transaction has locked
+ * @returns the requests that were not sent because of such a lock
  */
 export async function deliver(link: Link, requests: readonly Request[], givesWay: boolean): Promise<Request[]> {
   const groups = groupByCall(requests);
@@ -97,7 +97,10 @@ async function send(link: Link, group: readonly Request[], givesWay: boolean): P
   }
 }
 
-/** If one job found no room, neither will later new jobs of at least its size. Sending each would hold up all queues. */
+/**
+ * The later requests that a full queue would also reject: new jobs at least as large as the rejected one. Sending each
+ * of them separately would delay all queues.
+ */
 async function alsoWithoutRoom(link: Link, refused: Request, later: readonly Request[]): Promise<Request[]> {
   const { queue, maxJobs } = refused.jobs[0]!;
   const isAlike = ({ jobs, weight, ifWaiting }: Request): boolean =>
@@ -110,7 +113,7 @@ async function alsoWithoutRoom(link: Link, refused: Request, later: readonly Req
   const ids = [...new Set(alike.map(({ jobs }) => jobs[0]!.id))];
   const states = await link
     .attempt(link.closed, (signal) => link.engine.states(queue, ids, { signal }))
-    .catch(() => []); // then each is sent
+    .catch(() => []); // on failure, each request is sent separately
   const fresh = new Set(ids.filter((_, at) => states[at] === null));
   return alike.filter(({ jobs }) => fresh.has(jobs[0]!.id));
 }

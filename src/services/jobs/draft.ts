@@ -63,7 +63,9 @@ export type WithIsoTime<Options> = Omit<Options, 'runAt'> & {
   readonly runAt?: Date | number | string | undefined;
 };
 
-/** What a new job needs of its process, or of the command that adds it. */
+/**
+ * The services needed to create a job. They come from the process, or from the replicated command that adds the job.
+ */
 type Drafter = Pick<Link, 'newId' | 'clock' | 'reporting'>;
 
 export const JOB_KEYS = 'id key priority delayMs runAt children';
@@ -145,7 +147,9 @@ const ISO_TIME = /^\d{4}-\d\d-\d\dT\d\d:\d\d(:\d\d(\.\d+)?)?(Z|[+-]\d\d:\d\d)$/;
 /** Unix times from 2001 to 2286 have ten digits in seconds. As milliseconds, they are in early 1970. */
 const isInSeconds = (time: number): boolean => time >= 1e9 && time < 1e10;
 
-/** Whether a foreign option delays a job. It may be a duration or a time, and may be over already. */
+/**
+ * Whether another library's delay option would delay the job. Its value is a duration or a time, possibly in the past.
+ */
 function asksToWait(value: unknown, clock: Clock): boolean {
   // eslint-disable-next-line no-restricted-globals -- parsing reads no clock
   if (typeof value === 'string' && ISO_TIME.test(value)) return Date.parse(value) > clock.wall();
@@ -188,7 +192,7 @@ function checkChildren(given: Iterable<JobDraft>): readonly JobDraft[] {
   return children;
 }
 
-/** One draft may be the child of several jobs. */
+/** Copies a job and its children with new ids, since one draft may be the child of several jobs. */
 function renamed(link: Drafter, job: NewJob): NewJob {
   const children = job.children && {
     group: link.newId(),

@@ -1,15 +1,15 @@
-/** What the built-in engines share. */
+/** Types and helpers shared by the built-in engines. */
 import type { CancelMode, JobEngine, UpsertedJob } from './engine.js';
 
 type Methods = Required<Omit<JobEngine, 'name' | 'caps'>>;
 
-/** What a method of an engine returns. */
+/** The return type of an engine method. */
 export type Answer<Name extends keyof Methods> = ReturnType<Methods[Name]>;
 
-/** The page that a listing method is asked for. */
+/** The paging argument of a listing method. */
 export type Page<Name extends 'list' | 'listKey' | 'listSchedules'> = Parameters<Methods[Name]>[1];
 
-/** When a new job is due, or the job from `addedAt` that it replaces. */
+/** The due time of a job. For a replacement, `addedAt` is that of the replaced job, and `maxDelayMs` counts from it. */
 export function dueAtOf(job: Omit<UpsertedJob, 'ifWaiting'>, now: number, addedAt = now): number {
   return Math.min(Math.max(now + job.delayMs, job.runAt), addedAt + (job.maxDelayMs ?? Infinity));
 }

@@ -482,7 +482,7 @@ export const MAX_ANSWER_BYTES = 2 * MAX_TEXT_BYTES;
 export const CANCELLED_OUTCOME =
   '{"error":{"name":"QuorateError","message":"the job was cancelled","code":"cancelled"}}';
 
-/** What engines throw for an `add` beyond `maxJobs`. */
+/** The error for an `add` that exceeds `maxJobs`. */
 export function queueFull(queue: string, maxJobs: number): QuorateError {
   const remedy = 'add workers, try again later, or raise maxJobs';
   return new QuorateError('queue-full', `the queue ${queue} may have ${maxJobs} unfinished jobs; ${remedy}`);

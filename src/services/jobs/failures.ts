@@ -1,17 +1,20 @@
 import { CANCELLED_OUTCOME, MAX_BATCH, type JobEngine } from './engine.js';
 
-/** The most pages that one count reads. The next count continues. */
+/** The maximum number of pages that one `count` call reads. The next call continues from there. */
 const MAX_PAGES = 10;
 
 /** In a database, a job may become visible after others that finished later. */
 const OVERLAP_MS = 5000;
 
-/** Counts the dead jobs of a queue that were not cancelled. Engines list both together, so it remembers what it has read. */
+/**
+ * Counts the dead jobs of a queue that were not cancelled. Engines list failed and cancelled jobs together, so the
+ * counter scans the list incrementally.
+ */
 export class FailureCounter {
   readonly #engine: JobEngine;
   readonly #queue: string;
   readonly #failed = new Set<string>();
-  /** The unread parts of the list, newest last. Each reaches from a cursor back to a time. */
+  /** The unread ranges of the list, newest last. Each runs from the cursor `after` back to the time `since`. */
   readonly #unread: { readonly after: string; readonly since: number }[] = [];
   #newest = -Infinity;
   #hasCancelled = false;

@@ -44,7 +44,7 @@ export async function ifSupported<Answer>(answer: Promise<Answer> | undefined): 
   }
 }
 
-/** See `Queue.health`. It does not try again. */
+/** Implements `Queue.health`, without retries. */
 export async function healthOf(
   engine: JobEngine,
   queue: string,
@@ -104,7 +104,7 @@ async function mostStarved(
   return worst;
 }
 
-/** See `Queue.whyWaiting`. It does not try again. */
+/** Implements `Queue.whyWaiting`, without retries. */
 export async function reasonsOf(
   { engine, clock }: Link,
   { name, limits: { keyConcurrency = 1 } }: QueueRules,
@@ -126,7 +126,7 @@ export async function reasonsOf(
     if (front === undefined) return false;
     const place = front.jobs.findIndex((unstarted) => unstarted.id === id);
     if (place >= 0) return place > 0 || front.started >= keyConcurrency;
-    // It is either beyond this page, or has started without using an attempt.
+    // The job is either beyond this page, or has started without using an attempt.
     return front.next !== null && (front.started === 0 || front.jobs.every((other) => other.addedAt <= addedAt));
   };
   return jobs.map((job) => {

@@ -8,10 +8,13 @@ import type { Link } from './link.js';
 import { leaseLost, type Run } from './run.js';
 import { maxBatchOf } from './values.js';
 
-/** The least time that the engine gets for a write, however short the lease. */
+/** The minimum timeout for a write to the engine, however short the lease. */
 const MIN_ATTEMPT_MS = 1000;
 
-/** After a blocked event loop, the engine gets so many pauses to renew a lease that has run out. Each is at least one turn. */
+/**
+ * After the event loop was blocked, an expired lease gets this grace period to be renewed. It is split into several
+ * sleeps, so that it spans several event-loop turns.
+ */
 const REPRIEVE = { pauses: 10, pauseMs: 50 };
 
 interface Settings {
@@ -19,13 +22,13 @@ interface Settings {
   readonly queue: string;
   readonly ttlMs: number;
   readonly report: Report;
-  /** Aborts when the worker gives up what is not written yet. */
+  /** Aborts when the worker abandons its pending writes. */
   readonly signal: AbortSignal;
 }
 
 const TAKEN = 'the job was started again, or removed';
 
-/** A write, which learns whether its run still had the job. */
+/** A pending write. Once it is sent, `holds` says whether the run still owned its job. */
 interface Write {
   readonly run: Run;
   holds: boolean;
@@ -37,7 +40,7 @@ interface JoinedClaim {
   readonly resolve: (claimed: Claimed | null) => void;
 }
 
-/** The answers to a request, when it was sent, and why a run without an answer has lost its job. */
+/** The engine's response, the time the request was sent, and the reason to report for runs that lost their job. */
 interface Settled extends Exchanged {
   readonly sentAt: number;
   readonly whyNot: string;
@@ -46,18 +49,18 @@ interface Settled extends Exchanged {
 /** Keeps the leases of one worker, and writes the progress and results of its runs in batches. */
 export class Leases {
   readonly #settings: Settings;
-  /** The runs that may still have their job, by its id. */
+  /** The runs that may still own their job, by job id. */
   readonly #held = new Map<string, Run>();
   readonly #batch: Batch<Write>;
   readonly #deadlines: Deadlines<Run>;
-  /** Why the engine last failed, unless it has answered since. */
+  /** The engine's last error; cleared by its next response. */
   #trouble: unknown;
-  /** When the next turn of the renewals is due, and how late the last one was. */
+  /** When the next renewal tick is due, and how late the last one was. */
   #turn = { dueAt: Infinity, lateMs: 0 };
   #isRenewing = false;
   /** Whether a renewal of all runs is waiting to be sent. */
   #isChecking = false;
-  /** Whether the end of a run is waiting to be sent. */
+  /** Whether a finished run's result is waiting to be sent. */
   #hasEnding = false;
   #joined: JoinedClaim | undefined;
 
@@ -75,7 +78,7 @@ export class Leases {
     void this.#renew();
   }
 
-  /** Renews the lease of a run until its end is written. */
+  /** Keeps renewing a run's lease until its result is stored. */
   hold(run: Run): void {
     const { id } = run.stored;
     this.#held.get(id)?.release(leaseLost(id, TAKEN));
@@ -83,7 +86,7 @@ export class Leases {
     this.#deadlines.add(run, run.validUntil);
   }
 
-  /** Says whether the run still had its job. Never rejects. */
+  /** Sends a run's progress or result. Resolves with whether the run still owned its job. Never rejects. */
   async write(run: Run): Promise<boolean> {
     const write = { run, holds: false };
     this.#hasEnding ||= run.ending !== undefined;
@@ -91,7 +94,7 @@ export class Leases {
     return write.holds;
   }
 
-  /** Whether a claim can share its request with the ends of runs. */
+  /** Whether a claim can share a request with pending results. */
   get canExchange(): boolean {
     return this.#hasEnding && this.#settings.link.engine.exchange !== undefined;
   }
@@ -101,7 +104,7 @@ export class Leases {
     return new Promise((resolve) => (this.#joined = { make, resolve }));
   }
 
-  /** Renews the leases that have run out. Await it before a claim, or the worker would take its own jobs from itself. */
+  /** Renews expired leases. Await it before a claim, or the worker would reclaim its own running jobs. */
   renewLapsed(): Promise<unknown> {
     return Promise.all(this.#endingWithin(0).map((run) => this.write(run)));
   }
@@ -137,8 +140,8 @@ export class Leases {
   }
 
   /**
-   * Stops the handler of a run whose lease has run out. A handler without its signal cannot be stopped, so the engine
-   * will decide on its result.
+   * Aborts the handler of a run whose lease has expired. A handler that never read its signal cannot be stopped, so the
+   * engine decides whether its result counts.
    */
   async #expire(run: Run): Promise<void> {
     const { link, signal } = this.#settings;
@@ -206,14 +209,17 @@ export class Leases {
     run.release(run.lapse ?? leaseLost(run.stored.id, isLate ? this.#whyLate() : whyNot));
   }
 
-  /** Repeats a request until it is answered, or the worker gives up. One that hangs is repeated while the leases still hold. */
+  /**
+   * Retries a request until it succeeds or the worker aborts. The timeout is short enough to retry a hung request
+   * before the leases expire.
+   */
   async #settle(settlements: readonly Settlement[], joined: JoinedClaim | undefined): Promise<Settled> {
     const { link, queue, ttlMs, report, signal } = this.#settings;
     const { clock, random, engine } = link;
     let failures = 0;
     const ask = async () => {
       const sentAt = clock.now();
-      // After a failure the worker repeats its claim apart, so that a claim that keeps failing holds up no write.
+      // After a failure the worker retries its claim separately, so that a failing claim cannot block writes.
       const mayClaim = joined !== undefined && failures === 0 && this.#endingWithin(0).length === 0;
       if (!mayClaim) joined?.resolve(null);
       const claim = mayClaim ? joined.make() : null;
@@ -222,7 +228,7 @@ export class Leases {
         engine.exchange?.(queue, settlements, claim, { signal }) ??
         engine.settle(queue, settlements, { signal }).then((answers) => ({ answers, claimed: null }));
       const shortMs = doubled(Math.max(MIN_ATTEMPT_MS, ttlMs / 4), failures++);
-      const timeoutMs = shortMs < ATTEMPT_MS ? shortMs : undefined; // the link's own limit grows on a slow network
+      const timeoutMs = shortMs < ATTEMPT_MS ? shortMs : undefined; // `undefined` selects the link's timeout, which grows on a slow network
       return {
         ...(await link.attempt(signal, (own) => request(isUpkeep ? asUpkeep(own) : own), timeoutMs)),
         sentAt,

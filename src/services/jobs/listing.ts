@@ -9,7 +9,7 @@ interface Listing {
   readonly signal: AbortSignal | undefined;
 }
 
-/** The first character of a cursor of {@link pageOfKey} says how the list is read. */
+/** The first character of a {@link pageOfKey} cursor says whether the listing uses the key index or a scan. */
 const BY_INDEX = 'i';
 const BY_SCAN = 's';
 
@@ -65,12 +65,12 @@ async function scan(listing: Listing, key: string, after: string | null, limit: 
     const found = page.jobs.filter((job) => job.key === key);
     const surplus = found[limit - jobs.length];
     if (surplus !== undefined) {
-      size = page.jobs.indexOf(surplus); // a shorter page has the cursor that ends before it
+      size = page.jobs.indexOf(surplus); // reread a shorter page, to get a cursor that stops before the surplus job
       continue;
     }
     jobs.push(...found);
     next = page.next;
-    const wasCut = page.jobs.length < size && jobs.length > 0; // large jobs make short pages here too
+    const wasCut = page.jobs.length < size && jobs.length > 0; // the engine truncated the page by size, so end this page too
     if (next === null || jobs.length === limit || wasCut) return { jobs, next };
   }
 }

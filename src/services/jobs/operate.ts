@@ -11,7 +11,7 @@ import { outcomeOf, type JobInfo } from './values.js';
 /** The states, in the order in which operators see them. */
 export const LISTED_STATES: readonly JobState[] = ['dead', 'running', 'waiting', 'done'];
 
-/** What operators do to jobs: the method of `Queue`, the states that it needs, and the word for its result. */
+/** The operator actions: each one's `Queue` method, the job states it applies to, and the key of its result. */
 const CHANGES = {
   retry: { method: 'retry', states: ['dead'], result: 'retried' },
   'run-now': { method: 'runNow', states: ['waiting'], result: 'advanced' },
@@ -19,16 +19,20 @@ const CHANGES = {
   remove: { method: 'remove', states: LISTED_STATES, result: 'removed' },
 } as const;
 
-/** The name of a change, on the page and in the command. */
+/** The name of an operator action, as used by the inspection page and the CLI. */
 export type JobChange = keyof typeof CHANGES;
 
-/** How many jobs one call of `whyWaiting` gets. Each key costs a request, and the call has a time limit. */
+/** The batch size for `whyWaiting`. Each key costs a request, and the whole call has a timeout. */
 const EXPLAINED_AT_ONCE = 100;
 
-/** A job, with what it waits for if that is known. */
+/** A job with its wait reason, if that is known. */
 export type ExplainedJob = JobInfo & { readonly waitsFor?: WaitReason };
 
-/** The queue that an operator names. A misspelt name must not look like an empty queue. @throws QuorateError with code `not-found` */
+/**
+ * Looks up an existing queue. A misspelt name must not look like an empty queue.
+ *
+ * @throws QuorateError with code `not-found`
+ */
 export async function knownQueue(
   jobs: Jobs,
   name: string,
@@ -37,7 +41,7 @@ export async function knownQueue(
   const queue = jobs.queue(name);
   const names = await jobs.queues(options);
   if (names.includes(name)) return queue;
-  // The list may be cut.
+  // The list of names may be truncated.
   if (names.length === MAX_BATCH && Object.values(await queue.counts(options)).some(Boolean)) return queue;
   throw notListed(`there is no queue ${name}`, names, remedy);
 }
@@ -64,7 +68,7 @@ export async function changeJobs(
   return { [result]: await queue[method](ids, options) };
 }
 
-/** Adds to each waiting job what it waits for. */
+/** Adds the wait reason to each waiting job. */
 export async function explainJobs(
   queue: Queue,
   jobs: readonly JobInfo[],
@@ -86,7 +90,7 @@ const WAITS: Readonly<Record<WaitReason, string>> = {
   worker: 'a free worker',
 };
 
-/** What a job waits for, in a few words; empty if it does not wait. */
+/** A short description of a job's wait reason; empty if the job is not waiting. */
 export function waitText({ waitsFor, isCancelled }: ExplainedJob): string {
   if (isCancelled === true) return 'its cancelled handler to stop';
   return waitsFor === undefined ? '' : WAITS[waitsFor];
@@ -102,14 +106,14 @@ export async function removeSchedule(queue: Queue, name: string, options?: CallO
   );
 }
 
-/** When a schedule is due, in a few words; or why that is not known. */
+/** A short description of a schedule's timing, or of why its definition cannot be read. */
 export function whenText({ definition, problem }: ScheduleInfo): string {
   if (definition === null) return problem ?? 'unknown';
   const { cron, zone, everyMs } = definition;
   return everyMs === undefined ? `${cron} (${zone})` : `every ${everyMs / 1000} s`;
 }
 
-/** What an operator gets for an id that a queue does not have. */
+/** The error for a job id that is not in the queue. */
 export function missingJob(queue: Queue, id: string): QuorateError {
   return new QuorateError(
     'not-found',

@@ -4,19 +4,25 @@ import { soon } from '../../base/waiting/index.js';
 import type { Claimed, JobLimits } from './engine.js';
 import type { Run } from './run.js';
 
-/** How long after a claim's answer jobs may start. Later ones wait for the next answer, as the queue may be paused by now. */
+/**
+ * Prefetched jobs may start only this long after a claim's response. Then they wait for the next response, since the
+ * queue may have been paused.
+ */
 const FRESH_MS = 100;
 
-/** The turns of the event loop that the next claim takes to leave: in the worker, in its batch and in the driver. */
+/** The event-loop turns until the next claim is sent: one each in the worker, the batch and the driver. */
 const SENDING_TURNS = 3;
 
-/** Engines apply limits to claims. Jobs that started later would exceed a rate, or keep slots from other workers. */
+/**
+ * The effective `prefetch`: 0 if the queue has limits. Engines apply limits at claim time, so jobs that start later
+ * could exceed a rate, or keep slots from other workers.
+ */
 export function prefetchUnder({ concurrency, rate, keyRate }: JobLimits, prefetch: number): number {
   checkNumber('prefetch', prefetch, { min: 0, max: 10_000 });
   return (concurrency ?? rate ?? keyRate) === undefined ? prefetch : 0;
 }
 
-/** Holds the jobs that a worker has claimed ahead, and gives them its slots in order. */
+/** Holds a worker's prefetched jobs, and assigns them free slots in order. */
 export class Prefetched {
   readonly #clock: Clock;
   readonly #slots: number;
@@ -50,9 +56,12 @@ export class Prefetched {
     if (this.#running.delete(run) && this.#clock.now() < this.#freshUntil) this.#fillSlots();
   }
 
-  /** Call it before the claim's jobs enter. They start once the next claim has left, so that engine and handlers overlap. */
+  /**
+   * Call it before `enter` for the claim's jobs. They start once the next claim is sent, so that the engine and the
+   * handlers work in parallel.
+   */
   noteClaim({ jobs, nextInMs }: Claimed): void {
-    // The queue is paused: otherwise the engine would name the end of the waiting jobs' leases.
+    // The queue must be paused: otherwise `nextInMs` would be the lease expiry of the prefetched jobs.
     if (jobs.length === 0 && nextInMs === null) this.dismissAll();
     else if (!this.#isSending) void this.#startAfterSending();
   }

@@ -16,7 +16,9 @@ const STARVED_BY = {
   key: 'a delayed job of its key; give delayed jobs a key of their own',
 };
 
-/** How many schedules of a queue one look reads. Beyond them, only the index of due times is asked. */
+/**
+ * The maximum number of schedules that one check reads per queue. The rest are checked only through the due-time index.
+ */
 const MAX_SCANNED = 1000;
 
 /** A queue with its counts and its health. */
@@ -32,11 +34,11 @@ export type QueueReport = Required<Omit<QueueCounts, 'starved'>> & QueueHealth;
 /** A reason why the work of a queue does not advance. */
 export interface QueueProblem {
   readonly reason: 'no-worker' | 'blocked-key' | 'starved' | 'overdue-schedule' | 'backlog';
-  /** What was found, and the remedy. */
+  /** The problem and its remedy. */
   readonly message: string;
 }
 
-/** Examines all queues that an engine lists. It does not try again. */
+/** Examines all queues that an engine lists, without retries. */
 export async function examineQueues(engine: JobEngine, signal: AbortSignal): Promise<QueueReport[]> {
   return inRounds(await engine.queues({ signal }), signal, async (name) => {
     const counts = await engine.counts(name, { signal });
@@ -59,7 +61,7 @@ export function mostOverdue(schedules: readonly ScheduleInfo[]): QueueReport['ov
   return worst;
 }
 
-/** What holds up a queue. Jobs of a paused queue are meant to wait. */
+/** The problems that stall a queue. Waiting jobs are no problem while the queue is paused. */
 export function problemsOf(report: QueueReport): QueueProblem[] {
   const problems = report.isPaused ? [] : problemsOfJobs(report);
   if (report.overdueSchedule === null) return problems;
@@ -91,7 +93,7 @@ function problemsOfJobs({ name, unattendedMs, blockedKey, starved, oldestDueMs }
   return problems;
 }
 
-/** A duration for people, such as `45 s` or `3 min`. */
+/** A human-readable duration, such as `45 s` or `3 min`. */
 export function durationText(ms: number): string {
   if (ms < 120_000) return `${Math.round(ms / 1000)} s`;
   return ms < 7_200_000 ? `${Math.round(ms / 60_000)} min` : `${Math.round(ms / 3_600_000)} h`;

@@ -122,7 +122,7 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
     );
     const drafts = [draftOf(this.#link, this.#rules, input, options)];
     this.#checkIfWaiting(drafts, options);
-    // Not awaited: that would keep the input in memory beside its text.
+    // No `await`: a suspended call would keep the input in memory beside its serialized copy.
     return this.#send(drafts, options).then(([added]) => added!);
   }
 
@@ -307,7 +307,7 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
    */
   async cancel(ids: string | Iterable<string>, options?: CallOptions): Promise<number> {
     this.#require('cancel');
-    // The first batch goes first, since dead jobs are retried in the order in which they died.
+    // Cancel the batches in order, since dead jobs are retried in the order in which they died.
     return countChanged(batchesOf(ids), (part) =>
       this.#call('cancel', options, (engine, signal) => engine.cancel!(this.name, part, 'dead', { signal })),
     );
@@ -333,7 +333,7 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
   async clear(state: JobState = 'waiting', options?: CallOptions): Promise<number> {
     checkCallOptions('clear', options, 'signal', this.#link.reporting);
     const ids = await allIds({ link: this.#link, queue: this.name, state: checkState(state), signal: options?.signal });
-    // The last jobs of a key go first, so that a removal frees no job that is still to be removed.
+    // Remove the batches in reverse, so that a removal does not unblock a job that is about to be removed.
     return countChanged(batchesOf(ids).reverse(), async (part) => {
       const states = await this.#call('clear', options, (engine, signal) => engine.states(this.name, part, { signal }));
       const unchanged = part.filter((_, at) => states[at] === state);
@@ -451,7 +451,7 @@ function checkState(state: JobState): JobState {
   return state;
 }
 
-/** Checks ids, drops repeated ones, and splits them into batches that an engine takes. */
+/** Validates and deduplicates ids, and splits them into batches of at most `MAX_BATCH`. */
 function batchesOf(given: string | Iterable<string>): string[][] {
   const list = typeof given === 'string' ? [given] : checkList('ids', given, 'ids of jobs');
   const ids = [...new Set(list.map((id) => checkLabel('id', id)))];
@@ -474,7 +474,7 @@ function addedOf({ job, hasOwnId }: JobDraft, answer: Answers[number]): AddedJob
   if (typeof answer === 'string') return { id: answer, isNew: answer === job.id };
   const added = { id: job.id, isNew: answer || !hasOwnId };
   if (job.children === null || !added.isNew) return added;
-  // Programs send this object as a response, and compare it whole.
+  // Not enumerable, because programs serialize this object and compare it with deep equality.
   return Object.defineProperty(added, 'children', { value: descendantsOf(job) });
 }
 

@@ -25,7 +25,10 @@ export function asHandlerOf({ queue, id, key, addedAt }: StoredJob, handle: () =
     });
 }
 
-/** Removes up to 1,000 jobs, and says of each whether it existed. A running job keeps its key until its handler stops. */
+/**
+ * Removes up to 1,000 jobs, and returns for each whether it existed. A running job keeps its key until its handler
+ * stops.
+ */
 export async function removeJobs(
   link: Link,
   queue: string,
@@ -42,7 +45,10 @@ export async function removeJobs(
   return answers.map(Boolean);
 }
 
-/** Retries up to 1,000 dead jobs. Those that were cancelled while they ran are dead only once their handlers have stopped. */
+/**
+ * Retries up to 1,000 dead jobs. A job that was cancelled while running is dead only once its handler stops, so this
+ * waits for that.
+ */
 export async function retryJobs(
   link: Link,
   queue: string,
@@ -65,13 +71,16 @@ export async function retryJobs(
   return link.call(given, (signal) => engine.retry(queue, ids, { signal }));
 }
 
-/** Removes a marked job that its worker does not end. The worker may be stuck, dead, or too old to know marks. */
+/**
+ * Waits for a worker to remove a marked job, and otherwise removes it by force. The worker may be stuck, dead, or of a
+ * version that ignores cancellation marks.
+ */
 async function awaitRemoval(link: Link, queue: string, id: string, given: AbortSignal | undefined): Promise<void> {
   const read = () => link.call(given, (signal) => link.engine.get(queue, id, { signal }));
   const marked = await read();
-  if (marked === null || marked.token === 0) return; // it is gone, and its id may have been added again
+  if (marked === null || marked.token === 0) return; // already removed; a new job may have reused the id
   const own = caller?.getStore();
-  const isOwn = own?.queue === queue && own.id === id && own.addedAt === marked.addedAt; // it may await this very call
+  const isOwn = own?.queue === queue && own.id === id && own.addedAt === marked.addedAt; // the job's own handler may be awaiting this call
   try {
     await resultsOf(link, queue).ended(id, isOwn ? GRACE_MS : STOP_MS, given);
   } catch (error) {

@@ -24,21 +24,21 @@ const MAX_READS = 16;
 /** Each poll asks for the jobs of all callers, so polls are 10 ms apart for each full hundred callers. */
 const restMs = (waiters: number): number => 10 * Math.floor(waiters / 100);
 
-/** It does not hold its answer, or a poll would keep all results in memory until it ends. */
+/** A waiting caller. Its result is kept separately, or a poll would retain all results in memory until it ends. */
 interface Waiter {
   readonly id: string;
   readonly signal: AbortSignal;
 }
 
-/** The `Results` that are polling, by queue. */
+/** The active pollers, by link and queue. */
 const looking = /* @__PURE__ */ new WeakMap<Link, Map<string, Results>>();
 
-/** What all `Queue` objects of one name share. */
+/** The poller that all `Queue` objects with this name share. */
 export function resultsOf(link: Link, queue: string): Results {
   return looking.get(link)?.get(queue) ?? new Results(link, queue);
 }
 
-/** Waits for the ends of jobs of one queue, by one loop for all callers. */
+/** Waits for jobs of one queue to finish, with one polling loop for all callers. */
 class Results {
   readonly #link: Link;
   readonly #queue: string;
@@ -98,7 +98,7 @@ class Results {
       }
       const ms = restMs(this.#waiters.size);
       if (ms > 0) await pauseInBackground(clock, ms, closed);
-      // Also when all have left: the next caller then needs no new watch.
+      // Wait even if no caller remains, so that the next caller can reuse the watch.
       await this.#pause.wait(failures === 0 ? pollMs : backOffMs(BACK_OFF, failures, random), closed);
     }
     unwatch();
@@ -120,7 +120,7 @@ class Results {
     while (ended.length > 0) await Promise.all(ended.splice(0, MAX_READS).map(read));
   }
 
-  /** After an error that may pass, each caller waits up to a limit of its own. */
+  /** Rejects a waiter on a permanent error. After a temporary error it keeps waiting until its own timeout. */
   #fail(waiter: Waiter, error: unknown): void {
     if (isTemporary(error)) noteError(waiter.signal, error);
     else this.#take(waiter)?.reject(error);
@@ -133,7 +133,7 @@ class Results {
   }
 }
 
-/** A job that is not there has ended too. */
+/** A missing job counts as ended. */
 function hasEnded(state: JobState | null | undefined): boolean {
   return state !== 'waiting' && state !== 'running';
 }

@@ -81,7 +81,7 @@ const MAX_CRASHES = 5;
 
 const DAY_MS = 86_400_000;
 
-/** Stands for "for ever", and can be added to a time in every engine. */
+/** Stands for "forever", but is small enough for every engine to add to a timestamp. */
 export const MAX_MS = 36_500 * DAY_MS;
 
 /** Stands for "no limit". */

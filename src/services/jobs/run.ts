@@ -70,27 +70,27 @@ export type Ending = { readonly outcome?: string; readonly isUncounted?: boolean
   | { readonly type: 'done' | 'dead' }
 );
 
-/** Stores what a run has to say, and says whether it still had the job. */
+/** Stores a run's pending updates, and resolves with whether it still owned the job. */
 type Write = (run: Run) => Promise<boolean>;
 
 const MAX_PROGRESS_BYTES = 4096;
 const MAX_CHILDREN_MIB = 128;
 
-/** One attempt at a job, from the claim until the engine has its end. */
+/** One attempt at a job, from its claim until the engine has stored its result. */
 export class Run extends Attempt {
   readonly stored: StoredJob;
-  /** Until when no other worker can have the job, by the clock of this process. */
+  /** When the lease expires, by this process's clock. Until then no other worker can claim the job. */
   validUntil: number;
-  /** Why the lease has run out, unless the engine has renewed it since. */
+  /** The error for an expired lease; cleared if the engine renews it after all. */
   lapse: QuorateError | undefined;
-  /** Whether the handler must stop because of the lapse, once it takes its signal. */
+  /** Whether the lease expiry must abort the handler as soon as it reads its signal. */
   isOverdue = false;
-  /** The mark of a cancellation, once the engine has reported it. */
+  /** The cancellation mode, once the engine has reported that the job was cancelled. */
   cancelled: CancelMode | undefined;
   ending: Ending | undefined;
-  /** Whether the engine has taken its ending. */
+  /** Whether the engine has accepted this run's result. */
   isStored = false;
-  /** Whether a claim was answered in the same request as its last write. */
+  /** Whether this run's last write shared a request with a successful claim. */
   wasExchanged = false;
   readonly #claim: string;
   #unsent: { progress?: string; checkpoint?: string; outcome?: string } = {};
@@ -107,12 +107,12 @@ export class Run extends Attempt {
     return super.signal;
   }
 
-  /** The share of a batch that its next settlement takes. */
+  /** The batch weight of this run's next settlement. */
   get weight(): number {
     return weightOf(this.#unsent.checkpoint, this.#unsent.progress, this.ending?.outcome ?? this.#unsent.outcome);
   }
 
-  /** Tells the handler of a cancelled job to stop. The run keeps its lease and its key until then. */
+  /** Aborts the handler of a cancelled job. The run keeps its lease and its key until the handler stops. */
   cancel(mode: CancelMode): void {
     const { id } = this.stored;
     this.cancelled = mode;
@@ -128,14 +128,14 @@ export class Run extends Attempt {
     this.#unsent.outcome = JSON.stringify(outcome);
   }
 
-  /** All that the engine does not know yet. */
+  /** Builds a settlement from the unsent updates, and clears them. */
   takeSettlement(ttlMs: number): Settlement {
     const unsent = this.#unsent;
     this.#unsent = {};
     return { id: this.stored.id, claim: this.#claim, ...unsent, ...(this.ending ?? { type: 'renew', ttlMs }) };
   }
 
-  /** What the handler gets. */
+  /** Creates the `Job` object that the handler receives. */
   jobWith(input: unknown, link: Link, write: Write): Job {
     const { queue, id, key, addedAt, attempts, token, meta, checkpoint } = this.stored;
     const job = {

@@ -5,7 +5,7 @@ import { MAX_BATCH } from './engine.js';
 import type { Link } from './link.js';
 import { MAX_COUNT, type QueueRules } from './rules.js';
 
-/** The time between two sweeps: of a busy queue, and of an idle one. */
+/** The sweep intervals for a busy and for an idle queue. */
 const BUSY_MS = 1000;
 const IDLE_MS = 60_000;
 
@@ -33,7 +33,7 @@ async function sweepAll(
   given: AbortSignal,
 ): Promise<number> {
   const { maxAgeMs, maxCount } = keep[state];
-  const rule = { state, maxAgeMs, maxCount: maxAgeMs === 0 ? 0 : maxCount }; // also jobs of this millisecond
+  const rule = { state, maxAgeMs, maxCount: maxAgeMs === 0 ? 0 : maxCount }; // an age of 0 includes the current millisecond
   let all = 0;
   const onCancelled = (count: number): void => void (all -= count);
   for (;;) {

@@ -56,7 +56,7 @@ function inTrace(jobs: readonly NewJob[], traceparent: string): NewJob[] {
   }));
 }
 
-/** Runs an attempt, and tells subscribers. */
+/** Runs an attempt, and publishes it on the tracing channel. */
 export function traceAttempt(run: Run, handle: () => Promise<unknown>): Promise<unknown> {
   if (attempts?.hasSubscribers !== true) return handle();
   const { queue, id, attempts: attempt, meta } = run.stored;

@@ -38,7 +38,7 @@ export interface JobInfo<Input = unknown, Result = unknown> {
   readonly isCancelled?: true;
 }
 
-/** What `outcome` of a stored job holds, as JSON. */
+/** The JSON in a stored job's `outcome`. */
 export interface Outcome {
   readonly result?: unknown;
   readonly error?: JobError | undefined;
@@ -48,7 +48,7 @@ export interface Outcome {
   readonly putOffUntil?: number | null;
 }
 
-/** What `meta` of a stored job holds, as JSON; it is empty for none of these. */
+/** The JSON in a stored job's `meta`. That string is empty if no field is set. */
 export interface Meta {
   /** The slot of the schedule that added the job. */
   readonly slot?: number;
@@ -61,7 +61,7 @@ export interface Meta {
 
 const MAX_ERROR_LENGTH = 8192;
 
-/** `undefined` for a text that was never set. */
+/** Parses a stored JSON string; `undefined` if it was never set. */
 export function decode(text: string | null): unknown {
   return text === null || text === '' ? undefined : JSON.parse(text);
 }
@@ -70,7 +70,7 @@ export function outcomeOf({ outcome }: Pick<StoredJob, 'outcome'>): Outcome {
   return decode(outcome) ?? {};
 }
 
-/** What a schema makes of a stored input. @throws QuorateError with code `invalid-input` */
+/** Decodes a stored input, and parses it with the schema. @throws QuorateError with code `invalid-input` */
 export async function parseInput(schema: StandardSchema | undefined, text: string): Promise<unknown> {
   const input = decode(text);
   if (schema === undefined) return input;
@@ -82,19 +82,21 @@ export async function parseInput(schema: StandardSchema | undefined, text: strin
   );
 }
 
-/** The share of a batch of {@link MAX_BATCH} that texts take, so that it has at most {@link MAX_CALL_BYTES}. */
+/**
+ * The batch weight of strings, scaled so that a batch of weight {@link MAX_BATCH} has at most {@link MAX_CALL_BYTES}.
+ */
 export function weightOf(...texts: readonly (string | undefined)[]): number {
   const bytes = texts.reduce((sum, text = '') => sum + (text.length < 1024 ? 3 * text.length : byteLength(text)), 0);
   return Math.max(1, (bytes * MAX_BATCH) / MAX_CALL_BYTES);
 }
 
-/** The weight up to which calls are joined. It is lower for an embedded engine whose transport has small messages. */
+/** The maximum weight of a batch. It is lower for an embedded engine whose transport has small messages. */
 export function maxBatchOf(engine: object): number {
   const { roomBytes = Infinity } = engine as { readonly roomBytes?: number };
-  return Math.ceil(MAX_BATCH * Math.min(1, roomBytes / 2 / MAX_CALL_BYTES)); // ids and keys take room too
+  return Math.ceil(MAX_BATCH * Math.min(1, roomBytes / 2 / MAX_CALL_BYTES)); // leave half for ids and keys
 }
 
-/** The outcome of an attempt that threw this. Never throws. */
+/** Serializes a thrown value as an attempt's outcome. Never throws. */
 export function failureOf(thrown: unknown): string {
   const ifText = (value: unknown): string | undefined =>
     typeof value === 'string' ? value.slice(0, MAX_ERROR_LENGTH) : undefined;
@@ -108,7 +110,7 @@ export function failureOf(thrown: unknown): string {
   }
 }
 
-/** What a caller gets for a job that has no result. */
+/** The error for a job that ended without a result. */
 export function failedError(id: string, error: JobError | undefined): QuorateError {
   const cause = error && Object.assign(new Error(error.message), error);
   const message = `the job ${id} has no result: ${error?.message ?? 'it was removed'}`;

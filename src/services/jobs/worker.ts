@@ -111,13 +111,13 @@ export class Worker implements AsyncDisposable {
   readonly #reporting: ReportOptions;
   readonly #runner: Runner;
   #pause: WakeablePause;
-  /** The runs that count toward `concurrency` no more, since their handlers ignore an abort. */
+  /** The runs whose handlers ignore an abort. They no longer count toward `concurrency`. */
   readonly #stuck = new Set<Run>();
-  /** The runs that have been stuck for a whole lease. They count toward `limits.concurrency` no more. */
+  /** The runs that have been stuck for a whole lease. They no longer count toward `limits.concurrency`. */
   readonly #exempt = new WeakSet<Run>();
   /** The newest run of each key. */
   readonly #lastOfKey = new Map<string | null, Run>();
-  /** Each run until its end is written. */
+  /** The active runs, each until its result is stored. */
   readonly #runs = new Map<Run, Promise<void>>();
   readonly #counts = { running: 0, done: 0, retried: 0, dead: 0, lost: 0 };
   readonly #waitSeconds = new Histogram(LIMITS_SECONDS);
@@ -125,7 +125,7 @@ export class Worker implements AsyncDisposable {
   readonly #release: (() => void)[];
   /** Whether the last claim left jobs behind. */
   #hasMore = true;
-  // `#start` renews these when the worker resumes.
+  // `#start` recreates these fields when the worker resumes.
   #leases!: Leases;
   #sweeper!: Sweeper;
   #draining!: AbortController;
@@ -250,7 +250,8 @@ export class Worker implements AsyncDisposable {
     const { clock, pollMs } = this.#link;
     const { signal } = this.#draining;
     for (;;) {
-      // One claim serves all handlers that return in this turn. An exchange waits for them by itself.
+      // Yield, so that one claim serves all handlers that return in this event-loop turn. An exchange already does
+      // that.
       if (!this.#leases.canExchange) await new Promise<void>((resolve) => soon(clock, resolve));
       if (signal.aborted) return;
       const waitMs = this.#room() > 0 ? await this.#claim() : Infinity;
@@ -258,7 +259,10 @@ export class Worker implements AsyncDisposable {
     }
   }
 
-  /** How many jobs may be claimed now. Up to `#capacity` runs whose ends are not yet stored do not count. */
+  /**
+   * How many jobs may be claimed now. Finished runs whose results are still being stored do not count, up to
+   * `#capacity` of them.
+   */
   #room(): number {
     const free = Math.min(this.#capacity - this.#counts.running, 2 * this.#capacity - this.#runs.size);
     // With prefetch, the engine serves one half while the handlers run the other.
@@ -273,18 +277,20 @@ export class Worker implements AsyncDisposable {
     return { ...limits, concurrency: limits.concurrency + exempt.length };
   }
 
-  /** Lets other keys use the place of a stuck run: in this worker at once, and under the queue's limit after one lease. */
+  /**
+   * Lets other keys use the slot of a stuck run: in this worker at once, and under the queue's limit after one lease.
+   */
   async #setAside(run: Run): Promise<void> {
     this.#stuck.add(run);
     this.#prefetched?.leave(run);
     this.#pause.wake();
-    if (run.stored.key === null) return; // it is abandoned after one lease
+    if (run.stored.key === null) return; // a run without a key is abandoned after one lease anyway
     await pauseInBackground(this.#link.clock, this.#ttlMs, this.#draining.signal);
     this.#exempt.add(run);
     this.#pause.wake();
   }
 
-  /** Claims and starts jobs, and says how long to wait before the next claim. */
+  /** Claims and starts jobs, and returns how long to wait before the next claim. */
   async #claim(): Promise<number> {
     const link = this.#link;
     const { clock, random, engine } = link;
@@ -300,7 +306,7 @@ export class Worker implements AsyncDisposable {
       sentAt = clock.now();
       if (!isRepeat) {
         maxJobs = Math.max(1, this.#room());
-        this.#pause = new WakeablePause(clock); // this claim answers all earlier wake-ups
+        this.#pause = new WakeablePause(clock); // this claim covers all earlier wake-ups
       }
       return { id, isRepeat, maxJobs, ttlMs, limits: this.#limits(), ...retention };
     };
@@ -314,7 +320,7 @@ export class Worker implements AsyncDisposable {
     this.#prefetched?.noteClaim({ jobs, nextInMs });
     for (const job of jobs) {
       const run = new Run(job, id, sentAt! + ttlMs);
-      // The answer to a repeat does not say whether the attempt before was lost.
+      // The response to a retried claim does not say whether the previous attempt lost its lease.
       this.#runs.set(run, this.#run(run, job.wasLost || (isRepeat && job.attempts > maxAttempts)));
     }
     this.#hasMore = jobs.length === maxJobs || nextInMs === 0;
@@ -384,13 +390,18 @@ export class Worker implements AsyncDisposable {
     return countsCrash ? this.#leases.write(run).then(start) : start(); // stores the count before the next crash
   }
 
-  /** Whether it is the last attempt of a job that may have crashed its process. One crash alone says too little. */
+  /**
+   * Whether this is the last attempt of a job that may have crashed its process. A single crash is not enough evidence.
+   */
   #isSuspect({ stored: { attempts, outcome } }: Run, wasLost: boolean): boolean {
     if (attempts < Math.max(3, this.#rules.maxAttempts)) return false;
     return wasLost || outcomeOf({ outcome }).error?.code === 'lease-lost';
   }
 
-  /** Jobs that crashed together start again together. So suspects take turns, or one would use up the attempts of all. */
+  /**
+   * Runs one suspect job at a time. Jobs that crashed together restart together, so one bad job would otherwise use up
+   * the attempts of all.
+   */
   async #tryApart(run: Run, crashes?: number): Promise<Attempted> {
     const link = this.#link;
     if (link.runsSuspect) {
@@ -402,7 +413,7 @@ export class Worker implements AsyncDisposable {
       return { ending: { type: 'retry', delayMs, isUncounted: true } };
     }
     link.runsSuspect = true;
-    await this.#leases.write(run); // with it, the others of its claim are handed back before it can crash
+    await this.#leases.write(run); // this write also returns the claim's other suspects before a crash
     return this.#tryInSlot(run).finally(() => (link.runsSuspect = false));
   }
 
@@ -467,7 +478,7 @@ export class Worker implements AsyncDisposable {
   }
 }
 
-/** What came of an attempt. A handler may throw `undefined`. */
+/** The result of an attempt. The error is wrapped because a handler may throw `undefined`. */
 interface Attempted {
   readonly ending: Ending;
   readonly error?: { readonly thrown: unknown };

@@ -4,14 +4,17 @@ import { bytesOf, heads, longestBlocked, sentJob, type SentJob } from './read.js
 import { digits, firstRow, named, rowAt, tallyOf, TOP_PRIORITY, within, type Readable, type Row } from './rows.js';
 import type { Write } from './write.js';
 
-/** How long the workers whose leases ended while no member led have to come back, in milliseconds: longer than they pause between attempts. */
+/**
+ * The grace period for renewing a lease that expired while the cluster had no leader. It exceeds the workers' retry
+ * backoff.
+ */
 const GRACE_MS = 2500;
 
-/** What a claim goes by. */
+/** The queue and limits that a claim applies to. */
 export interface Terms {
   readonly queue: string;
   readonly limits: JobLimits;
-  /** Since when the cluster has its leader. */
+  /** The time at which the current leader was elected. */
   readonly ledSince: number;
 }
 
@@ -74,7 +77,11 @@ class KeySlots {
   }
 }
 
-/** Picks jobs while there is room. @param start - returns a job that has become ready by it */
+/**
+ * Starts eligible jobs while the claim has capacity.
+ *
+ * @param start - starts a job, and returns the next job of its key if that became ready
+ */
 function startJobs(write: Write, terms: Terms, hasRoom: () => boolean, start: (row: Row) => Row | undefined): void {
   const { state, now } = write;
   const { queue, limits } = terms;
@@ -120,13 +127,15 @@ function firstDue(state: Readable, queue: string, priority: number): Row | undef
   return undefined;
 }
 
-/** A job that was put off for longer than these terms could: by a rate that has since been raised or removed. */
+/**
+ * The first job that is throttled for longer than the current key rate allows, because the rate was raised or removed.
+ */
 function firstOverThrottled(state: Readable, { queue, limits: { keyRate } }: Terms): Row | undefined {
   const longestMs = keyRate === undefined ? 0 : Math.ceil(keyRate.windowMs / keyRate.limit);
   return firstRow(state, state.throttled, within(queue, digits(state.context.time + longestMs + 1)));
 }
 
-/** When a claim has something to do, unless the queue changes. 0: now. `null`: never. */
+/** The time until a claim would find work, unless the queue changes: 0 for now, `null` for never. */
 export function nextInMs(state: Readable, terms: Terms): number | null {
   const { queue, limits } = terms;
   const { concurrency = Infinity, keyConcurrency = 1 } = limits;
@@ -157,7 +166,7 @@ export function stallsOf(state: Readable, queue: string): JobStalls {
   };
 }
 
-/** When a job whose lease has ended can start again. */
+/** The time until a job with an expired lease can start again. */
 function lostInMs(state: Readable, terms: Terms, row: Row, slots: KeySlots): number {
   const graceMs = row.at! <= terms.ledSince ? terms.ledSince + GRACE_MS - state.context.time : 0;
   return Math.max(graceMs, keyWaitMs(state, terms, row), slots.isFull(row) ? CROWDED_MS : 0);
@@ -167,15 +176,15 @@ function keyWaitMs(state: Readable, { queue, limits }: Terms, { key }: Row): num
   return key === null ? 0 : waitMs(state, named(queue, key), limits.keyRate);
 }
 
-/** When the bucket of a queue or a key has room for one start. */
+/** The time until the token bucket of a queue or key allows one more start. */
 function waitMs(state: Readable, owner: string, rate: JobRate | undefined): number {
   if (rate === undefined) return 0;
   const stepMs = rate.windowMs / rate.limit;
-  const slackMs = Math.min(0.001, stepMs / 2); // sums of steps are not exact
+  const slackMs = Math.min(0.001, stepMs / 2); // allows for floating-point error
   return Math.max(0, Math.ceil(fillMs(state, bucketOf(owner, rate)) + stepMs - slackMs - rate.windowMs));
 }
 
-/** What a bucket lacks is a share of its window, and would mean something else in another one. */
+/** The key of a token bucket. It includes the window, because the stored deficit is only meaningful for that window. */
 function bucketOf(owner: string, { windowMs }: Pick<JobRate, 'windowMs'>): string {
   return named(String(windowMs), owner);
 }
@@ -189,6 +198,6 @@ function spend({ state, now }: Write, owner: string, rate: JobRate | undefined):
   if (rate === undefined) return;
   const bucket = bucketOf(owner, rate);
   const ms = fillMs(state, bucket) + rate.windowMs / rate.limit;
-  // At a whole second, so that one entry of the log removes many.
+  // Round the expiry up to a whole second, so that one log entry removes many buckets.
   state.buckets.set(bucket, [now, ms], { expiresAt: Math.ceil((now + ms + 1) / 1000) * 1000 });
 }

@@ -16,7 +16,7 @@ import type { ClaimResult, JobsState } from './state.js';
 
 /** How an engine reaches its state: as a member, as a client, or in memory. */
 export interface JobsAccess extends WithRoom {
-  /** Whether answers to queries need no message, as on a member. */
+  /** Whether queries are answered locally, without a message, as on a member. */
   readonly readsLocally?: boolean;
   /** Whether commands take effect at once, without a commit. */
   readonly isImmediate?: boolean;
@@ -28,13 +28,13 @@ export interface JobsAccess extends WithRoom {
 interface LocalWorker {
   readonly queue: string;
   readonly wake: () => void;
-  /** Whether the last claim in its queue found no job. */
+  /** Whether the last claim on the worker's queue found no job. */
   isIdle: boolean;
-  /** Whether it was woken for a job that its watch has not reported yet. */
+  /** Whether the worker was woken for a job that its watch has not reported yet. */
   isAhead: boolean;
 }
 
-/** How long `exchange` is not tried after a leader of version 0.2 has refused it, in milliseconds. */
+/** How long to avoid `exchange` after a version 0.2 leader has rejected it. */
 const OLD_LEADER_MS = 1000;
 
 /** The engine whose queues are a replicated state. */
@@ -58,7 +58,7 @@ export class EmbeddedEngine implements Seam.JobEngine {
   readonly #promising = new Set<string>();
   /** The workers that use this engine. */
   readonly #workers = new Set<LocalWorker>();
-  /** Sends an add that waits for the claim of a worker. */
+  /** Sends the add that is being held back until a woken worker claims. */
   #sendAdd: (() => void) | undefined;
   #exchangesFrom = -Infinity;
   #closing: Promise<void> | undefined;
@@ -228,7 +228,7 @@ export class EmbeddedEngine implements Seam.JobEngine {
   sweep(queue: string, rule: SweepRule, options?: Parameters<Seam.JobEngine['sweep']>[2]): Answer<'sweep'> {
     return this.#call(options, async (state) => {
       const swept = (await state.hasOutdated(queue, rule)) ? await state.sweep(queue, rule, true) : 0;
-      if (typeof swept === 'number') return swept; // also the answer of version 0.3
+      if (typeof swept === 'number') return swept; // version 0.3 always returns a number
       options?.onCancelled?.(swept.cancelled);
       return swept.removed;
     });
@@ -311,7 +311,10 @@ export class EmbeddedEngine implements Seam.JobEngine {
   }
 }
 
-/** Reads what did not fit into the result of a command, in halves if it does not fit into one answer either. */
+/**
+ * Fetches items that were too large for a command's result. Bisects the keys if the query's response is too large as
+ * well.
+ */
 async function fetchAll<Key, Item>(
   keys: readonly Key[],
   query: (keys: readonly Key[]) => Promise<readonly Item[]>,
@@ -330,7 +333,7 @@ function tooOld(cause: QuorateError): QuorateError {
   return new QuorateError('not-supported', message, { cause, outcome: cause.outcome });
 }
 
-/** The error of a query that follows a command which was applied. */
+/** Rethrows the error of a follow-up query with an unknown outcome, because the command before it was applied. */
 function afterCommand(error: unknown): never {
   throw withUnknownOutcome(error);
 }

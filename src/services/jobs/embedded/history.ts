@@ -1,7 +1,10 @@
 import { CANCELLED_OUTCOME, MAX_BATCH } from '../engine.js';
 import { named, rowAt, within, type History, type Readable, type Row, type Tally } from './rows.js';
 
-/** A copy of a queue's history. It starts again if a leader of version 0.3 has changed the finished jobs. */
+/**
+ * A copy of a queue's `History` counters. They are reset if a version 0.3 leader, which does not update them, has
+ * changed the finished jobs.
+ */
 export function historyOf({ sequence }: Readable, { history, done, dead, finished }: Readonly<Tally>): History {
   const jobs = done + dead;
   if (history?.jobs === jobs && history.finished === finished && jobs > 0) return { ...history };

@@ -4,13 +4,18 @@ import { digits, isInLine, named, rowAt, tallyOf, within, type Readable } from '
 
 type Cursor = string | null;
 
-/** Jobs in a fixed order, each with the cursor that continues behind it. `null` stands for a job that is not listed. */
+/**
+ * Job numbers in a fixed order, each with the cursor to continue after it. `null` is a scanned job that does not match.
+ */
 type Scan = Iterable<readonly [cursor: string, number: number | null], void>;
 
-/** How many jobs one query looks at for a list. */
+/** The maximum number of jobs that one list query scans. */
 const MOST_SCANNED = 10_000;
 
-/** A page of the jobs in a state. It may be empty and have a next one, if the scanned jobs were in other states. */
+/**
+ * A page of the jobs in a state. An empty page can still have a `next` cursor, if all scanned jobs were in other
+ * states.
+ */
 export function pageOf(
   state: Readable,
   queue: string,
@@ -58,10 +63,13 @@ function pageFrom(state: Readable, scan: Scan, limit: number, roomBytes = Infini
   return { jobs, next: null };
 }
 
-/** The cursor of a job in a line has its order and its key. Other waiting jobs have their id, with a leading `~` doubled. */
+/**
+ * Matches the cursor of a job that is queued under a key: `~ORDER~KEY`. The cursor of any other waiting job is its id,
+ * with a leading `~` doubled.
+ */
 const IN_LINE = /^~(\d+)~(.*)$/s;
 
-/** First the jobs that have no key or wait for a retry, by id. Then the line of each key. */
+/** Scans waiting jobs: first those without a key or awaiting a retry, by id, and then each key's queued jobs. */
 function* waiting(state: Readable, queue: string, after: Cursor): Scan {
   const [, order, key] = IN_LINE.exec(after ?? '') ?? [];
   if (key !== undefined) return yield* inLines(state, within(queue, named(key, digits(Number(order) + 1))));

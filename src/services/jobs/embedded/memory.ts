@@ -25,7 +25,7 @@ export function memoryJobs(options: JobsOptions & JobsLimits = {}): Jobs {
   return new Jobs(new EmbeddedEngine(access, clock), pickOptions(options, LINK_KEYS));
 }
 
-/** Runs the functions of the state at once, without a log. */
+/** Runs the state's commands and queries directly, without a log. */
 export class MemoryAccess implements JobsAccess {
   readonly isImmediate = true;
   readonly store: Store;
@@ -74,7 +74,7 @@ export class MemoryAccess implements JobsAccess {
     return valueOf(this.store.query({ name, args }, { time: this.#now() }));
   }
 
-  /** It never goes back. */
+  /** The wall-clock time, clamped so that it never decreases. */
   #now(): number {
     return (this.#time = Math.max(this.#time, Math.floor(this.#clock.wall())));
   }

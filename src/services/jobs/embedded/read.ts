@@ -24,10 +24,10 @@ import {
 
 type Text = string | null;
 
-/** A job as it is sent. */
+/** A job in its wire format. */
 export type SentJob = readonly [number, row: string, input: string, meta: string, Text, Text, Text];
 
-/** What a child takes in an answer besides its outcome. */
+/** The overhead of each child in a response, in addition to its outcome. */
 const CHILD_BYTES = 32;
 
 export function sentJob(state: Readable, number: number): SentJob {
@@ -43,7 +43,7 @@ export function sentJob(state: Readable, number: number): SentJob {
   ];
 }
 
-/** A job as the seam has it, and whether the lease of its last attempt ran out. */
+/** Decodes a job from its wire format. Also returns whether the lease of its last attempt expired. */
 export function receivedJob([number, row, input, meta, progress, checkpoint, outcome]: SentJob): [StoredJob, boolean] {
   const { queue, id, key, priority, state, attempts, token, children, addedAt, runAt, at, wasLost, parent } = unpack(
     number,
@@ -58,14 +58,14 @@ export function receivedJob([number, row, input, meta, progress, checkpoint, out
   return [{ ...job, outcome: null, ...(state === 'running' && { cancelled }) }, wasLost];
 }
 
-/** How many bytes some values take in a message at most. */
+/** An upper bound on the encoded size of the values. */
 export function bytesOf(values: readonly (number | Text)[]): number {
   let bytes = 1;
   for (const value of values) bytes += typeof value === 'string' ? 3 + byteLength(value) : value === null ? 1 : 9;
   return bytes;
 }
 
-/** The first ready job of each priority, from one downwards. It may be due later. */
+/** The first job in `ready` for each priority, from `priority` downwards. These jobs may not be due yet. */
 export function* heads(state: Readable, queue: string, priority = TOP_PRIORITY): Generator<Row, undefined> {
   for (;;) {
     const row = firstRow(state, state.ready, within(queue, rank(priority)));
@@ -121,7 +121,7 @@ export function outcomesOf(
   return found;
 }
 
-/** Which finished jobs go. */
+/** The retention limits beyond which a sweep removes finished jobs. */
 export interface SweepRule {
   readonly state: 'done' | 'dead';
   readonly maxAgeMs: number;

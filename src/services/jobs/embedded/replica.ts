@@ -17,7 +17,7 @@ import type { JobsOptions } from '../link.js';
 import { EmbeddedEngine } from './engine.js';
 import { jobsState, type JobsLimits, type JobsState } from './state.js';
 
-/** The group of the queues, so that another state can use the same transport and journal. */
+/** The queues have their own replication group, so that another state can share the transport and journal. */
 export const GROUP = 'jobs';
 
 /** Options of {@link openJobsReplica}: the options of `Jobs`, and those of `openReplica` except `state`. */
@@ -66,7 +66,7 @@ export function openJobsClient(options: JobsClientOptions): ClientJobs {
   return clientJobs(client, clusterCallsOf(client), options);
 }
 
-/** The queues on a replica that a function opens. */
+/** Opens a replica with `open`, and returns the job queues that it hosts. */
 export async function openMemberJobs(
   options: JobsOptions & JobsLimits,
   open: (state: JobsState) => Promise<Replica<JobsState>>,
@@ -97,7 +97,7 @@ export async function openMemberJobs(
   }
 }
 
-/** The queues that a client reaches. */
+/** Wraps a state client as job queues. */
 export function clientJobs<Cluster>(
   client: StateClient<JobsState>,
   cluster: Cluster,

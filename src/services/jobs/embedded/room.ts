@@ -7,7 +7,7 @@ import { historyOf, isCancelled, oldestCancelled } from './history.js';
 import { digits, firstRow, named, rowAt, within, type Readable, type Row, type Tally } from './rows.js';
 import { ENTRY_BYTES, jobBytes, type Write } from './write.js';
 
-/** A result of this length is kept however full the state is. */
+/** A result up to this length is stored even when the quota is full. */
 const SMALL_OUTCOME = 1024;
 
 /** Finding the oldest done job reads all queues. To spread that cost, at least one job is removed per this many queues. */
@@ -39,13 +39,16 @@ function evictableBytes(state: Readable, queue: string, tally: Readonly<Tally>):
     return history.doneBytes + uncounted('done', history.uncountedDone) + cancelledBytes;
   const oldest = cancelledBytes > 0 ? oldestCancelled(state, queue, { ...tally }) : undefined;
   if (oldest === undefined) return 0;
-  // An estimate, for cancellations at a steady rate.
+  // This estimate assumes that jobs are cancelled at a steady rate.
   const { maxAgeMs, maxCount } = tally.keepDone;
   const kept = Math.min(1, maxAgeMs / Math.max(state.context.time - oldest.at!, 1), maxCount / tally.dead);
   return Math.floor(cancelledBytes * (1 - kept));
 }
 
-/** Estimates the bytes of the done or cancelled jobs among the first `count` of a list, which end at the order `last`. */
+/**
+ * Estimates by sampling the bytes of the done or cancelled jobs among the first `count` in a list. `last` is the
+ * highest `order` among them.
+ */
 function uncountedBytes(state: Readable, list: string, count: number, last: number): number {
   if (count === 0) return 0;
   const from = (order: number): Row | undefined => firstRow(state, state.finished, within(list, digits(order)));
@@ -70,7 +73,8 @@ export function requireRoom(write: Write, maxBytes: number): void {
   const fits = (): boolean => write.growth <= 0 || held + write.growth <= maxBytes;
   if (fits()) return;
   const own = (): number => Math.max(growth, ...Array.from(write.addedTo, (queue) => estimateBytes(write, queue)));
-  // Otherwise a large queue would take over the reserve, by evicting the jobs that small ones finish there.
+  // Once the reserve is in use, a large queue may evict only its own jobs. Otherwise it would take over the reserve by
+  // evicting the finished jobs of small queues.
   const mark = maxBytes + maxBytes / 32;
   const isConfined = held > mark && usageOf(state, maxBytes).used > mark && !fitsReserve(maxBytes, 0, own());
   const queues = [...state.queues].filter(([queue]) => !isConfined || write.addedTo.has(queue));
@@ -80,7 +84,9 @@ export function requireRoom(write: Write, maxBytes: number): void {
   throw new QuorateError('queue-full', `${found}; ${REMEDY}`);
 }
 
-/** Done jobs go first, but keep a quarter of the history: otherwise their results would vanish at once. */
+/**
+ * Done jobs are evicted first, until they are a quarter of the history: otherwise their results would vanish at once.
+ */
 function evictionOrder(state: Readable): ('done' | 'dead')[] {
   let surplus = 0;
   for (const tally of state.queues.values()) {
@@ -118,7 +124,10 @@ function evict(
   }
 }
 
-/** An explicit `keep.done` also protects cancelled jobs, since their ids drop duplicates too. */
+/**
+ * A queue's oldest job that may be evicted. An explicit `keep.done` also protects cancelled jobs, since their ids
+ * deduplicate too.
+ */
 function oldestEvictable({ state, now }: Write, list: 'done' | 'dead', queue: string, tally: Tally): Row[] {
   const { [list]: count, keepDone, keepsDead } = tally;
   if (count === 0 || (list === 'dead' && keepsDead !== false)) return [];
@@ -130,7 +139,7 @@ function oldestEvictable({ state, now }: Write, list: 'done' | 'dead', queue: st
   return keepDone !== undefined && count <= keepDone.maxCount && now - row.at! < keepDone.maxAgeMs ? [] : [row];
 }
 
-/** Whether a claim must store its retention. A queue without jobs stores nothing. */
+/** Whether a claim changes the queue's stored retention settings. A queue without jobs stores none. */
 export function changesRetention({ queues }: Readable, queue: string, claim: Claim | undefined): boolean {
   const tally = queues.get(queue);
   if (tally === undefined) return false;
@@ -140,7 +149,10 @@ export function changesRetention({ queues }: Readable, queue: string, claim: Cla
   return tally.keepsDead !== claim?.keepsDead && (tally.dead > 0 || tally.keepsDead === false);
 }
 
-/** Workers go on beyond `maxBytes`, but their results must not fill the heap: the member could then not even restart. */
+/**
+ * Replaces a large result with an error when the state is far over its quota. Workers continue beyond `maxBytes`, but
+ * their results must not fill the heap, or the member could not even restart.
+ */
 export function fitted(write: Write, settlement: Settlement, maxBytes: number): Settlement {
   const { type, outcome = '' } = settlement;
   if (type !== 'done' || outcome.length <= SMALL_OUTCOME) return settlement;

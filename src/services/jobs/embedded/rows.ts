@@ -6,16 +6,16 @@ import type { CommandState, QueryState } from '../../../replication/state/define
 import type { ChildOutcome, Claim, JobState } from '../engine.js';
 
 /*
- * A job has a number that no other has had. Rows and the keys of indexes are texts, which take half the memory of tuples. Each key
- * begins with its queue, and NUL ends the names in it.
+ * The stored collections. Each job has a unique number that is never reused. Rows and index keys are strings, which
+ * take half the memory of tuples. Each key begins with its queue, and NUL separates its parts.
  */
 export const collections = {
   queues: orderedMap<string, Tally>(),
   /** The number of each job, by its id. */
   numbers: orderedMap<string, number>(),
-  /** See {@link pack}. */
+  /** Each job's row, encoded by {@link pack}. */
   rows: orderedMap<number, string>(),
-  // The texts of jobs stand apart, so that the log does not get them again with each change of a row.
+  // Payloads are stored separately, so that a change to a row does not write them to the log again.
   input: orderedMap<number, string>(),
   meta: orderedMap<number, string>(),
   progress: orderedMap<number, string>(),
@@ -23,9 +23,9 @@ export const collections = {
   outcome: orderedMap<number, string>(),
   /** The jobs that wait for nothing but a worker or a time: by priority, then by the time from which they can start. */
   ready: orderedMap<string, number>(),
-  /** How many of these can start at a later time, by that time. Times that have passed are forgotten by and by. */
+  /** The number of delayed jobs in `ready`, by start time. Past times are removed gradually. */
   delays: orderedMap<string, number>(),
-  /** Those of `ready` that the rate of their key has put off, by the time until which it did. */
+  /** The jobs in `ready` that their key's rate limit has postponed, by their new start time. */
   throttled: orderedMap<string, number>(),
   /** Running jobs, by the end of their lease. */
   leases: orderedMap<string, number>(),
@@ -35,19 +35,22 @@ export const collections = {
   lines: orderedMap<string, number>(),
   /** How many jobs of a key have started and not finished, if any have. */
   started: orderedMap<string, number>(),
-  /** Of queues and keys with a rate: when a job last started, and how long it then took to fill. They expire when they are full. */
+  /**
+   * The token buckets of rate-limited queues and keys: the last start, and the refill time from then. A full bucket
+   * expires.
+   */
   buckets: map<string, readonly [at: number, fillMs: number]>(),
   children: orderedMap<[parent: number, index: number], ChildOutcome>(),
   schedules: orderedMap<string, string>(),
   /** The `dueAt` of each schedule that has one, by name. */
   dueTimes: orderedMap<string, number>(),
-  /** The names of these schedules, by that time. Version 0.2 leaves both entries behind when it deletes a schedule. */
+  /** Schedule names by `dueAt`. Version 0.2 leaves stale entries here and in `dueTimes` when it deletes a schedule. */
   due: orderedMap<string, string>(),
-  /** Gives numbers and places in orders. */
+  /** The source of job numbers and `order` values. */
   sequence: counter(),
-  /** How many queues were forgotten since they were empty. */
+  /** How many empty queues have been deleted. */
   forgotten: counter(),
-  /** What counts for `maxBytes`. */
+  /** The total size that counts towards `maxBytes`. */
   bytes: counter(),
 };
 
@@ -59,7 +62,7 @@ export type Topic = 'ready' | 'finished' | 'cancelled' | 'due';
 
 /** The totals of a queue, and for each topic the index of the last command that woke its watchers. */
 export interface Tally extends Record<JobState, number>, Partial<Record<Topic, number>> {
-  /** The sum of its `delays`. */
+  /** The sum of the queue's entries in `delays`. */
   delayed: number;
   schedules: number;
   isPaused: boolean;
@@ -71,7 +74,7 @@ export interface Tally extends Record<JobState, number>, Partial<Record<Topic, n
   keepDone?: Claim['keepDone'];
   keepsDead?: Claim['keepsDead'];
   history?: History;
-  /** No dead job up to this place in `finished` is a cancelled one. */
+  /** The position in `finished` up to which all dead jobs failed, and none was cancelled. */
   failedUntil?: string;
 }
 
@@ -81,9 +84,9 @@ export interface History {
   readonly since: number;
   /** The number of all finished jobs at the last update. */
   jobs: number;
-  /** The topic `finished` at the last update. */
+  /** The value of the queue's `finished` topic at the last update. */
   finished: number | undefined;
-  /** How many jobs are left out of the bytes. */
+  /** The number of done jobs that `doneBytes` does not include. */
   uncountedDone: number;
   uncountedDead: number;
   doneBytes: number;
@@ -116,7 +119,7 @@ export interface Row {
   readonly priority: number;
   readonly addedAt: number;
   state: JobState;
-  /** The job's place in the order of adding, or of finishing. */
+  /** The job's sequence number: assigned when it is added, and again when it finishes. */
   order: number;
   runAt: number | null;
   /**
@@ -141,7 +144,10 @@ export function isInLine({ key, claim }: Row): boolean {
 
 const STATES = ['waiting', 'running', 'done', 'dead'] as const;
 
-/** Its fields with NUL between them. `null` is empty, and times and the order are differences, which are short. */
+/**
+ * Encodes a row as NUL-separated fields. `null` is an empty field. Times and `order` are stored as deltas, to save
+ * space.
+ */
 export function pack(row: Row): string {
   const { addedAt, runAt, at, key, claim, parent } = row;
   return [
@@ -189,7 +195,7 @@ export function unpack(number: number, text: string): Row {
   };
 }
 
-/** The row of a job that is there. */
+/** The row of a job that is known to exist. */
 export function rowAt({ rows }: Readable, number: number): Row {
   return unpack(number, rows.get(number)!);
 }
@@ -199,7 +205,7 @@ export function rowOf(state: Readable, queue: string, id: string): Row | undefin
   return number === undefined ? undefined : rowAt(state, number);
 }
 
-/** The row that is first in a range of an index. */
+/** The first row in a range of an index. */
 export function firstRow(
   state: Readable,
   index: OrderedMapReader<string, number>,
@@ -213,17 +219,20 @@ export function tallyOf({ queues }: Readable, queue: string): Readonly<Tally> {
   return queues.get(queue) ?? UNUSED;
 }
 
-/** The key of something in a queue. It uses `join`, because a string built with `+` keeps its parts in memory. */
+/**
+ * Builds an index key from a queue name and further parts. It uses `join`, because a string built with `+` keeps its
+ * parts in memory.
+ */
 export function named(...names: [queue: string, ...string[]]): string {
   return names.join('\0');
 }
 
-/** The keys of a queue or of a line, from a name on. */
+/** The range of index keys under a prefix, starting at `from`. */
 export function within(queue: string, from = ''): { from: string; to: string } {
   return { from: named(queue, from), to: `${queue}\x01` };
 }
 
-/** Eight characters that sort as whole numbers below 2^48 do. */
+/** Encodes an integer below 2^48 as eight characters that sort in numeric order. */
 export function digits(number: number): string {
   return fourDigits(Math.floor(number / 2 ** 24)) + fourDigits(number % 2 ** 24);
 }

@@ -3,7 +3,7 @@ import { bytesOf } from './read.js';
 import { digits, named, tallyOf, within, type Readable } from './rows.js';
 import { ENTRY_BYTES, type Write } from './write.js';
 
-/** Some schedules, and the engine's time. */
+/** A list of schedules, with the engine's current time. */
 export interface Schedules {
   readonly now: number;
   readonly schedules: readonly StoredSchedule[];
@@ -22,7 +22,7 @@ export function setSchedule(write: Write, queue: string, { name, text, dueAt }: 
   setDueAt(write, queue, name, text === null ? undefined : dueAt);
 }
 
-/** The highest number that `digits` takes; as a time, it is in the year 10889. */
+/** The largest number that `sortableInt` can encode. As a time, it is in the year 10889. */
 const LATEST = 2 ** 48 - 1;
 
 function setDueAt(write: Write, queue: string, name: string, dueAt: number | undefined): void {
@@ -37,7 +37,7 @@ function setDueAt(write: Write, queue: string, name: string, dueAt: number | und
   if (dueAt < (before ?? Infinity)) write.wake(queue, 'due');
 }
 
-/** The schedule with a name, or all schedules. */
+/** Reads the schedule named `only`, or all of the queue's schedules if that is `null`. */
 export function schedulesOf({ schedules, context }: Readable, queue: string, only: string | null): Schedules {
   const range = only === null ? within(queue) : { from: named(queue, only), to: named(queue, `${only}\0`) };
   const found = Array.from(schedules.entries(range), ([key, text]) => ({ name: key.slice(queue.length + 1), text }));
@@ -74,7 +74,7 @@ export function dueSchedules(
   return { now, schedules: page.schedules, nextAt: null };
 }
 
-/** Collects as many schedules as one answer may have. */
+/** Collects schedules up to a response's count and size limits. */
 class SchedulePage {
   readonly schedules: StoredSchedule[] = [];
   readonly #limit: number;
@@ -85,7 +85,7 @@ class SchedulePage {
     this.#freeBytes = roomBytes;
   }
 
-  /** Returns whether there was room. */
+  /** Adds a schedule, or returns false if the page is full. */
   add(name: string, text: string): boolean {
     const { length } = this.schedules;
     this.#freeBytes -= bytesOf(['name', name, 'text', text]);

@@ -49,15 +49,15 @@ export interface JobsLimits {
   readonly maxBytes?: number;
 }
 
-/** What the commands of a member know of its process. */
+/** The process-local settings that a member's commands use. */
 interface Settings extends JobsLimits {
-  /** For how long the cluster has had its leader. @defaultValue for ever */
+  /** The time since the current leader was elected. @defaultValue infinite */
   readonly ledForMs?: () => number;
 }
 
 const MAX_BYTES = 2 * 1024 ** 3;
 
-/** The result of a command may have 16 KiB. */
+/** A command's result is limited to 16 KiB. */
 const MOST_RESULT_BYTES = 16_000;
 
 /** What a claim returns: its jobs, or only their numbers if they are too large for a result. */
@@ -99,13 +99,13 @@ export function jobsState({ maxBytes = MAX_BYTES, ledForMs = () => Infinity }: S
         settle(write, queue, settlements).map(Boolean),
       ),
       changeSchedule,
-      /** A leader of version 0.2 refuses this name. Under the other name, it would ignore `dueAt`. */
+      /** A separate name, so that a version 0.2 leader rejects the command instead of ignoring `dueAt`. */
       changeDueSchedule: changeSchedule,
       claim: (state, queue: string, claim: Claim) =>
         claimAndCommit(new Write(state), termsOf(state, queue, claim.limits), claim, MOST_RESULT_BYTES),
       exchange(state, queue: string, settlements: readonly Settlement[], claim: Claim | null) {
         if (claim === null) return { answers: writing(settle)(state, queue, settlements), claimed: null };
-        const write = new Write(state); // one for both, so that room which the claim fills again wakes nobody
+        const write = new Write(state); // shared, so that slots which the claim refills wake no other worker
         const answers = settle(write, queue, settlements);
         const bytes = answers.reduce((sum, answer) => sum + (typeof answer === 'string' ? 1 + answer.length : 1), 0);
         const claimed = claimAndCommit(write, termsOf(state, queue, claim.limits), claim, MOST_RESULT_BYTES - bytes);
@@ -141,7 +141,7 @@ function addJobs(write: Write, jobs: readonly NewJob[], maxBytes: number): boole
   return added;
 }
 
-/** Returns the waiting job with another id that stands for this one, if there is one. */
+/** Adds a job, unless a waiting job of its key absorbs it. Returns that waiting job, or `null`. */
 function upsertJob(write: Write, job: UpsertedJob): Row | null {
   const { state } = write;
   if (state.numbers.has(named(job.queue, job.id))) return null;
@@ -208,7 +208,7 @@ const commands = {
 };
 
 const queries = {
-  /** Those of some jobs that still run under a claim. */
+  /** The jobs among `numbers` that still belong to `claim`. */
   claimed: (state: Readable, claim: string, numbers: readonly number[]): SentJob[] =>
     numbers
       .filter((number) => state.rows.has(number) && rowAt(state, number).claim === claim)
@@ -235,7 +235,10 @@ const queries = {
   schedules: schedulesOf,
   listSchedules,
   dueSchedules,
-  /** Differs after each change that those who watch a topic must hear of, also if the queue has come and gone. */
+  /**
+   * A value that changes whenever the topic's watchers must be woken, even if the queue was created and deleted in
+   * between.
+   */
   news: ({ queues, forgotten }: Readable, queue: string, topic: Topic): number =>
     queues.get(queue)?.[topic] ?? -1 - forgotten.value,
 };

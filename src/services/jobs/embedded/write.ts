@@ -21,16 +21,16 @@ import {
   type Writable,
 } from './rows.js';
 
-/** What a job, a schedule or a bucket takes in memory besides its texts, roughly. */
+/** The approximate memory overhead of a job, a schedule or a token bucket, excluding its strings. */
 export const ENTRY_BYTES = 300;
 
-/** The changes of one command. It keeps rows, indexes and counts in step. */
+/** Applies the changes of one command, and keeps rows, indexes and counts consistent. */
 export class Write {
   readonly state: Writable;
   readonly now: number;
-  /** How many bytes it has added; below 0 if it has freed some. */
+  /** The net number of bytes that this command has added; negative if it has freed space. */
   growth = 0;
-  /** The queues in which it has added or replaced jobs. */
+  /** The queues in which this command has added or replaced jobs. */
   readonly addedTo = new Set<string>();
   readonly #tallies = new Map<string, Tally>();
   /** The value of the counter `sequence`, which is stored once, at the end. */
@@ -42,7 +42,7 @@ export class Write {
     this.#sequence = state.sequence.value;
   }
 
-  /** The tally of a queue, to be changed in place. */
+  /** A mutable copy of a queue's stats, which `commit` stores. */
   tally(queue: string): Tally {
     let tally = this.#tallies.get(queue);
     if (tally !== undefined) return tally;
@@ -51,12 +51,12 @@ export class Write {
     return tally;
   }
 
-  /** Wakes those who watch a topic of a queue. */
+  /** Wakes the watchers of a queue's topic. */
   wake(queue: string, topic: Topic): void {
     this.tally(queue)[topic] = this.state.context.index;
   }
 
-  /** Ends the command. */
+  /** Stores the buffered stats and counters. Call it once, at the end of the command. */
   commit(): void {
     const { queues, forgotten, bytes, sequence } = this.state;
     for (const [queue, tally] of this.#tallies) {
@@ -64,8 +64,8 @@ export class Write {
       const { waiting, running, done, dead, delayed, schedules, isPaused } = tally;
       tally.history!.jobs = done + dead;
       tally.history!.finished = tally.finished;
-      oldestCancelled(this.state, queue, tally); // a refused add could not store how far it has searched
-      // Workers may be waiting for room under the queue's `concurrency`.
+      oldestCancelled(this.state, queue, tally); // advance `failedUntil` here, because a rejected add rolls its own progress back
+      // Workers may be waiting for a slot under the queue's `concurrency`.
       if (waiting > 0 && running < tallyOf(this.state, queue).running) this.wake(queue, 'ready');
       if (waiting + running + done + dead + delayed + schedules > 0 || isPaused) queues.set(queue, tally);
       else if (queues.delete(queue)) forgotten.add();
@@ -119,7 +119,7 @@ export class Write {
     });
   }
 
-  /** Gives an unstarted job the contents and the due time of another. It keeps its id and its place in its key. */
+  /** Overwrites an unstarted job's contents and due time. The job keeps its id and its position within its key. */
   replace(row: Row, job: NewJob): void {
     const { input, meta, priority } = job;
     this.addedTo.add(row.queue);
@@ -139,7 +139,7 @@ export class Write {
     this.#enqueue({ ...row, runAt: this.now, at: null });
   }
 
-  /** Stores a job that waits and is in no index. Its key may hold it up until it has started once. */
+  /** Stores a waiting job that is not indexed yet. A keyed job that has never started is queued behind its key. */
   #enqueue(row: Row): void {
     const { queue, key, runAt } = row;
     this.wake(queue, 'ready');
@@ -149,7 +149,10 @@ export class Write {
     this.advance(queue, key!);
   }
 
-  /** Lets the first job in the line of a key be ready, or not, as its key allows. Returns it if it has become ready. */
+  /**
+   * Blocks or unblocks the first queued job of a key, according to `keyConcurrency`. Returns the job if it became
+   * ready.
+   */
   advance(queue: string, key: string): Row | undefined {
     const { state } = this;
     const line = named(queue, key);
@@ -161,7 +164,7 @@ export class Write {
     return isFree ? first : undefined;
   }
 
-  /** Stores a row with another state and time. */
+  /** Changes a row's state and `at` time, and updates the indexes. */
   move(row: Row, to: Row['state'], at: Row['at']): void {
     this.#leaveIndex(row);
     const tally = this.tally(row.queue);
@@ -177,7 +180,7 @@ export class Write {
     this.#countHistory(row, 1);
   }
 
-  /** Puts off a ready job, so that no claim meets it until the rate of its key has room. */
+  /** Postpones a ready job, so that claims skip it until its key's rate limit allows a start. */
   throttle(row: Row, until: number): void {
     this.move(row, 'waiting', until);
     this.state.throttled.set(placeInTime(row), row.number);
@@ -209,7 +212,7 @@ export class Write {
     this.tally(queue).delayed += change;
   }
 
-  /** Gives a job to a claim. Returns the next job of its key, if that has become ready. */
+  /** Starts a job under a claim. Returns the next job of its key, if that has become ready. */
   start(row: Row, claim: string, until: number): Row | undefined {
     const { queue, key } = row;
     const leavesLine = isInLine(row);
@@ -224,7 +227,10 @@ export class Write {
     return started < this.tally(queue).keyConcurrency ? this.advance(queue, key!) : undefined;
   }
 
-  /** The log index covers the tokens that this state has not counted: those of version 0.2, and those after a backup. */
+  /**
+   * The next fencing token. Including the log index keeps it above tokens that this state never counted: those issued
+   * by version 0.2, or after a restored backup was taken.
+   */
   #nextToken({ key, token }: Row): number {
     const { index } = this.state.context;
     if (key !== null) return index + ++this.#sequence;
@@ -276,13 +282,13 @@ export class Write {
   #endCancelled(row: Row, mode: CancelMode): void {
     this.wake(row.queue, 'finished');
     if (mode === 'removed') return this.remove(row);
-    const before = { ...row }; // finishing changes the order, by which the job is found in its line
+    const before = { ...row }; // finishing changes `order`, which is needed to find the job in `lines`
     this.#setText('outcome', row.number, CANCELLED_OUTCOME);
     this.move(row, 'dead', this.now);
     this.#ended(before, 'dead');
   }
 
-  /** A job is no longer open: its key and its parent go on. */
+  /** Unblocks the key and the parent of a job that has finished or was removed. */
   #ended(row: Row, how: ChildOutcome['state']): void {
     const { queue, key, parent } = row;
     const { state } = this;
@@ -307,7 +313,7 @@ export class Write {
     else this.state.rows.set(parent.number, pack(parent));
   }
 
-  /** Makes a dead job wait again. */
+  /** Requeues a dead job. */
   revive(row: Row): void {
     const runAt = row.attempts === 0 ? Math.max(row.runAt ?? 0, this.now) : this.now;
     Object.assign(row, { claim: null, attempts: 0, runAt: row.openChildren > 0 ? null : runAt });
@@ -325,7 +331,10 @@ export class Write {
     return parent !== null && this.state.rows.has(parent[0]) ? rowAt(this.state, parent[0]) : undefined;
   }
 
-  /** Makes a parent wait for a revived child. One that holds a key does not, since the child may need that key. */
+  /**
+   * Makes a parent wait for a revived child. A parent that holds a key does not wait, since the child may need that
+   * key.
+   */
   #reopenParent(child: Row): void {
     const parent = this.#parentOf(child);
     if (parent === undefined || parent.state === 'running' || parent.state === 'done') return;
@@ -379,7 +388,7 @@ function rowBytes({ id, key }: Pick<Row, 'id' | 'key'>): number {
   return ENTRY_BYTES + id.length + 2 * (key?.length ?? 0);
 }
 
-/** What a job counts for `maxBytes`, without the outcomes of its children. */
+/** The size of a job for `maxBytes`, excluding the outcomes of its children. */
 export function jobBytes(state: Readable, row: Row): number {
   return TEXTS.reduce((sum, name) => sum + (state[name].get(row.number)?.length ?? 0), rowBytes(row));
 }
@@ -406,7 +415,7 @@ function bytesOfChild({ outcome }: Pick<ChildOutcome, 'outcome'>): number {
   return ENTRY_BYTES / 2 + (outcome?.length ?? 0);
 }
 
-/** Changes a count that is kept only while it is above 0, and returns it. */
+/** Adds to a counter, and returns the new value. A counter that reaches 0 is deleted. */
 function count(counts: Writable['started'], key: string, change: number): number {
   const sum = (counts.get(key) ?? 0) + change;
   if (sum === 0) counts.delete(key);

@@ -1,6 +1,6 @@
 /**
- * Lua: the access to Redis. A command costs far more than an argument, so reads are made ahead and writes are joined. A sorted set is brought up
- * to date before it is read, and all else when the call ends.
+ * Lua: buffered access to Redis. A command costs far more than an argument, so reads are prefetched and writes are
+ * batched. Writes to a sorted set are flushed before it is read, and all others when the script ends.
  */
 export const BUFFER = String.raw`
 local RECORDS, TEXTS, VALUES, STATES, TURNS = unpack(KEYS)

@@ -15,7 +15,7 @@ type Text = string | null;
 /** How Lua's `true` and `false` arrive. */
 type Flag = 1 | null;
 
-/** What `row_of` of the script gives. */
+/** A job as the script's `row_of` returns it. */
 type Row = readonly [
   id: string,
   key: Text,
@@ -39,11 +39,11 @@ type Row = readonly [
 
 type ScheduleRow = readonly [name: string, text: string];
 
-/** How many done jobs a full server removes at a time. */
+/** How many done jobs are evicted at first when Redis is out of memory. The number doubles up to `MAX_EVICTIONS`. */
 const FIRST_REMOVED = 8;
 const MAX_REMOVED = 256;
 
-/** Queues in Redis: see `layout.ts`. */
+/** The job engine for Redis. `layout.ts` describes the stored format. */
 export class RedisJobEngine implements Seam.JobEngine {
   readonly name = 'Redis';
   readonly caps = {
@@ -63,7 +63,7 @@ export class RedisJobEngine implements Seam.JobEngine {
     this.#client = new ScriptClient(Redis, settings, SCRIPT, this.#keys);
   }
 
-  /** Makes the first request, and says by which of its settings the server may lose jobs. */
+  /** Checks the connection with a first request, and lists the server settings that could lose jobs. */
   async risks(): Promise<readonly string[]> {
     await this.states('', []);
     return this.#client.risks('jobs');
@@ -252,7 +252,10 @@ export class RedisJobEngine implements Seam.JobEngine {
     return (await this.#run<(Flag | Word)[]>(options, args)).map(answerOf);
   }
 
-  /** While Redis is too full for the call, removes done jobs: a few at first, since one may be large. */
+  /**
+   * Runs the script. While Redis is out of memory, evicts done jobs and retries: only a few at first, since a single
+   * job may be large.
+   */
   async #run<Reply>(options: CallOptions | undefined, args: readonly ScriptArgument[]): Promise<Reply> {
     for (let round = 0; ; round++) {
       try {
@@ -267,7 +270,7 @@ export class RedisJobEngine implements Seam.JobEngine {
   }
 }
 
-/** The error for a refusal that only jobs know. */
+/** Maps an error reply that is specific to the jobs script to a `QuorateError`. */
 function refusalOf(words: string, keys: readonly string[]): QuorateError | undefined {
   const [, maxJobs, queue] = /^QUEUEFULL (\d+) (\S+)/.exec(words) ?? [];
   if (queue !== undefined) return queueFull(queue, Number(maxJobs));

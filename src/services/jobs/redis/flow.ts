@@ -1,6 +1,9 @@
 import { CROWDED_MS } from '../engine-parts.js';
 
-/** Lua, after `LAYOUT`: how jobs enter, move up in their keys, start and finish. */
+/**
+ * Lua, appended to `LAYOUT`: the job lifecycle. It enqueues, starts and finishes jobs, and applies the key and rate
+ * limits.
+ */
 export const FLOW = String.raw`
 local function next_order()
   local order = (get(VALUES, 'order') or 0) + 1

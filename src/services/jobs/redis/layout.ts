@@ -1,12 +1,12 @@
 import { CANCELLED_OUTCOME, MAX_ANSWER_BYTES, MAX_BATCH } from '../engine.js';
 
 /**
- * The keys that hold all queues, after a prefix. They are a fixed set, so each call can name them: while a cluster moves their slot, it would
- * stop a script halfway at any other key.
+ * The Redis keys that hold all queues, without their prefix. The set is fixed so that each call can declare them all:
+ * during a slot migration, Redis Cluster would abort a script halfway at an undeclared key.
  */
 export const KEYS = ['jobs:records', 'jobs:texts', 'jobs:values', 'jobs:states', 'jobs:turns'] as const;
 
-/** What the record of a job has, in this order. */
+/** The fields of a job's record, in stored order. */
 const FIELDS = [
   ...['state', 'order', 'key', 'priority', 'attempts', 'token', 'added_at', 'run_at', 'finished_at'],
   ...['input', 'meta', 'progress', 'checkpoint', 'outcome'],
@@ -15,16 +15,16 @@ const FIELDS = [
 ];
 
 /**
- * Lua, after `BUFFER`: how jobs are kept. This is a stored format. Each field and member begins with its queue and a NUL. The sorted sets have one score, so
- * they sort by their members, in which numbers have 16 digits.
+ * Lua, appended to `BUFFER`: the stored format of jobs. Each hash field and set member begins with its queue and a NUL.
+ * All members of a sorted set have the same score, so they sort lexicographically; numbers are padded to 16 digits.
  *
- * | Key | Has |
+ * | Key | Contents |
  * | --- | --- |
  * | `records` | each job |
- * | `texts` | its long texts, and how its children ended |
- * | `values` | schedules and their places in `turns`, rate buckets, explicit retentions, the last order and token, and the number of started jobs of each key that has any |
- * | `states` | each job by state, group and order; the names of schedules; the mark of a paused queue |
- * | `turns` | what a claim looks at, by kind and number: see `turn_of` |
+ * | `texts` | long payloads, and the outcomes of children |
+ * | `values` | schedules and their entries in `turns`, token buckets, explicit retention settings, the last order and token, and the number of started jobs per key |
+ * | `states` | each job by state, group and order; the names of schedules; the marker of a paused queue |
+ * | `turns` | the scheduling index that claims scan, by kind and number: see `turn_of` |
  */
 export const LAYOUT = String.raw`
 local MAX_BATCH, MAX_ANSWER_BYTES = ${MAX_BATCH}, ${MAX_ANSWER_BYTES}

@@ -1,4 +1,4 @@
-/** Lua, after `OPERATIONS`: the calls of `JobEngine` for schedules. */
+/** Lua, appended to `OPERATIONS`: the schedule methods of `JobEngine`. */
 export const SCHEDULES = String.raw`
 local function schedule_field(queue, name) return within(queue, 'schedule' .. name) end
 

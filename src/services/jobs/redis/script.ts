@@ -438,5 +438,5 @@ for message in pairs(news) do call('PUBLISH', CHANNEL, message) end
 return answer
 `;
 
-/** All that jobs do in Redis: one operation for each call, as an atomic step by the clock of the server. */
+/** The complete Lua script. Each call runs one operation atomically, using the server's clock. */
 export const SCRIPT = BUFFER + LAYOUT + FLOW + OPERATIONS + SCHEDULES + MAIN;

@@ -3,21 +3,28 @@ import type { Definition } from './definition.js';
 import { checksumOf, redefine, REMEMBER_MS, type Redefinition } from './plan.js';
 import type { ScheduleRecord } from './record.js';
 
-/** How long the definers of the stored definition have to answer. They read it at least eight times meanwhile. */
+/**
+ * How long the processes that use the stored definition have to defend it. They poll at least eight times meanwhile.
+ */
 const ANSWER_MS = 120_000;
 
 /**
- * Brings a schedule back to the definition of the running code, after a rollback or the end of a canary. A definer
- * with another definition marks the record as contested, and a definer of the stored one removes the mark. If the mark
- * stays, the first one stores its own. Definers that agree write nothing. A change whose definer never answered,
- * such as that of a script, is followed by the definers that were running then.
+ * Restores a schedule to the definition in the running code, after a rollback or the end of a canary.
+ *
+ * A definer (a process that has defined the schedule) whose definition differs marks the record as contested. A definer
+ * of the stored definition defends it by removing the mark. If the mark stays, the challenger stores its own
+ * definition. Definers that agree write nothing. A change that was never defended, such as one from a one-off script,
+ * is accepted by the definers that were running at the time.
  */
 export class Contest {
   readonly #name: string;
   readonly #own: Definition;
   readonly #checksum: number;
   readonly #clock: Clock;
-  /** The definition that may be replaced: the one stored when this definer began, or one whose definers have answered. */
+  /**
+   * The checksum of the definition that may be replaced: either the one stored when this definer started, or one that
+   * has been defended since.
+   */
   #rival: number | undefined;
   #asked: { readonly stored: number; readonly mark: number } | undefined;
   #seen: { readonly mark: number; readonly at: number } | undefined;
@@ -29,22 +36,22 @@ export class Contest {
     this.#clock = clock;
   }
 
-  /** Notes the first record that this definer reads. */
+  /** Remembers the first record that this definer reads. */
   begin({ definition }: ScheduleRecord): void {
     this.#rival ??= checksumOf(definition);
   }
 
-  /** Whether this definer waits for an answer. */
+  /** Whether this definer is waiting for the stored definition to be defended. */
   get isOpen(): boolean {
     return this.#seen !== undefined;
   }
 
-  /** Restarts the wait. Call it after a failure, since the others may have been unable to answer too. */
+  /** Restarts the wait. Call it after a failure, since the outage may also have kept other definers from responding. */
   reset(): void {
     this.#seen = undefined;
   }
 
-  /** What to store in place of a record that was just read. @throws as {@link redefine} */
+  /** Decides how to update a record that was just read. @throws as {@link redefine} */
   step(record: ScheduleRecord, now: number): Redefinition {
     const { contestedAt: mark, ...uncontested } = record;
     const { definition, defended, replaced } = record;
@@ -53,7 +60,7 @@ export class Contest {
     this.reset();
     if (stored === this.#checksum) return mark === undefined ? {} : { record: uncontested };
     if (definition.runBy === 'workers' || definition.version > this.#own.version) return {};
-    // Compatibility: definers of 0.3.0 do not answer, so what they have stored stays for a day.
+    // Compatibility: version 0.3.0 never defends its definitions, so they are left alone for a day.
     if (defended !== stored && now - (replaced.at(-1)?.[1] ?? record.since) < REMEMBER_MS) return {};
     if (this.#asked?.stored === stored && this.#asked.mark !== mark) this.#rival = stored;
     this.#asked = mark === undefined ? undefined : { stored, mark };

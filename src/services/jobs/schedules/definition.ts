@@ -93,7 +93,11 @@ export type Definition = When & Rules;
 
 export const DEFINITION_KEYS = 'cron zone tz timezone timeZone everyMs input missed overlap maxBacklog version runBy';
 
-/** The same definition always gives the same JSON. @throws InvalidOptionError; QuorateError with code `not-encodable` or `too-large` */
+/**
+ * Validates and normalizes a definition, so that equal definitions have the same JSON.
+ *
+ * @throws InvalidOptionError; QuorateError with code `not-encodable` or `too-large`
+ */
 export function checkDefinition(given: ScheduleDefinition, logging: LogOptions = {}): Definition {
   let when = whenOf(given);
   if ('cron' in when) {
@@ -121,11 +125,11 @@ export function checkRules(given: ScheduleRules): Rules {
     maxBacklog: checkNumber('maxBacklog', maxBacklog, { min: 1, max: MAX_BATCH }),
     version: checkNumber('version', version, { min: 0 }),
     ...(input !== undefined && { input: decode(encode('the input', input, MAX_TEXT_BYTES)) }),
-    ...(runBy === 'workers' && { runBy }), // without the default, the JSON equals that of 0.2.0
+    ...(runBy === 'workers' && { runBy }), // omit the default, so that the JSON equals that of 0.2.0
   };
 }
 
-/** The part of a definition that says when. @throws InvalidOptionError */
+/** Extracts a definition's cron expression or interval. @throws InvalidOptionError */
 export function whenOf({ cron, zone, everyMs }: ScheduleDefinition): When {
   if (everyMs === undefined) {
     if (typeof cron === 'string') return { cron, zone: zone ?? 'UTC' };

@@ -18,14 +18,14 @@ import { isoOf, timingOf } from './timing.js';
 /** How many due schedules are advanced at once. */
 const BATCH = 32;
 
-/** A temporary error is reported after so many in a row. */
+/** A temporary error is reported only after this many consecutive failures. */
 const LASTING_FAILURES = 20;
 
 const MAX_REPORTED = 2000;
 
 /**
- * A worker's part in the schedules of its queue: it adds the jobs of those with `runBy: 'workers'`, and reports the
- * others when no process runs them.
+ * Runs in each worker. It adds the jobs of schedules with `runBy: 'workers'`, and reports any other schedule that no
+ * process is running.
  */
 export class ScheduleDispatcher {
   readonly #link: Link;
@@ -34,7 +34,9 @@ export class ScheduleDispatcher {
   readonly #signal: AbortSignal;
   /** The problem that was last reported for each schedule. */
   readonly #reported = new Map<string, string>();
-  /** Whether another worker won the last race for a slot. This one then looks later, and at one schedule only. */
+  /**
+   * Whether another worker won the last race for a slot. If so, this worker polls later, and reads only one schedule.
+   */
   #standsBy = false;
   readonly #stillClock = new StillClockGuard();
 
@@ -69,7 +71,7 @@ export class ScheduleDispatcher {
     unwatch?.();
   }
 
-  /** Advances some due schedules, and says how long to wait. */
+  /** Advances a batch of due schedules, and returns the time until the next poll. */
   async #dispatch(): Promise<number> {
     const { engine, random } = this.#link;
     const { now, schedules, nextAt } = await this.#link.attempt(this.#signal, (signal) =>
@@ -104,7 +106,7 @@ export class ScheduleDispatcher {
     try {
       if (!(await reading.replace(step.record, step.slots))) return false;
     } catch (error) {
-      // The queue may never have room for all at once.
+      // The queue may never have capacity for all slots at once, so add one at a time.
       if (isQuorateError(error, 'queue-full') && step.slots.length > 1) return this.#take(stored, now, 1);
       throw error;
     }
@@ -112,7 +114,7 @@ export class ScheduleDispatcher {
     return true;
   }
 
-  /** Moves a schedule that this worker cannot run back in the index, so that it does not block the others. */
+  /** Postpones a schedule that this worker cannot run, so that it does not block the others in the due-time index. */
   #postpone({ name, text }: StoredSchedule, now: number, problem: QuorateError): Promise<boolean> {
     const link = this.#link;
     const change = { name, expected: text, text, jobs: [], dueAt: now + LOOK_MS };
@@ -120,7 +122,10 @@ export class ScheduleDispatcher {
     return link.attempt(this.#signal, (signal) => link.engine.changeSchedule(this.#rules.name, change, { signal }));
   }
 
-  /** Looks for overdue schedules, one page at a time. The first pause lets a starting process define its own. */
+  /**
+   * Scans for overdue schedules, one page at a time. The initial delay gives a starting process time to define its
+   * schedules.
+   */
   async #patrolForever(): Promise<void> {
     const { clock, engine } = this.#link;
     const page = { after: null as string | null, limit: MAX_BATCH };
@@ -132,11 +137,11 @@ export class ScheduleDispatcher {
         const { now, infos } = await this.#link.attempt(this.#signal, (signal) =>
           readPage(engine, this.#rules.name, page, signal),
         );
-        if (infos.length === 0 && page.after !== null) waitMs = 0; // begins again with the first page
+        if (infos.length === 0 && page.after !== null) waitMs = 0; // restart from the first page
         page.after = infos.at(-1)?.name ?? null;
         for (const info of infos) {
           if (info.overdueMs !== undefined) await this.#attend(info);
-          // Looks again a second after a late slot becomes overdue.
+          // Scan again one second after the slot would become overdue.
           else waitMs = Math.min(waitMs, (info.next ?? Infinity) + GRACE_MS + 1000 - now);
         }
       } catch (error) {
@@ -145,7 +150,7 @@ export class ScheduleDispatcher {
     }
   }
 
-  /** Runs an overdue schedule of the workers, which may be missing from the index. Reports any other. */
+  /** Runs an overdue `runBy: 'workers'` schedule, which may be missing from the index. Any other is only reported. */
   async #attend({ name, definition, next }: ScheduleInfo): Promise<void> {
     const link = this.#link;
     if (definition?.runBy === 'workers') {
@@ -166,7 +171,10 @@ export class ScheduleDispatcher {
     evictOldest(this.#reported.set(name, problem.message), MAX_REPORTED);
   }
 
-  /** The worker itself reports short outages and a closed engine. A server that is too old has no index to run. */
+  /**
+   * Reports an error, except for short outages and a closed engine, which the worker reports itself, and for a server
+   * that is too old to have a due-time index.
+   */
   #fail(error: unknown, isLasting = false): void {
     if (this.#signal.aborted || isQuorateError(error, 'closed') || isQuorateError(error, 'not-supported')) return;
     if (isLasting || !isTemporary(error)) this.#report(error);

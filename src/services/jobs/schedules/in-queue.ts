@@ -28,11 +28,13 @@ export interface Schedule extends AsyncDisposable {
   close(): Promise<void>;
 }
 
-/** The limits of a queue. Definers poll each of their schedules, so they get fewer. */
+/**
+ * The schedule limits per queue. Schedules with `runBy: 'definers'` are polled individually, so their limit is lower.
+ */
 const MAX_SCHEDULES = 100_000;
 const MAX_POLLED = 1000;
 
-/** What the `Queue` objects of one name share. */
+/** The state that all `Queue` objects with the same name share. */
 interface Shared {
   readonly loops: Map<string, { readonly loop: ScheduleLoop; handles: number }>;
   /** The checksum of the definition that this process last gave for each name. */
@@ -125,7 +127,7 @@ export class QueueSchedules {
     return this.#link.call(given, (signal) => this.#link.engine.changeSchedule(this.#rules.name, change, { signal }));
   }
 
-  /** Stores a definition unless the stored one stays. Returns the engine's time. */
+  /** Stores a definition, unless the stored one takes precedence. Returns the engine's time. */
   async #store(name: string, definition: Definition, signal: AbortSignal | undefined): Promise<number> {
     const { defined, rooms } = this.#shared;
     const runBy = definition.runBy ?? 'definers';
@@ -144,7 +146,7 @@ export class QueueSchedules {
     }
   }
 
-  /** How many more schedules like this one the queue takes. @throws QuorateError with code `too-large` */
+  /** How many more schedules with this `runBy` the queue accepts. @throws QuorateError with code `too-large` */
   async #countFree(name: string, { runBy }: Definition, given: AbortSignal | undefined): Promise<number> {
     const { engine } = this.#link;
     const queue = this.#rules.name;
@@ -158,14 +160,16 @@ export class QueueSchedules {
       const polled = all.filter(({ definition }) => definition?.runBy !== 'workers');
       free = Math.min(MAX_SCHEDULES - all.length, MAX_POLLED - polled.length);
     }
-    // If another call has just made this schedule, it needs no room.
+    // If a concurrent call has just created this schedule, it needs no quota.
     if (free > 0 || (await this.#get(name, given)).schedules.length > 0) return free;
     const limits = `${MAX_POLLED} schedules, or ${MAX_SCHEDULES} with runBy: 'workers'`;
     const remedy = 'remove some with unschedule, or use another queue';
     throw new QuorateError('too-large', `the queue ${queue} has reached its limit of ${limits}; ${remedy}`);
   }
 
-  /** A name has one loop in a process, however often it is defined. Returns the `close` of a handle. */
+  /**
+   * Starts or joins the schedule's loop: a process runs one per name. Returns the `close` function of the new handle.
+   */
   #follow(name: string, definition: Definition, now: number): () => Promise<void> {
     const followed = this.#shared.loops.get(name) ?? this.#start(name, definition, now);
     if (followed.handles++ > 0) followed.loop.wake(definition);

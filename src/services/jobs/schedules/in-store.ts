@@ -35,7 +35,7 @@ export interface StoreSchedule<Input = unknown> extends Schedule {
   close(): Promise<void>;
 }
 
-/** How long the opening waits for a store that is away. */
+/** How long `openSchedule` waits for an unavailable store. */
 const OPEN_MS = 30_000;
 
 /**
@@ -113,7 +113,7 @@ async function read(store: CoordinationStore, key: string, runs: SlotRuns, signa
   return {
     now: Math.floor(store.clock.wall()),
     text: entry?.text ?? null,
-    stillOpen: async ({ open }) => open, // each run takes itself out
+    stillOpen: async ({ open }) => open, // each run removes its own entry when it finishes
     async replace(stepped, slots) {
       const record = { ...stepped, open: [...stepped.open, ...slots.map((slot) => [slot, 1] as const)] };
       const isStored = await putRecord(store, key, record, { ifRevision: entry!.revision, signal });

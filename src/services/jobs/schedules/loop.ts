@@ -13,41 +13,46 @@ import { isoOf, timingOf } from './timing.js';
 /** A schedule as it was just read. */
 export interface Reading {
   readonly now: number;
-  /** `null` if there is none. */
+  /** The stored JSON; `null` if the schedule does not exist. */
   readonly text: string | null;
-  /** Those of the runs of a record that have not finished. */
+  /** Filters the record's runs to the unfinished ones. */
   stillOpen(record: ScheduleRecord): Promise<readonly Open[]>;
   /** Whether the due slots are missed because their queue is paused. */
   missesSlots?(record: ScheduleRecord): Promise<boolean>;
-  /** Stores a record and a run for each slot in one step, unless the schedule has changed. Says whether it did. */
+  /**
+   * Atomically stores a record and creates a run for each slot. Returns false if the schedule changed since it was
+   * read.
+   */
   replace(record: ScheduleRecord, slots: readonly number[]): Promise<boolean>;
 }
 
-/** What a loop needs. */
 export interface LoopOptions {
   readonly name: string;
-  /** What this process has defined. The stored definition may differ. */
+  /** This process's definition. The stored definition may differ. */
   readonly definition: Definition;
-  /** The time that was read when this process defined the schedule. */
+  /** The engine's time when this process defined the schedule. */
   readonly startedAt: number;
   readonly clock: Clock;
   readonly random: () => number;
   readonly report: Report;
-  /** The signal is also for the calls of the reading. */
+  /** Reads the schedule. The signal also applies to the methods of the returned snapshot. */
   readonly read: (signal: AbortSignal) => Promise<Reading>;
-  /** Called once, as soon as it is closed or finds its engine closed. */
+  /** Called once, when the loop is closed or finds its engine closed. */
   readonly onEnd: () => void;
-  /** Gets each record that is read. */
+  /** Called with each record that is read. */
   readonly onRecord?: (record: ScheduleRecord) => void;
 }
 
-/** The longest wait. Timers stand still while a machine is suspended, and others may change the schedule. */
+/** The maximum poll interval. Timers stop while a machine is suspended, and other processes may change the schedule. */
 export const LOOK_MS = 15_000;
 
-/** How long a replica leaves a slot to the one that took the last. */
+/** A standby replica waits this long, so that the replica that ran the last slot also wins the next. */
 export const STAND_BY = { backoffMs: 250, maxBackoffMs: 250 };
 
-/** Gives each slot of a stored schedule its run, in turn with the loops of other replicas. Keeps the process alive until it ends. */
+/**
+ * Starts a run for each due slot of a stored schedule, competing with the loops of other replicas. Keeps the process
+ * alive until it is closed.
+ */
 export class ScheduleLoop {
   readonly #running: Promise<void>;
   readonly #options: LoopOptions;
@@ -56,13 +61,13 @@ export class ScheduleLoop {
   #contest: Contest;
   #startedAt: number;
   #hasLooked = false;
-  /** The slot that it last waited for. */
+  /** The slot that this loop last waited for. */
   #awaited: number | null = null;
   /** Whether another replica took the last slot. */
   #standsBy = false;
   #isFull = false;
   readonly #stillClock = new StillClockGuard();
-  /** A step whose answer has not come. */
+  /** A step that was sent, but whose outcome is still unknown. */
   #unsure: Step | undefined;
   #lastProblem: QuorateError | undefined;
 
@@ -74,7 +79,7 @@ export class ScheduleLoop {
     this.#running = this.#run().finally(holdProcess(options.clock));
   }
 
-  /** Notes that this process has defined the schedule again, and reads it now. */
+  /** Takes a new definition from this process, and polls at once. */
   wake(definition: Definition): void {
     this.#contest = new Contest(this.#options.name, definition, this.#options.clock);
     this.#stillClock.reset();
@@ -108,7 +113,10 @@ export class ScheduleLoop {
     }
   }
 
-  /** Takes what is due, and says how long to wait. The timer only says when to look: the time that was read decides. */
+  /**
+   * Starts the due slots, and returns the time until the next poll. The engine's time decides what is due, never the
+   * local timer.
+   */
   async #look(signal: AbortSignal): Promise<number> {
     const { clock, random, read } = this.#options;
     const reading = await read(signal);
@@ -129,7 +137,7 @@ export class ScheduleLoop {
       this.#awaited = record.next;
       return Math.max(record.next - now + (this.#standsBy ? standByMs : 0), minWaitMs);
     }
-    // Replicas that ran all the time go first: for them the slot is not missed.
+    // Let replicas that were already running go first, since they do not count the slot as missed.
     if (isFirst) return standByMs;
     const step = await this.#take(reading, record);
     this.#standsBy = step === null;
@@ -137,7 +145,7 @@ export class ScheduleLoop {
     return step === null ? standByMs : Math.max(0, (step.record.next ?? Infinity) - now - (clock.now() - readAt));
   }
 
-  /** Says whether the record must be read again. */
+  /** Challenges or defends the stored definition. Returns whether the record must be read again. */
   async #contend(reading: Reading, stored: ScheduleRecord): Promise<boolean> {
     const { record, warning } = this.#contest.step(stored, reading.now);
     if (record === undefined) return false;
@@ -145,7 +153,7 @@ export class ScheduleLoop {
     return true;
   }
 
-  /** `null` if there is nothing that this process can follow. */
+  /** Parses the stored record. Reports the problem and returns `null` if it is missing or unreadable. */
   #recordOf({ now, text }: Reading): ScheduleRecord | null {
     const { name, onRecord } = this.#options;
     const record = text === null ? null : readRecord(name, text);
@@ -168,7 +176,7 @@ export class ScheduleLoop {
     return record;
   }
 
-  /** `null` if another replica was first. */
+  /** Stores the next step. Returns `null` if another replica won the race. */
   async #take(reading: Reading, record: ScheduleRecord): Promise<Step | null> {
     const startedAt = (await reading.missesSlots?.(record)) ? Infinity : this.#startedAt;
     const moment = { now: reading.now, startedAt, maxRuns: this.#isFull ? 1 : Infinity };
@@ -177,7 +185,7 @@ export class ScheduleLoop {
     const isStored = await reading.replace(step.record, step.slots).catch((cause: unknown) => {
       if (isQuorateError(cause, 'queue-full')) {
         this.#unsure = undefined;
-        this.#isFull = true; // the queue may never have room for all at once
+        this.#isFull = true; // the queue may never have capacity for all slots at once
       }
       throw cause;
     });

@@ -1,4 +1,4 @@
-/** What becomes of a stored schedule. Pure: the same for a queue and for a store. */
+/** The state transitions of a stored schedule, as pure functions shared by queues and coordination stores. */
 import { crc32 } from '../../../base/core/crc32.js';
 import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
 import { unlessThrown } from '../../../base/core/returned.js';
@@ -8,22 +8,24 @@ import { FORMAT, GRACE_MS, readRecord, type ScheduleRecord } from './record.js';
 import { misreadingOf } from './spelling.js';
 import { timingOf, type Timing } from './timing.js';
 
-/** For how long a replaced definition cannot come back at once, and how many are remembered. */
+/** How long a replaced definition is remembered, so that an outdated replica cannot restore it. */
 export const REMEMBER_MS = 86_400_000;
 export const MAX_REPLACED = 8;
 
-/** What a call that defines a schedule does. */
+/** The effect of defining a schedule. */
 export interface Redefinition {
-  /** What to store; none if nothing changes. */
+  /** The record to store; absent if nothing changes. */
   readonly record?: ScheduleRecord;
   readonly warning?: QuorateError | undefined;
 }
 
 /**
- * @param text - what is stored now
- * @param own - the checksum of the definition that the caller had before. If that is the stored one, the caller is not
- * an outdated replica, and may go back to a replaced definition.
- * @throws InvalidOptionError for an expression that never fires, and for new times that would be misread
+ * Decides whether a definition replaces the stored one.
+ *
+ * @param text - the stored JSON
+ * @param own - the checksum of the caller's previous definition. If that is the stored one, the caller is not an
+ *   outdated replica, and may restore a replaced definition.
+ * @throws InvalidOptionError for an expression that never fires, or a new expression or zone that would be misread
  */
 export function redefine(
   name: string,
@@ -63,7 +65,7 @@ export function redefine(
   const record = { ...old, definition, replaced, defended: checksumOf(definition), contestedAt: undefined };
   if (JSON.stringify(whenOf(definition)) === JSON.stringify(whenOf(old.definition))) return { record, warning };
   if (warning !== undefined) throw warning;
-  const since = Math.max(now, old.last ?? 0); // the clock may have gone back
+  const since = Math.max(now, old.last ?? 0); // the clock may have moved backwards
   const first = firstOf(definition, since);
   if (old.next === null || old.next > now) return { record: { ...record, since, next: first } };
   const { count, slots } = dueAfter(old.next, old, now);
@@ -75,7 +77,7 @@ export function redefine(
 
 /** How many slots of a record are due after this one, and the last of them. */
 function dueAfter(slot: number, { definition, since }: ScheduleRecord, now: number): ReturnType<Timing['between']> {
-  // Times that cannot be computed here, as of an unknown zone, can still be replaced.
+  // A schedule must be replaceable even if its times cannot be computed here, for example in an unknown zone.
   return unlessThrown(() => timingOf(definition).between(Math.max(slot, since), now, 1)) ?? { count: 0, slots: [] };
 }
 
@@ -93,10 +95,10 @@ function firstOf(definition: Definition, now: number): number {
   );
 }
 
-/** What a replica knows when a slot is due. */
+/** The inputs of {@link advance}. */
 export interface Moment {
   readonly now: number;
-  /** Since when it follows the schedule. Slots that are still due from before then had no replica. */
+  /** When this replica began running the schedule. Earlier slots that are still due were missed. */
   readonly startedAt: number;
   /** How many runs the step may start. The others stay due. */
   readonly maxRuns: number;
@@ -112,7 +114,7 @@ export interface Step {
   readonly skipped: number;
 }
 
-/** The step for a record whose `next` is due, and whose `open` has only what has not finished. */
+/** Computes the next step. The record's `next` must be due, and its `open` must list only unfinished runs. */
 export function advance(record: ScheduleRecord, timing: Timing, { now, startedAt, maxRuns }: Moment): Step {
   const { definition, since, open } = record;
   const { maxBacklog } = definition;

@@ -4,17 +4,20 @@ import { checkRules, whenOf, type Definition, type ScheduleDefinition } from './
 
 export const FORMAT = 1;
 
-/** A slot that is later than this is missed. Longer than a failover of an engine. */
+/** A slot that is overdue by more than this counts as missed. It is longer than an engine failover. */
 export const GRACE_MS = 30_000;
 
-/** Runs that may not have finished: the slot of the last, and how many. In a store each has its own, with its starts and who made the last. */
+/**
+ * A group of possibly unfinished runs: the last run's slot, and their count. In a coordination store each run has its
+ * own entry, with its attempt count and the fencing token of its last attempt.
+ */
 export type Open = readonly [slot: number, count: number, attempts?: number, token?: string];
 
-/** What is stored of a schedule, as JSON. Fields that this version does not know are kept. */
+/** A schedule as it is stored, in JSON. Unknown fields are preserved. */
 export interface ScheduleRecord {
   readonly format: typeof FORMAT;
   readonly definition: Definition;
-  /** When its times were last changed. They have no slots before. */
+  /** When the expression or interval last changed. It produces no slots before this time. */
   readonly since: number;
   readonly next: number | null;
   readonly last: number | null;
@@ -23,7 +26,7 @@ export interface ScheduleRecord {
   readonly open: readonly Open[];
   /** Checksums of former definitions, and when each was replaced. */
   readonly replaced: readonly (readonly [checksum: number, at: number])[];
-  /** The checksum of the last replacement whose definer answers a `Contest`. */
+  /** The checksum of the last replacement that was stored by a version which takes part in a `Contest`. */
   readonly defended?: number;
   /** When a definer with another definition asked whether any process still has this one. */
   readonly contestedAt?: number | undefined;
@@ -54,14 +57,14 @@ export interface ScheduleInfo<Input = unknown> {
   readonly problem?: string;
 }
 
-/** The last time that a `Date` holds. */
+/** The largest time that a `Date` can represent. */
 const MAX_TIME = 8.64e15;
 
 const isTime = (value: unknown): boolean => isCount(value) && value <= MAX_TIME;
 const isPairs = (list: unknown): boolean =>
   Array.isArray(list) && list.every((pair) => Array.isArray(pair) && isTime(pair[0]) && isTime(pair[1]));
 
-/** The record in a stored text, or an error with the code `unknown-format` or `malformed`. */
+/** Parses a stored record, or returns an error with the code `unknown-format` or `malformed`. */
 export function readRecord(name: string, text: string): ScheduleRecord | QuorateError {
   let cause: unknown;
   try {

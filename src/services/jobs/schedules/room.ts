@@ -1,7 +1,7 @@
 import type { Clock } from '../../../base/core/clock.js';
 import { KeyTurns } from '../../../base/waiting/index.js';
 
-/** How long a count is trusted. */
+/** How long a count of the free quota is cached. */
 const COUNT_MS = 1000;
 
 /** Keeps the number of schedules within a limit, without counting them for each new one. */
@@ -17,7 +17,11 @@ export class Room {
     this.#clock = clock;
   }
 
-  /** @param countFree - gives the number of free places, and throws if the write must not happen */
+  /**
+   * Runs `write` if the quota allows it.
+   *
+   * @param countFree - returns the remaining quota, and throws if it is exhausted
+   */
   async create(
     countFree: () => Promise<number>,
     write: () => Promise<boolean>,
@@ -27,7 +31,7 @@ export class Room {
       if (this.#writes.length >= this.#maxWrites || this.#clock.now() >= this.#trustedUntil) {
         this.#maxWrites = 0;
         await Promise.all(this.#writes.splice(0));
-        this.#maxWrites = (await countFree()) / 10; // other processes may be making some too
+        this.#maxWrites = (await countFree()) / 10; // other processes may be creating schedules too
         this.#trustedUntil = this.#clock.now() + COUNT_MS;
       }
       const begun = write();

@@ -58,14 +58,14 @@ export interface SlotRunOptions extends OwnerOptions {
 const LOCK_KEYS = 'ttlMs owner unsafe onError log';
 export const RUN_KEYS = `${LOCK_KEYS} timeoutMs maxStuckMs drainMs`;
 
-/** A slot that kills its process must not do so for ever. */
+/** Limits the retries of a slot whose handler crashes the process. */
 const MAX_ATTEMPTS = 5;
 
 export function keyOf(name: string): string {
   return `schedules/${name}`;
 }
 
-/** Says whether the key still had the revision. */
+/** Writes a record conditionally. Returns false if the key's revision has changed. */
 export async function putRecord(
   store: CoordinationStore,
   key: string,
@@ -76,8 +76,8 @@ export async function putRecord(
 }
 
 /**
- * Runs the open slots of a schedule in a store. All replicas line up for the lock of a slot, and one that gets it while the slot is still open
- * runs it.
+ * Runs the open slots of a schedule in a store. All replicas queue for a slot's lock, and the holder runs the slot if
+ * it is still open.
  */
 export class SlotRuns {
   readonly #store: CoordinationStore;
@@ -90,7 +90,7 @@ export class SlotRuns {
   readonly #reportStore: Report;
   readonly #reportRun: Report<[{ readonly slot: number }]>;
   readonly #turns = new Map<number, Promise<void>>();
-  /** They abort in this order: no more runs begin, handlers must stop, and writes are given up. */
+  /** The three stages of `close`, in order: start no more runs, abort the handlers, abandon pending writes. */
   readonly #draining = new AbortController();
   readonly #stopping = new AbortController();
   readonly #ended = new AbortController();
@@ -118,12 +118,12 @@ export class SlotRuns {
       timeoutMs,
       report: this.#reportStore,
     });
-    this.#lockOf(0); // checks its options now
+    this.#lockOf(0); // validates the lock options early
     const isBusy = (): boolean => this.#turns.size > 0;
     this.#release = addWork({ kind: 'handlers', owner: store, isBusy, drain: () => this.close() });
   }
 
-  /** Lines up for the slots of a record that may run. */
+  /** Queues for the lock of each slot that may run now. */
   follow({ definition, open }: ScheduleRecord): void {
     for (const [slot] of definition.overlap === 'allow' ? open : open.slice(0, 1)) {
       if (this.#turns.has(slot) || this.#draining.signal.aborted) continue;
@@ -149,17 +149,17 @@ export class SlotRuns {
     return new Mutex(this.#store, `schedule.${this.#name}.${slot}`, this.#lockOptions);
   }
 
-  /** Ends when the slot is no longer open, or on `close`. */
+  /** Locks and runs a slot, retrying until it is no longer open or the schedule closes. */
   async #takeTurn(slot: number): Promise<void> {
     const { signal } = this.#draining;
     const attempt = (): Promise<void> => this.#lockOf(slot).run((grant) => this.#runIfOpen(slot, grant), { signal });
-    await retryForever(inBackground(this.#store, signal), attempt, this.#reportStore).catch(() => {}); // closed
+    await retryForever(inBackground(this.#store, signal), attempt, this.#reportStore).catch(() => {}); // rejects only on close
   }
 
   async #runIfOpen(slot: number, grant: Grant): Promise<void> {
     const token = String(grant.token);
     const start = (open: Open): Open => {
-      grant.requireHeld(); // after the read: without guards, the revision then stops a former owner
+      grant.requireHeld(); // checked after the read, so that the revision check fences a former owner even without guards
       return open[3] === token ? open : [slot, 1, (open[2] ?? 0) + 1, token];
     };
     const guard = this.#store.caps.guards ? { guard: grant } : {};
@@ -176,7 +176,7 @@ export class SlotRuns {
     await this.#change(slot, (open) => (open[3] === token ? end : open));
   }
 
-  /** Says whether the run is over; `false` if `close` has cut it short. @throws SessionLostError */
+  /** Runs the handler. Returns `false` if `close` interrupted it. @throws SessionLostError */
   async #run({ definition }: ScheduleRecord, slot: number, attempt: number, grant: Grant): Promise<boolean> {
     const { input, overlap } = definition;
     const holdMs = overlap === 'allow' ? 0 : this.#maxStuckMs;
@@ -197,7 +197,7 @@ export class SlotRuns {
     return true;
   }
 
-  /** Replaces or removes what the record has of a slot, and gives the record as it is then. Waits while the store is away. */
+  /** Replaces or removes a slot's entry, and returns the updated record. Retries while the store is unavailable. */
   async #change(
     slot: number,
     change: (open: Open) => Open | null,
@@ -208,7 +208,7 @@ export class SlotRuns {
       for (;;) {
         const entry = await store.get(key, { signal });
         const old = entry && readRecord(this.#name, entry.text);
-        if (old === null || old instanceof QuorateError) return null; // the loop reports that
+        if (old === null || old instanceof QuorateError) return null; // `ScheduleLoop` reports this
         const open = old.open.map((one) => (one[0] === slot ? change(one) : one));
         if (open.every((one, at) => one === old.open[at])) return old;
         const record = { ...old, open: open.filter((one) => one !== null) };

@@ -1,4 +1,7 @@
-/** Times that mean one thing to their writer and another here. Only new definitions are checked: stored ones run on. */
+/**
+ * Detects cron expressions and time zones from other systems that would be misread here. Only new definitions are
+ * checked: stored ones keep running.
+ */
 import { describeValue, InvalidOptionError } from '../../../base/core/errors.js';
 import { warn, type LogOptions } from '../../../base/core/report.js';
 import { isZone, timingOf, type When } from './timing.js';
@@ -40,7 +43,7 @@ function fitsAws(fields: readonly string[]): boolean {
   }
 }
 
-/** The error for an expression of AWS, or for a zone that would be misread. */
+/** The error for an AWS-style cron expression, or for a zone that would be misread. */
 export function misreadingOf(when: When): InvalidOptionError | undefined {
   if ('everyMs' in when) return undefined;
   const { cron, zone } = when;

@@ -15,16 +15,19 @@ import { isoOf } from './timing.js';
 /** The limit of `JobEngine.schedules`. */
 const MAX_RECORD_BYTES = 2048;
 
-/** A record has no room for each unfinished job. They end in order, so the last of a group stands for the group. */
+/**
+ * A record is too small to list every unfinished job, so they are grouped. Jobs finish in order, so a group is finished
+ * once its last job is.
+ */
 const MAX_GROUPS = 8;
 
-/** What a record may come to besides its definition: names and numbers, and pairs of numbers. */
+/** The maximum size of a record without its definition: the fixed fields, `replaced` and `open`. */
 const RESERVED_BYTES = 180 + 30 * MAX_REPLACED + 24 * MAX_GROUPS;
 
 const UNPAUSED_MS = 10_000;
 const unpausedUntil = /* @__PURE__ */ new WeakMap<QueueRules, number>();
 
-/** Reads a page of schedules by name, also from an engine or a server that has no pages. An empty page is the end. */
+/** Reads a page of schedules in name order, even if the engine does not support paging. An empty page is the end. */
 export async function readPage<Input>(
   engine: JobEngine,
   queue: string,
@@ -79,7 +82,9 @@ export function readingOf(
   };
 }
 
-/** Only `counts` tells, and it may scan the queue. So the answer "no" is reused for a while. */
+/**
+ * Whether the queue is paused. Only `counts` reports that, and it may scan the queue, so a negative result is cached.
+ */
 async function isPaused(link: Link, rules: QueueRules, closed: AbortSignal): Promise<boolean> {
   if (link.clock.now() < (unpausedUntil.get(rules) ?? -Infinity)) return false;
   const counts = await link.attempt(closed, (signal) => link.engine.counts(rules.name, { signal }));

@@ -9,18 +9,18 @@ export type When = { readonly cron: string; readonly zone: string } | { readonly
 
 /** The slots of a schedule, in milliseconds since the Unix epoch. It reads no clock. */
 export interface Timing {
-  /** The first slot that is later than a time; `null` if there is none. */
+  /** The first slot after `time`; `null` if there is none. */
   after(time: number): number | null;
   /** How many slots are later than `from` and not later than `to`, and the last `keep` of them. */
   between(from: number, to: number, keep: number): { readonly count: number; readonly slots: readonly number[] };
 }
 
-/** The slots of a cron expression are counted one by one, so only up to here. */
+/** Cron slots must be enumerated to be counted, so counting stops at this limit. */
 const MAX_COUNTED = 1000;
 
 const EXPRESSION = 'a cron expression such as "0 3 * * *" (minute, hour, day, month, weekday)';
 
-/** Many schedules share their times, and computing with a zone is slow. */
+/** A cache: many schedules share an expression, and time zone calculations are slow. */
 const cronTimings = /* @__PURE__ */ new Map<string, Timing>();
 const MAX_CACHED = 1000;
 
@@ -33,7 +33,7 @@ export function timingOf(when: When): Timing {
   return timing;
 }
 
-/** A time as ids and messages show it. */
+/** Formats a time for job ids and messages. */
 export function isoOf(time: number): string {
   return dateAt(time).toISOString();
 }
@@ -85,7 +85,7 @@ export function cronTiming(cron: Pick<Cron, 'nextRun' | 'previousRuns'>): Timing
 function parse(cron: string, zone: string): Cron {
   if (zone !== 'UTC' && !isZone(zone))
     throw new InvalidOptionError('zone', zone, 'a time zone that this platform knows, such as Europe/Berlin');
-  // croner takes a text with a colon for a date.
+  // croner would parse a string with a colon as a date.
   if (typeof cron !== 'string' || cron.includes(':')) throw new InvalidOptionError('cron', cron, EXPRESSION);
   try {
     // An offset avoids the slow zone data. `sloppyRanges` allows `0/5`.

@@ -14,26 +14,26 @@ interface Addition {
   readonly job: NewJob;
   readonly path: string;
   readonly parent: Parent | null;
-  /** The path of the job that the caller gave: this one, or an ancestor. */
+  /** The path of the top-level job that the caller passed: this job, or one of its ancestors. */
   readonly root: string;
 }
 
-/** How `add` is called. */
 interface Adding {
   /** Whether the transaction is the user's. */
   readonly isForeign: boolean;
-  /** The sizes of queues that were tidied, for a transaction that must not read them. */
+  /** The queue sizes as of the last compaction, for a serializable transaction, which must not read them. */
   readonly lastSizes: ReadonlyMap<string, number>;
-  /** Gets each queue whose sizes should be joined. */
+  /** Called with each queue whose rows in `sizes` should be compacted. */
   readonly onUntidy: (queue: string) => void;
 }
 
-/** A queue with more rows of sizes is tidied. */
+/** A queue is compacted once it has more than this many rows in `sizes`. */
 const MAX_SIZES = 50;
 
 /**
- * Adds jobs, and says of each whether it is new. It only inserts, so it holds nothing that others need, however long its transaction is
- * open. A job with a key is inserted `BEHIND` with a note, which becomes visible with it.
+ * Adds jobs, and returns for each whether it is new. It only inserts, so it takes no lock that others need, however
+ * long its transaction stays open. A keyed job is inserted in the stage `BEHIND`, with a wake-up row in the same
+ * commit.
  */
 export async function add(session: Session, jobs: readonly NewJob[], adding: Adding): Promise<readonly boolean[]> {
   if (jobs.length === 0) return [];
@@ -44,7 +44,10 @@ export async function add(session: Session, jobs: readonly NewJob[], adding: Add
   return paths.map((path, at) => firstAt.get(path) === at && inserted.has(path));
 }
 
-/** The usual add, in one statement of PostgreSQL. Gives the new paths, or `undefined` if it has done nothing. */
+/**
+ * The fast path for PostgreSQL: adds the jobs in one statement. Returns the new paths, or `undefined` if it does not
+ * apply.
+ */
 async function addAtOnce(session: Session, additions: readonly Addition[], { isForeign, onUntidy }: Adding) {
   const { queue, maxJobs } = additions[0]!.job;
   const isUsual = ({ job }: Addition): boolean =>
@@ -78,9 +81,9 @@ function flatten(job: NewJob, parent: Parent | null, root: string): Addition[] {
   return [...children.jobs.flatMap((child, place) => flatten(child, [queue, id, children.group, place], root)), own];
 }
 
-/** The time, and how many unfinished jobs each queue has. */
+/** Reads the server's time, and the number of unfinished jobs in each queue. */
 async function measure(session: Session, additions: readonly Addition[], { isForeign, lastSizes, onUntidy }: Adding) {
-  // Two serializable transactions that both read the sizes and add to them would end each other.
+  // Two serializable transactions that both read and insert sizes would abort each other.
   const isBlind = raw(
     session.dialect === 'postgres' && isForeign ? "current_setting('transaction_isolation') = 'serializable'" : '1 = 0',
   );
@@ -98,13 +101,13 @@ async function measure(session: Session, additions: readonly Addition[], { isFor
   return { now, sizes };
 }
 
-/** The first job that its queue has no room for. */
+/** The first job that would exceed its queue's `maxJobs`. */
 function overflowOf(additions: readonly Addition[], before: ReadonlyMap<string, number>): Addition | undefined {
   const sizes = new Map(before);
   return additions.find(({ job }) => sizes.set(job.queue, sizes.get(job.queue)! + 1).get(job.queue)! > job.maxJobs);
 }
 
-/** Where a job stands that joins its queue now. */
+/** The scheduling columns of a job that is enqueued now. */
 export function entering(
   queue: string,
   job: { key: string | null; priority: number; runAt: number | null },
@@ -140,7 +143,7 @@ function rowOf({ job, path, parent }: Addition, now: number): Columns {
   };
 }
 
-/** Inserts jobs with their notes and sizes, and gives the paths of those that were not there. */
+/** Inserts jobs with their wake-up rows and size deltas, and returns the paths of the new jobs. */
 async function insert(session: Session, additions: readonly Addition[], now: number, { isForeign }: Adding) {
   if (additions.length === 0) return new Set<string>();
   const rows = additions.map((addition) => rowOf(addition, now));
@@ -148,7 +151,7 @@ async function insert(session: Session, additions: readonly Addition[], now: num
     return new Set((await insertInPostgres(session, rows, isForeign)).map((row) => textOf(row['path'])));
   const inserted = session.dialect === 'mysql' ? await reserve(session, rows) : rows;
   await session.insert('jobs', inserted);
-  // Of the jobs of one key, the first is the one that can start.
+  // One wake-up row per key, with the priority of its first job: only that job can start.
   const notes = new Map(
     [...inserted].reverse().map(({ line, queue, priority }) => [line, { queue, line, moment: -Number(priority) }]),
   );
@@ -162,7 +165,10 @@ async function insert(session: Session, additions: readonly Addition[], now: num
   return new Set(inserted.map(({ path }) => path as string));
 }
 
-/** Takes the ids of jobs in MySQL, and gives those that got theirs. Another transaction may have been faster, which fails only the statement. */
+/**
+ * Reserves job ids in MySQL, and returns the rows whose id was free. A duplicate fails only the statement, not the
+ * transaction, so the batch is bisected.
+ */
 async function reserve(session: Session, rows: readonly Columns[]): Promise<readonly Columns[]> {
   try {
     const ids = rows.map(({ path }) => ({ path }));
@@ -176,7 +182,7 @@ async function reserve(session: Session, rows: readonly Columns[]): Promise<read
   }
 }
 
-/** Changes the size of a queue by `step` for each time that it is named. */
+/** Adds `step` to a queue's size for each occurrence of its name in `queues`. */
 export function resize(session: Session, queues: readonly string[], step: 1 | -1): Promise<void> {
   const amounts = new Map<string, number>();
   for (const queue of queues) amounts.set(queue, (amounts.get(queue) ?? 0) + step);
@@ -186,7 +192,7 @@ export function resize(session: Session, queues: readonly string[], step: 1 | -1
   );
 }
 
-/** Makes room for the outcomes of new children, and takes back those whose parent was a repeat. */
+/** Creates the outcome rows of new children, and deletes the children whose parent turned out to be a duplicate. */
 async function completeFamilies(session: Session, additions: readonly Addition[], inserted: ReadonlySet<string>) {
   const children = additions.filter(({ parent, path }) => parent !== null && inserted.has(path));
   const places = children.filter(({ root }) => inserted.has(root)).map(({ parent }) => parent!);

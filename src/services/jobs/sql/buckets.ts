@@ -2,19 +2,22 @@ import { MAX_BATCH, type JobLimits, type JobRate } from '../engine.js';
 import type { Session } from './session.js';
 import { sql, textOf, type Sql } from '../../../io/sql/template.js';
 
-/** What rounding may add to a debt, in milliseconds. */
+/** The tolerance for rounding errors in a bucket's refill time. */
 const SLACK_MS = 0.001;
 
-/** The bucket of a queue, or of the line of a key. Its debt would mean something else in another window. */
+/**
+ * The name of a queue's or key's bucket. It includes the window, because the stored refill time is only meaningful for
+ * that window.
+ */
 const nameOf = (owner: string, { windowMs }: JobRate): string => `${windowMs}:${owner}`;
 
-/** The rates of a queue during one claim, which has its lock. */
+/** The token buckets of a queue and its keys, cached during one claim. The claim must hold the queue lock. */
 export class Buckets {
   readonly #session: Session;
   readonly #queue: string;
   readonly #limits: JobLimits;
   readonly #now: number;
-  /** How long each bucket that was read takes to be full. */
+  /** The time until each loaded bucket is full again. */
   readonly #debts = new Map<string, number>();
   readonly #charged = new Set<string>();
 
@@ -44,12 +47,12 @@ export class Buckets {
     return this.#waitMs(this.#queue, this.#limits.rate);
   }
 
-  /** The same for a key. */
+  /** How long a key must wait for its next start. */
   waitMsOf(line: string | null): number {
     return line === null ? 0 : this.#waitMs(line, this.#limits.keyRate);
   }
 
-  /** Counts a start. */
+  /** Takes one token from the queue's bucket, and one from the key's. */
   charge(line: string | null): void {
     this.#charge(this.#queue, this.#limits.rate);
     if (line !== null) this.#charge(line, this.#limits.keyRate);
@@ -81,7 +84,7 @@ export class Buckets {
   }
 }
 
-/** A query for the first full buckets of a queue, and the expired receipts of its claims. */
+/** A query for a queue's expired rows in `rates`: full buckets and old claim receipts. */
 export function fullBuckets(session: Session, queue: string, limit: number): Sql {
   const rates = session.table('rates', 'by_order');
   return session.first(
@@ -90,7 +93,7 @@ export function fullBuckets(session: Session, queue: string, limit: number): Sql
   );
 }
 
-/** Removes as many full buckets as one claim can make. Needs the lock of the queue. */
+/** Removes up to `MAX_BATCH` full buckets, as many as one claim can create. Requires the queue lock. */
 export async function removeFullBuckets(session: Session, queue: string): Promise<void> {
   const rows = await session.run`${fullBuckets(session, queue, MAX_BATCH)}`;
   await session.delete(

@@ -17,14 +17,17 @@ export interface Changed<Answer = boolean> {
 
 const ONE_ATTEMPT_LESS = raw('attempts - 1');
 
-/** Locks jobs, and gives one for each id; `undefined` for a job that is missing. */
+/** Locks the jobs with these ids, and returns them in order; `undefined` for a missing job. */
 async function lockJobs(session: Session, queue: string, ids: readonly string[]): Promise<(Entry | undefined)[]> {
   const paths = ids.map((id) => within(queue, id));
   const found = await session.find(paths, 'wait');
   return paths.map((path) => found.get(path));
 }
 
-/** Renews leases without reading first. Says whether all jobs were running under their claims, with no mark. */
+/**
+ * Renews leases without reading first. Returns whether all jobs were still running under their claims, and not
+ * cancelled.
+ */
 export async function renew(
   session: Session,
   renewals: readonly (Settlement & { readonly seq: number })[],
@@ -78,13 +81,13 @@ interface Ended {
   readonly columns?: Columns;
 }
 
-/** Finishes or removes locked jobs. Gives the queues of their parents. */
+/** Finishes or removes locked jobs. Returns the queues of their parents. */
 async function end(session: Session, queue: string, ended: readonly Ended[]): Promise<Set<string>> {
   if (ended.length === 0) return new Set();
   const newest = (stage: number) => sql`(${session.first(1, session.finished(raw('moment'), queue, stage))})`;
   const [row] = await session.run`SELECT ${session.now} AS now, ${newest(DONE)} AS done, ${newest(DEAD)} AS dead`;
   const now = Number(row!['now']);
-  let micros = Math.max(now * 1000, Number(row!['done']), Number(row!['dead'])); // several may finish in a millisecond
+  let micros = Math.max(now * 1000, Number(row!['done']), Number(row!['dead'])); // keeps the order of jobs that finish in the same millisecond
   const changes = ended.flatMap(({ entry: { seq }, state, columns }) =>
     state === 'removed'
       ? []
@@ -98,7 +101,9 @@ async function end(session: Session, queue: string, ended: readonly Ended[]): Pr
   return leave(session, queue, unfinished, now);
 }
 
-/** Tells keys, parents and the size of the queue that jobs have ended. Gives the queues of the parents. */
+/**
+ * Records that jobs have ended: wakes their keys and parents, and lowers the queue's size. Returns the parents' queues.
+ */
 async function leave(session: Session, queue: string, ended: readonly Ended[], moment: number): Promise<Set<string>> {
   const notes = new Map<string, { queue: string; line: string | null; path: string | null; moment: number }>();
   const parentQueues = new Set<string>();
@@ -166,7 +171,7 @@ export async function retry(session: Session, queue: string, ids: readonly strin
   return { answers: entries.map(isDead), parentQueues: new Set() };
 }
 
-/** Locks the ancestors of jobs, and their queues, whose notes could free them. Returns them by `family`. */
+/** Locks the jobs' ancestors, and their queues so that no wake-up unblocks them meanwhile. Returns them by `family`. */
 async function lockAncestors(session: Session, jobs: readonly Entry[]): Promise<Map<string | null, Entry>> {
   const parents = jobs.flatMap(({ parent }) => (parent === null ? [] : [parent]));
   if (parents.length === 0) return new Map();
@@ -177,7 +182,7 @@ async function lockAncestors(session: Session, jobs: readonly Entry[]): Promise<
   return ancestors;
 }
 
-/** Makes a parent wait for retried children. One that holds a key does not, since they may need that key. */
+/** Makes a parent wait for retried children. A parent that holds a key does not wait, since they may need that key. */
 async function reopen(session: Session, parent: Entry, children: readonly Entry[], now: number): Promise<void> {
   const { seq, stage, line, standing, family } = parent;
   if (children.length === 0 || stage === RUNNING || stage === DONE || (line !== null && standing === STARTED)) return;
@@ -190,13 +195,16 @@ async function reopen(session: Session, parent: Entry, children: readonly Entry[
   else await reschedule(session, children[0]!.parent![0], [{ entry: { ...parent, runAt: null } }], now);
 }
 
-/** Only an inserted row gets a new `seq`, which puts it last in its key. So each job is copied, and the old row makes way for its path. */
+/**
+ * Moves jobs to the end of their keys. Only an inserted row gets a new `seq`, so each row is renamed to free its unique
+ * path, copied, and deleted.
+ */
 async function requeue(session: Session, queue: string, jobs: readonly Entry[], now: number): Promise<void> {
   const rows = await session.reread(jobs, raw('seq, job_key, attempts, run_at'));
   const changes = jobs.map(({ seq, path, priority }, at) => {
     const { job_key: key, attempts, run_at: stored } = rows[at]!;
     const dueAt = Number(attempts) === 0 ? Math.max(Number(stored), now) : now;
-    // A parent that still waits for children has no time.
+    // A parent that still waits for children has no due time.
     const job = { key: textOrNull(key), priority, runAt: numberOrNull(stored) === null ? null : dueAt };
     return { seq, path: `/${path}`, standing: LATER, ...entering(queue, job, now) };
   });
@@ -279,7 +287,7 @@ export async function reschedule(
     };
   });
   await session.update(changes);
-  // A claim of one statement passes over a job that changes under it, and counts on a new note.
+  // A single-statement claim skips a job that changes concurrently, and relies on this new wake-up row.
   const held = jobs.filter(({ entry }) => entry.stage <= HELD);
   await session.insert(
     'notes',

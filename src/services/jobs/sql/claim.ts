@@ -8,45 +8,48 @@ import { numberOrNull, raw, sql, type Sql } from '../../../io/sql/template.js';
 import { DELAYED, HELD, placeOf, READY, RUNNING, STARTED, THROTTLED, within } from './tables.js';
 import { drawNumbers, nextToken } from './tokens.js';
 
-/** What a claim has started, as the jobs were before. */
+/** The jobs that a claim has started, with their rows as they were before the claim. */
 interface Started {
   readonly entries: readonly Entry[];
   /** The `seq` of the jobs whose lease had expired. */
   readonly lost: ReadonlySet<number>;
-  /** The numbers for the tokens of jobs with a key, by `seq`. */
+  /** The serial numbers for the fencing tokens of keyed jobs, by `seq`. */
   readonly drawn: ReadonlyMap<number, number>;
   readonly nextInMs: number | null;
 }
 
 const NONE: Started = { entries: [], lost: new Set(), drawn: new Map(), nextInMs: null };
 
-/** How long a worker waits whose jobs others have locked. */
+/** The delay before the next claim when other transactions have locked the ready jobs. */
 export const LOCKED_MS = 10;
 
-/** How long the receipt of a repeated claim keeps its first request from starting jobs. */
+/** How long the receipt of a retried claim prevents its delayed first request from starting jobs. */
 const RECEIPT_MS = 86_400_000;
 
-/** How often a claim looks for further jobs, when the limits of their keys have put off those that it found. */
+/** How many batches a claim reads at most, when per-key limits postpone the jobs that it finds. */
 const MAX_ROUNDS = 8;
 
 const ONE_MORE_ATTEMPT = raw('attempts + 1');
 
-/** Whether claims must take turns. */
+/** Whether the queue has limits that require claims to be serialized. */
 export function hasLimits({ concurrency, rate, keyConcurrency = 1, keyRate }: JobLimits): boolean {
   return (concurrency ?? rate ?? keyRate) !== undefined || keyConcurrency > 1;
 }
 
-/** The longest that these limits put off a job. */
+/** The longest time for which the key rate limit can postpone a job. */
 function longestWaitMs({ keyRate }: JobLimits): number {
   return keyRate === undefined ? 0 : Math.ceil(keyRate.windowMs / keyRate.limit);
 }
 
-/** The condition for jobs that were put off for longer, by a rate that has since been raised or removed. */
+/**
+ * The condition for jobs that are throttled beyond {@link longestWaitMs}, by a rate that has since been raised or
+ * removed.
+ */
 function isOverThrottled(session: Session, limits: JobLimits): Sql {
   return sql`AND tier = ${THROTTLED} AND moment > ${session.now} + ${longestWaitMs(limits)}`;
 }
 
-/** What a claim has to do, and when there may be more. Times that never come are `Infinity`. */
+/** The work that a claim would find in a queue, and when more becomes due. `Infinity` means never. */
 interface Outlook {
   readonly now: number;
   readonly isPaused: boolean;
@@ -56,11 +59,11 @@ interface Outlook {
   readonly throttledUntil: number;
   readonly hasOverThrottled: boolean;
   readonly leaseEndsAt: number;
-  /** Counted only for a limit. */
+  /** The number of running jobs. It is counted only under a `concurrency` limit. */
   readonly running: number;
 }
 
-/** Looks at a queue, without a lock. */
+/** Reads a queue's summary, without taking a lock. */
 export async function look(session: Session, queue: string, limits: JobLimits, leasesAfter = -1): Promise<Outlook> {
   const { concurrency, keyConcurrency = 1 } = limits;
   const firstIn = (stage: number, condition?: Sql): Sql => session.firstMoment(queue, stage, condition);
@@ -96,8 +99,8 @@ export function waitOf(outlook: Outlook, { concurrency = Infinity }: JobLimits):
 export const receiptOf = (queue: string, claim: Claim): string => `claim:${within(queue, claim.id)}`;
 
 /**
- * Serves a claim in a transaction, so that it takes effect once. The requests of a claim take turns by its receipt: a
- * repeat sees the jobs of an earlier request, and a first request that arrives after its repeat starts nothing.
+ * Serves a claim at most once, in a transaction. Its requests are serialized by the lock on its receipt row: a retry
+ * sees the jobs of an earlier request, and a first request that arrives after its retry starts nothing.
  */
 export async function startOnce(session: Session, queue: string, claim: Claim): Promise<Started> {
   const line = receiptOf(queue, claim);
@@ -114,7 +117,7 @@ export async function startOnce(session: Session, queue: string, claim: Claim): 
   return start(session, queue, claim);
 }
 
-/** Gives the jobs that are running under a claim a new lease. */
+/** Renews and returns the jobs that are already running under this claim. */
 export async function reclaim(session: Session, queue: string, claim: Claim): Promise<readonly Entry[]> {
   const running = await session.entries(session.inStage(session.sized, queue, RUNNING, sql`AND claim = ${claim.id}`));
   const locked = await session.find(
@@ -154,7 +157,7 @@ export async function start(session: Session, queue: string, claim: Claim): Prom
   return turn.end();
 }
 
-/** The choices of one claim. */
+/** Selects the jobs for one claim within the queue's limits, and buffers the resulting writes. */
 class Turn {
   readonly #session: Session;
   readonly #queue: string;
@@ -166,14 +169,14 @@ class Turn {
   /** The taken jobs that are not written yet. */
   readonly #starts: Entry[] = [];
   readonly #drawn = new Map<number, number>();
-  /** The keys whose next job was held. */
+  /** The keys that need a wake-up row, because their next job was moved to `HELD`. */
   readonly #noted = new Set<string>();
   /** The free slots of keys that have more started jobs than a lowered `keyConcurrency` allows. */
   readonly #keySlots = new Map<string | null, number>();
-  /** How many more may run. */
+  /** How many more jobs the queue's `concurrency` allows. */
   #places: number;
   #bytes = 0;
-  /** How long the first lost job must wait for the limits of its key. */
+  /** The shortest time that a job with an expired lease must wait for its key's limits. */
   #lostWaitMs = Infinity;
 
   constructor(session: Session, queue: string, claim: Claim, { now, running }: Outlook) {
@@ -185,17 +188,17 @@ class Turn {
     this.#places = (claim.limits.concurrency ?? Infinity) - running;
   }
 
-  /** How many more jobs the answer and the rate of the queue may take. */
+  /** How many more jobs this claim may take, given `maxJobs`, the response size and the queue's rate. */
   get #room(): number {
     return this.#bytes > MAX_ANSWER_BYTES || this.#buckets.waitMs > 0 ? 0 : this.#claim.maxJobs - this.#taken.length;
   }
 
-  /** Reads the fronts of the keys of some jobs, and counts the free slots of the keys that are over their limit. */
+  /** Reads the heads of the jobs' keys, and counts the free slots of the keys that are over their limit. */
   async #readFronts(entries: readonly Entry[]): Promise<Map<string, Front>> {
     const [session, { keyConcurrency = 1 }] = [this.#session, this.#claim.limits];
     const fronts = await frontsOf(session, linesOf(entries));
     const crowded = [...fronts.keys()].filter((line) => fronts.get(line)!.started > keyConcurrency);
-    // Claims must take turns to count. This one has locked jobs, so waiting for the queue could deadlock.
+    // Counting requires the queue lock. This claim already holds job locks, so waiting for it could deadlock.
     const isLocked = crowded.length > 0 && (await session.lockQueue(this.#queue, 'skip'));
     for (const [line, { leases }] of await frontsOf(session, crowded))
       this.#keySlots.set(line, isLocked ? keyConcurrency - leases.filter((end) => end > this.#now).length : 0);
@@ -206,7 +209,7 @@ class Turn {
     return standing === STARTED && (this.#keySlots.get(line) ?? 1) <= 0;
   }
 
-  /** Takes jobs whose lease has run out. They have their place already. */
+  /** Takes jobs whose lease has expired. They already count towards `concurrency`. */
   async takeLost(lost: readonly Entry[]): Promise<void> {
     await this.#buckets.read(linesOf(lost));
     await this.#readFronts(lost);
@@ -217,7 +220,7 @@ class Turn {
     }
   }
 
-  /** Takes the first ready jobs, and says whether it had to put off any. */
+  /** Takes the first ready jobs, and returns whether any had to be postponed. */
   async takeReady(): Promise<boolean> {
     const [session, { keyConcurrency = 1 }] = [this.#session, this.#claim.limits];
     const limit = Math.min(this.#room, this.#places);
@@ -244,7 +247,7 @@ class Turn {
       const waitMs = this.#buckets.waitMsOf(line);
       const isHeld = front !== undefined && front.started >= keyConcurrency;
       if (isHeld || waitMs > 0) {
-        if (entry.stage !== READY) continue; // it is still behind, and the note of its key will find it
+        if (entry.stage !== READY) continue; // still `BEHIND`; its key's wake-up row will unblock it
         this.#changes.push(
           isHeld
             ? { seq, stage: HELD, tier: front.started }
@@ -268,7 +271,7 @@ class Turn {
     return isAnyPutOff;
   }
 
-  /** Puts the job behind one that has started among the ready ones, if it is due. */
+  /** Inserts the successor of a started job into `ready` by priority, if it is due. */
   #offer(entry: Entry | undefined, ready: Entry[]): void {
     if (entry === undefined) return;
     const { stage, tier } = placeOf(entry, this.#now, this.#now);
@@ -304,7 +307,7 @@ class Turn {
     await this.#session.update([...this.#changes.splice(0), ...starts]);
   }
 
-  /** Writes what is left. */
+  /** Flushes the remaining writes, and returns the claim's result. */
   async end(): Promise<Started> {
     const [session, queue, { limits }] = [this.#session, this.#queue, this.#claim];
     const hasWorked = this.#taken.length + this.#changes.length > 0;

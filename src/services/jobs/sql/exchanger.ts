@@ -14,7 +14,7 @@ import type { Session } from './session.js';
 import { within } from './tables.js';
 import { claimedJobOf, skipToClock } from './tokens.js';
 
-/** Runs a transaction that may end jobs, and then frees their parents. */
+/** Runs a transaction that may end jobs, and then unblocks their parents. */
 export type Change = <Answer>(
   signal: AbortSignal | undefined,
   work: (session: Session) => Promise<Changed<Answer>>,
@@ -70,7 +70,7 @@ export class Exchanger {
     return this.#hints.get(queue)!;
   }
 
-  /** Applies the settlements that need only one statement, and gives the paths of their jobs. */
+  /** Applies the settlements that need only one statement, and returns the paths of their jobs. */
   async #settleAtOnce({ queue, signal }: Call, settlements: readonly Settlement[]): Promise<readonly string[]> {
     if (settlements.length === 0) return [];
     if (this.#access.database.dialect === 'postgres')
@@ -101,7 +101,7 @@ export class Exchanger {
       const { served } = await this.#claimAtOnce(call, claim, []);
       if (typeof served !== 'string') return served;
     } else if (!isRepeat) {
-      // Most claims of an idle worker end here, without a lock.
+      // Most claims of an idle worker stop after this read, which takes no lock.
       const ifLost = hasSettled ? 'unknown' : 'failed';
       const outlook = await this.#access.read(call.signal, (session) => look(session, call.queue, limits), ifLost);
       const waitMs = waitOf(outlook, limits);
@@ -119,7 +119,7 @@ export class Exchanger {
     const hints = this.#hintsOf(queue);
     const withKeys = hints.hasKeys;
     if (withKeys) await this.#skipLostTokens(signal);
-    // A role may lack the right to see other sessions. The claim itself reports any other failure.
+    // The role may lack permission to see other sessions. The claim itself reports any other failure.
     const takeSurvey = () => this.#access.read(signal, (session) => survey(session, queue)).catch(() => undefined);
     const floor = await hints.nextFloor(takeSurvey);
     const request = { queue, claim, settlements, withKeys, floor };
@@ -132,7 +132,7 @@ export class Exchanger {
     return { settled, served: { ...served, claimed: { jobs, nextInMs: Math.min(nextInMs ?? Infinity, FLOOR_MS) } } };
   }
 
-  /** The database may have been restored before this process started. */
+  /** Advances the token sequence once per process, because the database may have been restored from a backup. */
   async #skipLostTokens(signal: AbortSignal | undefined): Promise<void> {
     if (this.#hasSkipped) return;
     await this.#access.transaction(signal, skipToClock);
@@ -146,7 +146,8 @@ export class Exchanger {
     const { entries, lost, drawn, nextInMs } = started;
     if (entries.length === 0) return { claimed: { jobs: [], nextInMs }, leavesWork: false };
     if (access.database.dialect === 'mysql') for (const { path, seq } of entries) this.#seqs.set(path, seq);
-    // After the commit: a server that waits for a frozen process to take a large answer would keep its locks.
+    // Read the payloads after the commit. Otherwise the server would hold its locks while sending a large response to a
+    // frozen process.
     const rows = await access.read(signal, (session) => session.reread(entries, sql`${JOB}, claim`), 'unknown');
     const jobs = rows
       .filter((row) => textOrNull(row['claim']) === claim.id)

@@ -3,33 +3,33 @@ import { sql, textOrNull } from '../../../io/sql/template.js';
 import type { Session } from './session.js';
 import { READY } from './tables.js';
 
-/** How many claims pass between two surveys, while no old snapshot is known. */
+/** While no old snapshot is known, the database is probed once per this many claims. */
 const SURVEY_CLAIMS = 100;
 
-/** How long claims go by a floor. What they overlook starts at most this much later. */
+/** How long a floor stays in use. A job that it hides starts at most this much later. */
 export const FLOOR_MS = 250;
 
 /** How far the floor is below the oldest ready job, for adds that have not committed yet. */
 const SLACK_MS = 100;
 
-/** A snapshot is old once so many transactions have written after it. */
+/** A snapshot counts as old once this many transactions have written after it. */
 const OLD_AGE = 100;
 
 interface Survey {
   /** Identifies the oldest snapshot of the database, if that is old. */
   readonly snapshot: string | null;
-  /** Since when the oldest ready job has been ready; the present if there is none. */
+  /** When the oldest ready job became ready; the current time if there is none. */
   readonly readySince: number;
 }
 
 /**
- * What one process has learned of a queue in PostgreSQL, to make its claims cheaper.
+ * Per-process observations about a PostgreSQL queue that make claims cheaper.
  *
- * While an old snapshot is open, as during `pg_dump`, the index keeps an entry for each job that has passed, and a claim
- * would visit all their rows. Then most claims get a floor: a time before which no job is ready.
+ * While an old snapshot is open, as during `pg_dump`, the index keeps a dead entry for every processed job, and a claim
+ * would visit them all. Most claims then use a floor: a lower bound on the time at which a job became ready.
  */
 export class Hints {
-  /** Whether a recent claim met a key. */
+  /** Whether a recent claim found a keyed job. */
   hasKeys = false;
   readonly #clock: Clock;
   #claims = 0;

@@ -1,6 +1,10 @@
 /**
- * Whatever adds, starts, finishes or removes a job with a key or a parent leaves a note in the same commit. Notes are read under the lock of
- * their queue, before the jobs that they are about, and only those that were read are deleted. So no order of commits can strand a job.
+ * Wake-up rows, stored in the table `notes`, mark keys and parents whose jobs may be unblocked. `tables.ts` explains
+ * the columns.
+ *
+ * Every transaction that adds, starts, finishes or removes a job with a key or a parent also inserts a wake-up row.
+ * These rows are read under the queue lock, before the jobs that they refer to, and only the rows that were read are
+ * deleted. So no order of commits can leave a job blocked forever.
  */
 import { NOTHING } from '../../../io/sql/session.js';
 import { MAX_BATCH } from '../engine.js';
@@ -10,8 +14,8 @@ import { joined, raw, sql, textOf, textOrNull, type Sql } from '../../../io/sql/
 import { DELAYED, HELD, LATER, NEXT, PARENT, placeOf, READY, RUNNING, STARTED } from './tables.js';
 
 /**
- * A query for the first notes of a queue. The `moment` of a note is when a job left its key. For a job that joins it is
- * minus the priority, so an urgent job does not wait behind the notes of a bulk add.
+ * A query for a queue's first wake-up rows, ordered by `moment`. That is the time at which a job left its key, or the
+ * negated priority of a new job, so that an urgent job does not wait behind a bulk add.
  */
 export function firstNotes(session: Session, queue: string, limit: number, moreColumns = NOTHING): Sql {
   const notes = session.table('notes', 'by_order');
@@ -21,14 +25,14 @@ export function firstNotes(session: Session, queue: string, limit: number, moreC
   );
 }
 
-/** A query for the first jobs that wait for a place in their key, which has one by this limit. */
+/** A query for the first `HELD` jobs whose key has a free slot under this `keyConcurrency`. */
 export function firstHeld(session: Session, queue: string, keyConcurrency: number, limit: number): Sql {
   return session.first(limit, session.inStage(ENTRY, queue, HELD, sql`AND tier < ${keyConcurrency}`));
 }
 
 /**
- * Frees the parents and the next jobs of the keys that the first notes name. Says whether any job became ready or
- * delayed. Needs the lock of the queue.
+ * Consumes a batch of wake-up rows, and unblocks the parents and keys that they name. Returns whether any job became
+ * ready or delayed. Requires the queue lock.
  */
 export async function readNotes(
   session: Session,
@@ -57,7 +61,11 @@ export async function readNotes(
   return changes.some(({ stage }) => stage === READY || stage === DELAYED);
 }
 
-/** @param parents - when a child of each ended last */
+/**
+ * Unblocks the parents whose children have all ended.
+ *
+ * @param parents - the time at which each parent's last child ended, by path
+ */
 async function freeParents(session: Session, parents: ReadonlyMap<string, number>, now: number) {
   const waiting = [...(await session.find([...parents.keys()])).values()].filter(({ runAt }) => runAt === null);
   const open = await session.each(
@@ -75,7 +83,11 @@ async function freeParents(session: Session, parents: ReadonlyMap<string, number
   return changes;
 }
 
-/** @param lines - when a job of each key left it last */
+/**
+ * Selects the next job of each key, and unblocks it if the key has a free slot.
+ *
+ * @param lines - the time at which a job last left each key
+ */
 async function freeLines(session: Session, lines: ReadonlyMap<string, number>, keyConcurrency: number, now: number) {
   const fronts = await frontsOf(session, [...lines.keys()]);
   const headless = [...lines.keys()].filter((line) => fronts.get(line)!.next === undefined);
@@ -92,7 +104,7 @@ async function freeLines(session: Session, lines: ReadonlyMap<string, number>, k
   return changes;
 }
 
-/** The front of a key. */
+/** The head of a key's queue: its started jobs, and the next job to start. */
 export interface Front {
   /** How many jobs have started and not finished. */
   started: number;
@@ -116,7 +128,7 @@ export async function frontsOf(session: Session, lines: readonly string[]): Prom
   return fronts;
 }
 
-/** The first jobs of each key that are behind its next one. */
+/** Reads up to `limit` jobs per key that are queued behind its head. */
 export async function laterOf(
   session: Session,
   lines: readonly string[],
@@ -131,7 +143,7 @@ export async function laterOf(
   return later;
 }
 
-/** The first jobs of the query `of` each key. */
+/** Runs a query for each key, and returns up to `limit` jobs from each. */
 export async function inLines(
   session: Session,
   lines: readonly string[],

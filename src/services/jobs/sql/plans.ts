@@ -9,7 +9,7 @@ const TABLES = ['jobs', 'notes', 'rates'] as const;
 /** The bounds between size classes, in bytes. Above the last one the planner prefers the indexes. Each class costs new plans. */
 const BOUNDS = raw(`'{${2 ** 17},${2 ** 20}}'::bigint[]`);
 
-/** A number as a parameter that the planner cannot see, so that one text and one plan serve all its values. */
+/** Passes a number as a parameter that the planner cannot see, so that all values share one statement and one plan. */
 export const varying = (number: number): Sql => sql`(SELECT ${String(number)}::text::bigint)`;
 
 /**
@@ -17,7 +17,7 @@ export const varying = (number: number): Sql => sql`(SELECT ${String(number)}::t
  * empty table scans it, and the server would keep that plan through a burst, until the next ANALYZE.
  */
 export class Plans {
-  /** One digit for each table, as of the last statement. */
+  /** The size class of each table as one digit, as of the last statement. */
   #classes = '000';
 
   /** Runs a query that returns at least one row. */

@@ -12,23 +12,27 @@ import type { Session } from './session.js';
 import { DELAYED, HELD, LATER, NEXT, PARENT, READY, RUNNING, STARTED, THROTTLED } from './tables.js';
 import { claimedJobOf, nextToken } from './tokens.js';
 
-/** How long a worker leaves notes to the claim that is reading them. That claim wakes it, unless it fails. */
+/**
+ * How long a worker waits while another claim is processing the wake-up rows. That claim wakes it sooner, unless it
+ * fails.
+ */
 const READING_MS = 1000;
 
 /**
- * The size of an answer that fits into the buffers of a socket, and what each job adds besides its texts. With more, a
- * frozen process would keep the statement from committing, and so hold the lock of the queue.
+ * The largest response that fits into the socket buffers. With a larger one, a frozen process could keep the statement
+ * from committing, and so hold the queue lock.
  */
 const BUFFERED_BYTES = 128 * 1024;
+/** The response overhead per job, excluding its payloads. */
 const ROW_BYTES = 400;
 
-/** Claims of up to so many jobs share a plan, and so do all larger ones. */
+/** Claims of up to this many jobs share one plan, and all larger claims share another. */
 const FEW_JOBS = 100;
 
 interface ClaimRequest {
   readonly queue: string;
   readonly claim: Claim;
-  /** They are applied first. The claim is made only if all are accepted, and none frees a key. */
+  /** Settlements to apply first. The claim is made only if all are accepted, and none frees a key. */
   readonly settlements: readonly Settlement[];
   /** Whether to handle keys too. Such a statement takes much longer to plan and to start. */
   readonly withKeys: boolean;
@@ -42,7 +46,7 @@ export interface Served {
   readonly leavesWork: boolean;
 }
 
-/** Gives the paths of the settled jobs, and either the claim's answer or what the claim needs. */
+/** Returns the paths of the settled jobs, and either the claim's result or the fallback that it needs. */
 export async function claimInPostgres(
   session: Session,
   request: ClaimRequest,
@@ -71,24 +75,24 @@ export async function claimInPostgres(
   return { settled: answer.settled ?? [], served: servedOf(answer, request) };
 }
 
-/** Why a statement has started nothing. */
+/** Why the statement started no job, and so how the claim must be retried. */
 type Need = 'keys' | 'settling' | 'transaction';
 
 interface Answer {
   readonly isOpen: boolean;
   readonly need: Need | null;
-  /** Until the first delay or lease ends. */
+  /** The time until the first delay or lease ends. */
   readonly waitMs: number | null;
   /** Whether ready jobs may be left. */
   readonly hasMore: boolean;
   readonly order: readonly number[];
   readonly rows: readonly Row[] | null;
   readonly settled?: readonly string[];
-  /** The number for the tokens of jobs with a key. */
+  /** The serial number for the fencing tokens of keyed jobs. */
   readonly drawn?: number | null;
   /** Whether the next job of a key became ready or delayed, and was not started. */
   readonly hasFreed?: boolean;
-  /** Notes that this statement could not read: `taken` if another transaction is reading them all. */
+  /** Whether wake-up rows remain: `taken` if another transaction is processing them all, otherwise `unread`. */
   readonly notes?: 'unread' | 'taken' | null;
 }
 
@@ -119,7 +123,7 @@ function readyJobs(session: Session, { queue, floor, claim }: ClaimRequest, colu
   return session.first(claim.maxJobs <= FEW_JOBS ? FEW_JOBS : MAX_BATCH, ready, locking, varying(claim.maxJobs));
 }
 
-/** The steps `noted` and `seen`, which decide whether this statement can serve the claim. */
+/** The CTEs `noted` and `seen`, which decide whether this statement can serve the claim. */
 function looking(session: Session, { queue, settlements, withKeys, floor }: ClaimRequest): Sql {
   const firstIn = (stage: number, condition?: Sql): Sql =>
     floor === undefined ? session.firstMoment(queue, stage, condition) : raw('NULL::bigint');
@@ -136,10 +140,10 @@ function looking(session: Session, { queue, settlements, withKeys, floor }: Clai
 }
 
 /**
- * The steps up to `freed`, which has the new place of the next job of each noted key, as `readNotes` would give it.
+ * The CTEs up to `freed`, which computes the new position of each woken key's next job, as `processWakeups` does.
  *
- * A statement takes its snapshot before it gets the lock of the queue. If another reader of notes came in between, some
- * of the notes are gone, and then none is read.
+ * A statement takes its snapshot before it gets the queue lock. If another transaction has consumed some of the wake-up
+ * rows in between, this statement processes none.
  */
 function readingNotes(session: Session, queue: string): Sql {
   const { now } = session;
@@ -168,7 +172,7 @@ function readingNotes(session: Session, queue: string): Sql {
         FROM ${jobs} WHERE ctid = address AND (stage <= ${HELD}) IS TRUE FOR UPDATE) head)`;
 }
 
-/** The steps up to `started`. */
+/** The CTEs up to `started`, which select and start the jobs. */
 function starting(session: Session, request: ClaimRequest): Sql {
   const { queue, claim, withKeys } = request;
   const { now } = session;

@@ -1,4 +1,7 @@
-/** What is done most often, each in one statement of PostgreSQL. The rare cases are left to the transactions that all dialects share. */
+/**
+ * Single-statement fast paths for the most frequent operations on PostgreSQL. Rare cases use the transactions that all
+ * dialects share.
+ */
 import { prepared } from '../../../io/sql/prepared.js';
 import type { Row } from '../../../io/sql/query.js';
 import type { Settlement } from '../engine.js';
@@ -20,10 +23,16 @@ const FROM_NOW = raw(ADDED.replace(/(\w+) \w+/g, '$1').replace(/moment|added_at|
 
 const PREPARED = raw(prepared(''));
 
-/** Less than `deadlock_timeout`: an add that waits for an id in a user's transaction gives way before that could be ended for it. */
+/**
+ * Sets a lock timeout below `deadlock_timeout`. An add that waits for an id in a user's transaction then fails before
+ * the deadlock detector could abort that transaction.
+ */
 const GIVE_WAY = raw("WHERE (SELECT set_config('lock_timeout', '500', true)) IS NOT NULL");
 
-/** Inserts jobs with their notes and sizes, and gives the `path` of those that were not there. Workers are woken at the commit. */
+/**
+ * Inserts jobs with their wake-up rows and size deltas, and returns the `path` of each new job. Workers are notified on
+ * commit.
+ */
 export function insertInPostgres(
   session: Session,
   rows: readonly Columns[],
@@ -35,8 +44,9 @@ export function insertInPostgres(
 }
 
 /**
- * As {@link insertInPostgres}, for rows of one queue whose times count from now. It inserts nothing if the queue has more
- * than `maxSize` jobs. Also gives that `size`, and the number of its `parts`. Not for a transaction of the user.
+ * Like {@link insertInPostgres}, for rows of one queue whose times are relative to now. Inserts nothing if the queue
+ * has more than `maxSize` jobs. Also returns the queue's `size`, and its number of rows in `sizes` as `parts`. Do not
+ * use it in a user's transaction.
  */
 export async function insertIfRoom(
   session: Session,
@@ -69,7 +79,7 @@ function inserting(session: Session, names: Sql, given: Sql): Sql {
       RETURNING pg_notify(${channelOf(session.prefix)}::text, 'ready ' || queue))`;
 }
 
-/** Settles the jobs that are running under their claim and have no parent and no mark. Gives their paths. */
+/** Settles the jobs that are running under their claim, have no parent and are not cancelled. Returns their paths. */
 export async function settleInPostgres(
   session: Session,
   queue: string,
@@ -84,7 +94,7 @@ export async function settleInPostgres(
   return rows.flatMap((row) => textOrNull(row['path']) ?? []);
 }
 
-/** The steps of {@link settleInPostgres}, for a statement that begins with WITH. */
+/** The CTEs of {@link settleInPostgres}, which a claim can include in its own statement. */
 export function settling(session: Session, queue: string, settlements: readonly Settlement[]): Sql {
   const { now } = session;
   const given = settlements.map((settlement, place) => {

@@ -20,7 +20,7 @@ export async function get(session: Session, queue: string, id: string): Promise<
   return row === undefined ? null : jobOf(queue, row);
 }
 
-/** Unfinished jobs are listed as they were added: that order stays while they move. */
+/** Lists a page of jobs. Unfinished jobs are in insertion order, which is stable while their stage changes. */
 export async function list(
   session: Session,
   queue: string,
@@ -64,7 +64,7 @@ function cursorOf(after: string | null): readonly [moment: number, seq: number] 
   throw new InvalidOptionError('after', after, 'the value of `next` from the previous page');
 }
 
-/** Reads the first of the jobs that were found, and leaves out those whose state has changed since. */
+/** Loads as many of the found jobs as fit a page, and omits those whose state has changed since. */
 async function pageOf(
   session: Session,
   queue: string,
@@ -135,7 +135,7 @@ export async function stalls(session: Session, queue: string): Answer<'stalls'> 
 
 export async function queues(session: Session): Promise<string[]> {
   const jobs = session.table('jobs');
-  // Each jumps from one name to the next in the index.
+  // Both queries are loose index scans: they skip from one queue name to the next.
   const used =
     session.dialect === 'mysql'
       ? sql`SELECT DISTINCT queue FROM ${jobs}`

@@ -1,9 +1,9 @@
 import { evictOldest } from '../../../base/collections/evict.js';
 
-/** As many as one worker may run at once. */
+/** The maximum `concurrency` of one worker. */
 const MAX_ENTRIES = 10_000;
 
-/** A map for values that only save work. It forgets the entry that was set longest ago. */
+/** A bounded cache that evicts the least recently written entry. */
 export class Recent<Value> extends Map<string, Value> {
   override set(key: string, value: Value): this {
     this.delete(key);

@@ -5,7 +5,7 @@ import { MAX_ANSWER_BYTES, type CancelMode, type StoredJob } from '../engine.js'
 import { numberOrNull, raw, sql, textOf, textOrNull, type Sql } from '../../../io/sql/template.js';
 import { RUNNING, stateOf } from './tables.js';
 
-/** A job without its string payloads. */
+/** A job's row without its string payloads. `tables.ts` explains the columns. */
 export interface Entry {
   readonly seq: number;
   readonly path: string;
@@ -27,7 +27,7 @@ export interface Entry {
   readonly mark: CancelMode | undefined;
 }
 
-/** Where a child leaves its outcome. */
+/** Identifies a child's parent, and the row in `children` that stores the child's outcome. */
 export type Parent = readonly [queue: string, id: string, family: string, place: number];
 
 export const ENTRY = raw('seq, path, line, stage, tier, moment, standing, priority, run_at, claim, family, parent');
@@ -59,14 +59,14 @@ export function entryOf(row: Row): Entry {
   };
 }
 
-/** The column `bytes`: the size of some texts. */
+/** A `bytes` column with the total size of the given text columns. */
 export function bytesOf(dialect: SqlDialect, columns = 'input meta progress checkpoint outcome'): Sql {
   const size = (column: string): string =>
     `coalesce(${dialect === 'sqlite' ? `length(CAST(${column} AS blob))` : `octet_length(${column})`}, 0)`;
   return raw(`${columns.split(' ').map(size).join(' + ')} AS bytes`);
 }
 
-/** The first items, up to the one that passes the size of an answer. */
+/** The leading items, up to and including the first that exceeds the response size limit. */
 export function fitting<Item extends { readonly bytes: number }>(items: readonly Item[]): Item[] {
   let bytes = 0;
   return items.filter((item) => (bytes += item.bytes) - item.bytes <= MAX_ANSWER_BYTES);

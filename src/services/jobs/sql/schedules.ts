@@ -11,7 +11,7 @@ const indexOf = (queue: string): string => within('', queue);
 
 const scheduleOf = (row: Row): StoredSchedule => ({ name: textOf(row['name']), text: textOf(row['body']) });
 
-/** The time, with the rows of a query for schedules. */
+/** Runs a query for schedules, and reads the server's time in the same statement. */
 async function timed(session: Session, query: Sql, order = sql`name`): Promise<{ now: number; rows: Row[] }> {
   const rows = await session.run`SELECT * FROM (SELECT ${session.now} AS now) clock
     LEFT JOIN (${query}) found ON 1 = 1 ORDER BY ${order}`;
@@ -53,7 +53,7 @@ export async function due(session: Session, queue: string, limit: number): Answe
   return { now, schedules: dueRows.map(scheduleOf), nextAt: next === undefined ? null : Number(next['full_at']) };
 }
 
-/** Applies a change, except for its jobs. Says whether the schedule was as expected. */
+/** Applies a change, except for its jobs. Returns whether the schedule was as expected. */
 export async function change(
   session: Session,
   queue: string,

@@ -7,15 +7,15 @@ import type { Table } from './tables.js';
 /** New values for the job with this `seq`. */
 export type JobChange = Columns & { readonly seq: number };
 
-/** Accesses the job tables through one connection. */
+/** Accesses the job tables through one connection. `tables.ts` explains the columns. */
 export class Session extends SqlSession<Table> {
-  /** A query for the jobs of a stage, in their order. */
+  /** A query for the jobs in a stage, in scheduling order. */
   inStage(columns: Sql, queue: string, stage: number, condition = NOTHING): Sql {
     return sql`SELECT ${columns} FROM ${this.table('jobs', 'by_order')}
       WHERE queue = ${queue} AND stage = ${stage} ${condition} ORDER BY tier, moment, seq`;
   }
 
-  /** An expression for the `moment` of the first of those jobs. */
+  /** An expression for the timestamp (`moment`) of the first job in a stage. */
   firstMoment(queue: string, stage: number, condition?: Sql): Sql {
     return sql`(${this.first(1, this.inStage(raw('moment'), queue, stage, condition))})`;
   }
@@ -26,7 +26,10 @@ export class Session extends SqlSession<Table> {
       WHERE queue = ${queue} AND stage = ${stage} AND tier = 0 ${condition} ORDER BY moment DESC, seq DESC`;
   }
 
-  /** A query for jobs of a key. Give `standing` as a range: with `=`, PostgreSQL might read the whole table by `seq`. */
+  /**
+   * A query for the jobs of one key. Write a condition on `standing` as a range: with `=`, PostgreSQL might scan the
+   * whole table by `seq`.
+   */
   inLine(columns: Sql, line: Sql | string, condition: Sql, order: 'ASC' | 'DESC' = 'ASC'): Sql {
     return sql`SELECT ${columns} FROM ${this.table('jobs', 'by_line')}
       WHERE line = ${line} AND ${condition} ORDER BY standing ${raw(order)}, seq ${raw(order)}`;
@@ -41,7 +44,7 @@ export class Session extends SqlSession<Table> {
     return Number((await this.run`SELECT ${this.now} AS now`)[0]!['now']);
   }
 
-  /** The columns of an {@link Entry} with its size. */
+  /** The columns of an {@link Entry}, including its size in `bytes`. */
   get sized(): Sql {
     return sql`${ENTRY}, ${bytesOf(this.dialect)}`;
   }
@@ -50,7 +53,7 @@ export class Session extends SqlSession<Table> {
     return (await this.run`${query}`).map(entryOf);
   }
 
-  /** Returns the jobs that exist, indexed by their paths. Locked jobs come with their marks. */
+  /** Returns the existing jobs by path. With `locking`, it also locks them and reads their cancellation marks. */
   async find(paths: readonly string[], locking?: Locking): Promise<Map<string, Entry>> {
     const columns = locking === undefined ? ENTRY : MARKED_ENTRY;
     const isLockedAtOnce = this.dialect !== 'mysql' || locking === undefined;
@@ -58,7 +61,7 @@ export class Session extends SqlSession<Table> {
       const found = sql`SELECT ${columns} FROM ${this.table('jobs', 'by_path')} WHERE path IN (${part})`;
       return isLockedAtOnce && locking ? sql`${found} ORDER BY path ${this.lock(locking)}` : found;
     });
-    // MySQL would lock the next path too, which an open transaction may have added.
+    // MySQL locks by primary key instead. A next-key lock on the path could wait for another transaction's insert.
     const entries = isLockedAtOnce ? rows : await this.reread(rows.map(entryOf), columns, locking);
     return new Map(entries.map(entryOf).map((entry) => [entry.path, entry]));
   }
@@ -75,8 +78,8 @@ export class Session extends SqlSession<Table> {
   }
 
   /**
-   * Changes jobs, each in its own way. No value may use another changed column: MySQL would see the new one. Gives the
-   * number of changed jobs, or 0 if the driver does not report it.
+   * Updates several jobs with individual values. No value may refer to another changed column, since MySQL would see
+   * the new value. Returns the number of changed jobs, or 0 if the driver does not report it.
    */
   async update(changes: readonly JobChange[], condition = NOTHING): Promise<number> {
     let count = 0;

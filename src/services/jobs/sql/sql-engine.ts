@@ -25,10 +25,10 @@ import { Wakes } from '../../../io/sql/wakes.js';
 /** How long `add` and `close` wait for work in the background. */
 const BACKGROUND_MS = 1000;
 
-/** An add with so many keys reads its own notes, so that claims need not. */
+/** An add with this many keys processes its own wake-up rows, to spare the claims that work. */
 const MANY_KEYS = 100;
 
-/** For tidying that is done early. Sweeps do it too, and report a failure. */
+/** Ignores the failure of an opportunistic compaction. Sweeps compact too, and report their failures. */
 const ignore = (): void => {};
 
 type Work<Result> = (session: Session) => Promise<Result>;
@@ -42,9 +42,9 @@ export class SqlEngine implements Seam.JobEngine {
   readonly #isPostgres: boolean;
   readonly #wakes: Wakes;
   readonly #exchanger: Exchanger;
-  /** The queues that are being tidied in the background. */
+  /** The background compactions in flight, by queue. */
   readonly #tidying = new Map<string, Promise<unknown>>();
-  /** How many unfinished jobs queues had when they were last tidied. */
+  /** The number of unfinished jobs in each queue at its last compaction. */
   readonly #sizes = new Recent<number>();
   #closing: Promise<void> | undefined;
 
@@ -80,7 +80,7 @@ export class SqlEngine implements Seam.JobEngine {
       const added = await this.access[isOneStatement ? 'alone' : 'transaction'](signal, (session) =>
         this.#adding(jobs)(session).catch((error: unknown) => {
           if (!givesWay || !isLockTimeout(error)) throw error;
-          throw new QuorateError('conflict', 'an open transaction is adding a job with the same id'); // with its cause it would be repeated
+          throw new QuorateError('conflict', 'an open transaction is adding a job with the same id'); // no `cause`, or it would be retried
         }),
       );
       if (new Set(jobs.map(({ key }) => key)).size >= MANY_KEYS) {
@@ -100,7 +100,7 @@ export class SqlEngine implements Seam.JobEngine {
     return (session) => add(session, jobs, { isForeign, lastSizes: this.#sizes, onUntidy });
   }
 
-  /** The statement that adds has told the other processes. */
+  /** Wakes the local workers. The insert statement has already notified other processes. */
   #wakeFor(jobs: readonly Seam.NewJob[]): void {
     const queuesOf = ({ queue, children }: Seam.NewJob): string[] => [
       queue,
@@ -135,7 +135,7 @@ export class SqlEngine implements Seam.JobEngine {
   ): Answer<'exchange'> {
     const { answers, served } = await this.#exchanger.exchange({ queue, signal }, settlements, claim);
     const endings = settlements.filter(({ type }) => type !== 'renew');
-    // Other workers stay asleep if the claim has taken all that the endings freed.
+    // Wake no other worker if this claim has taken all the jobs that the settlements unblocked.
     const isAllTaken = claim !== null && (!hasLimits(claim.limits) || served!.claimed.nextInMs === null);
     const leavesWork = served?.leavesWork === true || endings.some(({ type }) => type === 'retry' || !isAllTaken);
     if (leavesWork) this.#wakes.announce(`ready ${queue}`);
@@ -203,7 +203,7 @@ export class SqlEngine implements Seam.JobEngine {
     if (tidied.hasFreed) this.#wakes.announce(`ready ${queue}`);
   }
 
-  /** Tidies a queue in the background, unless that is under way. */
+  /** Compacts a queue in the background, unless a compaction is already in flight. */
   #tidyOnce(queue: string): Promise<unknown> {
     const tidying =
       this.#tidying.get(queue) ??

@@ -4,26 +4,26 @@ import { columnTypes } from '../../../io/sql/table.js';
 import type { JobState, Settlement } from '../engine.js';
 
 /**
- * Where a job stands. The index `order` has the jobs of each stage by `tier`, then by `moment`, so what a claim looks for is always at the
- * start of a range.
+ * The values of a job's `stage` column. The index `order` sorts each stage by `tier` (a rank) and then by `moment` (a
+ * timestamp), so the jobs that a claim needs are always at the start of a range.
  *
- * | stage      | tier                         | moment                               |
- * | ---------- | ---------------------------- | ------------------------------------ |
- * | BEHIND     | 0                            | when it joined its key               |
- * | HELD       | started jobs of its key      | when it joined its key               |
- * | PARENT     | 0                            | when only its children were left     |
- * | DELAYED    | 0                            | when it is due                       |
- * | DELAYED    | THROTTLED                    | when the rate of its key has room    |
- * | READY      | minus its priority           | since when it could start            |
- * | RUNNING    | 0                            | the end of its lease                 |
- * | DONE, DEAD | 0                            | when it finished, in microseconds    |
+ * | stage      | waits for               | tier                    | moment                            |
+ * | ---------- | ----------------------- | ----------------------- | --------------------------------- |
+ * | BEHIND     | earlier jobs of its key | 0                       | when it was queued under its key  |
+ * | HELD       | a free slot of its key  | started jobs of its key | when it was queued under its key  |
+ * | PARENT     | its children            | 0                       | since when nothing else blocks it |
+ * | DELAYED    | its due time            | 0                       | when it is due                    |
+ * | DELAYED    | its key's rate limit    | THROTTLED               | when the limit allows a start     |
+ * | READY      | a worker                | its negated priority    | when it became ready              |
+ * | RUNNING    |                         | 0                       | when its lease expires            |
+ * | DONE, DEAD |                         | 0                       | when it finished, in microseconds |
  */
 export const [BEHIND, HELD, PARENT, DELAYED, READY, RUNNING, DONE, DEAD] = [0, 1, 2, 3, 4, 5, 6, 7] as const;
 
-/** The tier of delayed jobs that a claim with another rate may free sooner. */
+/** The tier of jobs that a key's rate limit has delayed. A claim with a higher rate may release them sooner. */
 export const THROTTLED = 1;
 
-/** The `standing` of an unfinished job in its key. At most one job of a key is `NEXT`. */
+/** The values of `standing`: an unfinished job's position within its key. At most one job per key is `NEXT`. */
 export const [LATER, NEXT, STARTED] = [0, 1, 2] as const;
 
 export const STAGES = { running: RUNNING, done: DONE, dead: DEAD } as const;
@@ -39,14 +39,14 @@ export function movementOf(settlement: Settlement): { readonly stage: number; re
   return { stage: settlement.delayMs > 0 ? DELAYED : READY, ms: Math.ceil(settlement.delayMs) };
 }
 
-/** The columns that say where a job waits. */
+/** The columns that determine a job's position in the index `order`. */
 interface Place {
   readonly stage: number;
   readonly tier: number;
   readonly moment: number;
 }
 
-/** The place of a job that its key lets start `since` some time. */
+/** The index position of a job that its key has not blocked since the time `since`. */
 export function placeOf(job: { priority: number; runAt: number | null }, since: number, now: number): Place {
   if (job.runAt === null) return { stage: PARENT, tier: 0, moment: since };
   if (job.runAt > now) return { stage: DELAYED, tier: 0, moment: job.runAt };
@@ -54,8 +54,8 @@ export function placeOf(job: { priority: number; runAt: number | null }, since: 
 }
 
 /**
- * An id or a key with its queue, as the columns `path` and `line` have it. No two indexes begin with the same column, so a planner cannot
- * take the wrong one, whatever its statistics say.
+ * Prefixes a job id (for the column `path`) or a key (for `line`) with its queue. That way no two indexes begin with
+ * the same column, and the planner cannot pick the wrong one, whatever its statistics say.
  */
 export const within = (queue: string, name: string): string => `${queue}/${name}`;
 
@@ -66,14 +66,14 @@ function columnsOf(dialect: SqlDialect): Readonly<Record<Table, string>> {
   const { name, text } = exactTypes(dialect);
   const [queue, seq] = [`queue ${name} NOT NULL`, `seq ${columnTypes[dialect].serial}`];
   return {
-    // Its row is the lock of a queue.
+    // A queue's row also serves as its lock.
     queues: `${queue} PRIMARY KEY, paused smallint NOT NULL DEFAULT 0`,
     schedules: `${queue}, name ${name} NOT NULL, body ${text} NOT NULL, PRIMARY KEY (queue, name)`,
     // Named times: when the bucket of a key or queue is full again, a claim's receipt or a tombstone expires, or a schedule is due.
     rates: `line ${name} NOT NULL PRIMARY KEY, ${queue}, full_at double precision NOT NULL`,
-    // Their sum is the number of unfinished jobs. Writers only insert, so none waits for another.
+    // Size deltas, whose sum is the number of unfinished jobs. Writers only insert, so they never block each other.
     sizes: `${seq}, ${queue}, amount bigint NOT NULL`,
-    // Keys (`line`) and parents (`path`) that need a look. Writers only insert.
+    // Wake-up rows: keys (`line`) and parents (`path`) that may be unblocked. Writers only insert.
     notes: `${seq}, ${queue}, line ${name}, path ${name}, moment bigint NOT NULL`,
     children: `family ${name} NOT NULL, place integer NOT NULL, state varchar(7), outcome ${text}, PRIMARY KEY (family, place)`,
     // Only in MySQL, where a unique index that is not the primary key would also lock the neighbours of an id.
@@ -94,7 +94,7 @@ const INDEXES: readonly (readonly [Table, name: string, columns: string, only?: 
   ['jobs', 'line', 'line, standing, seq', 'line IS NOT NULL'],
 ];
 
-/** The statements that create the tables. That of the jobs comes last. */
+/** The statements that create the tables. The jobs table comes last. */
 export function schemaOf(dialect: SqlDialect, prefix: string): readonly string[] {
   const columns = columnsOf(dialect);
   return TABLES.filter((table) => table !== 'ids' || dialect === 'mysql').flatMap((table) =>

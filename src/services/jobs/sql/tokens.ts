@@ -1,8 +1,8 @@
 /**
- * Fencing tokens of jobs. Both kinds follow the server's clock, so that they grow across a restore.
+ * Fencing tokens of jobs. They follow the server's clock, so that they keep growing across a restore.
  *
- * Each start of a job with a key inserts a note, and the token comes from the serial number of that note. So it needs
- * no lock, and no row that outlives the key. The token of any other job is at least the number of seconds since
+ * Each start of a keyed job inserts a wake-up row, and the token comes from that row's serial number. So it needs no
+ * lock, and no row that outlives the key. The token of any other job is at least the number of seconds since
  * {@link EPOCH_MS}. That fits the column `token`, from which workers of older versions continue to count.
  */
 import type { Row } from '../../../io/sql/query.js';
@@ -21,10 +21,10 @@ const MAX_STORED = 2_000_000_000;
 /** 2026-01-01. Seconds since then stay below {@link MAX_STORED} until 2089. */
 const EPOCH_MS = 1_767_225_600_000;
 
-/** When the clock passes a job's token. */
+/** An expression for the time at which clock-based tokens overtake a job's token. */
 const PASSED_AT = raw(`(token + ${EPOCH_MS / 1000 + 1}.0) * 1000`);
 
-/** A deleted job leaves a row in `rates` until that time, since its id may be added again. */
+/** The name of the row that a deleted job leaves in `rates` until `PASSED_AT`, since its id may be added again. */
 const tombstoneOf = ({ dialect }: Session): Sql =>
   raw(dialect === 'mysql' ? "CONCAT('token:', path)" : "'token:' || path");
 
@@ -34,7 +34,7 @@ export function tombstones(session: Session, jobs: Sql): Sql {
     AND job_key IS NULL AND token > 0 AND ${PASSED_AT} > ${session.now}`;
 }
 
-/** Call it before deleting jobs. */
+/** Writes the tombstones of jobs. Call it before deleting them. */
 export async function leaveTombstones(session: Session, entries: readonly Entry[], condition = NOTHING): Promise<void> {
   const rows = await session.each(
     entries.map(({ seq }) => seq),
@@ -48,10 +48,10 @@ export async function leaveTombstones(session: Session, entries: readonly Entry[
   await session.upsert('rates', 'line', 'full_at', rows.map(columnsOf));
 }
 
-/** The column `token` for a job from another engine. A count that would not fit starts again. */
+/** The stored token of a job moved from another engine. A token that is too large for the column restarts at 1. */
 export const movedToken = (token: number): number => (token < MAX_STORED / 2 ? token : 1);
 
-/** Inserts a note for each of the jobs that has a key. Gives rising numbers for them, by the `seq` of the job. */
+/** Inserts a wake-up row for each keyed job, and returns increasing serial numbers, by the job's `seq`. */
 export async function drawNumbers(
   session: Session,
   queue: string,
@@ -68,11 +68,11 @@ export async function drawNumbers(
   return new Map(keyed.map(({ seq }, at) => [seq, first + at]));
 }
 
-/** Makes the serial numbers of later notes higher than `floor`. They never go back. */
+/** Advances the serial numbers of wake-up rows beyond `floor`. They never decrease. */
 export async function skipNumbers(session: Session, floor: number): Promise<void> {
   if (session.dialect === 'postgres') {
     const name = sql`pg_get_serial_sequence('${session.table('notes')}', 'seq') name`;
-    await session.run`SELECT pg_advisory_xact_lock(hashtext(name))::text FROM ${name}`; // else the lower of two could be set last
+    await session.run`SELECT pg_advisory_xact_lock(hashtext(name))::text FROM ${name}`; // or a concurrent lower value could win
     await session.run`SELECT setval(name, ${floor}) FROM ${name} WHERE nextval(name) < ${floor}`;
     return;
   }
@@ -80,7 +80,10 @@ export async function skipNumbers(session: Session, floor: number): Promise<void
   await session.delete('notes', 'seq', [floor]);
 }
 
-/** Moves the serial numbers up to the clock in microseconds, above any that a restore has lost, if the role may. */
+/**
+ * Advances the serial numbers to the current time in microseconds, beyond any that a restore has lost. Does nothing if
+ * the role lacks permission.
+ */
 export async function skipToClock(session: Session): Promise<void> {
   const isAllowed =
     session.dialect === 'postgres'
@@ -90,7 +93,11 @@ export async function skipToClock(session: Session): Promise<void> {
   if (row !== undefined) await skipNumbers(session, 1000 * Number(row['clock']));
 }
 
-/** The new value of the column `token` for a job that starts. @param drawn - needed if the job may have a key */
+/**
+ * The new value of the column `token` for a job that starts.
+ *
+ * @param drawn - the serial number, needed if the job may have a key
+ */
 export function nextToken(session: Session, drawn?: Sql | number): Sql {
   const isSqlite = session.dialect === 'sqlite';
   const [greatest, least] = isSqlite ? [raw('max'), raw('min')] : [raw('greatest'), raw('least')];
@@ -101,7 +108,7 @@ export function nextToken(session: Session, drawn?: Sql | number): Sql {
   return sql`${greatest}(token + 1, CASE WHEN line IS NULL THEN ${byClock} ELSE ${least}(${drawn}, ${MAX_STORED - OFFSET}) + ${OFFSET} END)`;
 }
 
-/** A job that a claim has started, with its whole token. */
+/** Decodes a claimed job, and restores its full token if that was too large for the column. */
 export function claimedJobOf(queue: string, row: Row, drawn: number, wasLost: boolean): Claimed['jobs'][number] {
   const job = jobOf(queue, row);
   return Object.assign(job, { wasLost, token: job.token < MAX_STORED ? job.token : drawn + OFFSET });

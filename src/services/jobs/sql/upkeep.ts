@@ -13,10 +13,10 @@ import { leaveTombstones, tombstones } from './tokens.js';
 
 export type SweepRule = Parameters<JobEngine['sweep']>[1];
 
-/** A sweep tidies a queue that has so many sizes, notes and full buckets. */
+/** A sweep compacts a queue once it has this many size deltas, wake-up rows and full buckets in total. */
 const MAX_LEFTOVERS = 100;
 
-/** Generated ids are not used again. */
+/** Only jobs with an explicit id need a tombstone: generated ids are never reused. */
 const HAS_OWN_ID = raw(`meta LIKE '%${OWN_ID}%'`);
 
 const sizesOf = (session: Session, queue: string): Sql =>
@@ -46,7 +46,7 @@ export async function planSweep(
   return { isUntidy: Number(leftovers) >= MAX_LEFTOVERS, isOld: hasOld ? isOld : undefined };
 }
 
-/** Removes a batch of finished jobs, and gives their number. It is one statement in PostgreSQL. */
+/** Removes a batch of finished jobs, and returns their number. It is one statement in PostgreSQL. */
 export async function sweep(
   session: Session,
   queue: string,
@@ -75,8 +75,8 @@ export async function sweep(
 }
 
 /**
- * Reads notes, forgets full buckets, and joins the sizes of a queue into one. With `skip`, does nothing if another
- * transaction has the lock of the queue.
+ * Processes wake-up rows, deletes full buckets, and merges the queue's size deltas into one row. With `skip`, does
+ * nothing if another transaction holds the queue lock.
  */
 export async function tidy(
   session: Session,

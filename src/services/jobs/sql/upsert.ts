@@ -9,7 +9,10 @@ import { LATER, STARTED, within } from './tables.js';
 
 type Replaceable = Entry & { readonly addedAt: number };
 
-/** Changes the waiting jobs that stand for some of `jobs`. Gives the id that stands for each, and the jobs to add. */
+/**
+ * Merges `jobs` into the waiting jobs of their keys where possible. Returns the resulting id of each, and the jobs that
+ * must still be added.
+ */
 export async function upsert(
   session: Session,
   queue: string,
@@ -42,7 +45,7 @@ export async function upsert(
   return { ids, additions: [...additions.values()] };
 }
 
-/** Locks the last unstarted job of each key, and gives those that may stand for another job. */
+/** Locks the last unstarted job of each key, and returns the ones that an upsert may keep or replace. */
 async function replaceableIn(session: Session, lines: readonly string[]): Promise<Map<string, Replaceable>> {
   const later = await inLines(session, lines, 1, (line) =>
     session.inLine(ENTRY, line, sql`standing <= ${LATER}`, 'DESC'),
@@ -53,7 +56,7 @@ async function replaceableIn(session: Session, lines: readonly string[]): Promis
     lines.filter((line) => !long.has(line)),
   );
   const last = [...later, ...[...fronts.values()].flatMap(({ next }) => next ?? [])];
-  // A claim without limits needs no lock of the queue, so it may have started one since.
+  // Reread them: a claim without limits does not take the queue lock, so it may have started one meanwhile.
   const rows = await session.reread(last, sql`${ENTRY}, added_at, token, meta`, 'wait');
   const locked = rows
     .filter((row) => !isDistinct(Number(row['token']), textOf(row['meta'])))
