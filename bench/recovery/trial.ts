@@ -2,7 +2,7 @@ import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { setTimeout } from 'node:timers/promises';
 import type { Scratch } from '../cluster/scratch.js';
-import type { Network } from './relay.js';
+import type { Network } from './network.js';
 
 /** Of all stores. Heartbeats are a tenth of it. */
 export const ELECTION_MS = 500;

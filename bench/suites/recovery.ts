@@ -1,7 +1,7 @@
 import { Scratch } from '../cluster/scratch.js';
 import type { MeasuredCase, Suite } from '../harness.js';
 import { startEtcd } from '../peers/etcd-recovery/run.js';
-import { Network } from '../recovery/relay.js';
+import { Network } from '../recovery/network.js';
 import { startStore } from '../recovery/store.js';
 import { FAULTS, trial, type Fault, type Subject, type Times } from '../recovery/trial.js';
 import { median } from '../statistics.js';

@@ -4,11 +4,10 @@ import { forgetWarnings } from '../../src/base/core/report.js';
 import { processHolds } from '../../src/base/waiting/process-hold.js';
 import { systemClock, type Clock } from '../../src/entries/core.js';
 import { VirtualClock } from '../../src/tools/testing/virtual-clock.js';
+import { nextTurn } from '../support/next-turn.js';
 import { catchWarnings } from '../support/warnings.js';
 import type { Wait } from './table.js';
 import { isHandle, newScene, type Make, made, listen, allRows } from './rules-setup.js';
-
-const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
 /** The calls that refused a misspelt protection in every release. All others warn. */
 const REFUSING =
@@ -45,7 +44,7 @@ function testWaiting({ prepare, timesOut }: Wait): void {
     const { call } = await prepare(newScene());
     const [holds, controller] = [processHolds(), new AbortController()];
     const ended = call({ signal: controller.signal }).catch((error: unknown) => error);
-    await turn();
+    await nextTurn();
     expect(processHolds()).toBeGreaterThan(0);
     await expect.poll(processHolds).toBeGreaterThan(holds);
     controller.abort(reason);
@@ -74,7 +73,7 @@ function testWaiting({ prepare, timesOut }: Wait): void {
       () => 'answered',
       (error: unknown) => error,
     );
-    await turn();
+    await nextTurn();
     fireTimers();
     await answer();
     expect(await ended).toBe('answered');

@@ -11,8 +11,8 @@ import type { Jobs } from '../../src/entries/jobs.js';
 import type { Streams } from '../../src/entries/stream.js';
 import type { CoordinationStore } from '../../src/entries/coordination.js';
 import { asUpkeep } from '../../src/io/client/engine-calls.js';
-import { until } from '../support/servers/until.js';
 import { onEachServer } from '../services/transaction/databases.js';
+import { until } from '../support/until.js';
 import { catchWarnings } from '../support/warnings.js';
 
 // The house rule "How do I talk to a server?", for each part and each driver of SQL.

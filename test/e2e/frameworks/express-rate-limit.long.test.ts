@@ -9,7 +9,7 @@ import { expressRateLimitStore, RedisRateLimiter, SqlRateLimiter } from '../../.
 import { sqliteDatabase } from '../../../src/entries/sql.js';
 import { isInstalled } from '../../support/servers/installed.js';
 import { startRedis } from '../../support/servers/redis.js';
-import { until } from '../../support/servers/until.js';
+import { until } from '../../support/until.js';
 import { installFrameworks } from './install.js';
 
 installFrameworks();

@@ -4,18 +4,13 @@ import { MemoryJournal } from '../../../src/entries/storage/memory.js';
 import { blocksIn } from '../../../src/io/driver/blocks.js';
 import { recordChunks } from '../../../src/io/driver/record-checkpoints.js';
 import { replayGroup } from '../../../src/io/driver/replay-group.js';
-
-async function all<Item>(items: AsyncIterable<Item>): Promise<Item[]> {
-  const found: Item[] = [];
-  for await (const item of items) found.push(item);
-  return found;
-}
+import { toArray } from '../../support/to-array.js';
 
 describe('a checkpoint', () => {
   it('of many records comes in several chunks, and gives each record back once', async () => {
     const records = [0, 70_000, 1, 40_000, 40_000, 0, 3].map((length, i) => new Uint8Array(length).fill(i));
-    expect(await all(recordChunks(records))).toHaveLength(3);
-    const read = await all(blocksIn(recordChunks(records), 'the checkpoint'));
+    expect(await toArray(recordChunks(records))).toHaveLength(3);
+    const read = await toArray(blocksIn(recordChunks(records), 'the checkpoint'));
     expect(read.map((record) => record.join())).toEqual(records.map((record) => record.join()));
   });
 
@@ -24,7 +19,7 @@ describe('a checkpoint', () => {
     ['gone', null],
   ])('that is %s while it is read ends with an error, and not with mixed bytes', async (_, second) => {
     const first = { sequence: 1, offset: 0, size: 2, data: Uint8Array.of(1) };
-    const read = all(chunksOf(async (offset) => (offset === 0 ? first : second)));
+    const read = toArray(chunksOf(async (offset) => (offset === 0 ? first : second)));
     await expect(read).rejects.toMatchObject({ code: 'checkpoint-replaced' });
   });
 });

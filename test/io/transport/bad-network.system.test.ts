@@ -2,9 +2,10 @@ import { afterEach, describe, expect, it } from 'vitest';
 import { seededRandom } from '../../../src/entries/core.js';
 import type { StreamTransport } from '../../../src/entries/transport/tcp.js';
 import { budget, FIRST_SEED } from '../../support/budget.js';
+import { Relay } from '../../support/relay.js';
+import { spinUntil } from '../../support/until.js';
 import { Authority } from './certificates.js';
-import { Relay } from './relay.js';
-import { StreamBench, tcp, tls, until, type StreamKind, type StreamOptions } from './stream-bench.js';
+import { StreamBench, tcp, tls, type StreamKind, type StreamOptions } from './stream-bench.js';
 import { watch } from './transport-suite.js';
 import { platformWebSockets, ws } from './websocket-kinds.js';
 
@@ -79,19 +80,16 @@ describe.each(kinds.slice(0, budget(2, kinds.length)))('%s on a bad network', (_
       await b.connected('a');
       const { connections } = relay;
       relay.cutAfterBytes = 1 + Math.floor(random() * 20_000);
-      await until(
-        () => `connection ${connections + 1}`,
+      await spinUntil(
         () => {
           channel.send('a', numbered(number++, 500));
           return relay.connections > connections;
         },
+        () => `connection ${connections + 1}`,
       );
     }
     relay.cutAfterBytes = Infinity;
-    await until(
-      () => 'a connection that takes the last message',
-      () => channel.send('a', numbered(number, 500)),
-    );
+    await spinUntil(() => channel.send('a', numbered(number, 500)), 'a connection that takes the last message');
     await atA.until('the last message', () =>
       atA.messages.some(({ message }) => (message as Numbered).number === number),
     );
@@ -127,10 +125,7 @@ describe.each(kinds.slice(0, budget(2, kinds.length)))('%s on a bad network', (_
     relay.stall();
     const addresses = { a: kind.address(relay.address) };
     const b = await bench.node('b', { listen: null, addresses, handshakeTimeoutMs: 100 });
-    await until(
-      () => 'two timeouts',
-      () => (b.status().refused['handshake-timeout'] ?? 0) >= 2,
-    );
+    await spinUntil(() => (b.status().refused['handshake-timeout'] ?? 0) >= 2, 'two timeouts');
     relay.resume();
     await b.connected('a');
   });

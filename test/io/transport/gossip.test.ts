@@ -7,6 +7,7 @@ import {
   type GossipTransport,
   type GossipTransportOptions,
 } from '../../../src/entries/transport/gossip.js';
+import { spinUntil } from '../../support/until.js';
 import { runCases } from '../../tools/testing/conformance/run-cases.js';
 import { watch } from './transport-suite.js';
 import { LOOPBACK, sockets, openNode, reset } from './gossip-setup.js';
@@ -30,15 +31,6 @@ async function dial(to: Transport): Promise<Socket> {
 }
 
 const closed = (socket: Socket): Promise<unknown> => new Promise((resolve) => socket.once('close', resolve));
-
-/** Resolves when the condition holds; it is looked at each turn of the event loop, for 30 seconds at most. */
-async function until(what: string, condition: () => boolean): Promise<void> {
-  const giveUpAt = performance.now() + 30_000;
-  while (!condition()) {
-    if (performance.now() > giveUpAt) throw new Error(`expected ${what} within 30 seconds`);
-    await new Promise((resolve) => setImmediate(resolve));
-  }
-}
 
 const peerOf = (transport: Transport, id: string) => transport.status().peers.find((peer) => peer.id === id);
 
@@ -136,7 +128,7 @@ describe('a gossip transport', () => {
     const [a, b] = await openPair();
     await b.close();
     expect(a.channel('c').send('b', new Uint8Array(5000))).toBe(true);
-    await until('the drop', () => peerOf(a, 'b')!.dropped === 1);
+    await spinUntil(() => peerOf(a, 'b')!.dropped === 1, 'the drop');
     expect(peerOf(a, 'b')).toMatchObject({ sent: 0, queuedBytes: 0 });
   });
 
@@ -245,7 +237,7 @@ describe('keys', () => {
     const atTo = watch(to.channel('c'));
     from.channel('c').send(to.id, new Uint8Array(bytes));
     const refused = (): boolean => (to.status().refused.unauthenticated ?? 0) > before;
-    await until('an end', () => atTo.contents.length > 0 || refused());
+    await spinUntil(() => atTo.contents.length > 0 || refused(), 'an end');
     atTo.stop();
     return !refused();
   };

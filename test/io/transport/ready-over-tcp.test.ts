@@ -10,8 +10,9 @@ import {
   type TcpTransportOptions,
 } from '../../../src/entries/transport/tcp.js';
 import { Lines } from '../../e2e/process/lines.js';
+import { spinUntil } from '../../support/until.js';
 import { Authority } from './certificates.js';
-import { helloFrame, StreamBench, tcp, until } from './stream-bench.js';
+import { helloFrame, StreamBench, tcp } from './stream-bench.js';
 
 type Options = Partial<TcpTransportOptions>;
 
@@ -61,7 +62,7 @@ async function program(serve: (socket: Socket) => void): Promise<string> {
 /** Waits until a node has a problem with `b`, and returns what `ready` says. */
 async function complaint(node: RaftNode<number>, reason: string): Promise<string> {
   const has = (): boolean => node.status().problems.some((found) => found.member === 'b' && found.reason === reason);
-  await until(() => `${reason} in ${JSON.stringify(node.status().problems)}`, has);
+  await spinUntil(has, () => `${reason} in ${JSON.stringify(node.status().problems)}`);
   const error = await node.ready({ timeoutMs: 0 }).catch((cause: unknown) => cause);
   expect(error).toMatchObject({ code: 'not-ready' });
   return (error as Error).message;
@@ -83,10 +84,7 @@ describe('why a member cannot be reached over TCP:', () => {
     const { address } = b;
     await b.close();
     const node = await member(await bench.node('a'), address);
-    await until(
-      () => 'a refused connection',
-      () => node.status().problems[0]?.message.includes('listens') === true,
-    );
+    await spinUntil(() => node.status().problems[0]?.message.includes('listens') === true, 'a refused connection');
     expect(await complaint(node, 'never-up')).toContain(
       `b has never been up (nothing listens at ${address}); a new cluster`,
     );

@@ -1,7 +1,8 @@
 import { afterEach, describe, expect, it } from 'vitest';
 import type { QuorateError } from '../../../src/entries/core.js';
-import { Relay } from './relay.js';
-import { controlsIn, helloFrame, StreamBench, tcp, until, untilRefused } from './stream-bench.js';
+import { Relay } from '../../support/relay.js';
+import { spinUntil } from '../../support/until.js';
+import { controlsIn, helloFrame, StreamBench, tcp, untilRefused } from './stream-bench.js';
 import { watch } from './transport-suite.js';
 
 const secret = 'a secret of twenty-seven bytes';
@@ -11,7 +12,7 @@ describe('nodes with a secret', () => {
   const relays: Relay[] = [];
 
   async function relayTo(address: string): Promise<Relay> {
-    const relay = await Relay.open(address);
+    const relay = await Relay.open(address, { record: true });
     relays.push(relay);
     return relay;
   }
@@ -96,10 +97,7 @@ describe('nodes with a secret', () => {
     const replayed = await bench.dial(a);
     const [hello, ...later] = relay.passed.up;
     replayed.write(hello!);
-    await until(
-      () => 'the proof of a',
-      () => controlsIn(replayed.received).length === 2,
-    );
+    await spinUntil(() => controlsIn(replayed.received).length === 2, 'the proof of a');
     replayed.write(Buffer.concat(later));
     await replayed.closed;
     expect(a.status().refused).toEqual({ unauthenticated: 1 });
@@ -116,10 +114,7 @@ describe('nodes with a secret', () => {
     await atA.noticed('b up');
     const stranger = await bench.dial(a);
     stranger.write(helloFrame({ id: 'b', nonce: new Uint8Array(32) }));
-    await until(
-      () => 'the proof of a',
-      () => controlsIn(stranger.received).length === 2,
-    );
+    await spinUntil(() => controlsIn(stranger.received).length === 2, 'the proof of a');
     stranger.end(new Uint8Array(0));
     await stranger.closed;
     b.channel('c').send('a', 'still here');

@@ -9,6 +9,7 @@ import {
   type StreamTransport,
   type StreamTransportOptions,
 } from '../../../src/entries/transport/tcp.js';
+import { spinUntil } from '../../support/until.js';
 import type { Authority } from './certificates.js';
 
 /** The options that all transports over streams of bytes have. */
@@ -159,17 +160,8 @@ export function controlsIn(received: readonly Buffer[]): Record<string, unknown>
   return controls.map((bytes) => codec.decode(bytes.subarray(1)) as Record<string, unknown>);
 }
 
-/** Looks at each turn of the event loop until the condition holds, for 30 seconds at most. */
-export async function until(what: () => string, condition: () => boolean): Promise<void> {
-  const end = performance.now() + 30_000;
-  while (!condition()) {
-    if (performance.now() > end) throw new Error(`in vain: ${what()}`);
-    await new Promise((resolve) => setImmediate(resolve));
-  }
-}
-
 /** Resolves when the transport has refused so often for that reason. */
 export function untilRefused(transport: Transport, reason: string, count = 1): Promise<void> {
   const show = (): string => `${count} times ${reason} in ${JSON.stringify(transport.status())}`;
-  return until(show, () => (transport.status().refused[reason] ?? 0) >= count);
+  return spinUntil(() => (transport.status().refused[reason] ?? 0) >= count, show);
 }

@@ -2,11 +2,11 @@ import { afterEach, describe, expect, it } from 'vitest';
 import { messagePackCodec } from '../../../src/entries/codec.js';
 import { FEATURES, type QuorateError } from '../../../src/entries/core.js';
 import type { StreamTransport } from '../../../src/entries/transport/tcp.js';
+import { spinUntil } from '../../support/until.js';
 import {
   frame,
   helloFrame,
   StreamBench,
-  until,
   untilRefused,
   type Bare,
   type StreamKind,
@@ -96,10 +96,7 @@ export function streamSuite(name: string, kind: StreamKind): void {
       const client = await bench.node('client', { listen: null, addresses: { a: wrong.address! } });
       // With certificates the client sees it first, and says nothing.
       const refused = (): number => Object.values({ ...wrong.status().refused, ...client.status().refused }).length;
-      await until(
-        () => 'a refusal',
-        () => refused() > 0,
-      );
+      await spinUntil(() => refused() > 0, 'a refusal');
       client.setAddress('a', a.address);
       await client.connected('a');
       expect(client.status().peers).toMatchObject([{ id: 'a', address: a.address }]);
@@ -416,9 +413,9 @@ export function streamSuite(name: string, kind: StreamKind): void {
       await b.connected('a');
       const bare = await bench.dial(a); // says nothing
       await Promise.all([a.close(), b.close(), bare.closed]);
-      await until(
-        () => added().join(),
+      await spinUntil(
         () => added().length === 0,
+        () => added().join(),
       );
     });
 

@@ -3,8 +3,8 @@ import { afterEach, describe, expect, it } from 'vitest';
 import type { QuorateError } from '../../../src/entries/core.js';
 import { openTcpTransport, type TcpTransportOptions, type TlsOptions } from '../../../src/entries/transport/tcp.js';
 import { refusalByTls } from '../../../src/io/transport/tcp/certificate.js';
+import { Relay } from '../../support/relay.js';
 import { Authority, type Wanted } from './certificates.js';
-import { Relay } from './relay.js';
 import {
   bareSocket,
   controlsIn,
@@ -37,7 +37,7 @@ describe('a node with mutual TLS', () => {
 
   it('talks to another one, and nobody between them can read it', async () => {
     const a = await bench.node('a');
-    const relay = await Relay.open(a.address!);
+    const relay = await Relay.open(a.address!, { record: true });
     const b = await bench.node('b', { listen: null, addresses: { a: relay.address } });
     const atA = watch(a.channel('c'));
     await b.connected('a');

@@ -6,6 +6,7 @@ import { transportCases, type TransportSupports } from '../../../src/entries/tes
 import { openUdpTransport, type UdpTransport, type UdpTransportOptions } from '../../../src/entries/transport/udp.js';
 import { Authenticator } from '../../../src/io/transport/udp/authenticator.js';
 import { encodeDatagram, type Header } from '../../../src/io/transport/udp/datagram.js';
+import { spinUntil } from '../../support/until.js';
 import { runCases } from '../../tools/testing/conformance/run-cases.js';
 import { hasIpv6 } from './ipv6.js';
 import { watch } from './transport-suite.js';
@@ -41,15 +42,6 @@ function signed(secret: string, fields: Partial<Header> = {}): Buffer {
   const bytes = datagram({ ...fields, tagged: true });
   new Authenticator([Buffer.from(secret)]).sign(bytes);
   return bytes;
-}
-
-/** Resolves when the condition holds; it is looked at each turn of the event loop, for 30 seconds at most. */
-async function until(what: string, condition: () => boolean): Promise<void> {
-  const giveUpAt = performance.now() + 30_000;
-  while (!condition()) {
-    if (performance.now() > giveUpAt) throw new Error(`expected ${what} within 30 seconds`);
-    await new Promise((resolve) => setImmediate(resolve));
-  }
 }
 
 const peerOf = (transport: Transport, id: string) => transport.status().peers.find((peer) => peer.id === id);
@@ -104,7 +96,7 @@ describe('a datagram is refused, counted and not answered', () => {
     const atA = watch(a.channel('c'));
     const { send, received } = await stranger();
     send(a, bytes);
-    await until(reason, () => (a.status().refused[reason] ?? 0) > 0);
+    await spinUntil(() => (a.status().refused[reason] ?? 0) > 0, reason);
     send(a, options.secret === undefined ? datagram() : signed(SECRET)); // it goes on
     await atA.count(1);
     expect(a.status().refused).toEqual({ [reason]: 1 });
@@ -136,7 +128,7 @@ describe('answers', () => {
     second.send(a, datagram());
     await atA.count(2);
     expect(a.channel('c').send('x', 'answer')).toBe(true);
-    await until('an answer', () => second.received.length > 0);
+    await spinUntil(() => second.received.length > 0, 'an answer');
     expect(first.received).toEqual([]);
   });
 
@@ -168,7 +160,7 @@ describe('answers', () => {
     const a = await openNode('a', { secret: SECRET });
     const { send } = await stranger();
     send(a, datagram());
-    await until('the refusal', () => a.status().refused.unauthenticated === 1);
+    await spinUntil(() => a.status().refused.unauthenticated === 1, 'the refusal');
     expect(a.channel('c').send('x', 1)).toBe(false);
     expect(a.status().peers).toEqual([]);
   });
@@ -194,7 +186,7 @@ describe('a UDP transport', () => {
     const bytes = new Uint8Array(984); // with MessagePack and names datagrams of 1000 bytes
     expect([1, 2, 3, 4].map(() => a.channel('c').send('b', bytes))).toEqual([true, true, true, false]);
     expect(peerOf(a, 'b')).toMatchObject({ sent: 3, dropped: 1, queuedBytes: 3000 });
-    await until('that all is sent', () => peerOf(a, 'b')!.queuedBytes === 0);
+    await spinUntil(() => peerOf(a, 'b')!.queuedBytes === 0, 'that all is sent');
     expect(a.channel('c').send('b', bytes)).toBe(true);
     await atB.count(4);
   });
@@ -205,7 +197,7 @@ describe('a UDP transport', () => {
     a.setAddress('b', b.address);
     const atB = watch(b.channel('c'));
     for (let i = 0; i < 500; i++) a.channel('c').send('b', new Uint8Array(900));
-    await until('that all is sent', () => peerOf(a, 'b')!.queuedBytes === 0);
+    await spinUntil(() => peerOf(a, 'b')!.queuedBytes === 0, 'that all is sent');
     await atB.until('a later message', () => {
       if (atB.contents.includes('later')) return true;
       setImmediate(() => a.channel('c').send('b', 'later'));
@@ -218,7 +210,7 @@ describe('a UDP transport', () => {
   it('counts what the system does not take as dropped', async () => {
     const a = await openNode('a', { addresses: { b: '255.255.255.255:9' } }); // broadcast, which the socket may not do
     expect(a.channel('c').send('b', 1)).toBe(true);
-    await until('the drop', () => peerOf(a, 'b')!.dropped === 1);
+    await spinUntil(() => peerOf(a, 'b')!.dropped === 1, 'the drop');
     expect(peerOf(a, 'b')).toMatchObject({ sent: 0, queuedBytes: 0 });
   });
 
@@ -257,7 +249,7 @@ describe('a UDP transport', () => {
     const atA = watch(a.channel('c'), (from) => a.channel('c').send(from, 'answer'));
     const atB = watch(b.channel('c'));
     expect(b.channel('c').send('a', 'too early')).toBe(false);
-    await until('the lookup', () => b.channel('c').send('a', 'question'));
+    await spinUntil(() => b.channel('c').send('a', 'question'), 'the lookup');
     await atA.count(1);
     await atB.count(1);
   });
@@ -265,7 +257,7 @@ describe('a UDP transport', () => {
   it('tells of a name that it cannot find', async () => {
     const errors: QuorateError[] = [];
     await openNode('a', { addresses: { b: 'no-such-host.invalid:1' }, onLookupFailed: (error) => errors.push(error) });
-    await until('the error', () => errors.length > 0);
+    await spinUntil(() => errors.length > 0, 'the error');
     expect(errors).toMatchObject([{ code: 'address-unresolved' }]);
     expect(errors[0]!.message).toContain('no-such-host.invalid was not found');
   });

@@ -3,9 +3,9 @@ import { createServer, type AddressInfo } from 'node:net';
 import { expect, it } from 'vitest';
 import { Mutex, type CoordinationStore, type WatchEvent } from '../../../src/entries/coordination.js';
 import type { Clock } from '../../../src/entries/core.js';
-import { layCable } from '../../support/servers/cable.js';
-import { until } from '../../support/servers/until.js';
 import { endsByItself } from '../../io/transport/ends-by-itself.js';
+import { Relay } from '../../support/relay.js';
+import { until } from '../../support/until.js';
 
 /** How {@link testFaults} connects. */
 export interface FaultSetup {
@@ -20,23 +20,23 @@ export interface FaultSetup {
 /** Tests what all stores on a server do when it is not there, or when what is there is something else. */
 export function testFaults({ port, open, program }: FaultSetup): void {
   it.concurrent('does not know whether a write happened that had no answer, and connects anew', async () => {
-    await using cable = await layCable(port());
-    await using store = await open(cable.port, { callTimeoutMs: 1000 });
+    await using relay = await Relay.open(port());
+    await using store = await open(relay.port, { callTimeoutMs: 1000 });
     await store.put('silence', '1');
-    cable.freeze();
+    relay.freeze();
     await expect(store.put('silence', '2')).rejects.toMatchObject({ code: 'timeout', outcome: 'unknown' });
     await until(async () => (await store.get('silence')) !== null);
   });
 
   it.concurrent('keeps sessions and watches when connections are cut, and misses no change', async () => {
-    await using cable = await layCable(port());
-    await using store = await open(cable.port);
+    await using relay = await Relay.open(port());
+    await using store = await open(relay.port);
     await using other = await open(port());
     const session = await store.openSession({ ttlMs: 5000 });
     await store.put('cut/mine', '', { session });
     const events = store.watch('cut/')[Symbol.asyncIterator]();
     await events.next();
-    cable.cut();
+    relay.cut();
     await other.put('cut/other', '');
     const event = ((await events.next()) as IteratorYieldResult<WatchEvent>).value; // a change, or all that is there
     expect(JSON.stringify(event, ['entries', 'entry', 'key'])).toContain('cut/other');

@@ -8,7 +8,7 @@ import { connectRedis } from '../../../src/entries/coordination/redis.js';
 import { connectZooKeeper } from '../../../src/entries/coordination/zookeeper.js';
 import type { Clock } from '../../../src/entries/core.js';
 import { Follower } from '../../../src/tools/testing/conformance/store-bench.js';
-import { layCable } from '../../support/servers/cable.js';
+import { Relay } from '../../support/relay.js';
 import { MIN_TTL_MS, startConsul } from '../../support/servers/consul.js';
 import { startEtcd } from '../../support/servers/etcd.js';
 import { isInstalled, type EngineName } from '../../support/servers/installed.js';
@@ -108,13 +108,13 @@ function testOutcomes({ start, connect, afterRestart }: Engine): void {
   });
 
   it('connection cut: watches go on, and sessions live', async () => {
-    await using cable = await layCable(server.port);
-    const behind = await connect(cable.port);
+    await using relay = await Relay.open(server.port);
+    const behind = await connect(relay.port);
     const session = await behind.openSession({ ttlMs: 10_000 });
     await behind.put('cut/mine', '', { session });
     const follower = new Follower(behind.watch('cut/'));
     await follower.until(() => follower.state.has('cut/mine'), 'the first listing');
-    cable.cut();
+    relay.cut();
     await store.put('cut/meanwhile', '');
     await follower.until(() => follower.state.has('cut/meanwhile'), 'what was written meanwhile');
     await behind.put('cut/mine', 'again', { session });

@@ -1,6 +1,6 @@
 import type { Grant } from '../../../src/entries/coordination.js';
 import { systemClock, type Clock } from '../../../src/entries/core.js';
-import { until } from '../../support/servers/until.js';
+import { until } from '../../support/until.js';
 
 const TTL_MS = 600_000;
 

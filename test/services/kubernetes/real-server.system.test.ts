@@ -109,7 +109,7 @@ class Contest {
     const side = this.#random() < 0.5 ? this.#ours : this.#go;
     const heal = await side.disturb(this.#random() < 0.5 ? 'frozen' : 'cut off');
     await pause(systemClock, this.#random() * 2000);
-    if (this.#random() < 0.5) side.cable.cut();
+    if (this.#random() < 0.5) side.relay.cut();
     await heal();
     this.faults.short++;
   }

@@ -2,7 +2,7 @@ import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
-import { layCable, type Cable } from '../../support/servers/cable.js';
+import { Relay } from '../../support/relay.js';
 import { findProgram } from '../../support/servers/installed.js';
 import type { KubernetesServer } from '../../support/servers/kubernetes.js';
 import { pause } from '../../e2e/process/pause.js';
@@ -17,28 +17,28 @@ export interface Term {
   readonly token?: bigint;
 }
 
-/** A real process that contends for a Lease, through a cable of its own. It is started again when it ends. */
+/** A real process that contends for a Lease, through a relay of its own. It is started again when it ends. */
 export class Rival implements AsyncDisposable {
   readonly terms: Term[] = [];
-  readonly cable: Cable;
+  readonly relay: Relay;
   readonly #start: () => ChildProcess;
   readonly #read: (line: string, terms: Term[]) => void;
   #process!: ChildProcess;
   #closed!: Promise<unknown>;
   #isOver = false;
 
-  constructor(cable: Cable, start: () => ChildProcess, read: (line: string, terms: Term[]) => void) {
-    this.cable = cable;
+  constructor(relay: Relay, start: () => ChildProcess, read: (line: string, terms: Term[]) => void) {
+    this.relay = relay;
     this.#start = start;
     this.#read = read;
     this.#run();
   }
 
-  /** Stops the process by SIGSTOP, or silences its cable. Resolves with the function that ends the fault. */
+  /** Stops the process by SIGSTOP, or silences its relay. Resolves with the function that ends the fault. */
   async disturb(fault: 'frozen' | 'cut off'): Promise<() => unknown> {
     if (fault === 'frozen') return pause(this.#process.pid!);
-    this.cable.silence(true);
-    return () => this.cable.silence(false);
+    this.relay.stall();
+    return () => this.relay.resume();
   }
 
   /** Resolves with the exit code. */
@@ -51,7 +51,7 @@ export class Rival implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.stop('SIGKILL');
-    await this.cable.close();
+    await this.relay.close();
   }
 
   #run(): void {
@@ -71,12 +71,12 @@ function endTerm(terms: Term[], at: number): void {
 
 /** Starts `candidate-process.ts`. */
 export async function startOurs({ port, ca }: KubernetesServer, name: string, token: string): Promise<Rival> {
-  const cable = await layCable(port);
+  const relay = await Relay.open(port);
   const program = fileURLToPath(new URL('candidate-process.ts', import.meta.url));
-  const options = JSON.stringify({ url: `https://127.0.0.1:${cable.port}`, ca, token, name, ttlMs: TTL_MS });
+  const options = JSON.stringify({ url: `https://127.0.0.1:${relay.port}`, ca, token, name, ttlMs: TTL_MS });
   const start = () =>
     spawn(process.execPath, ['--import', 'tsx', program, options], { stdio: ['ignore', 'pipe', 'inherit'] });
-  return new Rival(cable, start, (line, terms) => {
+  return new Rival(relay, start, (line, terms) => {
     const event = JSON.parse(line) as { from: number; token: string } | { to: number };
     if ('to' in event) endTerm(terms, event.to);
     else terms.push({ from: event.from, to: Infinity, token: BigInt(event.token) });
@@ -85,16 +85,16 @@ export async function startOurs({ port, ca }: KubernetesServer, name: string, to
 
 /** Starts kube-controller-manager, whose log has its terms. It ends when it has lost the Lease. */
 export async function startGo(server: KubernetesServer, name: string): Promise<Rival> {
-  const cable = await layCable(server.port);
+  const relay = await Relay.open(server.port);
   const args = [
-    `--kubeconfig=${await server.kubeconfig({ url: `https://127.0.0.1:${cable.port}` })}`,
+    `--kubeconfig=${await server.kubeconfig({ url: `https://127.0.0.1:${relay.port}` })}`,
     ...['--secure-port=0', '--controllers=ttl-controller', '--logging-format=json'],
     ...['--leader-elect-resource-namespace=default', `--leader-elect-resource-name=${name}`],
     `--leader-elect-lease-duration=${TTL_MS}ms`,
     ...['--leader-elect-renew-deadline=2s', '--leader-elect-retry-period=500ms'],
   ];
   const start = () => spawn(findProgram('kube-controller-manager')!, args, { stdio: ['ignore', 'ignore', 'pipe'] });
-  return new Rival(cable, start, (line, terms) => {
+  return new Rival(relay, start, (line, terms) => {
     const timeOf = (): number => (JSON.parse(line) as { ts: number }).ts;
     if (/successfully acquired lease/i.test(line)) terms.push({ from: timeOf(), to: Infinity });
     if (/leaderelection lost/i.test(line)) endTerm(terms, timeOf());

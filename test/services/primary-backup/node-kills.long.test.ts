@@ -7,11 +7,11 @@ import { connect } from '../../../src/entries/state/node.js';
 import { startEtcd } from '../../support/servers/etcd.js';
 import { isInstalled } from '../../support/servers/installed.js';
 import { administer, postgresUrl, startPostgres } from '../../support/servers/postgres.js';
-import { until } from '../../support/servers/until.js';
 import { temporaryDirectory } from '../../io/storage/temporary-place.js';
 import { bundledForTests } from '../../e2e/process/bundle.js';
 import { freePorts } from '../../e2e/process/free-ports.js';
 import { pause } from '../../e2e/process/pause.js';
+import { until } from '../../support/until.js';
 import { connectTo, KEY, tally, type ProcessSetup, type StorePlace } from './node-tally.js';
 
 const programOf = bundledForTests(['test/services/primary-backup/node-process.ts']);

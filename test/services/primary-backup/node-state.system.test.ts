@@ -9,11 +9,11 @@ import { openFileJournal } from '../../../src/entries/storage/file.js';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
 import { isInstalled } from '../../support/servers/installed.js';
 import { startRedis } from '../../support/servers/redis.js';
-import { until } from '../../support/servers/until.js';
 import { temporaryDirectory } from '../../io/storage/temporary-place.js';
 import { freePorts } from '../../e2e/process/free-ports.js';
 import { forgetful, partsOf } from '../../replication/log/house-scenes.js';
 import { line, Notebook } from '../../replication/log/log-cluster.js';
+import { until } from '../../support/until.js';
 import { StoreLink } from './node-store.js';
 import { KEY, tally, tallyOf } from './node-tally.js';
 

@@ -2,7 +2,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import { isQuorateError } from '../../../src/entries/core.js';
 import type { ReplicaRouter } from '../../../src/entries/replicas.js';
 import type { Database } from '../../../src/entries/sql.js';
-import { layCable } from '../../support/servers/cable.js';
+import { Relay } from '../../support/relay.js';
 import {
   find,
   insert,
@@ -79,16 +79,16 @@ export function testReads(cluster: RealCluster): void {
   });
 
   it('takes no replica for fresh while the primary is silent, and goes on afterwards', async () => {
-    const cable = await layCable(cluster.set.a.server.port);
-    onTestFinished(() => cable.close());
-    const servers = { a: cluster.connect(cable.port), ...cluster.databases('b') };
+    const relay = await Relay.open(cluster.set.a.server.port);
+    onTestFinished(() => relay.close());
+    const servers = { a: cluster.connect(relay.port), ...cluster.databases('b') };
     const router = await cluster.open({ servers, pollTimeoutMs: 500, ...REPLICAS_ONLY });
-    cable.silence(true);
+    relay.stall();
     await expect.poll(() => statusOf(router, 'a').problem).toMatch(/had no answer/);
     await expect(router.read(find(0), { maxAgeMs: 100, timeoutMs: 50 })).rejects.toMatchObject({
       code: 'replica-behind',
     });
-    cable.silence(false);
+    relay.resume();
     expect(await router.read(find(0), { maxAgeMs: 100 })).toEqual({ server: 'b', isThere: true });
   });
 
@@ -116,18 +116,18 @@ export function testReads(cluster: RealCluster): void {
   });
 
   it('keeps a committed write and its guarantee when its position cannot be read', async () => {
-    const cable = await layCable(cluster.set.a.server.port);
-    onTestFinished(() => cable.close());
+    const relay = await Relay.open(cluster.set.a.server.port);
+    onTestFinished(() => relay.close());
     const router = await cluster.open({
-      monitors: { a: cluster.connect(cable.port) },
+      monitors: { a: cluster.connect(relay.port) },
       pollTimeoutMs: 500,
       ...REPLICAS_ONLY,
     });
     await cluster.holdBack('b');
     const [session, id] = [router.session(), newId()];
-    await router.write((query) => (cable.silence(true), insert(id)(query)), { session });
+    await router.write((query) => (relay.stall(), insert(id)(query)), { session });
     expect(session.token).toContain('db.w.');
-    cable.silence(false);
+    relay.resume();
     expect(await router.read(find(id), { session })).toEqual({ server: 'c', isThere: true });
   });
 }

@@ -5,7 +5,7 @@ import { openReplicaRouter, type ReplicaRouter, type ReplicaRouterOptions } from
 import type { Session } from '../../../src/entries/session-token.js';
 import { mysqlDatabase, postgresDatabase, type Database, type Query } from '../../../src/entries/sql.js';
 import { startReplicaSet, type ReplicaSet, type ReplicatingEngine } from '../../support/servers/replica-set.js';
-import { until } from '../../support/servers/until.js';
+import { until } from '../../support/until.js';
 
 export type Name = 'a' | 'b' | 'c';
 

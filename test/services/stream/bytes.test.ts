@@ -6,8 +6,9 @@ import { murmur2 } from '../../../src/services/stream/kafka/record.js';
 import { plainDraft, plainRecord } from '../../../src/services/stream/nats/format.js';
 import { toMap } from '../../../src/services/stream/nats/server.js';
 import { JSON_FORMAT, toNewRecord } from '../../../src/services/stream/record.js';
+import { toArray } from '../../support/to-array.js';
 import { test as onKafka } from './kafka/engine-fixtures.js';
-import { collect, dataIn, World } from './world.js';
+import { dataIn, World } from './world.js';
 
 const format = 'bytes';
 const bytes = (text: string): Uint8Array => new Uint8Array(Buffer.from(text, 'latin1'));
@@ -43,7 +44,7 @@ describe('a stream of bytes', () => {
     const world = new World();
     const stream = world.open().stream('s', { format });
     await world.end(stream.append(DRAFTS));
-    expect((await collect(stream.read())).map(contentOf)).toEqual(DRAFTS);
+    expect((await toArray(stream.read())).map(contentOf)).toEqual(DRAFTS);
     const handler = vi.fn<(content: unknown) => void>(fail);
     const consumer = stream.consume('g', (record) => handler(contentOf(record)), { maxAttempts: 1 });
     await world.end(consumer.group.untilCaughtUp());
@@ -61,7 +62,7 @@ describe('a stream of bytes', () => {
       expect(await dataIn(stream.readKey(key!))).toEqual([data]);
       await stream.erase(key!);
     }
-    expect(await collect(stream.read())).toEqual([]);
+    expect(await toArray(stream.read())).toEqual([]);
   });
 
   it('gives a schema the bytes', async () => {
@@ -78,7 +79,7 @@ describe('a stream of bytes', () => {
     const streams = world.open();
     const drafts = [null, bytes('null'), bytes('"\xff"')].map((data) => ({ key: '', data, headers: { h: '1' } }));
     await world.end(streams.stream('s', { format }).append(drafts));
-    const read = (await collect(streams.stream('s').read())).map(contentOf);
+    const read = (await toArray(streams.stream('s').read())).map(contentOf);
     expect(read).toEqual([null, null, '\ufffd'].map((data) => ({ key: 'base64:', data, headers: { h: '1' } })));
   });
 
@@ -115,7 +116,7 @@ describe('a long number in JSON', () => {
     const world = new World();
     const streams = world.open({}, { log });
     await world.end(streams.stream('s', { format }).append(all.map((text) => ({ data: bytes(text) }))));
-    expect((await collect(streams.stream('s').read())).map(({ json }) => json)).toEqual(all);
+    expect((await toArray(streams.stream('s').read())).map(({ json }) => json)).toEqual(all);
     expect(log.mock.calls).toEqual([
       ['warn', expect.stringMatching(/stream s.*record.json/), { code: 'not-encodable' }],
     ]);
@@ -182,7 +183,7 @@ describe('on Kafka', () => {
       const source = streams.stream('source', { format, partitions: 1 });
       for (const data of [bytes('null'), null]) {
         await source.append({ key: 'a', data });
-        await collect(source.read());
+        await toArray(source.read());
         await stream.append({ key: 'a', data: null });
       }
       expect(kafka.partitionsOf('s')[0]!.messages.map(({ value }) => value?.toString())).toEqual(['null', undefined]);

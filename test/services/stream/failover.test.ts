@@ -1,8 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import type { StreamEngine } from '../../../src/entries/stream.js';
 import { MemoryStreamEngine } from '../../../src/services/stream/memory.js';
+import { toArray } from '../../support/to-array.js';
 import { range } from '../jobs/world.js';
-import { collect, World } from './world.js';
+import { World } from './world.js';
 
 const lost = { code: 'foreign-position', message: expect.stringContaining('lost records') as string };
 
@@ -63,7 +64,7 @@ describe('after a server has lost records', () => {
     const batches = stream.readBatches();
     await world.end(batches.next());
     await failOver(range(3000).map((n) => `new ${n}`));
-    await expect(world.end(collect(batches))).rejects.toMatchObject(lost);
+    await expect(world.end(toArray(batches))).rejects.toMatchObject(lost);
   });
 
   it.each([

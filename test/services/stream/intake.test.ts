@@ -1,10 +1,10 @@
 import { expect, it, vi } from 'vitest';
 import { deferred } from '../../../src/base/waiting/index.js';
 import { Intake } from '../../../src/services/stream/groups/intake.js';
+import { nextTurn } from '../../support/next-turn.js';
 import { away, range } from '../jobs/world.js';
 
 const { signal } = new AbortController();
-const settled = () => new Promise((resolve) => setImmediate(resolve));
 
 it('a consumer reads eight pages at once, also after reads that failed or were given up', async () => {
   const intake = new Intake(() => true);
@@ -14,7 +14,7 @@ it('a consumer reads eight pages at once, also after reads that failed or were g
     const read = vi.fn(() => answer.promise);
     const reads = Promise.allSettled(range(11).map((at) => intake.inTurn(at === 9 ? leaving.signal : signal, read)));
     leaving.abort();
-    await settled();
+    await nextTurn();
     expect(read).toHaveBeenCalledTimes(8);
     answer.reject(away());
     await reads;
@@ -29,9 +29,9 @@ it.each([true, false])('a consumer that holds 16 MiB reads on only if it is idle
   const releases = range(16).map(() => intake.hold(page));
   const read = vi.fn(async () => {});
   void intake.inTurn(signal, read);
-  await settled();
+  await nextTurn();
   expect(read).toHaveBeenCalledTimes(isBusy ? 0 : 1);
   releases[7]!();
-  await settled();
+  await nextTurn();
   expect(read).toHaveBeenCalledOnce();
 });

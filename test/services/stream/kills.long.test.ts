@@ -3,8 +3,8 @@ import { describe, expect, it } from 'vitest';
 import type { StreamRecord } from '../../../src/entries/stream.js';
 import { bundledForTests } from '../../e2e/process/bundle.js';
 import { enginesHere, FAULTS, startReplicas } from '../../e2e/process/replicas.js';
+import { toArray } from '../../support/to-array.js';
 import { GROUPS, LAYOUT, openReplica } from './kill-setup.js';
-import { collect } from './world.js';
 
 const program = bundledForTests(['test/services/stream/kill-process.ts']);
 
@@ -59,7 +59,7 @@ describe.each(enginesHere('embedded', 'postgres', 'mariadb', 'redis', 'nats'))(
         });
 
         const lines = linesNow();
-        const records = await collect(stream.read());
+        const records = await toArray(stream.read());
         await caughtUp();
         const ids = new Set(records.map(({ id }) => id));
         const later = linesNow()

@@ -1,8 +1,9 @@
 import { describe, expect, it, vi } from 'vitest';
 import { z } from 'zod';
 import { Streams, type StreamEngine, type Stream } from '../../../src/entries/stream.js';
+import { toArray } from '../../support/to-array.js';
 import { away, never, range } from '../jobs/world.js';
-import { collect, dataIn, World } from './world.js';
+import { dataIn, World } from './world.js';
 
 const numbers = (count: number, keys = 4) => range(count).map((data) => ({ key: `k${data % keys}`, data }));
 const sorted = (list: readonly number[]) => [...list].sort((a, b) => a - b);
@@ -158,7 +159,7 @@ describe('bad input', () => {
     const calls = [
       plain.append(good, { expected: 0 }),
       plain.erase('k'),
-      collect(plain.readKey('k')),
+      toArray(plain.readKey('k')),
       events.trim('end'),
     ];
     expect(await world.end(Promise.allSettled(calls))).toMatchObject(
@@ -183,14 +184,14 @@ describe('reading', () => {
     const world = new World();
     const stream = world.open().stream('s', { partitions: 256 });
     await world.end(stream.append([{ key: 'hello', data: 0 }]));
-    expect(await world.end(collect(stream.read()))).toMatchObject([{ partition: 0x248bfa47 % 256 }]);
+    expect(await world.end(toArray(stream.read()))).toMatchObject([{ partition: 0x248bfa47 % 256 }]);
   });
 
   it('goes on after any record, in all partitions', async () => {
     const world = new World();
     const stream = world.open().stream<number>('s', { partitions: 3 });
     await world.end(stream.append(numbers(12, 12)));
-    const records = await world.end(collect(stream.read()));
+    const records = await world.end(toArray(stream.read()));
     for (const [at, { position }] of records.entries()) {
       const rest = await world.end(dataIn(stream.read({ from: position })));
       expect(sorted(rest)).toEqual(sorted(records.slice(at + 1).map(({ data }) => data)));
@@ -226,11 +227,11 @@ describe('reading', () => {
     const [one, two] = [world.open().stream('one'), world.open().stream('two')];
     const { position } = await world.end(one.append(numbers(2)));
     const refusal = { code: 'foreign-position' };
-    await expect(world.end(collect(two.read({ from: position })))).rejects.toMatchObject(refusal);
-    await expect(world.end(collect(one.read({ from: `${position}0` })))).rejects.toThrow('lost records');
+    await expect(world.end(toArray(two.read({ from: position })))).rejects.toMatchObject(refusal);
+    await expect(world.end(toArray(one.read({ from: `${position}0` })))).rejects.toThrow('lost records');
     await world.end(one.delete());
     await world.end(one.append(numbers(5)));
-    await expect(world.end(collect(one.read({ from: position })))).rejects.toMatchObject(refusal);
+    await expect(world.end(toArray(one.read({ from: position })))).rejects.toMatchObject(refusal);
     expect(() => one.read({ from: '17' })).toThrow("'start', 'end', a Date");
   });
 
@@ -238,8 +239,8 @@ describe('reading', () => {
     const world = new World();
     const stream = world.open().stream('s', { partitions: 2 });
     const { position } = await world.end(stream.append({ key: 'hello', data: 0 }));
-    await expect(world.end(collect(stream.read({ from: position })))).rejects.toThrow('covers only partition 1');
-    expect(await world.end(collect(stream.read({ from: position, partition: 1 })))).toEqual([]);
+    await expect(world.end(toArray(stream.read({ from: position })))).rejects.toThrow('covers only partition 1');
+    expect(await world.end(toArray(stream.read({ from: position, partition: 1 })))).toEqual([]);
   });
 
   it('gives the records before a wrong one, and names that', async () => {
@@ -262,7 +263,7 @@ describe('reading', () => {
     const world = new World();
     const stream = world.open().stream('s', { versioned: true, partitions: 2 });
     await world.end(Promise.all([stream.append(numbers(1000, 1)), stream.append(numbers(20, 2))]));
-    const records = await world.end(collect(stream.readKey('k0', { afterVersion: 5 })));
+    const records = await world.end(toArray(stream.readKey('k0', { afterVersion: 5 })));
     expect(records.map(({ version }) => version)).toEqual(range(1005).map((n) => n + 6));
   });
 });
@@ -344,7 +345,7 @@ describe('retention', () => {
     const { position } = await world.end(stream.append({ data: 0 }));
     await world.end(stream.append(numbers(100)));
     await world.run(10);
-    await expect(world.end(collect(stream.read({ from: position })))).rejects.toMatchObject({ code: 'trimmed' });
+    await expect(world.end(toArray(stream.read({ from: position })))).rejects.toMatchObject({ code: 'trimmed' });
     expect((await world.end(stream.status())).bounds[0]!.bytes).toBeLessThan(1100);
   });
 
@@ -395,7 +396,7 @@ describe('a stream with three records', () => {
 
   it('refuses a position in a partition that it does not have', async () => {
     const { world, stream, info } = await filled();
-    await expect(world.end(collect(stream.read({ from: `${info.id}:0.0,1.0` })))).rejects.toMatchObject({
+    await expect(world.end(toArray(stream.read({ from: `${info.id}:0.0,1.0` })))).rejects.toMatchObject({
       code: 'foreign-position',
     });
   });

@@ -1,6 +1,7 @@
 import { describe, expect, it, vi } from 'vitest';
 import type { Stream, StreamEngine } from '../../../src/entries/stream.js';
-import { collect, dataIn, World } from './world.js';
+import { toArray } from '../../support/to-array.js';
+import { dataIn, World } from './world.js';
 
 describe('a stream that does not exist', () => {
   it.each<[string, (stream: Stream) => Promise<unknown>, unknown]>([
@@ -8,11 +9,11 @@ describe('a stream that does not exist', () => {
     ['a wait for a group', (stream) => stream.group('g').untilCaughtUp({ timeoutMs: 50 }), 'timeout'],
     ['deleting a group', (stream) => stream.group('g').delete(), undefined],
     ['groups', (stream) => stream.groups(), []],
-    ['read', (stream) => collect(stream.read()), []],
-    ['read from the end', (stream) => collect(stream.read({ from: 'end' })), []],
-    ['read from a time', (stream) => collect(stream.read({ from: new Date(0) })), []],
-    ['read from a position', (stream) => collect(stream.read({ from: 'old:0.3' })), 'foreign-position'],
-    ['readKey', (stream) => collect(stream.readKey('k')), 'not-supported'],
+    ['read', (stream) => toArray(stream.read()), []],
+    ['read from the end', (stream) => toArray(stream.read({ from: 'end' })), []],
+    ['read from a time', (stream) => toArray(stream.read({ from: new Date(0) })), []],
+    ['read from a position', (stream) => toArray(stream.read({ from: 'old:0.3' })), 'foreign-position'],
+    ['readKey', (stream) => toArray(stream.readKey('k')), 'not-supported'],
     ['a refused append', (stream) => stream.append({ key: 'k', data: 1 }, { expected: 0 }), 'not-supported'],
     ['erase', (stream) => stream.erase('k'), 'not-supported'],
     ['trim', (stream) => stream.trim('end'), undefined],
@@ -70,7 +71,7 @@ describe('a start at a time', () => {
     [-5, 0, 0],
   ])('of %i ms after a trim at %i ms that kept no time gives %i reports', async (ms, before, count) => {
     const { world, stream, at } = await trimmed({ trimmedTime: async () => null }, before);
-    await collect(stream.read({ from: at(ms) }));
+    await toArray(stream.read({ from: at(ms) }));
     expect(world.reports).toHaveLength(count);
   });
 
@@ -92,7 +93,7 @@ it.each([
   const stream = world.open({ caps: { ...world.engine.caps, fillsOffsets } }).stream('s', { versioned });
   await stream.append(['a', 'b', 'c'].map((key) => ({ key, data: 1 })));
   await world.engine.erase(await stream.status(), 0, key);
-  await collect(stream.read());
+  await toArray(stream.read());
   expect(world.reports).toHaveLength(count);
 });
 

@@ -8,10 +8,11 @@ import { storeGroups, Streams, type StreamEngine, type StreamRecord } from '../.
 import { createStore } from '../../../src/services/coordination/create-store.js';
 import { MemoryEngine } from '../../../src/services/coordination/memory-engine.js';
 import { budget, seedsFor } from '../../support/budget.js';
+import { toArray } from '../../support/to-array.js';
 import { SimulatedProcess } from '../coordination/simulated-process.js';
 import { drive } from '../jobs/drive.js';
 import { away, never, range } from '../jobs/world.js';
-import { collect, overlay, World } from './world.js';
+import { overlay, World } from './world.js';
 
 const [STORM_MS, TTL_MS, PARTITIONS] = [budget(5000, 12_000), 1000, 3];
 
@@ -163,7 +164,7 @@ it.each(seedsFor(1, 20))(
     const simulation = new Simulation(seed);
     const { world, acknowledged, finished, followed, faults, sqlite } = simulation;
     await drive(world.clock, simulation.run(), 20);
-    const records = await world.end(collect(world.open().stream('s').read()));
+    const records = await world.end(toArray(world.open().stream('s').read()));
     const byPartition = (all: readonly StreamRecord[]) =>
       range(PARTITIONS).map((n) =>
         all.filter(({ partition }) => partition === n).map(({ id, offset }) => `${id}@${offset}`),

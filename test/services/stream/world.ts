@@ -5,6 +5,7 @@ import type { QuorateError } from '../../../src/entries/core.js';
 import { Streams, type FailedRecord, type StreamEngine, type StreamsOptions } from '../../../src/entries/stream.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
 import { MemoryStreamEngine } from '../../../src/services/stream/memory.js';
+import { toArray } from '../../support/to-array.js';
 import { drive } from '../jobs/drive.js';
 
 /** An object with some members replaced. They may be changed later. */
@@ -17,14 +18,8 @@ export function overlay<Base extends object>(base: Base, changes: Partial<Base>)
   });
 }
 
-export async function collect<Item>(items: AsyncIterable<Item>): Promise<Item[]> {
-  const all = [];
-  for await (const item of items) all.push(item);
-  return all;
-}
-
 export const dataIn = async <Data>(records: AsyncIterable<{ data: Data }>): Promise<Data[]> =>
-  (await collect(records)).map(({ data }) => data);
+  (await toArray(records)).map(({ data }) => data);
 
 /** An engine in memory, and processes that use it. */
 export class World {

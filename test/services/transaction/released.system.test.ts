@@ -1,12 +1,11 @@
-import { execFileSync } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
+import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join, resolve } from 'node:path';
-import { pathToFileURL } from 'node:url';
+import { join } from 'node:path';
 import Sqlite from 'libsql';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { seededRandom } from '../../../src/entries/core.js';
 import * as current from '../../../src/entries/transaction.js';
+import { releaseForTests } from '../../support/released-package.js';
 import { Scene } from './coordinator/scene.js';
 
 type Version = 'released' | 'current';
@@ -15,25 +14,15 @@ const ORDERS: [Version, Version][] = [
   ['current', 'released'],
 ];
 
-let folder: string;
+const importReleased = releaseForTests('8ede0d96');
 const packages = { current, released: current };
 beforeAll(async () => {
-  folder = mkdtempSync(join(tmpdir(), 'quorate-released-'));
-  execFileSync('tar', [
-    '-xzf',
-    'test/compat/released/releases/8ede0d96/package.tgz',
-    '-C',
-    folder,
-    '--strip-components=1',
-  ]);
-  symlinkSync(resolve('node_modules'), join(folder, 'node_modules'));
-  const { exports } = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8')) as {
-    exports: Record<string, { default: string }>;
-  };
-  const url = pathToFileURL(join(folder, exports['./transaction']!.default));
-  const released = (await import(url.href)) as typeof current;
+  const released = await importReleased<typeof current>('./transaction');
   packages.released = { ...released, BranchFence: Reflect.get(released, 'Fence') };
 });
+
+let folder: string;
+beforeAll(() => void (folder = mkdtempSync(join(tmpdir(), 'quorate-databases-'))));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
 let scene: Scene;

@@ -2,7 +2,8 @@ import { afterEach, describe, expect, it } from 'vitest';
 import { systemClock } from '../../../src/entries/core.js';
 import { openRequests } from '../../../src/entries/host.js';
 import type { StreamTransport } from '../../../src/entries/transport/tcp.js';
-import { until, untilRefused } from '../../io/transport/stream-bench.js';
+import { untilRefused } from '../../io/transport/stream-bench.js';
+import { spinUntil } from '../../support/until.js';
 import { openTransport, type TransportChoice, type TransportName } from './attacked-transport.js';
 import { Attacker } from './attacker.js';
 import { attacksOn } from './attacks.js';
@@ -93,10 +94,7 @@ describe.each(['tls', 'websocket'] as const)('attacks on %s', (transport) => {
       const attacker = await attackerOf(node, name);
       void attacksOn(transport)[name]!(attacker);
       if (reason !== null) await untilRefused(node, reason);
-      await until(
-        () => 'it came',
-        () => attacker.count > 0,
-      );
+      await spinUntil(() => attacker.count > 0, 'it came');
       expect(await ask()).toBe('answer');
       if (reason === null) expect(node.status().refused).toEqual({});
     },

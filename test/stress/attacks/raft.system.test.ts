@@ -1,8 +1,9 @@
 import { afterEach, describe, expect, it } from 'vitest';
 import { raftCodec, RaftNode, type RaftMessage } from '../../../src/entries/raft.js';
 import type { StreamTransport } from '../../../src/entries/transport/tcp.js';
-import { frame, helloFrame, StreamBench, tcp, until, type Bare } from '../../io/transport/stream-bench.js';
+import { frame, helloFrame, StreamBench, tcp, type Bare } from '../../io/transport/stream-bench.js';
 import { line, Notebook, startCluster, WatchedJournal } from '../../replication/raft/node-cluster.js';
+import { spinUntil } from '../../support/until.js';
 import { channelName } from './attacker.js';
 
 const codec = raftCodec();
@@ -44,10 +45,7 @@ const raftFrame = (message: RaftMessage): Uint8Array => frame(1, codec.encode(me
 async function handled(bare: Bare): Promise<void> {
   const before = bare.received.length;
   bare.write(raftFrame({ type: 'preVote', term: 0, lastLogIndex: 0, lastLogTerm: 0 }));
-  await until(
-    () => 'a pre-vote is answered',
-    () => bare.received.length > before,
-  );
+  await spinUntil(() => bare.received.length > before, 'a pre-vote is answered');
 }
 
 describe('a Raft node that strangers talk to', () => {
@@ -56,10 +54,7 @@ describe('a Raft node that strangers talk to', () => {
   it('is not elected by their votes', async () => {
     const alone = await start();
     const bares = await Promise.all(['x', 'y', 'z'].map((id) => stranger(alone, id)));
-    await until(
-      () => 'it campaigns',
-      () => alone.node.status().role === 'preCandidate',
-    );
+    await spinUntil(() => alone.node.status().role === 'preCandidate', 'it campaigns');
     const { term } = alone.node.status();
     for (let campaignTerm = term; campaignTerm < term + 4; campaignTerm++) {
       for (const bare of bares) {

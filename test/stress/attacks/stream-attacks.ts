@@ -11,13 +11,13 @@ import {
   framesIn,
   helloFrame,
   StreamBench,
-  until,
   untilRefused,
   type Bare,
   type StreamKind,
   type StreamOptions,
 } from '../../io/transport/stream-bench.js';
 import { watch } from '../../io/transport/transport-suite.js';
+import { spinUntil } from '../../support/until.js';
 
 const codec = messagePackCodec();
 const SECRET = 'a secret of more than sixteen bytes';
@@ -70,9 +70,9 @@ export function attackSuite(name: string, kind: StreamKind): void {
   async function openAs(a: Transport, id: string, fields: Record<string, unknown> = {}): Promise<Bare> {
     const bare = await bench.dial(a, id);
     bare.write(helloFrame({ id, ...fields }));
-    await until(
-      () => `${id} is connected`,
+    await spinUntil(
       () => a.status().peers.some((peer) => peer.id === id && peer.connected),
+      () => `${id} is connected`,
     );
     return bare;
   }
@@ -113,10 +113,7 @@ export function attackSuite(name: string, kind: StreamKind): void {
           .sort(),
       ).toEqual(['honest', 'x']);
       bare.reset();
-      await until(
-        () => 'x is gone',
-        () => a.status().peers.length === 1,
-      );
+      await spinUntil(() => a.status().peers.length === 1, 'x is gone');
       expect(a.status().refused).toEqual({});
     });
 
@@ -155,10 +152,7 @@ export function attackSuite(name: string, kind: StreamKind): void {
         bare.write(flood);
         await honestIsAnswered();
       }
-      await until(
-        () => 'all of the flood was received',
-        () => received() === 100_000,
-      );
+      await spinUntil(() => received() === 100_000, 'all of the flood was received');
     });
 
     it('while a peer asks more than is served for one: the rest is told overloaded, and others are served', async () => {
@@ -171,9 +165,9 @@ export function attackSuite(name: string, kind: StreamKind): void {
       const asked = Array.from({ length: 1000 }, (_, id) => message({ type: 'request', run: 1, id, body: null }));
       bare.write(Buffer.concat([channelName('requests'), ...asked]));
       const refused = (): number => framesIn(bare.received).filter((bytes) => bytes[0] !== 0).length;
-      await until(
-        () => `${refused()} are refused`,
+      await spinUntil(
         () => refused() === 1000 - served,
+        () => `${refused()} are refused`,
       );
       const answers = framesIn(bare.received).filter((bytes) => bytes[0] !== 0);
       for (const answer of answers) expect(codec.decode(answer.subarray(1))).toMatchObject({ code: 'overloaded' });
@@ -199,10 +193,7 @@ export function attackSuite(name: string, kind: StreamKind): void {
       ];
       const good = { type: 'request', run, id: 9, body: null, unknown: { field: 1 } };
       bare.write(Buffer.concat([channelName('requests'), ...[...bad, good].map(message)]));
-      await until(
-        () => 'the good one is answered',
-        () => framesIn(bare.received).some((bytes) => bytes[0] !== 0),
-      );
+      await spinUntil(() => framesIn(bare.received).some((bytes) => bytes[0] !== 0), 'the good one is answered');
       expect(requests.status()).toMatchObject({ malformed: bad.length, served: 1 });
       await honestIsAnswered();
       await requests.close();
@@ -267,10 +258,7 @@ export function attackSuite(name: string, kind: StreamKind): void {
       for (let i = 0; i < 20; i++) {
         const bare = await bench.dial(a, 'honest');
         bare.write(helloFrame({ id: 'honest', nonce, incarnation: String(i) }));
-        await until(
-          () => 'it is challenged',
-          () => controlsIn(bare.received).length >= 2,
-        );
+        await spinUntil(() => controlsIn(bare.received).length >= 2, 'it is challenged');
         bare.write(frame(0, codec.encode({ type: 'proof', proof: new Uint8Array(32) })));
         await bare.closed;
         await honestIsAnswered();

@@ -3,8 +3,8 @@ import { once } from 'node:events';
 import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
-import { Relay } from '../../io/transport/relay.js';
 import { freePorts } from '../../e2e/process/free-ports.js';
+import { Relay } from '../../support/relay.js';
 import type { Contents } from './history.js';
 import type { Bench, WORKLOADS } from './workloads.js';
 

@@ -87,7 +87,6 @@ export async function soak(
     stuck.push(...(await untilAnswered(processes)));
     const what = `${name.replace('VICTIM', who).replace('OTHER', other)} (${Math.round(ms)} ms)`;
     say(`${Math.round((now() - start) / 1000)} s: ${what}; all had answers ${Math.round(now() - healedAt)} ms later`);
-    for (const { relay } of processes.links) relay.passed.up.length = relay.passed.down.length = 0;
     await pause(systemClock, random() * 1000);
   }
   processes.orderAll('rest');

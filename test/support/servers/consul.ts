@@ -2,9 +2,9 @@ import { once } from 'node:events';
 import { writeFile } from 'node:fs/promises';
 import { connect, createServer, type Socket } from 'node:net';
 import { freePorts } from '../../e2e/process/free-ports.js';
+import { until } from '../until.js';
 import { findProgram } from './installed.js';
 import { startServer, type EngineServer } from './server.js';
-import { until } from './until.js';
 
 /** The shortest TTL of sessions that the server of {@link startConsul} takes, in milliseconds. */
 export const MIN_TTL_MS = 100;

@@ -4,7 +4,7 @@ import type { Fetch } from '../../../src/entries/coordination/etcd.js';
 import { createTlsFetch } from '../../../src/services/coordination/requests/tls-fetch.js';
 import type { Identity } from '../../io/transport/certificates.js';
 import { freePorts } from '../../e2e/process/free-ports.js';
-import { layCable } from './cable.js';
+import { Relay } from '../relay.js';
 import { findProgram } from './installed.js';
 import { startServer, type EngineServer } from './server.js';
 
@@ -84,8 +84,8 @@ export async function startEtcdCluster() {
       return isolated === null || !request.includes(isolated);
     };
   };
-  const cables = await Promise.all(ports.slice(3).map((port) => layCable(port, filter)));
-  const peers = cables.map(({ port }) => `http://127.0.0.1:${port}`);
+  const relays = await Promise.all(ports.slice(3).map((port) => Relay.open(port, { filter })));
+  const peers = relays.map(({ port }) => `http://127.0.0.1:${port}`);
   const common = ['--initial-cluster', peers.map((peer, n) => `m${n}=${peer}`).join(), '--pre-vote'];
   const started = await Promise.all(
     peers.map(async (peer, n) => {
@@ -102,7 +102,7 @@ export async function startEtcdCluster() {
     /** Silently cuts a member off from its peers. */
     isolate: ({ id }: { readonly id: string }): void => void (isolated = id),
     async stop(): Promise<void> {
-      await Promise.all([...started.map((server) => server.stop()), ...cables.map((cable) => cable.close())]);
+      await Promise.all([...started.map((server) => server.stop()), ...relays.map((relay) => relay.close())]);
     },
   };
 }

@@ -7,10 +7,10 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { Authority } from '../../io/transport/certificates.js';
 import { freePorts } from '../../e2e/process/free-ports.js';
+import { until } from '../until.js';
 import { startEtcd } from './etcd.js';
 import { findProgram } from './installed.js';
 import { startServer, type EngineServer } from './server.js';
-import { until } from './until.js';
 
 /** How a server differs from the usual one. */
 export interface KubernetesSetup {

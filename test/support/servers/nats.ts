@@ -1,10 +1,10 @@
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { freePorts } from '../../e2e/process/free-ports.js';
-import { layCable } from './cable.js';
+import { Relay } from '../relay.js';
+import { until } from '../until.js';
 import { findProgram } from './installed.js';
 import { startServer, type EngineServer } from './server.js';
-import { until } from './until.js';
 
 export interface NatsServer extends EngineServer {
   readonly port: number;
@@ -45,14 +45,14 @@ export async function startNatsWith(
   });
 }
 
-/** Starts three servers named `0`, `1` and `2`. Each reaches each other one by a cable of its own. */
+/** Starts three servers named `0`, `1` and `2`. Each reaches each other one by a relay of its own. */
 export async function startNatsCluster() {
   const ports = await freePorts(3);
   const pairs = [[0, 1] as const, [0, 2] as const, [1, 2] as const];
-  const cables = await Promise.all(pairs.map(([, to]) => layCable(ports[to]!)));
-  const [nowhere] = await freePorts(1); // what they tell each other, or they would go round the cables
+  const relays = await Promise.all(pairs.map(([, to]) => Relay.open(ports[to]!)));
+  const [nowhere] = await freePorts(1); // what they tell each other, or they would go round the relays
   const start = (port: number, at: number): Promise<NatsServer> => {
-    const routes = cables.filter((_, n) => pairs[n]![0] === at).map((cable) => cable.port);
+    const routes = relays.filter((_, n) => pairs[n]![0] === at).map((relay) => relay.port);
     const urls = [...routes, nowhere].map((each) => `"nats://127.0.0.1:${each}"`).join();
     const cluster = `name: test, listen: 127.0.0.1:${port}, advertise: "127.0.0.1:${nowhere}", routes: [${urls}]`;
     return startNatsWith(`server_name: "${at}"\ncluster { ${cluster} }`, { page: 'varz' });
@@ -64,11 +64,12 @@ export async function startNatsCluster() {
     servers,
     /** Silently cuts a server off from the others, or ends that. */
     isolate(at: number, isCut: boolean): void {
-      for (const [n, cable] of cables.entries()) if (pairs[n]!.some((end) => end === at)) cable.silence(isCut);
+      for (const [n, relay] of relays.entries())
+        if (pairs[n]!.some((end) => end === at)) relay[isCut ? 'stall' : 'resume']();
     },
     async stop(): Promise<void> {
       for (const server of servers) server.process.kill('SIGKILL');
-      await Promise.all([...servers.map((server) => server.stop()), ...cables.map((cable) => cable.close())]);
+      await Promise.all([...servers.map((server) => server.stop()), ...relays.map((relay) => relay.close())]);
     },
   };
 }

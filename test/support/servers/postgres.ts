@@ -5,10 +5,10 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import postgres from 'postgres';
 import { freePorts } from '../../e2e/process/free-ports.js';
+import { until } from '../until.js';
 import { createEmptyDatabase } from './empty-database.js';
 import { findProgram } from './installed.js';
 import { startServer, type EngineServer } from './server.js';
-import { until } from './until.js';
 
 const run = promisify(execFile);
 

@@ -5,13 +5,13 @@ import { writeFile } from 'node:fs/promises';
 import { delimiter, dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { freePorts } from '../../e2e/process/free-ports.js';
+import { until } from '../until.js';
 import { findProgram } from './installed.js';
 import { startServer } from './server.js';
-import { until } from './until.js';
 
 export interface RabbitMqServer {
   readonly port: number;
-  /** @param port - another way to it, such as a cable */
+  /** @param port - another way to it, such as a relay */
   connect(port?: number): Promise<ChannelModel>;
   /** Runs `rabbitmqctl`. */
   control(...args: readonly string[]): Promise<unknown>;

@@ -2,9 +2,9 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Redis } from 'ioredis';
 import { freePorts } from '../../e2e/process/free-ports.js';
+import { until } from '../until.js';
 import { findProgram } from './installed.js';
 import { startServer, type EngineServer } from './server.js';
-import { until } from './until.js';
 
 export interface RedisServer extends EngineServer {
   readonly port: number;

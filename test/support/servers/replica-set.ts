@@ -1,9 +1,9 @@
 import { createConnection } from 'mysql2/promise';
+import { until } from '../until.js';
 import { startMariadb } from './mariadb.js';
 import { startMysql } from './mysql.js';
 import { administer, postgresUrl, startPostgres } from './postgres.js';
 import type { EngineServer } from './server.js';
-import { until } from './until.js';
 
 export type ReplicatingEngine = 'postgres' | 'mariadb' | 'mysql';
 

@@ -2,7 +2,7 @@ import { writeFile } from 'node:fs/promises';
 import { connect } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { freePorts } from '../../e2e/process/free-ports.js';
-import { layCable } from './cable.js';
+import { Relay } from '../relay.js';
 import { startServer, type EngineServer } from './server.js';
 
 const jars = ['zookeeper', 'zookeeper-jute', 'slf4j-api', 'slf4j-simple', 'netty-all', 'metrics-core', 'snappy-java'];
@@ -76,10 +76,10 @@ export interface ZooKeeperCluster {
 /** Starts a cluster in which a follower answers on for 10 s after it is cut off. */
 export async function startZooKeeperCluster(): Promise<ZooKeeperCluster> {
   const ports = await freePorts(9);
-  const cables = await Promise.all([layCable(ports[0]!), layCable(ports[1]!)]);
+  const relays = await Promise.all([Relay.open(ports[0]!), Relay.open(ports[1]!)]);
   const start = (own: number): Promise<ZooKeeper> => {
     const peers = [0, 1, 2].map((at): [string, string] => {
-      const port = (own === 2 ? cables[at]?.port : undefined) ?? ports[at];
+      const port = (own === 2 ? relays[at]?.port : undefined) ?? ports[at];
       return [`server.${at + 1}`, `127.0.0.1:${port}:${ports[3 + at]}`];
     });
     const settings = { initLimit: 40, syncLimit: 20, clientPort: ports[6 + own], ...Object.fromEntries(peers) };
@@ -88,8 +88,8 @@ export async function startZooKeeperCluster(): Promise<ZooKeeperCluster> {
   const servers = [...(await Promise.all([start(0), start(1)])), await start(2)];
   return {
     servers,
-    silence: (isSilent) => cables.forEach((cable) => cable.silence(isSilent)),
+    silence: (isSilent) => relays.forEach((relay) => relay[isSilent ? 'stall' : 'resume']()),
     stop: async () =>
-      void (await Promise.all([...servers.map((each) => each.stop()), ...cables.map((each) => each.close())])),
+      void (await Promise.all([...servers.map((each) => each.stop()), ...relays.map((each) => each.close())])),
   };
 }

@@ -4,7 +4,7 @@ import { connect, constants, createServer } from 'node:http2';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { fetchListener, reverseProxy } from '../../../src/entries/http/node.js';
 import { hasLeft } from '../../../src/traffic/http/node/outgoing.js';
-import { until } from './proxy-bench.js';
+import { spinUntil } from '../../support/until.js';
 import { listen, send, serveListener } from './serve-listener.js';
 
 const POST = 'POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 1\r\n\r\nx';
@@ -52,7 +52,7 @@ describe.each([
     let socket!: IncomingMessage['socket'];
     const url = await serveListener((request, response) => ((socket = request.socket), listener(request, response)));
     const client = send(url, POST.repeat(20));
-    await until(() => open.size === 20);
+    await spinUntil(() => open.size === 20);
     expect(socket.listenerCount('close')).toBeLessThan(10);
     client.destroy();
     await expect.poll(() => open.size, { timeout: 4000 }).toBe(0);
@@ -65,7 +65,7 @@ describe.each([
     const { listener, open } = await start();
     const session = connect(`http://127.0.0.1:${await listen(createServer(listener))}`).on('error', () => {});
     const stream = session.request({ ':method': method }).on('error', () => {});
-    await until(() => open.size === 1);
+    await spinUntil(() => open.size === 1);
     stream.close(code);
     await expect.poll(() => open.size, { timeout: 4000 }).toBe(0);
   });
@@ -75,7 +75,7 @@ describe.each([
     let ours: ServerResponse | undefined;
     const serve: RequestListener = (request, response) => request.url === '/' && listener(request, (ours = response));
     send(await serveListener(serve), before + POST);
-    await until(() => ours?.headersSent === true);
+    await spinUntil(() => ours?.headersSent === true);
     ours!.end();
     for (const write of open) write(new Uint8Array(1));
     await expect.poll(() => open.size, { timeout: 4000 }).toBe(0);

@@ -8,10 +8,11 @@ import { hedged, PriorityLevels, retrying } from 'quorate/balancer/layers';
 import { balancedFetch, type BalancedFetchOptions } from 'quorate/http';
 import { reverseProxy } from 'quorate/http/node';
 import { VirtualClock } from 'quorate/testing';
+import { spinUntil } from '../../support/until.js';
 import { SmallServer } from '../health/node/small-server.js';
 import { dial, listening, pass, proxying, received, refusing, tunnel } from '../tcp/loopback.js';
 import { fakeFetch, refused, type Reply } from './fake-fetch.js';
-import { ProxyBench, saying, until } from './proxy-bench.js';
+import { ProxyBench, saying } from './proxy-bench.js';
 
 function client(options: Partial<BalancedFetchOptions>, reply: (server: string) => Reply = () => 200) {
   const clock = new VirtualClock();
@@ -118,7 +119,7 @@ it('a TCP server that hangs up gets only its share, and catches up once it has r
     for (let i = 0; i < count; i++) {
       const socket = dial(port).on('end', () => socket.end());
       await once(socket, 'data');
-      await until(() => !isClosing || open()[1] === 0);
+      await spinUntil(() => !isClosing || open()[1] === 0);
       clock.advance(2000);
     }
   };

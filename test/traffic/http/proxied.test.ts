@@ -5,8 +5,9 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { VirtualClock } from 'quorate/testing';
 import { deferred } from '../../../src/base/waiting/index.js';
 import { ProxyHost } from '../../../src/traffic/http/node/proxy-host.js';
+import { spinUntil } from '../../support/until.js';
 import { SmallServer } from '../health/node/small-server.js';
-import { prepare, ProxyBench, saying, until } from './proxy-bench.js';
+import { prepare, ProxyBench, saying } from './proxy-bench.js';
 import { by, upgrade } from './reverse-proxy-fixtures.js';
 
 const SWITCHING = 'HTTP/1.1 101 Switching\r\nConnection: Upgrade\r\nUpgrade: chat\r\n\r\n';
@@ -65,7 +66,7 @@ describe('an upgrade', () => {
     });
     expect(paused).toEqual([false, false, true]);
     client.push('last');
-    await until(() => received.endsWith('last'));
+    await spinUntil(() => received.endsWith('last'));
     expect(received).toBe(`first${pieces.join('')}last`);
   });
 });

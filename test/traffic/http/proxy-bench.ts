@@ -136,7 +136,3 @@ export async function headOf(bench: ProxyBench): Promise<IncomingMessage> {
   const [message] = (await once(bench.open().end(), 'response')) as [IncomingMessage];
   return message.on('error', () => {});
 }
-
-export async function until(condition: () => boolean): Promise<void> {
-  while (!condition()) await new Promise((resolve) => setImmediate(resolve));
-}

@@ -5,9 +5,10 @@ import type { Socket } from 'node:net';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { ReverseProxyOptions } from 'quorate/http/node';
 import { VirtualClock } from 'quorate/testing';
+import { spinUntil } from '../../support/until.js';
 import { freePort, SmallServer } from '../health/node/small-server.js';
 import { Authority } from '../../io/transport/certificates.js';
-import { answerTo, headOf, prepare, ProxyBench, saying, until } from './proxy-bench.js';
+import { answerTo, headOf, prepare, ProxyBench, saying } from './proxy-bench.js';
 
 const mirror: RequestListener = (request, response) => void request.pipe(response);
 const EMPTY = 'HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n';
@@ -24,7 +25,7 @@ describe('a server with which no connection comes about', () => {
     const servers = [`https://${silent.node}`, await SmallServer.http(mirror)];
     const bench = await ProxyBench.start(servers, { clock, ...options });
     const answer = bench.ask({ method: 'POST' }, 'body');
-    await until(() => silent.accepted === 1);
+    await spinUntil(() => silent.accepted === 1);
     await clock.run(ms - 1);
     expect(bench.proxy.status()).toMatchObject([{ inFlight: 1 }, { requests: 0 }]);
     await clock.run(1);
@@ -38,7 +39,7 @@ describe('a server with which no connection comes about', () => {
     const bench = await ProxyBench.start([`https://${silent.node}`], { clock, maxAttempts: 2 });
     const answer = bench.ask({ method: 'POST' }, 'body');
     for (const attempts of [1, 2]) {
-      await until(() => silent.accepted === attempts);
+      await spinUntil(() => silent.accepted === attempts);
       await clock.run(5000);
     }
     expect((await answer).status).toBe(504);
@@ -71,7 +72,7 @@ describe('a server with which no connection comes about', () => {
     let answerNow: (() => void) | undefined;
     const bench = await ProxyBench.before((_, response) => (answerNow = () => response.end()), { clock });
     const answer = bench.ask({ method: 'POST' });
-    await until(() => answerNow !== undefined);
+    await spinUntil(() => answerNow !== undefined);
     await clock.run(29_000);
     answerNow!();
     expect((await answer).status).toBe(200);
@@ -159,7 +160,7 @@ describe('a client that waits for 100 Continue, with the proxy as the listener f
       socket.on('data', (data) => (received += String(data)).endsWith('body') && socket.write(EMPTY)),
     );
     const { heard, answer } = await expecting(server, clock);
-    await until(() => received.includes('expect: 100-continue'));
+    await spinUntil(() => received.includes('expect: 100-continue'));
     await clock.run(1000);
     expect([(await answer).status, heard.continues]).toEqual([200, 1]);
   });

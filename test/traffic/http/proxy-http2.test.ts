@@ -4,9 +4,10 @@ import { connect, createServer, type ClientHttp2Stream, type OutgoingHttpHeaders
 import type { AddressInfo } from 'node:net';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { reverseProxy } from 'quorate/http/node';
+import { spinUntil } from '../../support/until.js';
 import { catchWarnings } from '../../support/warnings.js';
 import { SmallServer } from '../health/node/small-server.js';
-import { saying, until } from './proxy-bench.js';
+import { saying } from './proxy-bench.js';
 
 async function start(back: SmallServer | RequestListener) {
   const { node } = back instanceof SmallServer ? back : await SmallServer.http(back);
@@ -92,9 +93,9 @@ describe('a client of HTTP/2', () => {
     });
     const stream = open({ ':method': 'POST' }).on('error', () => {});
     stream.write('half');
-    await until(() => hasBegun);
+    await spinUntil(() => hasBegun);
     stream.destroy();
-    await until(() => isWhole !== undefined);
+    await spinUntil(() => isWhole !== undefined);
     expect([isWhole, proxy.status()]).toMatchObject([false, [{ inFlight: 0, failures: 0 }]]);
   });
 });

@@ -4,8 +4,9 @@ import type { Socket } from 'node:net';
 import { Duplex } from 'node:stream';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { VirtualClock } from 'quorate/testing';
+import { spinUntil } from '../../support/until.js';
 import { SmallServer } from '../health/node/small-server.js';
-import { answerTo, headOf, prepare, ProxyBench, saying, until, utf8 } from './proxy-bench.js';
+import { answerTo, headOf, prepare, ProxyBench, saying, utf8 } from './proxy-bench.js';
 
 const OK = 'HTTP/1.1 200 OK\r\n';
 const CHUNKED = `${OK}Transfer-Encoding: chunked\r\n`;
@@ -107,7 +108,7 @@ describe('an answer that comes faster than it can be written', () => {
     bench.server.on('connection', (socket: Socket) => socket.cork()); // as if the network took no more
     bench.connect().write('GET / HTTP/1.1\r\nHost: a\r\n\r\n');
     const [, response] = (await once(bench.server, 'request')) as [unknown, ServerResponse];
-    await until(() => response.writableNeedDrain);
+    await spinUntil(() => response.writableNeedDrain);
     expect(response.listenerCount('drain')).toBe(1);
     response.destroy();
   });
@@ -121,7 +122,7 @@ describe('a time limit', () => {
     bench.server.on('connection', (socket: Socket) => socket.cork()); // as if the network took no more
     bench.connect().write('GET / HTTP/1.1\r\nHost: a\r\n\r\n');
     const [, response] = (await once(bench.server, 'request')) as [unknown, ServerResponse];
-    await until(() => response.writableNeedDrain);
+    await spinUntil(() => response.writableNeedDrain);
     await clock.run(5000);
     expect(bench.proxy.status()[0]).toMatchObject({ inFlight: 0, failures: 0 });
     expect(String(bench.errors)).toContain('a slow client');
@@ -139,7 +140,7 @@ describe('a time limit', () => {
     const request = bench.open({ method: 'POST', headers: { 'content-length': 4 } });
     const answer = answerTo(request);
     request.write(body);
-    await until(() => received === body);
+    await spinUntil(() => received === body);
     await clock.run(30_000);
     expect([(await answer).status, bench.proxy.status()[0]!.failures]).toEqual([504, failures]);
   });
@@ -159,7 +160,7 @@ describe('a time limit', () => {
     const [message] = (await once(request, 'response')) as [IncomingMessage];
     message.on('error', () => {});
     request.write('b');
-    await until(() => received === 'ab');
+    await spinUntil(() => received === 'ab');
     await clock.run(299_000);
     expect(bench.proxy.status()[0]!.inFlight).toBe(1);
   });
@@ -254,7 +255,7 @@ describe('a tunnel', () => {
         bench.proxy.upgrade(request, client, first);
       });
     bench.connect().write(`${upgrade}\r\n`);
-    await until(() => client.writableEnded);
+    await spinUntil(() => client.writableEnded);
     await server.idle();
     for (let i = 0; i < 2; i++) await new Promise((resolve) => setImmediate(resolve)); // the proxy's side closes in the same turn
     return { clock, client, read, received };
@@ -263,7 +264,7 @@ describe('a tunnel', () => {
   it('gives a slow client all that the server has sent before it closed', async () => {
     const { client, read, received } = await closedBeforeSlowClient();
     read();
-    await until(() => client.destroyed);
+    await spinUntil(() => client.destroyed);
     expect(received.join('')).toMatch(/last words$/);
   });
 

@@ -16,7 +16,7 @@ import {
 import { VirtualClock } from '../../../src/tools/testing/virtual-clock.js';
 import { isInstalled } from '../../support/servers/installed.js';
 import { startKubernetes, type KubernetesServer } from '../../support/servers/kubernetes.js';
-import { until } from '../../support/servers/until.js';
+import { until } from '../../support/until.js';
 import { slice } from './mock-api.js';
 
 const SLICES = '/apis/discovery.k8s.io/v1/namespaces/default/endpointslices';

@@ -2,7 +2,8 @@ import { onTestFinished } from 'vitest';
 import type { QuorateError } from '../../../src/entries/core.js';
 import type { Endpoint } from '../../../src/entries/health.js';
 import { kubernetesEndpoints, type KubernetesEndpointsOptions } from '../../../src/entries/kubernetes.js';
-import { MockApi, turn } from './mock-api.js';
+import { nextTurn } from '../../support/next-turn.js';
+import { MockApi } from './mock-api.js';
 
 /** Follows the Service `stock` of a mock, with the longest pauses. Resolves when the first list and watch have been answered. */
 export async function follow(
@@ -20,7 +21,7 @@ export async function follow(
   const ended = (async () => {
     for await (const list of source) lists.push(list);
   })();
-  await turn();
+  await nextTurn();
   const nodes = (): string[] | undefined => lists.at(-1)?.map(({ node }) => node);
   const codes = (): string[] => errors.map(({ code }) => code);
   return { api, clock: api.clock, client, source, ended, lists, nodes, errors, codes };

@@ -3,7 +3,8 @@ import { processHolds } from '../../../src/base/waiting/process-hold.js';
 import { systemClock } from '../../../src/entries/core.js';
 import type { KubernetesError } from '../../../src/entries/kubernetes.js';
 import type { ApiCall } from '../../../src/traffic/kubernetes/calls.js';
-import { MockApi, refused, reset, turn, type Reply } from './mock-api.js';
+import { nextTurn } from '../../support/next-turn.js';
+import { MockApi, refused, reset, type Reply } from './mock-api.js';
 
 const resource = { group: 'coordination.k8s.io', version: 'v1', plural: 'leases' };
 const update: ApiCall = { verb: 'update', resource, namespace: 'shop', name: 'jobs', body: { a: 1 } };
@@ -140,7 +141,7 @@ describe('a request without an answer', () => {
   it('is cancelled by its signal, and rejects with the reason', async () => {
     const [api, controller, reason] = [answering('silence'), new AbortController(), new Error('given up')];
     const ended = errorOf(api.client().request(update, { signal: controller.signal }));
-    await turn();
+    await nextTurn();
     controller.abort(reason);
     expect(await ended).toBe(reason);
     expect(api.requests[0]!.signal.aborted).toBe(true);
@@ -149,7 +150,7 @@ describe('a request without an answer', () => {
   it('has an unknown outcome when the client closes, while a later one has failed', async () => {
     const client = answering('silence').client();
     const ended = errorOf(client.request(update));
-    await turn();
+    await nextTurn();
     await client.close();
     expect(await ended).toMatchObject({ code: 'closed', outcome: 'unknown' });
     expect(await errorOf(client.request(update))).toMatchObject({ code: 'closed', outcome: 'failed' });

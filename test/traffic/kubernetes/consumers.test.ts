@@ -4,7 +4,8 @@ import { balancedFetch } from '../../../src/entries/http.js';
 import { kubernetesEndpoints } from '../../../src/entries/kubernetes.js';
 import { defineService, implement, method, rpcClient, rpcServer, type } from '../../../src/entries/rpc.js';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
-import { MockApi, slice, turn } from './mock-api.js';
+import { nextTurn } from '../../support/next-turn.js';
+import { MockApi, slice } from './mock-api.js';
 
 function bench() {
   const api = Object.assign(new MockApi(), { items: [slice('a', ['10.0.0.1'])] });
@@ -22,7 +23,7 @@ describe('when a pod is replaced', () => {
     const { servers, replacePod } = bench();
     const balancer = new RoundRobin();
     const following = followEndpoints(balancer, servers);
-    await turn();
+    await nextTurn();
     await replacePod();
     expect([balancer.nodes.length, balancer.pick().node, balancer.pick().node]).toEqual([
       2,
@@ -64,9 +65,9 @@ describe('closing balancedFetch', () => {
   it('ends the watch without waiting for another list', async () => {
     const { api, servers } = bench();
     const stock = balancedFetch({ servers, fetch });
-    await turn();
+    await nextTurn();
     await stock.close();
-    await turn();
+    await nextTurn();
     expect(api.watch.destroyed).toBe(true);
   });
 });

@@ -2,8 +2,9 @@ import { getEventListeners } from 'node:events';
 import { describe, expect, it } from 'vitest';
 import { isOfBackground } from '../../../src/base/waiting/index.js';
 import { kubernetesEndpoints } from '../../../src/entries/kubernetes.js';
+import { nextTurn } from '../../support/next-turn.js';
 import { follow } from './bench.js';
-import { MockApi, refused, reset, slice, turn, type Reply, type Seen } from './mock-api.js';
+import { MockApi, refused, reset, slice, type Reply, type Seen } from './mock-api.js';
 import { page } from './list-watch-fixtures.js';
 
 const ONE = [slice('a', ['10.0.0.1'])];
@@ -86,7 +87,7 @@ describe('a watch', () => {
     const lines = `${api.line('BOOKMARK')}\n${api.line('ADDED', slice('b', ['zwölf']))}`;
     for (const byte of Buffer.from(lines)) {
       api.watch.write(Uint8Array.of(byte));
-      await turn();
+      await nextTurn();
     }
     expect(errors).toMatchObject([{ message: expect.stringContaining('address "zwölf"') }]);
   });
@@ -95,7 +96,7 @@ describe('a watch', () => {
     const { api, nodes, errors } = await follow(ONE);
     const full = (line: string): string => `${line.trim().padEnd(100_000)}\n`;
     api.watch.write(full(api.line('BOOKMARK')) + full(api.line('ADDED', TWO[0])));
-    await turn();
+    await nextTurn();
     expect([nodes()!.length, errors]).toEqual([2, []]);
   });
 
@@ -298,7 +299,7 @@ describe('a source', () => {
       const before = [api.requests.length, errors.length];
       await bench[which].close();
       await bench.ended;
-      await turn();
+      await nextTurn();
       expect([clock.timers, getEventListeners(client.closed, 'abort')]).toEqual([0, []]);
       expect(api.watches.filter(({ destroyed }) => !destroyed)).toEqual([]);
       expect([api.requests.length, errors.length]).toEqual(before);
@@ -340,7 +341,7 @@ it.each([
   const { api, clock, codes } = await follow(ONE, { watchMs: 4000 });
   await clock.run(ms);
   api.watch.end();
-  await turn();
+  await nextTurn();
   expect(codes()).toEqual(reported);
 });
 

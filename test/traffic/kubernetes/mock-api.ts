@@ -8,6 +8,7 @@ import {
   type ApiRequest,
   type ClientSettings,
 } from '../../../src/traffic/kubernetes/client.js';
+import { nextTurn } from '../../support/next-turn.js';
 
 /** A request as the mock got it. */
 export interface Seen extends ApiRequest {
@@ -36,9 +37,6 @@ export function slice(name: string, endpoints: readonly (string | object)[] | nu
 export const refused = (): Error => Object.assign(new Error('connect ECONNREFUSED'), { code: 'ECONNREFUSED' });
 export const reset = (): Error => Object.assign(new Error('aborted'), { code: 'ECONNRESET' });
 
-/** Lets promises and streams come to rest. */
-export const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
-
 /** A clock that lets streams come to rest between its timers. */
 class PatientClock extends VirtualClock {
   readonly #due = new Set<{ readonly at: number }>();
@@ -52,7 +50,7 @@ class PatientClock extends VirtualClock {
 
   override async run(ms: number): Promise<void> {
     for (const end = this.now() + ms; ;) {
-      await turn();
+      await nextTurn();
       if (this.now() >= end) return;
       this.advance(Math.min(end, ...Array.from(this.#due, ({ at }) => at)) - this.now());
     }
@@ -104,7 +102,7 @@ export class MockApi {
   /** Sends an event to the newest watch. */
   emit(type: string, object?: object): Promise<void> {
     this.watch.write(this.line(type, object));
-    return turn();
+    return nextTurn();
   }
 
   async #receive(request: ApiRequest): Promise<ApiAnswer> {

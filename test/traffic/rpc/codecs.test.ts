@@ -17,6 +17,7 @@ import {
 import { httpClient, httpHandler } from '../../../src/entries/rpc/http.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
 import { Negotiation } from '../../../src/traffic/rpc/negotiation.js';
+import { toArray } from '../../support/to-array.js';
 import { Scene } from './scene.js';
 import { codecs, root } from './codecs-fixtures.js';
 
@@ -65,12 +66,6 @@ async function scene(server: Partial<RpcServerOptions> = {}, client: Partial<Rpc
   return { time, client: (await time.client(['server'], client)).service(stock) };
 }
 
-async function all<T>(items: AsyncIterable<T>): Promise<T[]> {
-  const found: T[] = [];
-  for await (const item of items) found.push(item);
-  return found;
-}
-
 describe('the codec of a call', () => {
   it.each([
     ['JSON', jsonCodec()],
@@ -78,7 +73,7 @@ describe('the codec of a call', () => {
   ])('can be %s, also for each item of streams', async (_, codec) => {
     const { time, client } = await scene({ codecs: [codec] }, { codecs: [codec] });
     expect(await time.settled(client.reserve({ name: 'a', count: 2 }))).toEqual({ left: 3 });
-    const items = await time.settled(all(client.pass([{ name: 'a' }, { name: 'b' }])));
+    const items = await time.settled(toArray(client.pass([{ name: 'a' }, { name: 'b' }])));
     expect(items).toMatchObject([{ name: 'a' }, { name: 'b' }]);
     await time.settled(client.stop());
   });

@@ -2,10 +2,10 @@ import { describe, expect, it, vi } from 'vitest';
 import { logging } from 'quorate/rpc';
 import { deferred } from '../../../src/base/waiting/index.js';
 import { CallLimit } from '../../../src/traffic/rpc/http/serving.js';
+import { nextTurn } from '../../support/next-turn.js';
 import { messages, openBody, scene, streamOf } from './connect/scene.js';
 
 const PLAIN = { 'content-type': 'application/json' };
-const turn = () => new Promise((resolve) => setImmediate(resolve));
 
 describe.each([
   ['plain HTTP', PLAIN],
@@ -21,7 +21,7 @@ describe.each([
     const { handler, server, errors } = scene({ one: () => 'x'.repeat(1e6) }, {}, { middleware: [logging(write)] });
     const request = new Request('http://api/echo/one', { method: 'POST', body: '1', headers, signal: caller.signal });
     await act(await handler(request), caller);
-    await turn();
+    await nextTurn();
     expect([write.mock.calls, server.status().running, errors]).toMatchObject([[[{ code }]], 0, []]);
   });
 
@@ -33,7 +33,7 @@ describe.each([
     expect(server.status().running).toBe(0);
     await server.close({ timeoutMs: 1e6 });
     expect(await response.json()).toHaveLength(1e6);
-    await turn();
+    await nextTurn();
     expect([write.mock.calls, server.status().running]).toMatchObject([[[{ code: 'ok' }]], 0]);
   });
 
@@ -44,11 +44,11 @@ describe.each([
     const call = async (init?: RequestInit) =>
       (await send('echo/one', '1', headers, init)).headers.get('quorate-error');
     const open = [call(), call(), call({ signal: caller.signal })];
-    await turn();
+    await nextTurn();
     caller.abort();
     expect([await call(), await call()]).toEqual(['overloaded; failed', 'overloaded; failed']);
     resolve();
-    await Promise.all([...open, turn()]);
+    await Promise.all([...open, nextTurn()]);
     expect(await Promise.all([call(), call(), call(), call()])).toEqual([null, null, null, 'overloaded; failed']);
   });
 });

@@ -16,6 +16,7 @@ import {
 } from '../../../src/entries/rpc.js';
 import { httpClient, httpHandler, type HttpHandlerOptions } from '../../../src/entries/rpc/http.js';
 import { budget } from '../../support/budget.js';
+import { toArray } from '../../support/to-array.js';
 import { VirtualTime } from '../../support/virtual-time.js';
 
 const numbers = defineService('numbers', {
@@ -52,12 +53,6 @@ const handlers: All = {
     return length;
   },
 };
-
-async function all<T>(items: AsyncIterable<T>): Promise<T[]> {
-  const found: T[] = [];
-  for await (const item of items) found.push(item);
-  return found;
-}
 
 /** Doubles 1 until it is above 100: each question is the last answer. */
 async function talk({ double }: ServiceClient<typeof numbers.methods>): Promise<number[]> {
@@ -99,8 +94,8 @@ const MANY = budget(1000, 10_000);
 describe('a stream over HTTP', () => {
   it('of the server has all items in order', async () => {
     const { client } = scene();
-    expect(await all(client.count(MANY))).toEqual([...upTo(MANY)]);
-    expect(await all(client.count(0))).toEqual([]);
+    expect(await toArray(client.count(MANY))).toEqual([...upTo(MANY)]);
+    expect(await toArray(client.count(0))).toEqual([]);
   });
 
   it('of the server is a line of JSON for each item, and one for the end', async () => {
@@ -136,7 +131,7 @@ describe('a stream over HTTP', () => {
     await time.settled(reader.next());
     await time.clock.run(1000);
     expect(made).toBeLessThan(5);
-    expect(await time.settled(all(reader))).toHaveLength(99);
+    expect(await time.settled(toArray(reader))).toHaveLength(99);
   });
 
   it('of the client waits for a slow handler', async () => {
@@ -185,7 +180,7 @@ describe('a stream over HTTP', () => {
       },
     });
     expect((await post('count', '1', 'application/json')).status).toBe(422);
-    expect(await time.rejection(all(client.count(1)))).toMatchObject({ code: 'sold-out', outcome: 'failed' });
+    expect(await time.rejection(toArray(client.count(1)))).toMatchObject({ code: 'sold-out', outcome: 'failed' });
   });
 
   it('gives the items before an error, and then the error with its code and details', async () => {
@@ -262,7 +257,7 @@ describe('a stream over HTTP', () => {
     const { time, post, client } = scene({ count });
     const response = await post('count', '1', 'application/json');
     expect(await time.settled(response.text())).toBe('\n\n{"result":1}\n{"end":1}\n');
-    expect(await time.settled(all(client.count(1)))).toEqual([1]);
+    expect(await time.settled(toArray(client.count(1)))).toEqual([1]);
   });
 
   it.each([

@@ -11,6 +11,7 @@ import {
   type CallContext,
   type Handlers,
 } from '../../../src/entries/rpc.js';
+import { toArray } from '../../support/to-array.js';
 import { Scene } from './scene.js';
 
 const numbers = defineService('numbers', {
@@ -49,23 +50,17 @@ async function scene(own: Partial<All> = {}, options = {}) {
   return { time, server, client: (await time.client(['server'])).service(numbers) };
 }
 
-async function all<T>(items: AsyncIterable<T>): Promise<T[]> {
-  const found: T[] = [];
-  for await (const item of items) found.push(item);
-  return found;
-}
-
 const never = (): Promise<never> => new Promise(() => {});
 
 describe('a stream', () => {
   it('of the server has all items in order', async () => {
     const { time, client } = await scene();
-    expect(await time.settled(all(client.count(1000)))).toEqual([...upTo(1000)]);
+    expect(await time.settled(toArray(client.count(1000)))).toEqual([...upTo(1000)]);
   });
 
   it('without items ends', async () => {
     const { time, client } = await scene();
-    expect(await time.settled(all(client.count(0)))).toEqual([]);
+    expect(await time.settled(toArray(client.count(0)))).toEqual([]);
     expect(await time.settled(client.sum([]))).toBe(0);
   });
 
@@ -101,7 +96,7 @@ describe('a stream', () => {
     const client = (await time.client(['server'])).service(numbers);
     // So large that each side lets the other one send while its own items fill the transport.
     const items = Array.from({ length: 40 }, (_, i) => 'x'.repeat(60_000) + i);
-    expect(await time.settled(all(client.repeat(items)))).toEqual(items);
+    expect(await time.settled(toArray(client.repeat(items)))).toEqual(items);
   });
 
   it('carries more than its window, and waits for a slow reader', async () => {
@@ -129,8 +124,10 @@ describe('a stream', () => {
     };
     await time.server('slow', implement(slow, { tick }));
     const client = (await time.client(['slow'], { transport: time.transport('b'), timeoutMs: 1000 })).service(slow);
-    expect(await time.settled(all(client.tick()))).toEqual([0, 1, 2]);
-    expect(await time.rejection(all(client.tick(undefined, { timeoutMs: 15_000 })))).toMatchObject({ code: 'timeout' });
+    expect(await time.settled(toArray(client.tick()))).toEqual([0, 1, 2]);
+    expect(await time.rejection(toArray(client.tick(undefined, { timeoutMs: 15_000 })))).toMatchObject({
+      code: 'timeout',
+    });
   });
 
   it('gives the items before an error, and then the error', async () => {
@@ -201,7 +198,7 @@ describe('a stream', () => {
     const reader = client.blocks(100);
     await time.settled(reader.next());
     expect(metrics.status()['numbers/blocks']).toMatchObject({ running: 1, calls: 0 });
-    await time.settled(all(reader));
+    await time.settled(toArray(reader));
     expect(metrics.status()['numbers/blocks']).toMatchObject({ running: 0, calls: 1 });
   });
 });

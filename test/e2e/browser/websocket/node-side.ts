@@ -5,7 +5,7 @@ import {
   type WebSocketListen,
   type WebSocketTransport,
 } from 'quorate/transport/websocket/node';
-import { Relay } from '../../../io/transport/relay.js';
+import { Relay } from '../../../support/relay.js';
 import { CLUSTER, NODE, SECRET, type NodeStatus } from './settings.js';
 
 const FREE_PORT = { host: '127.0.0.1', port: 0 };

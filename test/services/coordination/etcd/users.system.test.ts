@@ -2,8 +2,8 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { connectEtcd, type Fetch } from '../../../../src/entries/coordination/etcd.js';
 import { enableUsers, ETCD_USER as user, startEtcd } from '../../../support/servers/etcd.js';
 import { isInstalled } from '../../../support/servers/installed.js';
-import { until } from '../../../support/servers/until.js';
 import { Authority } from '../../../io/transport/certificates.js';
+import { until } from '../../../support/until.js';
 import { putByCommand } from '../put-by-command.js';
 
 describe.runIf(isInstalled('etcd'))('etcd with authentication', () => {

@@ -5,7 +5,7 @@ import { Mutex } from '../../../../src/entries/coordination.js';
 import { connectNats, type NatsOptions } from '../../../../src/entries/coordination/nats.js';
 import { isInstalled } from '../../../support/servers/installed.js';
 import { startNatsWith } from '../../../support/servers/nats.js';
-import { until } from '../../../support/servers/until.js';
+import { until } from '../../../support/until.js';
 import { renewalClock } from '../renewal-clock.js';
 
 describe.runIf(isInstalled('nats'))('a store whose buckets an operator manages', () => {

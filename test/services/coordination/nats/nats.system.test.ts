@@ -5,7 +5,7 @@ import { connectNats, type NatsOptions } from '../../../../src/entries/coordinat
 import type { Clock } from '../../../../src/entries/core.js';
 import { isInstalled } from '../../../support/servers/installed.js';
 import { startNats } from '../../../support/servers/nats.js';
-import { until } from '../../../support/servers/until.js';
+import { until } from '../../../support/until.js';
 import { runCases } from '../../../tools/testing/conformance/run-cases.js';
 import { testFaults } from '../faults.js';
 import { allStoreCases } from '../store-cases.js';

@@ -10,7 +10,7 @@ import { isThorough } from '../../../support/budget.js';
 import { isInstalled } from '../../../support/servers/installed.js';
 import { startNatsWith } from '../../../support/servers/nats.js';
 import { writeTlsFiles } from '../../../support/servers/tls-files.js';
-import { until } from '../../../support/servers/until.js';
+import { until } from '../../../support/until.js';
 
 async function start(config = '') {
   const server = await startNatsWith(config);

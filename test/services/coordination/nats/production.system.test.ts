@@ -6,7 +6,7 @@ import type { Clock } from '../../../../src/entries/core.js';
 import { productionCases } from '../../../../src/entries/testing.js';
 import { isInstalled } from '../../../support/servers/installed.js';
 import { startNats, startNatsCluster, startNatsWith, type NatsServer } from '../../../support/servers/nats.js';
-import { until } from '../../../support/servers/until.js';
+import { until } from '../../../support/until.js';
 import { runCases } from '../../../tools/testing/conformance/run-cases.js';
 import { hasClusters, productionCasesOfRun } from '../production.js';
 

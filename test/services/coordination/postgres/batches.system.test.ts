@@ -12,7 +12,7 @@ import {
   startPostgres,
   type PostgresServer,
 } from '../../../support/servers/postgres.js';
-import { until } from '../../../support/servers/until.js';
+import { until } from '../../../support/until.js';
 
 const outcomesOf = (calls: Promise<unknown>[]) =>
   Promise.all(calls.map((call) => call.catch((error: { code: string }) => error.code)));

@@ -4,7 +4,7 @@ import { connectPostgres, type PostgresOptions } from '../../../../src/entries/c
 import type { Clock } from '../../../../src/entries/core.js';
 import { isInstalled } from '../../../support/servers/installed.js';
 import { startPostgres } from '../../../support/servers/postgres.js';
-import { until } from '../../../support/servers/until.js';
+import { until } from '../../../support/until.js';
 import { runCases } from '../../../tools/testing/conformance/run-cases.js';
 import { testFaults } from '../faults.js';
 import { allStoreCases } from '../store-cases.js';

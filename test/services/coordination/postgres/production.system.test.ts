@@ -4,7 +4,7 @@ import { connectPostgres, type PostgresOptions } from '../../../../src/entries/c
 import type { Clock } from '../../../../src/entries/core.js';
 import { productionCases } from '../../../../src/entries/testing.js';
 import { postgresDatabase } from '../../../../src/entries/transaction.js';
-import { layCable } from '../../../support/servers/cable.js';
+import { Relay } from '../../../support/relay.js';
 import { isInstalled } from '../../../support/servers/installed.js';
 import {
   administer,
@@ -14,8 +14,8 @@ import {
   startReplicated,
   type PostgresServer,
 } from '../../../support/servers/postgres.js';
-import { until } from '../../../support/servers/until.js';
 import { Authority } from '../../../io/transport/certificates.js';
+import { until } from '../../../support/until.js';
 import { runCases } from '../../../tools/testing/conformance/run-cases.js';
 import { hasClusters, productionCasesOfRun } from '../production.js';
 import { putByCommand } from '../put-by-command.js';
@@ -93,21 +93,20 @@ describe.runIf(isInstalled('postgres'))(
 
     async function load() {
       let requests = 0;
-      const cable = await layCable(
-        server.port,
-        () => (data) => ((requests += data.toString('latin1').split('LATERAL (SELECT').length - 1), true),
-      );
+      const relay = await Relay.open(server.port, {
+        filter: () => (data) => ((requests += data.toString('latin1').split('LATERAL (SELECT').length - 1), true),
+      });
       await admin(
         'CREATE ROLE busy LOGIN SUPERUSER',
         "ALTER ROLE busy SET default_transaction_isolation = 'read committed'",
       ).catch(() => {}); // it is there
       const options = {
-        url: postgresUrl(cable.port, 'busy'),
+        url: postgresUrl(relay.port, 'busy'),
         schema: newSchema(),
         pollMs: 1000,
         callTimeoutMs: 15_000,
       };
-      return { ...placeOf(options), requests: () => requests, remove: () => cable.close() };
+      return { ...placeOf(options), requests: () => requests, remove: () => relay.close() };
     }
 
     const times = { ttlMs: 3000, maxExpiryDelayMs: 1000 };

@@ -4,7 +4,7 @@ import { Mutex } from '../../../../src/entries/coordination.js';
 import { connectPostgres } from '../../../../src/entries/coordination/postgres.js';
 import { isInstalled } from '../../../support/servers/installed.js';
 import { administer, postgresUrl, startPostgres, type PostgresServer } from '../../../support/servers/postgres.js';
-import { until } from '../../../support/servers/until.js';
+import { until } from '../../../support/until.js';
 import { renewalClock } from '../renewal-clock.js';
 
 const PATIENT = { callTimeoutMs: 60_000, log: () => {} };

@@ -3,10 +3,10 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vites
 import { connectPostgres, type PostgresOptions } from '../../../../src/entries/coordination/postgres.js';
 import { isQuorateError } from '../../../../src/entries/core.js';
 import { postgresDatabase } from '../../../../src/entries/transaction.js';
-import { layCable } from '../../../support/servers/cable.js';
+import { Relay } from '../../../support/relay.js';
 import { isInstalled } from '../../../support/servers/installed.js';
 import { administer, postgresUrl, startReplicated } from '../../../support/servers/postgres.js';
-import { until } from '../../../support/servers/until.js';
+import { until } from '../../../support/until.js';
 
 const WAITING = "FROM pg_stat_activity WHERE wait_event = 'SyncRep'";
 
@@ -78,9 +78,9 @@ describe.runIf(isInstalled('postgres'))('a store on PostgreSQL with a synchronou
   });
 
   it('leaves a host that has fallen silent for the next one', async () => {
-    await using cable = await layCable(servers.primary.port);
-    await using store = await open({ url: postgresUrl([cable.port, servers.standby.port, servers.primary.port]) });
-    cable.silence(true);
+    await using relay = await Relay.open(servers.primary.port);
+    await using store = await open({ url: postgresUrl([relay.port, servers.standby.port, servers.primary.port]) });
+    relay.stall();
     await until(async () => (await store.put('moved', '')) > 0n);
   });
 

@@ -19,8 +19,8 @@ import { FakeConsul } from '../../../support/servers/fake-consul.js';
 import { isInstalled, type EngineName } from '../../../support/servers/installed.js';
 import { startPostgres } from '../../../support/servers/postgres.js';
 import { startRedis } from '../../../support/servers/redis.js';
-import { until } from '../../../support/servers/until.js';
 import { startZooKeeper } from '../../../support/servers/zookeeper.js';
+import { until } from '../../../support/until.js';
 import { embeddedPlace } from '../embedded/place.js';
 
 interface Place {

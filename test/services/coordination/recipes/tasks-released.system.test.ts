@@ -1,33 +1,17 @@
-import { execFileSync } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { pathToFileURL } from 'node:url';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { beforeAll, describe, expect, it } from 'vitest';
 import { pauseInBackground } from '../../../../src/base/waiting/index.js';
 import * as current from '../../../../src/entries/coordination.js';
+import { releaseForTests } from '../../../support/released-package.js';
 import { Owners } from '../owners.js';
 
 type Version = 'released' | 'current';
 
 describe('tasks beside those of the release 8ede0d96', () => {
-  let folder: string;
+  const importReleased = releaseForTests('8ede0d96');
   let released: typeof current;
   beforeAll(async () => {
-    folder = mkdtempSync(join(tmpdir(), 'quorate-released-'));
-    execFileSync('tar', [
-      '-xzf',
-      'test/compat/released/releases/8ede0d96/package.tgz',
-      '-C',
-      folder,
-      '--strip-components=1',
-    ]);
-    const { exports } = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8')) as {
-      exports: Record<string, { default: string }>;
-    };
-    released = (await import(pathToFileURL(join(folder, exports['./coordination']!.default)).href)) as typeof current;
+    released = await importReleased('./coordination');
   });
-  afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
   it.each<[Version, Version[], Version[]]>([
     ['released', ['released'], ['current']],

@@ -5,7 +5,7 @@ import { isThorough } from '../../../support/budget.js';
 import { isInstalled } from '../../../support/servers/installed.js';
 import { startRedis, startRedisCluster, startSentinels, untilCopied } from '../../../support/servers/redis.js';
 import type { RedisServer } from '../../../support/servers/redis.js';
-import { until } from '../../../support/servers/until.js';
+import { until } from '../../../support/until.js';
 import { runCases } from '../../../tools/testing/conformance/run-cases.js';
 import { hasClusters, productionCasesOfRun } from '../production.js';
 

@@ -6,7 +6,7 @@ import { connectRedis, type RedisOptions } from '../../../../src/entries/coordin
 import type { Clock } from '../../../../src/entries/core.js';
 import { isInstalled } from '../../../support/servers/installed.js';
 import { startRedis } from '../../../support/servers/redis.js';
-import { until } from '../../../support/servers/until.js';
+import { until } from '../../../support/until.js';
 import { runCases } from '../../../tools/testing/conformance/run-cases.js';
 import { testFaults } from '../faults.js';
 import { allStoreCases } from '../store-cases.js';

@@ -8,33 +8,33 @@ import { ZooKeeperEngine } from '../../../../src/services/coordination/zookeeper
 import { loadZooKeeper, type ZooKeeperPackage } from '../../../../src/services/coordination/zookeeper/load.js';
 import { Paths } from '../../../../src/services/coordination/zookeeper/paths.js';
 import { Follower } from '../../../../src/tools/testing/conformance/store-bench.js';
-import { layCable, type Cable } from '../../../support/servers/cable.js';
+import { Relay } from '../../../support/relay.js';
 import { isInstalled } from '../../../support/servers/installed.js';
-import { until } from '../../../support/servers/until.js';
 import { startZooKeeper } from '../../../support/servers/zookeeper.js';
+import { until } from '../../../support/until.js';
 
 describe.runIf(isInstalled('zookeeper'))('a store on ZooKeeper', () => {
   let server: Awaited<ReturnType<typeof startZooKeeper>>;
-  let cable: Cable;
+  let relay: Relay;
   const stores: CoordinationStore[] = [];
   let places = 0;
 
   beforeAll(async () => {
     server = await startZooKeeper({ maxSessionTimeout: 2000 });
-    cable = await layCable(server.port);
+    relay = await Relay.open(server.port);
   });
   afterAll(async () => {
-    cable.cut(); // what is silent would be waited for
+    relay.cut(); // what is silent would be waited for
     await Promise.all(stores.map((store) => store.close()));
-    await cable.close();
+    await relay.close();
     await server.stop();
   });
 
-  /** Two clients of the same keys: one behind the cable, the other beside it. */
+  /** Two clients of the same keys: one behind the relay, the other beside it. */
   async function connect(options: ZooKeeperOptions = {}) {
     const root = `/place-${++places}`;
     const common = { root, callTimeoutMs: 30_000 }; // a busy machine starts Java slowly
-    const store = await connectZooKeeper({ ...common, servers: `127.0.0.1:${cable.port}`, ...options });
+    const store = await connectZooKeeper({ ...common, servers: `127.0.0.1:${relay.port}`, ...options });
     const other = await connectZooKeeper({ ...common, servers: `127.0.0.1:${server.port}` });
     stores.push(store, other);
     return { store, other, root };
@@ -60,7 +60,7 @@ describe.runIf(isInstalled('zookeeper'))('a store on ZooKeeper', () => {
     const session = await store.openSession({ ttlMs: 2000 });
     await store.put('mine', '1', { session });
     const follower = await follow(store);
-    cable.cut();
+    relay.cut();
     await other.put('b', '2');
     await follower.until(() => follower.state.has('b'), 'a change after the cut');
     expect(follower.events.map(({ type }) => type)).toEqual(['resync', 'put']);
@@ -71,9 +71,9 @@ describe.runIf(isInstalled('zookeeper'))('a store on ZooKeeper', () => {
   it('connects anew when ZooKeeper has forgotten it meanwhile', async () => {
     const { store, other, root } = await connect();
     const follower = await follow(store);
-    cable.silence(true);
+    relay.stall();
     await untilExpired(other, root);
-    cable.silence(false);
+    relay.resume();
     await other.put('b', '2');
     await follower.until(() => follower.state.has('b'), 'a change after the silence');
     expect((await store.get('b'))?.text).toBe('2');
@@ -83,7 +83,7 @@ describe.runIf(isInstalled('zookeeper'))('a store on ZooKeeper', () => {
     // Its sessions outlast a time limit that leaves a busy machine room to connect.
     const patient = await startZooKeeper({ maxSessionTimeout: 60_000 });
     onTestFinished(() => patient.stop());
-    const line = await layCable(patient.port);
+    const line = await Relay.open(patient.port);
     const store = await connectZooKeeper({ servers: `127.0.0.1:${line.port}`, callTimeoutMs: 2500 });
     onTestFinished(async () => {
       line.cut();

@@ -7,11 +7,11 @@ import { type CountedPlace, type DisruptedPlace } from '../../../../src/entries/
 import { loadZooKeeper, type Client } from '../../../../src/services/coordination/zookeeper/load.js';
 import { runCommand } from '../../../../src/tools/cli/run.js';
 import { isInstalled } from '../../../support/servers/installed.js';
-import { until } from '../../../support/servers/until.js';
 import { startZooKeeper, startZooKeeperCluster, statusOf } from '../../../support/servers/zookeeper.js';
 import type { ZooKeeper, ZooKeeperCluster } from '../../../support/servers/zookeeper.js';
 import { Authority } from '../../../io/transport/certificates.js';
 import { freePorts } from '../../../e2e/process/free-ports.js';
+import { until } from '../../../support/until.js';
 import { runCases } from '../../../tools/testing/conformance/run-cases.js';
 import { hasClusters, productionCasesOfRun } from '../production.js';
 

@@ -9,7 +9,7 @@ import { isInstalled } from '../../../support/servers/installed.js';
 import { startNats } from '../../../support/servers/nats.js';
 import { postgresUrl, startPostgres } from '../../../support/servers/postgres.js';
 import { startRedis } from '../../../support/servers/redis.js';
-import { until } from '../../../support/servers/until.js';
+import { until } from '../../../support/until.js';
 
 const engines = [
   ['etcd', startEtcd, (port: number) => connectEtcd({ endpoints: `http://127.0.0.1:${port}` })],

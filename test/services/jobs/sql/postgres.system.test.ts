@@ -6,7 +6,7 @@ import { postgresDatabase } from '../../../../src/entries/sql.js';
 import { VirtualClock } from '../../../../src/entries/testing.js';
 import { isInstalled } from '../../../support/servers/installed.js';
 import { administer, postgresUrl, startPostgres, type PostgresServer } from '../../../support/servers/postgres.js';
-import { until } from '../../../support/servers/until.js';
+import { until } from '../../../support/until.js';
 import { begin, benchOn } from './bench.js';
 
 describe.runIf(isInstalled('postgres'))('jobs on PostgreSQL', () => {

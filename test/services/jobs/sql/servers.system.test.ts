@@ -2,7 +2,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import { deferred } from '../../../../src/base/waiting/index.js';
 import { sqlJobs } from '../../../../src/entries/jobs/sql.js';
 import { isThorough } from '../../../support/budget.js';
-import { until } from '../../../support/servers/until.js';
+import { until } from '../../../support/until.js';
 import { onEachServer } from '../../transaction/databases.js';
 import { begin, benchOn, intercepted } from './bench.js';
 

@@ -2,7 +2,7 @@ import Sqlite from 'libsql';
 import { describe, expect, it, vi } from 'vitest';
 import { sqlJobs } from '../../../../src/entries/jobs/sql.js';
 import { sqliteDatabase } from '../../../../src/entries/sql.js';
-import { until } from '../../../support/servers/until.js';
+import { until } from '../../../support/until.js';
 import { cut } from '../../transaction/intercept.js';
 import { begin, benchOn, intercepted } from './bench.js';
 

@@ -4,7 +4,7 @@ import { Disk } from '../../../../src/services/stream/embedded/disk.js';
 import { encryptedBody, Frame, viewOf } from '../../../../src/services/stream/embedded/frames.js';
 import { decrypting } from '../../../../src/services/stream/embedded/read.js';
 import { StreamsState } from '../../../../src/services/stream/embedded/state.js';
-import { collect } from '../world.js';
+import { toArray } from '../../../support/to-array.js';
 import { bareMember } from './bare-member.js';
 import { readAll, record } from './world.js';
 
@@ -13,7 +13,7 @@ async function open(versioned = false) {
   const { service, machine, files, engine, info } = member;
   const rekey = (madeFor: string) => service.answer({ $stream: 'rekey', madeFor }, undefined);
   const file = async (partition = 0) => {
-    await collect(machine.snapshot()); // writes all records
+    await toArray(machine.snapshot()); // writes all records
     return Buffer.from(await files.read(`1-${partition}-0.records`, 0, Infinity));
   };
   const frames = async (partition = 0) => {
@@ -45,7 +45,7 @@ it('encrypts with the newest key, and reads older records after a restart', asyn
   const { append, rekey, machine, frames, data } = await open();
   await append(0, 'k', '0');
   for (const n of '112') await rekey(`a ${n}`).then(() => append(0, 'k', n));
-  await machine.restore(Readable.from(await collect(machine.snapshot())));
+  await machine.restore(Readable.from(await toArray(machine.snapshot())));
   await append(0, 'k', '3');
   expect(await data()).toEqual([...'01123']);
   const keyIds = (await frames()).slice(1).map((frame) => hex(frame, 6));
@@ -76,7 +76,7 @@ it.each(['changed', 'of another offset', 'of another partition', 'plain', 'erase
     await append(2, 'k', '1'.repeat(46)); // as long as the encrypted ones
     await rekey('a 1');
     for (const partition of [0, 0, 1]) await append(partition);
-    await machine.restore(Readable.from(await collect(machine.snapshot())));
+    await machine.restore(Readable.from(await toArray(machine.snapshot())));
     const [first, second] = await frames();
     const body = {
       changed: encryptedBody(first!.ciphertext!.map((byte, at) => (at === 30 ? ~byte : byte))),
@@ -120,7 +120,7 @@ it.each([5, 70, 100])('repairs damage at byte %d from the encrypted copy of anot
 
 it('has a leader with a new journal key add one data key before its appends, in format 2', async () => {
   const { append, keyWanted, node, machine, data } = await open();
-  const snapshotFormat = async () => (await collect(machine.snapshot()))[2]![1];
+  const snapshotFormat = async () => (await toArray(machine.snapshot()))[2]![1];
   await append(0, 'k', '0');
   expect(await snapshotFormat()).toBe(1);
   keyWanted.mockReturnValue('a 1');

@@ -4,7 +4,7 @@ import { Disk } from '../../../../src/services/stream/embedded/disk.js';
 import { StreamsMachine } from '../../../../src/services/stream/embedded/machine.js';
 import { encodeStored } from '../../../../src/services/stream/embedded/protocol.js';
 import { MAX_STREAMS } from '../../../../src/services/stream/engine.js';
-import { collect } from '../world.js';
+import { toArray } from '../../../support/to-array.js';
 import { bareMember, LAYOUT } from './bare-member.js';
 
 const FILE = '1-0-0.records';
@@ -123,7 +123,7 @@ it('refuses a new stream beyond the limit, and still changes the others', async 
 it('takes its note of the last sync back when it starts from an older snapshot', async () => {
   const { machine, files, append } = await bareMember();
   await append(0);
-  const chunks = await collect(machine.snapshot());
+  const chunks = await toArray(machine.snapshot());
   await new Disk(files).sync(9);
   await machine.restore(Readable.from(chunks));
   expect(await new Disk(files).synced()).toBe(2);
@@ -132,11 +132,11 @@ it('takes its note of the last sync back when it starts from an older snapshot',
 it('keeps a file that is dropped during a snapshot until the next one is stored', async () => {
   const { machine, engine, info, files, append } = await bareMember();
   await append(0);
-  await collect(machine.snapshot());
+  await toArray(machine.snapshot());
   await engine.delete(info);
   await machine.snapshotStored();
   expect((await files.list()).has(FILE)).toBe(true);
-  await collect(machine.snapshot());
+  await toArray(machine.snapshot());
   await machine.snapshotStored();
   expect((await files.list()).has(FILE)).toBe(false);
 });
@@ -145,7 +145,7 @@ it('erases the keys that were erased while it was away, also when it lacks no re
   const [ahead, behind] = [await bareMember({ versioned: true }), await bareMember({ versioned: true })];
   const text = async () => new TextDecoder().decode(await behind.files.read(FILE, 0, Infinity));
   for (const { append } of [ahead, behind]) await append(0, 'k', '"secret"');
-  await collect(behind.machine.snapshot());
+  await toArray(behind.machine.snapshot());
   expect(await text()).toContain('secret');
   await ahead.engine.erase(ahead.info, 0, 'k');
   behind.machine.start();
@@ -156,7 +156,7 @@ it('erases the keys that were erased while it was away, also when it lacks no re
 it('fetches a file again at a start, if it has its size but was not synced', async () => {
   const [other, { machine, files, sources, append }] = [await bareMember(), await bareMember()];
   await Promise.all([other.append(0), append(0)]);
-  const chunks = await collect(machine.snapshot());
+  const chunks = await toArray(machine.snapshot());
   const bytes = (await files.read(FILE, 0, Infinity)).slice();
   await files.write(FILE, 0, new Uint8Array(bytes.length));
   await new Disk(files).sync(0);

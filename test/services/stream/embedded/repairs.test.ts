@@ -3,8 +3,8 @@ import { manifestsIn } from '../../../../src/io/driver/record-files.js';
 import type { SegmentFiles } from '../../../../src/services/stream/embedded/files.js';
 import { REST_MS } from '../../../../src/services/stream/embedded/repairs.js';
 import type { StreamDefinition } from '../../../../src/services/stream/engine.js';
+import { toArray } from '../../../support/to-array.js';
 import { away } from '../../jobs/world.js';
-import { collect } from '../world.js';
 import { bareMember } from './bare-member.js';
 import { ids, opened } from './files-fixtures.js';
 
@@ -21,7 +21,7 @@ async function filled(definition: Partial<StreamDefinition> = {}) {
   const member = await bareMember(definition);
   const { machine, files, sources, stamp, engine, info } = member;
   for (; stamp.time < 90; stamp.time += 10) await member.append(0, 'k', `"${'secret'.repeat(5)}"`);
-  await collect(machine.snapshot());
+  await toArray(machine.snapshot());
   machine.start();
   const good = await files.read(FILE, 0, Infinity);
   const size = good.length / 9;

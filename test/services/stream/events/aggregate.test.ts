@@ -1,9 +1,10 @@
 import { describe, expect, expectTypeOf, it, vi } from 'vitest';
 import { deferred } from '../../../../src/base/waiting/index.js';
 import { Aggregate, type StreamEngine } from '../../../../src/entries/stream.js';
+import { toArray } from '../../../support/to-array.js';
 import { catchWarnings } from '../../../support/warnings.js';
 import { away, never, range } from '../../jobs/world.js';
-import { collect, dataIn, World } from '../world.js';
+import { dataIn, World } from '../world.js';
 import { accountsIn, bankOf, type Account, type Moved } from './accounts.js';
 
 describe('an aggregate', () => {
@@ -35,7 +36,7 @@ describe('an aggregate', () => {
     expect(rest).toMatchObject({ state: { balance: 3 }, version: 2 });
     expect(rest.position).toMatch(/^[\w:.-]{1,90}$/);
     expect(await world.end(bankOf(other).load('a'))).toEqual(rest);
-    const records = await world.end(collect(accountsIn(other).readKey('a')));
+    const records = await world.end(toArray(accountsIn(other).readKey('a')));
     expect(records.map(({ headers }) => headers)).toEqual([{ user: 'ann' }, { user: 'ann' }]);
   });
 

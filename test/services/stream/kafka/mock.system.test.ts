@@ -14,7 +14,7 @@ import type {
 import { kafkaStreams } from '../../../../src/entries/stream/kafka.js';
 import { isInstalled } from '../../../support/servers/installed.js';
 import { buildKafkaMock, type KafkaMock } from '../../../support/servers/kafka.js';
-import { until } from '../../../support/servers/until.js';
+import { until } from '../../../support/until.js';
 
 // The mock lets each new group wait for three seconds, and a rebalance for most of a session.
 vi.setConfig({ maxConcurrency: 9 });

@@ -9,9 +9,10 @@ import { streamEngineCases } from '../../../../src/entries/testing.js';
 import { numbered } from '../../../../src/tools/testing/conformance/stream/bench.js';
 import { isInstalled } from '../../../support/servers/installed.js';
 import { startNatsCluster } from '../../../support/servers/nats.js';
-import { until } from '../../../support/servers/until.js';
+import { toArray } from '../../../support/to-array.js';
+import { until } from '../../../support/until.js';
 import { runCases } from '../../../tools/testing/conformance/run-cases.js';
-import { collect, overlay } from '../world.js';
+import { overlay } from '../world.js';
 import { bare, nameOf, open, urlOf } from './setup.js';
 
 describe.runIf(isInstalled('nats'))('streams on a cluster of NATS', () => {
@@ -47,7 +48,7 @@ describe.runIf(isInstalled('nats'))('streams on a cluster of NATS', () => {
       await Promise.allSettled([one.append({ key, data: 2 }), two.erase(key)]);
       await expect(one.append({ key, data: 3 })).rejects.toMatchObject({ code: 'erased' });
     }
-    expect((await collect(two.read())).map(({ id }) => id)).toEqual(['a', 'b']);
+    expect((await toArray(two.read())).map(({ id }) => id)).toEqual(['a', 'b']);
   });
 
   it('keeps groups in a store that takes one of the writes which race for a revision', async () => {
@@ -91,7 +92,7 @@ describe.runIf(isInstalled('nats'))('streams on a cluster of NATS', () => {
       };
       await Promise.all([follow(), ...[...'abcd'].map(write)]);
       for (const key of 'abcd') expect(seen.filter((data) => data.startsWith(key))).toEqual(numbered(60, key));
-      expect((await collect(streams[1]!.read())).map(({ data }) => data)).toEqual(seen);
+      expect((await toArray(streams[1]!.read())).map(({ data }) => data)).toEqual(seen);
     };
     await Promise.all([once(victim, 'exit'), work(plain, false), work(versioned, true)]);
   });

@@ -10,7 +10,7 @@ import { countStreams } from '../../../../src/services/stream/operate.js';
 import { dataOf, idsOf, numbered } from '../../../../src/tools/testing/conformance/stream/bench.js';
 import { isInstalled } from '../../../support/servers/installed.js';
 import { startNats, startNatsWith, type NatsServer } from '../../../support/servers/nats.js';
-import { collect } from '../world.js';
+import { toArray } from '../../../support/to-array.js';
 import { bare, benchOf, nameOf, open, urlOf } from './setup.js';
 
 const hasNats = isInstalled('nats');
@@ -90,7 +90,7 @@ describe.runIf(hasNats)('messages', () => {
         message: expect.stringContaining('max_payload') as string,
       };
       expect(results).toMatchObject([{ status: 'fulfilled' }, { reason }, { status: 'fulfilled' }]);
-      expect(await collect(stream.read())).toHaveLength(2);
+      expect(await toArray(stream.read())).toHaveLength(2);
     }
   });
 });
@@ -187,7 +187,7 @@ describe.runIf(hasNats)('reads', () => {
     const streams = await open({ servers: urlOf(own), username: 'u', password: 'p' });
     const stream = streams.stream('few');
     await stream.append(numbered(100).map((data) => ({ data })));
-    expect((await collect(stream.read())).map(({ data }) => data)).toEqual(numbered(100));
+    expect((await toArray(stream.read())).map(({ data }) => data)).toEqual(numbered(100));
     await stream.trim('end');
     await stream.delete();
   });
@@ -281,8 +281,8 @@ describe.runIf(hasNats)('the streams of JetStream', () => {
     await own.replace();
     await expect(stream.append({ data: 2 })).rejects.toMatchObject({ code: 'stream-deleted' });
     await stream.append([{ data: 3 }, { data: 4 }]);
-    await expect(collect(stream.read({ from: position }))).rejects.toMatchObject({ code: 'foreign-position' });
-    expect((await collect(stream.read())).map(({ data }) => data)).toEqual([3, 4]);
+    await expect(toArray(stream.read({ from: position }))).rejects.toMatchObject({ code: 'foreign-position' });
+    expect((await toArray(stream.read())).map(({ data }) => data)).toEqual([3, 4]);
   });
 });
 

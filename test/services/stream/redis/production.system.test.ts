@@ -7,9 +7,9 @@ import { isThorough } from '../../../support/budget.js';
 import { isInstalled } from '../../../support/servers/installed.js';
 import { startRedis, startRedisCluster, startSentinels, untilCopied } from '../../../support/servers/redis.js';
 import { writeTlsFiles } from '../../../support/servers/tls-files.js';
-import { until } from '../../../support/servers/until.js';
 import { bundledForTests } from '../../../e2e/process/bundle.js';
 import { freePorts } from '../../../e2e/process/free-ports.js';
+import { until } from '../../../support/until.js';
 
 const [META, RECORDS] = ['quorate:stream:s', 'quorate:stream:s:0'];
 const program = bundledForTests(['test/services/stream/redis/one-record.ts']);

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { deferred } from '../../../../src/base/waiting/index.js';
 import type { Database, Query } from '../../../../src/entries/sql.js';
 import { PositionTable } from '../../../../src/services/stream/groups/position-table.js';
-import { until } from '../../../support/servers/until.js';
+import { until } from '../../../support/until.js';
 import type { DatabasesHere } from '../../transaction/databases.js';
 import { intercepted, newName, streamOn } from './bench.js';
 

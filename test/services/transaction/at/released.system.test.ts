@@ -1,25 +1,15 @@
-import { execFile } from 'node:child_process';
-import { mkdir, mkdtemp, rm } from 'node:fs/promises';
-import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
-import { promisify } from 'node:util';
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { beforeAll, expect, it } from 'vitest';
 import * as current from '../../../../src/entries/transaction.js';
+import { releaseForTests } from '../../../support/released-package.js';
 import { onEachDatabase } from '../databases.js';
 import { tablesOf } from './tables.js';
 
-let folder: string;
+const importReleased = releaseForTests('8ede0d96');
 let released: typeof current;
 
 beforeAll(async () => {
-  const cache = fileURLToPath(new URL('../../../../node_modules/.cache', import.meta.url));
-  await mkdir(cache, { recursive: true });
-  folder = await mkdtemp(join(cache, 'released-'));
-  const tarball = fileURLToPath(new URL('../../../compat/released/releases/8ede0d96/package.tgz', import.meta.url));
-  await promisify(execFile)('tar', ['xzf', tarball, '-C', folder]);
-  released = (await import(join(folder, 'package/dist/transaction/index.js'))) as typeof current;
+  released = await importReleased('./transaction');
 });
-afterAll(() => rm(folder, { recursive: true }));
 
 onEachDatabase('AT', (here) => {
   let at: current.AtBranches;

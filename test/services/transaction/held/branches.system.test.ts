@@ -1,7 +1,7 @@
 import { beforeAll, beforeEach, expect, it } from 'vitest';
 import { isQuorateError } from '../../../../src/entries/core.js';
 import { HeldBranches, type Branch, type HeldOptions, type Query } from '../../../../src/entries/transaction.js';
-import { until } from '../../../support/servers/until.js';
+import { until } from '../../../support/until.js';
 import { onEachServer } from '../databases.js';
 import { TestCoordinator } from '../test-coordinator.js';
 

@@ -9,7 +9,7 @@ import {
   type RabbitMqHandler,
 } from '../../../../src/entries/transaction/rabbitmq.js';
 import { isThorough } from '../../../support/budget.js';
-import { layCable } from '../../../support/servers/cable.js';
+import { Relay } from '../../../support/relay.js';
 import { isInstalled } from '../../../support/servers/installed.js';
 import { startRabbitMq, type RabbitMqServer } from '../../../support/servers/rabbitmq.js';
 import { Traces } from '../../../tools/metrics/real-opentelemetry.js';
@@ -152,10 +152,10 @@ describe.runIf(isInstalled('rabbitmq'))('RabbitMQ', () => {
   });
 
   it('leaves a connection that has gone silent', async () => {
-    await using cable = await layCable(broker.port);
-    await using send = toRabbitMq(() => broker.connect(cable.port), { queue, timeoutMs: 1e6 });
+    await using relay = await Relay.open(broker.port);
+    await using send = toRabbitMq(() => broker.connect(relay.port), { queue, timeoutMs: 1e6 });
     await send(message(1));
-    cable.freeze();
+    relay.freeze();
     await add(2);
     await using _ = outbox.relay(send, { timeoutMs: 1000, pausesMs: [0], pollMs: 20, onError() {} });
     consume(store);

@@ -3,9 +3,8 @@ import { describe, expect, it, vi } from 'vitest';
 import { RaftNode } from '../../../../src/entries/raft.js';
 import { counter, defineState } from '../../../../src/entries/state.js';
 import { openTestState } from '../../../../src/entries/state/testing.js';
+import { nextTurn } from '../../../support/next-turn.js';
 import { booking, DAY_MS, nextBooking } from './programs.js';
-
-const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
 describe('openTestState', () => {
   it('answers calls, and passes on what commands throw', async () => {
@@ -20,7 +19,7 @@ describe('openTestState', () => {
     await using seats = await openTestState(booking);
     const start = seats.clock.wall();
     await seats.state.hold('1A', 60_000);
-    await turn();
+    await nextTurn();
     expect(seats.clock.wall()).toBe(start);
     await seats.advance(59_999);
     expect(await seats.state.isHeld('1A')).toBe(true);

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
 import { SqlRateLimiter, type SharedRateLimiter, type SharedRateLimiterOptions } from 'quorate/resilience';
 import { Database, mysqlDatabase, postgresDatabase, sqliteDatabase } from 'quorate/sql';
-import { until } from '../../../support/servers/until.js';
 import type { DatabasesHere } from '../../../services/transaction/databases.js';
+import { until } from '../../../support/until.js';
 
 /** An outage fails the test, and a busy machine makes none. */
 export const RULE = { limit: 10, windowMs: 36_000_000, timeoutMs: 60_000, whenAway: 'refuse' } as const;

@@ -7,8 +7,8 @@ import { postgresDatabase } from 'quorate/sql';
 import { isInstalled } from '../../../support/servers/installed.js';
 import { postgresUrl, startPgbouncer } from '../../../support/servers/postgres.js';
 import { startRedis, startRedisCluster, type RedisServer } from '../../../support/servers/redis.js';
-import { until } from '../../../support/servers/until.js';
 import { onEachDatabase } from '../../../services/transaction/databases.js';
+import { until } from '../../../support/until.js';
 import { passed, RULE, sharesLimits, sharesLimitsInSql, times } from './engine-cases.js';
 
 /** What holds for the default keys on Redis, which differ between versions. */

@@ -2,9 +2,8 @@ import { describe, expect, it } from 'vitest';
 import { RedisRateLimiter, type RedisRateLimiterOptions } from 'quorate/resilience';
 import { VirtualClock } from 'quorate/testing';
 import { busyClock } from '../../../support/busy-clock.js';
+import { nextTurn } from '../../../support/next-turn.js';
 import { hanging } from './shared-rate-limiter-fixtures.js';
-
-const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
 /** The debt of a key that has used up its limit, in microseconds. */
 const FULL = 1_000_000;
@@ -156,7 +155,7 @@ describe('a shared limiter', () => {
     void limiter.allow();
     await fake.clock.run(2000);
     void limiter.allow();
-    await turn();
+    await nextTurn();
     expect([await limiter.allow(), fake.asked]).toEqual([true, 2]);
     await fake.clock.run(1000);
   });
@@ -210,7 +209,7 @@ describe('a shared limiter', () => {
     const clock = busyClock(time, () => read());
     const limiter = new RedisRateLimiter({ redis, limit: 1, windowMs: 1000, whenAway: 'refuse', clock });
     const allowed = limiter.allow().catch(() => false);
-    await turn();
+    await nextTurn();
     await time.run(1000);
     expect(await allowed).toBe(true);
   });

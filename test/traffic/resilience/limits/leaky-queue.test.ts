@@ -3,14 +3,13 @@ import { describe, expect, it } from 'vitest';
 import { ClosedError, OverloadedError, type Clock } from 'quorate/core';
 import { LeakyQueue, type LeakyQueueOptions } from 'quorate/resilience';
 import { VirtualClock } from 'quorate/testing';
+import { nextTurn } from '../../../support/next-turn.js';
 import { naiveQueue } from './naive-limits.js';
 
 function make(options: Partial<LeakyQueueOptions> = {}): { clock: VirtualClock; queue: LeakyQueue } {
   const clock = new VirtualClock();
   return { clock, queue: new LeakyQueue({ limit: 10, windowMs: 1000, maxWaitMs: 350, clock, ...options }) };
 }
-
-const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
 const timersOf = (clock: VirtualClock): Pick<Clock, 'after' | 'wall'> => ({
   after: (ms, callback) => clock.after(ms, callback),
@@ -65,7 +64,7 @@ describe('LeakyQueue', () => {
     };
     for (let i = 0; i < callers; i++) void caller();
     for (let ms = 0; ms < 404; ms++) {
-      await turn();
+      await nextTurn();
       expect(queue.status().passed).toBeLessThanOrEqual(1 + 5 * ms);
       virtual.advance(1);
     }

@@ -7,7 +7,7 @@ import { VirtualClock } from '../../../../src/entries/testing.js';
 import { envelope, EnvelopeReader } from '../../../../src/traffic/rpc/envelopes.js';
 import { parseStatus } from '../../../../src/traffic/rpc/grpc/fields.js';
 import { errorOfStatus } from '../../../../src/traffic/rpc/status.js';
-import { until } from '../../../support/servers/until.js';
+import { until } from '../../../support/until.js';
 
 /** A server on a free port, which is closed after the test. */
 export async function serve(rpc: RpcServerOptions, options: Partial<GrpcServerOptions> = {}) {

@@ -8,7 +8,7 @@ import * as rpc from '../../../../src/entries/rpc.js';
 import { openGrpcServer } from '../../../../src/entries/rpc/grpc.js';
 import { envelope } from '../../../../src/traffic/rpc/envelopes.js';
 import { FIRST_BYTES_MS } from '../../../../src/traffic/rpc/grpc/one-port.js';
-import { layCable } from '../../../support/servers/cable.js';
+import { Relay } from '../../../support/relay.js';
 import { answerOf, begin, dial, frame, send, serve } from './scene.js';
 import { any, roundTrip, start } from './server-scene.js';
 
@@ -232,31 +232,33 @@ describe('deadlines and cancellation', () => {
 
   it('does not give a handler a stream as whole that was reset without an error code', async () => {
     const { grpc, begun, seen, server } = await start();
-    const cable = await layCable(grpc.port, () => (bytes: Buffer) => {
-      const reset = bytes.indexOf(Uint8Array.of(0, 0, 4, 3, 0, 0, 0, 0, 1)); // RST_STREAM of the first stream
-      if (reset !== -1) bytes.writeUInt32BE(constants.NGHTTP2_NO_ERROR, reset + 9);
-      return true;
+    const relay = await Relay.open(grpc.port, {
+      filter: () => (bytes: Buffer) => {
+        const reset = bytes.indexOf(Uint8Array.of(0, 0, 4, 3, 0, 0, 0, 0, 1)); // RST_STREAM of the first stream
+        if (reset !== -1) bytes.writeUInt32BE(constants.NGHTTP2_NO_ERROR, reset + 9);
+        return true;
+      },
     });
-    const [session, left] = [await dial(`127.0.0.1:${cable.port}`), new AbortController()];
+    const [session, left] = [await dial(`127.0.0.1:${relay.port}`), new AbortController()];
     begin(session, 's/sum', {}, left.signal).write(frame(1));
     await begun;
     await roundTrip(session);
     left.abort();
     await expect.poll(() => server.status().running).toBe(0);
     expect(seen.sums).toEqual([]);
-    await cable.close();
+    await relay.close();
   });
 
   it('cancels the calls of a client that answers no ping', async () => {
     const { grpc, begun, clock } = await start({ keepAliveMs: 1000, keepAliveTimeoutMs: 500 });
     let isCut = false;
-    const cable = await layCable(grpc.port, () => () => !isCut);
-    begin(await dial(`127.0.0.1:${cable.port}`), 's/run').end(frame(1));
+    const relay = await Relay.open(grpc.port, { filter: () => () => !isCut });
+    begin(await dial(`127.0.0.1:${relay.port}`), 's/run').end(frame(1));
     const context = await begun;
     isCut = true;
     clock.advance(1500);
     expect(await aborted(context)).toMatchObject({ code: 'cancelled' });
-    await cable.close();
+    await relay.close();
   });
 });
 

@@ -14,6 +14,7 @@ import {
   type ServiceDefinition,
 } from '../../../../src/entries/rpc.js';
 import { httpClient, httpHandler } from '../../../../src/entries/rpc/http.js';
+import { toArray } from '../../../support/to-array.js';
 import { Scene } from '../scene.js';
 import { root, shop, stock } from './shop.js';
 import { catchWarnings } from '../../../support/warnings.js';
@@ -24,12 +25,6 @@ function rootOf(...texts: string[]): protobuf.Root {
   const all = new protobuf.Root();
   for (const text of texts) protobuf.parse(`syntax = "proto3"; ${text}`, all);
   return all;
-}
-
-async function listOf<T>(items: AsyncIterable<T>): Promise<T[]> {
-  const found: T[] = [];
-  for await (const item of items) found.push(item);
-  return found;
 }
 
 async function overTransport<M extends Methods>(served: Implementation, service: ServiceDefinition<M>) {
@@ -119,10 +114,10 @@ describe.each([
   it('carries bigints and bytes in all four kinds of call', async () => {
     const { client, settled } = await connect(shop, stock);
     expect(await settled(client.reserve(item))).toEqual({ ...item, count: BIG + 1n });
-    expect(await settled(listOf(client.watch(item)))).toEqual([item, item]);
+    expect(await settled(toArray(client.watch(item)))).toEqual([item, item]);
     expect(await settled(client.load([item, { count: 2n }]))).toMatchObject({ count: BIG + 2n });
     const defaults = { itemName: '', count: 0n, tag: new Uint8Array(0) };
-    expect(await settled(listOf(client.pass([item, {}])))).toEqual([item, defaults]);
+    expect(await settled(toArray(client.pass([item, {}])))).toEqual([item, defaults]);
   });
 
   it('needs no value for google.protobuf.Empty', async () => {
@@ -150,7 +145,7 @@ describe.each([
   it('does not round an item of a stream for a client that reads numbers', async () => {
     const methods = { watch: stock.methods.watch };
     const { client, settled } = await connect(shop, protobufService(root, 'Stock', { methods }));
-    await expect(settled(listOf(client.watch(item)))).rejects.toMatchObject({ code: 'malformed', outcome: 'unknown' });
+    await expect(settled(toArray(client.watch(item)))).rejects.toMatchObject({ code: 'malformed', outcome: 'unknown' });
   });
 });
 

@@ -1,17 +1,26 @@
 import { connect, createServer } from 'node:net';
 import type { AddressInfo, Server, Socket } from 'node:net';
-import { systemClock } from '../../../src/entries/core.js';
+import { systemClock } from '../../src/entries/core.js';
 
 type Direction = 'up' | 'down';
+
+export interface RelayOptions {
+  /** Keeps the forwarded bytes in {@link Relay.passed}. */
+  readonly record?: boolean;
+  /** Creates a predicate for each connection. It sees the chunks of both directions, and returns false to drop one. */
+  readonly filter?: () => (chunk: Buffer) => boolean;
+}
 
 /**
  * A bad network on loopback: passes bytes between those that connect to it and a target, later, in other pieces, or not
  * at all. Bytes keep their order, as TCP promises.
  */
-export class Relay {
+export class Relay implements AsyncDisposable {
+  /** The port to connect to, instead of the target's. */
+  readonly port: number;
   /** Where to connect to, as `host:port`. */
   readonly address: string;
-  /** All bytes that were passed on, by direction: `up` is to the target. */
+  /** All bytes that were passed on, by direction: `up` is to the target. Empty without `record`. */
   readonly passed: Record<Direction, Buffer[]> = { up: [], down: [] };
   /** How many connections were made. */
   connections = 0;
@@ -23,22 +32,27 @@ export class Relay {
   cutAfterBytes = Infinity;
   readonly #server: Server;
   readonly #target: { readonly host: string; readonly port: number };
+  readonly #options: RelayOptions;
   readonly #sockets = new Set<Socket>();
+  readonly #frozen = new WeakSet<Socket>();
   #goOn: Promise<void> | null = null;
   #release: () => void = () => {};
 
-  private constructor(server: Server, target: string) {
+  private constructor(server: Server, target: string, options: RelayOptions) {
     this.#server = server;
     const [host, port] = target.split(':');
     this.#target = { host: host!, port: Number(port) };
-    this.address = `127.0.0.1:${(server.address() as AddressInfo).port}`;
+    this.#options = options;
+    this.port = (server.address() as AddressInfo).port;
+    this.address = `127.0.0.1:${this.port}`;
     server.on('connection', (socket) => this.#accept(socket));
   }
 
-  static async open(target: string): Promise<Relay> {
+  /** @param target - `host:port`, or a port on 127.0.0.1 */
+  static async open(target: string | number, options: RelayOptions = {}): Promise<Relay> {
     const server = createServer();
     await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
-    return new Relay(server, target);
+    return new Relay(server, typeof target === 'number' ? `127.0.0.1:${target}` : target, options);
   }
 
   /** How many sockets are open: two for each connection. */
@@ -61,32 +75,49 @@ export class Relay {
     this.#release();
   }
 
+  /** Permanently stops forwarding on the open connections, without closing them. New connections work. */
+  freeze(): void {
+    for (const socket of this.#sockets) this.#frozen.add(socket);
+  }
+
   async close(): Promise<void> {
     this.resume();
     this.cut();
     await new Promise((resolve) => this.#server.close(resolve));
   }
 
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
   #accept(socket: Socket): void {
     this.connections++;
     const other = connect(this.#target);
-    this.#pass('up', socket, other);
-    this.#pass('down', other, socket);
+    const accepts = this.#options.filter?.() ?? (() => true);
+    this.#pass('up', socket, other, accepts);
+    this.#pass('down', other, socket, accepts);
   }
 
-  #pass(direction: Direction, from: Socket, to: Socket): void {
+  #pass(direction: Direction, from: Socket, to: Socket, accepts: (chunk: Buffer) => boolean): void {
     this.#sockets.add(from);
     from.setNoDelay(true);
     from.on('error', () => {});
     let last = Promise.resolve();
     from.on('data', (chunk: Buffer) => {
+      if (!accepts(chunk)) return;
       from.pause(); // so that a stalled relay fills up, as a network does
+      if (this.#frozen.has(from)) return;
       last = last.then(() => this.#forward(direction, chunk, to)).then(() => void from.resume());
     });
-    from.on('end', () => void last.then(() => to.end()));
+    const afterData = async (close: () => void): Promise<void> => {
+      await last;
+      await this.#goOn;
+      if (!this.#frozen.has(from)) close();
+    };
+    from.on('end', () => void afterData(() => to.end()));
     from.on('close', () => {
       this.#sockets.delete(from);
-      void last.then(() => to.destroy());
+      void afterData(() => to.destroy());
     });
   }
 
@@ -98,7 +129,7 @@ export class Relay {
       const left = direction === 'up' ? this.cutAfterBytes : Infinity;
       const piece = chunk.subarray(at, at + Math.min(this.pieceBytes(), left));
       at += piece.length;
-      this.passed[direction].push(piece);
+      if (this.#options.record) this.passed[direction].push(piece);
       await new Promise<void>((resolve) => to.write(piece, () => resolve()));
       if (direction === 'up') this.cutAfterBytes -= piece.length;
       if (this.cutAfterBytes > 0) continue;

@@ -1,0 +1,25 @@
+import { pauseInBackground } from '../../src/base/waiting/index.js';
+import { systemClock } from '../../src/entries/core.js';
+import { nextTurn } from './next-turn.js';
+
+/** Waits until a server that reports nothing by itself says so when asked. What fails meanwhile is asked again. */
+export async function until(isSo: () => Promise<boolean>): Promise<void> {
+  while (!(await isSo().catch(() => false))) await pauseInBackground(systemClock, 20);
+}
+
+/**
+ * Checks the condition at each turn of the event loop until it holds. Throws after 30 seconds.
+ *
+ * @param expected - describes the condition in the error
+ */
+export async function spinUntil(
+  condition: () => boolean,
+  expected: string | (() => string) = String(condition),
+): Promise<void> {
+  const deadline = performance.now() + 30_000;
+  while (!condition()) {
+    if (performance.now() > deadline)
+      throw new Error(`timed out after 30 seconds: ${typeof expected === 'string' ? expected : expected()}`);
+    await nextTurn();
+  }
+}
