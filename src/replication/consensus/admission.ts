@@ -3,7 +3,7 @@ import type { NodeId } from '../../base/core/node-id.js';
 /*
  * A member that lost its journal has forgotten its promises, votes and acknowledgements, and must not take part as if
  * it were new. The member cannot detect the loss itself: a lost journal looks like a new member's journal. So each
- * journal has an identity. A founding member announces that identity to the other members, and each of them durably
+ * journal has an identity. An initial member announces that identity to the other members, and each of them durably
  * stores the first identity that it receives. A member takes part once enough others have confirmed its identity. A
  * member that returns with a different journal is refused.
  */
@@ -40,14 +40,17 @@ export interface Identities {
    * by a different journal.
    */
   introductions: Record<NodeId, boolean>;
-  /** The journal identities of the other members by id, and this member's notes, such as where it joined. Persistent. */
+  /**
+   * The journal identities of the other members by id, and this member's metadata, such as its join position.
+   * Persistent.
+   */
   acquaintances: Record<NodeId, string>;
 }
 
 /** The most journal identities that a member stores. Reached only if members keep joining under new ids. */
 export const MAX_ACQUAINTANCES = 1024;
 
-/** Returns the first journal identity that a member announced. Calls `note` to make a new identity durable. */
+/** Returns the first journal identity that a member announced. Calls `persist` to make a new identity durable. */
 export function knownJournal(
   { acquaintances }: Identities,
   member: NodeId,

@@ -45,7 +45,7 @@ function addFields(made: Record<string, unknown>, value: unknown, fields: unknow
   return made;
 }
 
-/** Parses an array of at most `most` items. Returns `undefined` if the array or any item is invalid. */
+/** Parses an array of at most `maxItems` items. Returns `undefined` if the array or any item is invalid. */
 export function parseList<Item>(value: unknown, parse: Parse<Item>, most = Infinity): Item[] | undefined {
   if (!Array.isArray(value) || value.length > most) return undefined;
   const items: Item[] = [];

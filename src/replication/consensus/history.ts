@@ -1,8 +1,9 @@
 import { count, parseFields, parseList } from './fields.js';
 
 /*
- * Another member's snapshot replaces the log, and has no entries to compare with. So its header lists the terms that
- * it covers, and a member refuses it if that list contradicts a committed entry. Older versions ignore the list.
+ * A snapshot from another member replaces the log, but has no entries that could be checked against the log. So its
+ * header lists the terms that it covers, and a member refuses the snapshot if that list contradicts a committed entry.
+ * Older versions ignore the list.
  */
 
 /** An index, and the term or ballot in which its entry was first proposed. */
@@ -11,12 +12,12 @@ export interface Origin {
   readonly term: string;
 }
 
-/** Where the latest terms of a committed log begin, ascending. It says nothing about entries before the first. */
+/** The first index of each recent term of a committed log, ascending. The terms of earlier entries are unknown. */
 export type History = readonly Origin[];
 
 const MAX_TERMS = 256;
 
-/** Adds a committed entry. The first entry of each term must be added, and others may be. */
+/** Records a committed entry. Must be called for the first entry of each term; calls for other entries are optional. */
 export function extendHistory(history: History, entry: Origin): History {
   const last = history.at(-1);
   if (last !== undefined && (entry.index <= last.index || entry.term === last.term)) return history;
@@ -28,7 +29,7 @@ export function termIn(history: History, index: number): string | undefined {
   return history.findLast((start) => start.index <= index)?.term;
 }
 
-/** Whether a snapshot is known to cover another entry than the one of `term` at `index`. */
+/** Whether the snapshot's history shows a term other than `term` at `index`. */
 export function coversOther(
   snapshot: { readonly index: number; readonly history?: History },
   index: number,
@@ -42,7 +43,7 @@ export function parseOrigin(value: unknown): Origin | undefined {
   return parseFields<Origin>(value, { index: count, term: (term) => (typeof term === 'string' ? term : undefined) });
 }
 
-/** The field `history` of an untrusted header, if it has a valid one. */
+/** Parses the `history` field of an untrusted header. Returns an empty object if the field is missing or invalid. */
 export function historyField(header: unknown): { readonly history?: History } {
   const history = parseList((header as { history?: unknown }).history, parseOrigin);
   return history === undefined ? {} : { history };

@@ -20,12 +20,12 @@ function joinedAt(state: Notes, id: NodeId): Position {
   return joiningNote(id).read(state) ?? { term: 0, index: 0 };
 }
 
-/** Whether a log that ends at `one` is less recent than a log that ends at `other`. */
+/** Whether a log that ends at `a` is less up-to-date than a log that ends at `b`. */
 export function isBefore(one: Position, other: Position): boolean {
   return one.term === other.term ? one.index < other.index : one.term < other.term;
 }
 
-/** Whether `position` is before the position at which this member joined. Always false for a founding member. */
+/** Whether `position` is before the position at which this member joined. Always false for an initial member. */
 export function isBeforeJoining(state: Notes, id: NodeId, position: Position): boolean {
   return isBefore(position, joinedAt(state, id));
 }
@@ -40,7 +40,7 @@ export function precedesJoining(state: Notes, id: NodeId, entry: Position): bool
 
 /**
  * Records the position of a leader that contacts a member with an empty log, if that position is later than the
- * recorded position. `save` makes the note durable.
+ * recorded position. `save` makes the position durable.
  */
 export function noteJoining(state: Notes, id: NodeId, leader: Position, save: (note: string) => void): void {
   if (precedesJoining(state, id, leader)) return;

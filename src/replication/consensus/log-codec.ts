@@ -6,7 +6,10 @@ import { MalformedError } from '../../base/core/errors.js';
 import type { Stamped } from '../log/cluster-gate.js';
 
 const FIRST_OF_MESSAGE_PACK = 0x80;
-/** This byte and the sender's stamp (a float64) precede a binary message. Versions up to 0.2.0 cannot read that. */
+/**
+ * Marks a binary message that is prefixed with the sender's cluster id (a float64). Versions up to 0.2.0 cannot read
+ * the prefix.
+ */
 const STAMPED = 0x7f;
 
 const general = /* @__PURE__ */ messagePackCodec();
@@ -47,7 +50,10 @@ export class LogCodec<Message> implements Codec {
     return general.encodeShared?.(message) ?? general.encode(message);
   }
 
-  /** Returns false if the message must go as MessagePack, in which every version accepts a stamp. */
+  /**
+   * Returns false if the message must be sent as MessagePack, the only format in which all versions accept a cluster
+   * id.
+   */
   #writeBinary(message: Stamped): boolean {
     const { $clusterId, $compact } = message;
     if ($clusterId !== undefined) {

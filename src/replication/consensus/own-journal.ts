@@ -50,8 +50,8 @@ async function refuseNeighbours(journal: Journal, wanted: LogProtocol): Promise<
 }
 
 /**
- * Released behaviour: Raft and Multi-Paxos can share a journal under their default groups, and each reports the other's
- * records as `malformed`.
+ * For backward compatibility, Raft and Multi-Paxos can share a journal under their default groups, and each reports the
+ * other's records as `malformed`.
  */
 function areRaftAndPaxos(...protocols: readonly LogProtocol[]): boolean {
   return protocols.includes('Raft') && protocols.includes('Multi-Paxos');
@@ -74,7 +74,7 @@ async function writerOf(journal: Journal, group: string): Promise<LogProtocol | 
   return undefined;
 }
 
-/** The formats are in the files `record-codec.ts` of `leader-log` and of `multi-paxos`. */
+/** Identifies the protocol by the record's format. See `record-codec.ts` in `leader-log` and in `multi-paxos`. */
 function writerOfRecord(data: Uint8Array): LogProtocol | undefined {
   const [first = 0] = data;
   if (first < 0x80) return data.length > 9 && [0, 4, 5].includes(first % 16) ? PROTOCOLS[first >> 4] : undefined;

@@ -7,7 +7,7 @@ import type { NodeId } from '../../base/core/node-id.js';
  */
 export interface ReadingState {
   leader: NodeId | null;
-  /** When a leader was last heard from; `-Infinity` if none was in this run. */
+  /** When a leader was last heard from; `-Infinity` if not since this node started. */
   leaderContact: number;
   /** On leaders: the last heartbeat round. */
   round: number;
@@ -19,7 +19,7 @@ export interface ReadingState {
   leaseUntil: number;
   /** On nodes that do not lead: the reads that wait for the leader's confirmation. */
   asked: AskedRead[];
-  /** How many read requests this node has sent to a leader in this run. */
+  /** How many read requests this node has sent to a leader since it started. */
   askCount: number;
   /** When this node last sent a read request to the leader. */
   askedAt: number;

@@ -31,6 +31,6 @@ export interface LogMachineState extends ReadingState, Identities {
   history?: History | undefined;
 
   random: RandomState;
-  /** The number of the last write. Writes are numbered from 1 in each run. */
+  /** The number of the last write. Writes are numbered from 1 after each restart. */
   writeCount: number;
 }

@@ -13,7 +13,7 @@ import { Proposals } from './proposals.js';
 import { Serial } from './serial.js';
 import { applyTo, checkBy, requireResults, type CommittedCommand, type StateMachine } from './state-machine.js';
 
-/** How many entries the state machine gets at a time: a batch of small ones may have ten thousand. */
+/** The maximum number of entries per `apply` call. A committed batch of small entries may have ten thousand. */
 const MOST_ENTRIES = 1000;
 
 /** A batch also ends at this size, since one entry may hold many commands. */
@@ -25,7 +25,7 @@ const REST_AFTER_MS = 10;
 /** Commands up to this size fit every member's limit, so the limits are not looked up. */
 const SMALL_BYTES = 1024;
 
-/** What an {@link AppliedLog} tells the machine of any protocol. @group Inner */
+/** The commands that an {@link AppliedLog} submits to the machine of any protocol. @group Inner */
 export type LogCommand = Extract<LogMachineCommand<never>, { type: 'propose' | 'read' | 'applied' }> | ChangeCommand;
 
 /** A log entry of any protocol: a command with its bytes, or an internal entry of the protocol. @group Inner */
@@ -51,10 +51,7 @@ export interface AppliedLogOptions<Command, Entry, Result> extends LogOptions {
   readonly maxCommandBytes: number;
   /** The size of the largest command that all members currently accept. Default: the limit of this member. */
   readonly takenByAll?: () => number;
-  /**
-   * Returns the words with which the `too-large` error names the message whose size limit the command exceeds. Default:
-   * "a message".
-   */
+  /** Describes the message whose size limit the command exceeds, for the `too-large` error. Default: "a message". */
   readonly smallestMessage?: () => string;
   /** Returns the error for a command of this size that a new leader has replaced. @internal */
   readonly replaced?: (bytes: number) => QuorateError;
@@ -90,14 +87,14 @@ export class AppliedLog<Command, Entry extends AnyEntry, Result> {
   #index: number;
   #hasCommands: boolean;
   #lastRequest = 0;
-  /** How long the state machine has worked since it last rested. */
+  /** The time spent in the state machine since the last yield to the event loop. */
   #busyMs = 0;
 
   constructor(options: AppliedLogOptions<Command, Entry, Result>) {
     this.#options = options;
     this.#warnOnce = warner(options);
     this.#index = options.appliedIndex;
-    this.#hasCommands = options.appliedIndex > 0; // in a snapshot
+    this.#hasCommands = options.appliedIndex > 0; // a restored snapshot contains commands
     const { maxProposedBytes, submit, callTimeoutMs: timeoutMs } = options;
     const nextId = (): number => ++this.#lastRequest;
     const asking = { ...options, timeoutMs, nextId };
@@ -182,7 +179,7 @@ export class AppliedLog<Command, Entry extends AnyEntry, Result> {
     }
   }
 
-  /** Waits for a turn of the event loop when the state machine was busy for long. */
+  /** Yields to the event loop once the state machine has been busy for `YIELD_AFTER_MS`. */
   #rest(): void | Promise<void> {
     if (this.#busyMs < REST_AFTER_MS) return;
     this.#busyMs = 0;
@@ -266,7 +263,10 @@ function endOfStep(entries: readonly AnyEntry[], start: number): number {
   return end;
 }
 
-/** A state machine may keep a command for long, and must not keep the message in which it came. */
+/**
+ * Copies a command out of a larger buffer, so that a state machine that keeps the command does not retain the whole
+ * message.
+ */
 function compact(command: CommittedCommand): CommittedCommand {
   const data = compactBytes(command.data);
   return data === command.data ? command : { index: command.index, data };

@@ -39,7 +39,7 @@ export function introduceTo(server: Server, id: NodeId): void {
 
 /** Stores the first journal identity that a member announces, and replies with that identity once it is durable. */
 export function handleIntroduction(server: Server, from: NodeId, { identity }: Introduction): void {
-  if (!memberIds(server).includes(from)) return; // a founding member may be a learner by now
+  if (!memberIds(server).includes(from)) return; // an initial member may be a learner by now
   const isAnother = (server.state.acquaintances[from] ?? identity) !== identity;
   if (isAnother && mayBeReleased(server, from)) return release(server, from, identity);
   const note = (): number => write(server, { type: 'introduced', member: from, identity });
@@ -49,8 +49,8 @@ export function handleIntroduction(server: Server, from: NodeId, { identity }: I
 
 /**
  * Whether a member may rejoin with a new journal, as far as this server knows. Nothing depends on the former journal of
- * a learner that has acknowledged nothing. A follower leaves the reply to the leader, unless the leader is not a
- * founding member and so receives no introduction.
+ * a learner that has acknowledged nothing. A follower leaves the reply to the leader, unless the leader is not an
+ * initial member and so receives no introduction.
  */
 function mayBeReleased(server: Server, id: NodeId): boolean {
   const { state } = server;
@@ -103,9 +103,9 @@ export function handleIntroductionReply(server: Server, from: NodeId, reply: Int
 }
 
 /**
- * Whether this server leads a cluster that it founded alone, and has never added a member. Another leader can then know
- * this server only if it added members earlier and lost that journal. The new entries look like the lost entries by
- * index and term, so the logs would diverge unnoticed.
+ * Whether this server leads a cluster that it bootstrapped alone, and has never added a member. Another leader can then
+ * know this server only if it added members earlier and lost that journal. The new entries look like the lost entries
+ * by index and term, so the logs would diverge unnoticed.
  */
 export function hasAlwaysLedAlone({ state }: { readonly state: LeaderLogState }): boolean {
   return (
@@ -113,7 +113,7 @@ export function hasAlwaysLedAlone({ state }: { readonly state: LeaderLogState })
   );
 }
 
-/** Stores what the host knows of the cluster's id. */
+/** Persists the encoded cluster id that the host provides. */
 export function noteCluster(server: Server, note: string): void {
   server.state.acquaintances[CLUSTER_NOTE] = note;
   write(server, { type: 'introduced', member: CLUSTER_NOTE, identity: note });

@@ -47,7 +47,7 @@ export function tellDrained(server: Server): void {
  * Evicts entries from memory that can be read back from the journal: committed and durable entries on followers,
  * settled entries on leaders. Entries that are applied and on all followers are evicted as soon as they are more than
  * half of the entries in memory, because garbage collection costs more with each live object. The other entries stay
- * while there is room.
+ * until the memory limit is reached.
  */
 export function releaseSettled({ state }: Server): void {
   const { role, log, peers, settledIndex, commitIndex, storedIndex, applying } = state;

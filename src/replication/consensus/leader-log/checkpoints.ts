@@ -80,7 +80,7 @@ export class IncomingSnapshot {
     this.stored.catch(() => {}); // the node handles a rejection once it has added the first chunk
   }
 
-  /** Adds the next chunk. Calls `taken` once the journal has consumed the chunk. */
+  /** Adds the next chunk. Calls `onConsumed` once the journal has consumed the chunk. */
   add(data: Uint8Array, done: boolean, taken: () => void): void {
     this.#offered = { data, done };
     this.#taken = taken;

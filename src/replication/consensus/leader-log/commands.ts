@@ -43,9 +43,9 @@ export type LeaderLogCommand =
   | { readonly type: 'found'; readonly voters: readonly Member[] }
   /** Forget the leader, so that this server gives its vote before an election timeout has passed. */
   | { readonly type: 'forgetLeader' }
-  /** The host could not reach a peer: what was in flight to it may be lost. */
+  /** The host could not reach a peer, so in-flight messages to that peer may be lost. */
   | { readonly type: 'unreachable'; readonly peer: NodeId }
-  /** The host could not deliver a piece of a snapshot to a peer. The piece is resent after a heartbeat. */
+  /** The host could not deliver a snapshot chunk to a peer. The chunk is resent after a heartbeat. */
   | { readonly type: 'snapshotFailed'; readonly peer: NodeId }
   /** Answers `readSnapshot`; `data` is null when the journal has no checkpoint at `index` any more. */
   | {
@@ -56,7 +56,7 @@ export type LeaderLogCommand =
       readonly data: Uint8Array | null;
       readonly done: boolean;
     }
-  /** Answers `receiveSnapshot`: the piece was received, and the next piece begins at `offset`. */
+  /** Answers `receiveSnapshot`: the chunk was received, and the next chunk begins at `offset`. */
   | { readonly type: 'snapshotReceived'; readonly index: number; readonly offset: number }
   /** The received snapshot is durable and the state machine restored from it. */
   | { readonly type: 'installed'; readonly index: number }
@@ -82,11 +82,11 @@ export type LeaderLogOutput<Role extends string = string> =
       readonly index: number;
       readonly term: number;
       readonly configuration: Configuration;
-      /** Entries from here on are to stay in the journal. */
+      /** The index of the first entry to keep in the journal. */
       readonly firstIndex: number;
       readonly carry: readonly LeaderLogRecord[];
     }
-  /** Read a piece of the checkpoint at `index`. Answer `snapshotRead`. */
+  /** Read a chunk of the checkpoint at `index`. Answer `snapshotRead`. */
   | {
       readonly type: 'readSnapshot';
       readonly to: NodeId;
@@ -95,7 +95,7 @@ export type LeaderLogOutput<Role extends string = string> =
       readonly maxBytes: number;
     }
   /**
-   * Receive a piece of the leader's snapshot; offset 0 starts over. Answer `snapshotReceived`. After the last piece,
+   * Receive a chunk of the leader's snapshot; offset 0 starts over. Answer `snapshotReceived`. After the last chunk,
    * answer `installed` once the snapshot is durable with `carry` and restored.
    */
   | {

@@ -4,16 +4,17 @@ import { termAt } from './log.js';
 import type { LeaderLogState } from './state.js';
 
 /*
- * A node notes its commit index in the journal, so that it can refuse a leader that lacks committed entries after a
- * restart too. The protocol does not need the note: no message waits for it, and no entry is applied because of it.
+ * A node records its commit index in the journal as a commit marker, so that even after a restart it can refuse a
+ * leader that lacks committed entries. The protocol does not need the marker: no message waits for it, and no entry is
+ * applied because of it.
  */
 
-/** The highest index that this server has known to be committed, in this run or an earlier one. */
+/** The highest index that this server has known to be committed, including before a restart. */
 export function knownCommit({ commitIndex, notedCommit = 0 }: LeaderLogState): number {
   return Math.max(commitIndex, notedCommit);
 }
 
-/** Returns the next note, which the caller must write; `null` if the journal already shows what is committed. */
+/** Returns the next commit marker, which the caller must write; `null` if the journal is already up to date. */
 export function takeCommitNote(state: LeaderLogState): Introduced | null {
   const { log, notedCommit = 0 } = state;
   const index = Math.min(state.commitIndex, state.storedIndex);
@@ -22,7 +23,7 @@ export function takeCommitNote(state: LeaderLogState): Introduced | null {
   return { type: 'introduced', ...commitNote.set(state, { index, term: termAt(log, index)! }) };
 }
 
-/** Reads the note after a replay. Ignores it if an older version has replaced the entry since. */
+/** Restores the commit marker after a replay. Ignores the marker if an older version has since replaced its entry. */
 export function recallCommit(state: LeaderLogState): void {
   const noted = commitNote.read(state);
   if (noted !== null && termAt(state.log, noted.index) === noted.term) state.notedCommit = noted.index;

@@ -9,7 +9,7 @@ import type { ResolvedLeaderLogOptions } from './options.js';
 import type { Protocol } from './protocol.js';
 import { currentConfiguration, noteConfiguration, type LeaderLogState } from './state.js';
 
-/** One server as the rules see it, with the current time. */
+/** The context that every rule receives: one server's protocol, options and state, and the current time. */
 export interface Server<State extends LeaderLogState = LeaderLogState, Options = ResolvedLeaderLogOptions> {
   readonly protocol: Protocol;
   readonly options: Options;
@@ -99,7 +99,7 @@ export function write({ state, turn }: Server, record: LeaderLogRecord): number 
   return ++state.writeCount;
 }
 
-/** The term and the vote as they are now. */
+/** The current term and vote, as a journal record. */
 export function hardState({ state }: Server): HardState {
   return { type: 'hardState', term: state.currentTerm, votedFor: state.votedFor };
 }

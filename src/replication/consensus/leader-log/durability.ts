@@ -18,7 +18,7 @@ export function forgetUnstoredFrom(state: LeaderLogState, index: number): void {
   state.storedIndex = Math.min(state.storedIndex, index - 1);
 }
 
-/** Writes up to number `upTo` are durable. */
+/** Handles the completion of all writes up to number `upTo`. */
 export function stored(server: Server, upTo: number): void {
   const { state, turn } = server;
   if (state.hardStateWrite <= upTo) state.hardStateWrite = 0;

@@ -109,7 +109,7 @@ export function entryBytes({ type, data }: Entry): number {
 }
 
 /**
- * The size of a configuration beyond the 1 KiB that any message has room for. Above 0 only with many members or long
+ * The size of a configuration beyond the 1 KiB reserved in every message. Above 0 only with many members or long
  * addresses.
  */
 export function configurationBytes(configuration: Configuration): number {

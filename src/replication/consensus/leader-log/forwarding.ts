@@ -11,7 +11,7 @@ import type { ResolvedNodeOptions } from './node/options.js';
 
 /** The node's methods that {@link Forwarding} calls on behalf of other servers. */
 export interface ForwardingHost {
-  /** Proposes a command on this server. Fails if this server is not the leader: no command is forwarded twice. */
+  /** Proposes a command on this server. Fails if this server is not the leader: a command travels at most one hop. */
   propose(command: Uint8Array, options: CallOptions): Promise<unknown>;
   /** Resolves when a proposal that this server refused as `overloaded` is worth retrying. */
   drained(options: CallOptions): Promise<void>;
@@ -20,7 +20,10 @@ export interface ForwardingHost {
 /** The request that the leader answers once it accepts proposals again. Every other request is a command's bytes. */
 const DRAINED = null;
 
-/** At least this many proposals are remembered to detect duplicates. A duplicate is assumed to arrive no later. */
+/**
+ * The minimum number of recent proposals tracked to detect duplicates. Duplicates are assumed to arrive within this
+ * window.
+ */
 const REMEMBERED = 16_384;
 
 /**
@@ -37,7 +40,7 @@ export class Forwarding {
   #recent = new Set<string>();
   #older = new Set<string>();
 
-  /** @param held - the local callers that were refused as `overloaded` */
+  /** @param blocked - the local callers that were refused as `overloaded` */
   constructor(options: ResolvedNodeOptions<unknown>, held: HeldCallers, host: ForwardingHost) {
     const { transport, group, clock, callTimeoutMs, onError, log } = options;
     this.#timeoutMs = callTimeoutMs;
@@ -57,7 +60,7 @@ export class Forwarding {
     });
   }
 
-  /** Keeps proposals within the cluster of this node. */
+  /** Restricts forwarding to members of the same cluster as `node`. */
   bindTo(node: object): void {
     keepInCluster(this.#requests, node);
   }
@@ -99,7 +102,7 @@ export class Forwarding {
     this.#held.refused();
     if (this.isFull(leader)) return;
     this.#full = leader;
-    // If the request fails, the callers are released anyway, and their retries show whether the leader has room.
+    // If the request fails, the callers are released anyway, and their retries show whether the leader has capacity.
     await this.#requests.request(leader, DRAINED, { timeoutMs: this.#timeoutMs }).catch(() => {});
     if (this.isFull(leader)) this.#full = null;
     this.#held.drained();

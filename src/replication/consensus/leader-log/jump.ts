@@ -18,10 +18,11 @@ import {
 } from './state.js';
 
 /*
- * The old cluster kept running after its backup, and used indexes that the backup does not contain. So before the first
- * member of the new cluster takes part, it applies the log and stores a snapshot at a much higher index. The other
- * members cannot be elected without the first member (see `seedNewCluster`), and receive that snapshot. So a single
- * clock determines the new index, and every version can read the result, which is an ordinary snapshot.
+ * Skips log indexes after a restore from a backup. The old cluster kept running after the backup, and used indexes that
+ * the backup does not contain. So before the first member of the new cluster takes part, it applies the log and stores
+ * a snapshot at a much higher index. The other members cannot be elected without the first member (see
+ * `seedNewCluster`), and receive that snapshot. So a single clock determines the new index, and every version can read
+ * the result, which is an ordinary snapshot.
  */
 
 /** Options of {@link jump}. */

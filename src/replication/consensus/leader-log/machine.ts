@@ -36,7 +36,7 @@ export abstract class LeaderLogMachine<Message, Command, Output, State extends L
   get wakeAt(): number {
     const { state, protocol } = this.#server;
     const { election, quorum, introduction, transfer } = state.timers;
-    const heartbeat = state.peers.length === 0 ? Infinity : state.timers.heartbeat; // nobody would get it
+    const heartbeat = state.peers.length === 0 ? Infinity : state.timers.heartbeat; // no peers, no heartbeats
     return Math.min(election, heartbeat, quorum, introduction, transfer, protocol.wakeAt?.(this.#server) ?? Infinity);
   }
 

@@ -4,7 +4,7 @@ import type { Configuration, Entry } from './entry.js';
 export type { Introduction, IntroductionReply };
 
 /**
- * What servers tell each other about their log. `term` is the sender's current term, except in {@link Removed};
+ * The messages that servers exchange about their log. `term` is the sender's current term, except in {@link Removed};
  * introductions have none.
  *
  * @group Machine
@@ -108,13 +108,13 @@ export interface TimeoutNow {
 export interface ReadIndex {
   readonly type: 'readIndex';
   readonly term: number;
-  /** Distinguishes this run of the sender from earlier runs, whose answers must not confirm this run's reads. */
+  /** Changes at each restart of the sender, so that replies to an earlier incarnation cannot confirm current reads. */
   readonly incarnation: number;
-  /** The sequence number of this request within the sender's run. */
+  /** The sequence number of this request within the sender's incarnation. */
   readonly ask: number;
 }
 
-/** Answers a {@link ReadIndex}, and also all earlier requests of the same run. @group Machine */
+/** Answers a {@link ReadIndex}, and also all earlier requests of the same incarnation. @group Machine */
 export interface ReadIndexReply {
   readonly type: 'readIndexReply';
   readonly term: number;
@@ -136,7 +136,7 @@ export interface Removed {
   readonly term: number;
 }
 
-/** Whether a message is one by which a leader replicates its log. */
+/** Whether a message is an AppendEntries or InstallSnapshot request. */
 export function isReplication(message: LeaderLogMessage): message is AppendEntries | InstallSnapshot {
   return message.type === 'appendEntries' || message.type === 'installSnapshot';
 }

@@ -127,7 +127,7 @@ class Seeding {
     replay(this.#stateOf(group), decoded);
     const { type } = decoded;
     if (type === 'command' || type === 'noop') await this.#append(record);
-    // The cluster keeps its id, so that connected clients can go on after a restore under the same name.
+    // The cluster keeps its id, so that connected clients can continue after a restore under the same name.
     if (type === 'introduced' && decoded.member === CLUSTER_NOTE) await this.#append(record);
     if (type === 'configuration') {
       await this.#append(this.#encode(group, { type: 'noop', index: decoded.index, term: decoded.term, data: null }));
@@ -152,8 +152,8 @@ class Seeding {
   }
 
   /**
-   * The records that found the cluster, as in `bootstrap`, but after an existing log. The term is written before the
-   * entry of that term.
+   * The records that initialize the cluster, as in `bootstrap`, but after an existing log. The term is written before
+   * the entry of that term.
    *
    * The first member must lead first, because it alone decides at which index the log continues. So the other members
    * get a configuration entry of an older term, which requires the first member's vote. The first member refuses to

@@ -57,8 +57,9 @@ export interface LeaderLogOptions extends LogMachineOptions {
 export type ResolvedLeaderLogOptions = Required<LeaderLogOptions>;
 
 /**
- * @param own - the defaults of the protocol-specific options
- * @param ownLimits - the allowed ranges of those options
+ * Validates a machine's options and fills in the defaults.
+ * @param protocolDefaults - the defaults of the protocol-specific options
+ * @param protocolLimits - the allowed ranges of those options
  * @throws InvalidOptionError
  */
 export function resolveLeaderLogOptions<Options extends LeaderLogOptions>(

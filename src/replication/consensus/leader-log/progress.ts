@@ -91,8 +91,8 @@ export function majorityOf({ state }: Server): QuorumSystem {
 const numbers: number[] = [];
 
 /**
- * The highest value that a quorum has reached. `of` gives a peer's value. `own` is this server's value, which counts
- * only if this server is a voter.
+ * The highest value that a quorum has reached. `peerValue` returns a peer's value. `ownValue` counts only if this
+ * server is a voter.
  */
 export function reachedByQuorum(server: Server, own: number, of: (peer: PeerState) => number): number {
   const { peers } = server.state;

@@ -15,10 +15,10 @@ import { inconsistent, replay, replaySnapshot, type LeaderLogState } from './sta
 /**
  * Replays the journal into a blank state, and restores the state machine from the checkpoint. Later entries are applied
  * once they are known to be committed. The first member of a restored cluster applies them at once; see {@link jump}. A
- * server with an empty journal becomes a founding member if `members` is given.
+ * server with an empty journal becomes an initial member if `members` is given.
  *
  * @throws QuorateError with code `journal-inconsistent` or `journal-mismatch`, and any error of the journal or the
- * state machine
+ *   state machine
  */
 export async function recover<State extends LeaderLogState>(
   state: State,
@@ -63,8 +63,8 @@ function isBlank(state: LeaderLogState): boolean {
 }
 
 /**
- * Makes a blank server a founding member. Its journal gets an identity, and its log gets the first entry that all
- * founding members share: the initial configuration, in term 1. Does nothing if the server is not blank.
+ * Makes a blank server an initial member. Its journal gets an identity, and its log gets the first entry that all
+ * initial members share: the initial configuration, in term 1. Does nothing if the server is not blank.
  */
 export async function bootstrap(
   journal: Journal,

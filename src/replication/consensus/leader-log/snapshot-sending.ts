@@ -36,7 +36,7 @@ export function continueSnapshot(server: Server, peer: PeerState): void {
   readPiece(server, peer);
 }
 
-/** A follower that has missed many heartbeats was away, not slow, so the long wait for its answer ends. */
+/** Resets the chunk timeout after many missed heartbeats: the follower was unreachable, not slow. */
 export function missedHeartbeats({ options }: Server, { snapshot }: PeerState, count: number): void {
   if (snapshot !== null && count * options.heartbeatIntervalMs > options.electionTimeoutMs)
     snapshot.patienceMs = options.electionTimeoutMs;

@@ -23,7 +23,7 @@ export interface LeaderLogState extends LogMachineState {
   log: LogState;
   /** Highest index known to be committed. */
   commitIndex: number;
-  /** The commit index that the node last noted in its journal. After a restart it is above `commitIndex`. */
+  /** The commit index that the node last recorded in its journal. After a restart it is above `commitIndex`. */
   notedCommit?: number;
   /** On leaders: the replication progress of each other member, including `nextIndex[]` and `matchIndex[]`. */
   peers: PeerState[];
@@ -104,7 +104,7 @@ export interface PeerState {
   inflightBytes: number[];
   /** The maximum size of the entries in one message to this follower; `Infinity` until the host sets a limit. */
   maxBytes?: number;
-  /** A lower limit for batches and snapshot pieces, if the host has set one. A single entry may exceed it. */
+  /** A lower limit for batches and snapshot chunks, if the host has set one. A single entry may exceed it. */
   batchBytes?: number;
   /**
    * The index of the last entry larger than `maxBytes` that the leader skipped, because the follower may already have
@@ -140,13 +140,13 @@ export interface SendingSnapshot {
   readonly configuration: Configuration;
   /** How many bytes of the snapshot the follower has. */
   offset: number;
-  /** The state of the current piece: `reading` from the journal, `sent` and unanswered, or neither. */
+  /** The state of the current chunk: `reading` from the journal, `sent` and unanswered, or neither. */
   step: 'idle' | 'reading' | 'sent';
-  /** When the last piece was sent. */
+  /** When the last chunk was sent. */
   sentAt: number;
-  /** How long to wait for the answer before resending the piece. */
+  /** How long to wait for the answer before resending the chunk. */
   patienceMs: number;
-  /** The size of the snapshot in bytes, once its last piece was read. */
+  /** The size of the snapshot in bytes, once its last chunk was read. */
   size?: number;
 }
 
@@ -158,9 +158,9 @@ export interface InstallState {
   readonly configuration: Configuration;
   /** How many bytes of the snapshot were received. */
   offset: number;
-  /** Whether the host is still processing a piece of the snapshot. */
+  /** Whether the host is still processing a chunk of the snapshot. */
   busy: boolean;
-  /** Whether the last piece has arrived. The log must then not change until the snapshot is installed. */
+  /** Whether the last chunk has arrived. The log must then not change until the snapshot is installed. */
   finishing: boolean;
 }
 

@@ -13,9 +13,8 @@ function reportOf(message: LeaderLogMessage): Report | null {
 }
 
 /**
- * Reports to the leader's machine which members' messages the transport dropped, so that the machine resends them
- * without waiting for replies. Makes one report per member and turn, however many messages a full queue or a lost
- * connection has dropped.
+ * Notifies the leader's machine of messages that the transport dropped, so that the machine resends them without
+ * waiting for replies. Sends one report per member and turn, however many messages were dropped.
  */
 export class DroppedMessages {
   readonly #limits: () => MessageLimits;

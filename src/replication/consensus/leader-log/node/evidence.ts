@@ -40,7 +40,7 @@ function lacks({ currentTerm, log }: LeaderLogState, message: LeaderLogMessage, 
 function contradicts(state: LeaderLogState, message: LeaderLogMessage): number {
   if (!isReplication(message)) return 0;
   if (message.term < state.currentTerm) return 0;
-  // If a founding member leads alone and hears from another leader, it has lost its journal. The machine reports that.
+  // If an initial member leads alone and hears from another leader, it has lost its journal. The machine reports that.
   if (state.role === 'leader' && memberIdsIn(currentConfiguration(state)).length === 1) return 0;
   if (message.type === 'installSnapshot') return differsAt(state, message.lastIncludedIndex, message.lastIncludedTerm);
   const { prevLogIndex, prevLogTerm, entries } = message;
@@ -62,7 +62,10 @@ function differsAt(state: LeaderLogState, index: number, term: number): number {
   return (own === undefined ? term > log.snapshotTerm : term !== own) ? index : 0;
 }
 
-/** Whether the log in memory has something else under the index and term of a command: the term was used twice. */
+/**
+ * Whether the in-memory log has a different entry at this command's index and term, which means that the term had two
+ * leaders.
+ */
 function hasOtherCommand(log: LogState, { type, index, term, data }: Entry): boolean {
   if (type !== 'command' || index < memoryFrom(log) || termAt(log, index) !== term) return false;
   const own = entryAt(log, index);

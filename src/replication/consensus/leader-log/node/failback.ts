@@ -15,7 +15,10 @@ export interface FailbackOptions {
   readonly afterMs?: number;
 }
 
-/** @throws InvalidOptionError */
+/**
+ * Validates the `failback` option and fills in its defaults.
+ * @throws InvalidOptionError
+ */
 export function resolveFailback(
   given: FailbackOptions | undefined,
   electionTimeoutMs: number,
@@ -29,7 +32,7 @@ export function resolveFailback(
   };
 }
 
-/** A transfer holds up writes, so the next one after a failure waits for at least this many election timeouts. */
+/** A transfer blocks writes, so a failed transfer is retried only after at least this many election timeouts. */
 const RETRY_TIMEOUTS = 30;
 
 type Status = Pick<
@@ -53,7 +56,7 @@ interface Settings extends ReportOptions {
   readonly tuning: { readonly electionTimeoutMs: number };
 }
 
-/** Transfers leadership to the preferred member whenever it has been healthy for long enough, until the node ends. */
+/** Transfers leadership to the preferred member whenever it has been healthy for long enough, until the node closes. */
 export async function runFailback(node: Node, host: Host, settings: Settings): Promise<void> {
   if (settings.failback === null) return;
   const { clock } = settings;
@@ -83,12 +86,15 @@ export async function runFailback(node: Node, host: Host, settings: Settings): P
   }
 }
 
-/** A voter is healthy while it answers, and stores each committed entry, within a time limit. */
+/** Tracks a voter's health. A voter is healthy while it responds, and stores each committed entry, within a timeout. */
 class FollowerHealth {
   readonly #id: NodeId;
   readonly #limitMs: number;
   #since = Infinity;
-  /** A recent commit index. Under load, even a healthy follower may never have the current one. */
+  /**
+   * A recent commit index that the follower must reach. Under load, even a healthy follower may always trail the latest
+   * index.
+   */
   #target = { term: 0, index: 0, at: -Infinity };
 
   constructor(id: NodeId, limitMs: number) {
@@ -96,7 +102,10 @@ class FollowerHealth {
     this.#limitMs = limitMs;
   }
 
-  /** Takes the leader's status at each heartbeat. Returns `Infinity` if the follower is not healthy. */
+  /**
+   * Returns the time since which the follower has been healthy, or `Infinity` if it is unhealthy. Called at each
+   * heartbeat.
+   */
   healthySince({ term, peers, commitIndex }: Status, now: number): number {
     const peer = peers.find(({ id }) => id === this.#id);
     const answers = peer !== undefined && peer.voter && peer.silentMs < this.#limitMs;

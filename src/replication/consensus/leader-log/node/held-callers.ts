@@ -13,7 +13,7 @@ export interface HeldCallersOptions {
 }
 
 /**
- * Holds callers that were refused as `overloaded` until a retry may succeed. Then releases one caller, and twice as
+ * Blocks callers that were refused as `overloaded` until a retry may succeed. Then releases one caller, and twice as
  * many each millisecond while no call is refused. If thousands were released at once, most would be refused again. No
  * caller is released immediately after a refusal, because a tight retry loop would starve the event loop.
  */
@@ -24,7 +24,10 @@ export class HeldCallers {
   #isRefusing = false;
   /** How many callers to release when the timer fires. */
   #count = 1;
-  /** The timer runs from a refusal or {@link HeldCallers.drained} until all callers are released or `isFull` holds. */
+  /**
+   * The timer runs from a refusal or {@link HeldCallers.drained} until all callers are released or `isFull` returns
+   * true.
+   */
   #cancelTimer: Cancel | null = null;
   #closed = false;
 
@@ -50,7 +53,7 @@ export class HeldCallers {
     if (this.#cancelTimer === null || this.#count > 1) this.#letGoSoon(1);
   }
 
-  /** Called when work has finished. Starts releasing callers if there is room again. */
+  /** Called when work has finished. Starts releasing callers if there is capacity again. */
   drained(): void {
     if (this.#closed || this.#options.isFull()) return;
     if (this.#isRefusing) {

@@ -38,7 +38,7 @@ export interface Leadership<Result = unknown> extends Disposable {
 export interface LeadershipHost<Result> {
   readonly state: LeaderLogState;
   readonly clock: Clock;
-  /** @throws ClosedError when the node takes no more proposals */
+  /** @throws ClosedError when the node no longer accepts proposals */
   requireTaking(): void;
   propose(update: Uint8Array): Promise<Result>;
   /** Resolves when this node has committed an entry of its term, and has applied all earlier proposals. */
@@ -47,19 +47,23 @@ export interface LeadershipHost<Result> {
   pause(): Promise<void>;
 }
 
+/** One period as the primary: from `lead()` until the handle is closed, an update fails or leadership is lost. */
 interface Turn {
   readonly epoch: number;
   readonly over: AbortController;
-  /** The id of the turn's last proposal. */
+  /** The id of the last proposal in this tenure. */
   lastId: number;
 }
 
-/** Manages a node's turns as the primary (see {@link Leadership}). At most one turn is open at a time. */
+/**
+ * Manages a node's tenures as the primary, each with one {@link Leadership} handle. At most one tenure is open at a
+ * time.
+ */
 export class Leaderships<Result> {
   readonly #host: LeadershipHost<Result>;
   readonly #waiting = new Set<OpenCall<void>>();
   #open: Turn | null = null;
-  /** The turn whose updates are being gathered into one proposal. */
+  /** The tenure whose updates are being batched into one proposal. */
   #gathering: Turn | null = null;
   #overloads = 0;
 
@@ -67,7 +71,7 @@ export class Leaderships<Result> {
     this.#host = host;
   }
 
-  /** Waits until this node leads, no other turn is open, and the state machine has applied all earlier entries. */
+  /** Waits until this node leads, no other tenure is open, and the state machine has applied all earlier entries. */
   async lead({ signal: given }: CallOptions = {}): Promise<Leadership<Result>> {
     const signal = checkSignal(given);
     const { state } = this.#host;
@@ -128,7 +132,7 @@ export class Leaderships<Result> {
     }
   }
 
-  /** Converts a proposal with a turn's updates to `proposeInOrder`. Returns `undefined` for other commands. */
+  /** Converts a proposal with a tenure's updates to `proposeInOrder`. Returns `undefined` for other commands. */
   prepare(command: LeaderLogCommand): LeaderLogCommand | undefined {
     const turn = this.#gathering;
     if (turn === null || command.type !== 'propose') return undefined;
@@ -139,7 +143,7 @@ export class Leaderships<Result> {
   }
 
   /**
-   * Refuses an ordinary command while a turn is open: it would come between updates that were computed without it.
+   * Refuses an ordinary command while a tenure is open: it would come between updates that were computed without it.
    *
    * @throws QuorateError with code `leadership-open`
    */
@@ -166,7 +170,7 @@ export class Leaderships<Result> {
     else this.#wake();
   }
 
-  /** Called when the node has closed or failed. Rejects the waiting calls, and ends the open turn. */
+  /** Called when the node has closed or failed. Rejects the waiting calls, and ends the open tenure. */
   close(reason: unknown): void {
     for (const call of this.#waiting) call.reject(reason);
     if (this.#open !== null) this.#end(this.#open, reason);

@@ -57,7 +57,7 @@ export interface NodeProtocol {
   /** For a protocol without majority quorums: overrides the facts from which the node diagnoses problems. */
   readonly standing?: () => Partial<ProtocolStanding>;
   readonly canReach?: ProtocolMembers['canReach'];
-  /** For a protocol that has further signs of diverged logs. */
+  /** Overrides the divergence checks, for a protocol that can detect more cases of diverged logs. */
   readonly evidence?: HostOptions<unknown>['evidence'];
   readonly ignores?: HostOptions<unknown>['ignores'];
   /** Called when the node has closed or failed, possibly before its constructor has returned. */
@@ -188,7 +188,7 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
     this.#host.steward = steward;
   }
 
-  /** Makes a node that was opened without members, and has no log, a founding member. @internal */
+  /** Bootstraps a cluster with these voters, on a node that was opened without members and has no log. @internal */
   found(voters: readonly Member[]): void {
     this.#host.driver.command({ type: 'found', voters });
   }

@@ -48,7 +48,8 @@ export interface ResolvedNodeOptions<Result, Tuning = ResolvedLeaderLogOptions> 
 }
 
 /**
- * @param resolve - checks the options of the machine
+ * Validates a node's options and fills in the defaults.
+ * @param resolve - validates the machine's options
  * @throws InvalidOptionError
  */
 export function resolveLeaderLogNodeOptions<

@@ -9,9 +9,10 @@ import type { LeaderLogState } from '../state.js';
 import type { ResolvedNodeOptions } from './options.js';
 
 /**
- * A member on an old copy can vote twice in a term. Two logs then hold different commands under the same index and
- * term, and the protocol takes them for equal. So when a leader finds where a follower's log joins its own, it sends
- * the command at that index once more, for the follower to compare. The protocol treats it as a duplicate.
+ * Lets a follower detect diverged logs. A member restored from a stale journal can vote twice in a term. Two logs may
+ * then hold different commands at the same index and term, which the protocol treats as equal. So when a leader finds a
+ * follower's last matching index, it resends the command at that index for the follower to compare. The protocol treats
+ * the message as a duplicate.
  */
 export function sendSample(
   options: ResolvedNodeOptions<unknown>,
@@ -23,7 +24,7 @@ export function sendSample(
   const peer = state.peers.find(({ id }) => id === from);
   if (peer?.matchIndex !== 0 || (!reply.success && reply.conflictTerm > 0)) return;
   const index = Math.min(reply.success ? reply.matchIndex : reply.conflictIndex - 1, state.termStartIndex - 1);
-  // The reads that replication needs report a broken journal.
+  // Ignore read errors here: the journal reads of normal replication report them.
   sendEntry(options, state, from, index).catch(() => undefined);
 }
 

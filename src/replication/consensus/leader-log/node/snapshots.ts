@@ -9,7 +9,7 @@ import { snapshotHeader } from '../record-codec.js';
 import type { LeaderLogState, SnapshotHeader } from '../state.js';
 import type { ResolvedNodeOptions } from './options.js';
 
-/** What {@link SnapshotTransfers} uses of the node. */
+/** The parts of the node that {@link SnapshotTransfers} uses. */
 export interface SnapshotHost {
   readonly state: LeaderLogState;
   command(command: LeaderLogCommand): void;

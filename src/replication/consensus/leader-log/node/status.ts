@@ -18,7 +18,7 @@ export interface LeaderLogStatus<Role extends string = string> extends LogNodeSt
   /** Whether the cluster is in joint consensus, which needs majorities of both the old and the new voters. */
   readonly joint: boolean;
   /**
-   * This node's place in the current configuration: a voter, a learner (gets the log but does not vote), or not a
+   * This node's membership in the current configuration: a voter, a learner (gets the log but does not vote), or not a
    * member.
    */
   readonly membership: 'voter' | 'learner' | 'none';
