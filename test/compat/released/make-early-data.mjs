@@ -1,7 +1,7 @@
 #!/usr/bin/env node
 // Writes the data of the version that is installed in a folder: for a later release, so that its data stay readable, too.
 //   node make-early-data.mjs FOLDER TARGET [store]
-// TARGET: a new folder. Put it beside `data`, with the programs in there, and give it to check-early-data.mjs.
+// TARGET: a new folder. Pass it to check-early-data.mjs.
 // With `store` only the embedded store is written.
 import { cpSync, existsSync, mkdirSync, readdirSync } from 'node:fs';
 import { join, resolve } from 'node:path';

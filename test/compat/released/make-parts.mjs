@@ -5,7 +5,7 @@
 import { cpSync, existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { writePart } from './lib/parts.mjs';
-import { wrong } from './lib/environment.mjs';
+import { exitWithUsageError } from './lib/environment.mjs';
 import { runChecks } from './lib/run.mjs';
 
 const [folder, target, ...names] = process.argv.slice(2);

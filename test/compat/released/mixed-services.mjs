@@ -1,7 +1,7 @@
 #!/usr/bin/env node
 // Lets two versions work together over loopback sockets, each in both roles: calls, a gossip group, merged values, atomic commitment,
 // a shared cache, causal broadcast, registers, the cookie of a proxy, and an agent that takes over the programs of another.
-// From 0.2.0 on also gRPC and shards.
+// From 0.2.0 on also gRPC and shards, and from 0.4.0 on exact services, stored idempotency keys and the replies of registers.
 //   node mixed-services.mjs OLD NEW [CHECK ...]
 // OLD and NEW: folders in which the two versions are installed. Exit code 0: all is well; 1: something is wrong; 2: the call is wrong.
 import assert from 'node:assert/strict';
@@ -10,7 +10,8 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { copyFor, temporaryFolder, versionIn, exitWithUsageError } from './lib/environment.mjs';
+import { z } from 'zod';
+import { copyFor, isAtLeast, temporaryFolder, versionIn, exitWithUsageError } from './lib/environment.mjs';
 import { freeAddresses } from './lib/ports.mjs';
 import { sleep, until } from './lib/processes.mjs';
 
@@ -48,6 +49,14 @@ async function serve(listener) {
   await once(server, 'listening');
   own({ close: () => (server.close(), server.closeAllConnections()) });
   return `http://127.0.0.1:${server.address().port}`;
+}
+
+async function openRegisters(one, other) {
+  const transports = await pair(one, other);
+  const options = { members: { a: null, b: null }, changes: { add: (sum) => sum + 1 } };
+  const open = ({ paxos, memory }, at) =>
+    paxos.RegisterNode.open({ ...options, transport: transports[at], journal: new memory.MemoryJournal() });
+  return (await Promise.all([one, other].map(open))).map((node) => own(node));
 }
 
 const serviceOf = ({ rpc: { defineService, method, type } }) =>
@@ -118,6 +127,50 @@ const CHECKS = {
       for await (const item of calls.double((async function* () { yield* items; })(), { timeoutMs })) doubled.push(item); // prettier-ignore
       assert.ok(plain(doubled) === plain(items.map((item) => item + item)), `${name}: a stream in both directions`);
     }
+  },
+
+  async exact(one, other) {
+    const user = z.object({ name: z.string() }).nullish();
+    const usersOf = ({ rpc }) =>
+      rpc.defineService('users', { echo: rpc.method({ input: rpc.type(), output: user }) }, { exact: true });
+    const services = [one.rpc.implement(usersOf(one), { echo: (input) => input })];
+    const server = own(one.rpc.rpcServer({ services, onError() {} }));
+    const [a, b] = await pair(one, other);
+    server.listen(a);
+    const servers = [await serve(one.httpNode.fetchListener(one.rpcHttp.httpHandler(server)))];
+    const clients = [
+      own(other.rpc.rpcClient({ transport: b, servers: ['a'] })),
+      other.rpcHttp.httpClient({ fetch: own(other.http.balancedFetch({ servers })).fetch }),
+    ];
+    for (const client of clients) {
+      const echo = (input) => client.service(usersOf(other)).echo(input, { timeoutMs });
+      assert.deepEqual(await echo({ name: 'ann', password: 'secret' }), { name: 'ann' });
+      assert.deepEqual([await echo(undefined), await echo(null)], [undefined, null]);
+      await assert.rejects(echo({ name: 7 }), { code: 'internal' });
+    }
+  },
+
+  async storedKeys(one, other) {
+    const members = await freeAddresses('store');
+    own(await one.store.openStore({ id: 'store', members, directory: temporaryFolder() }));
+    let charges = 0;
+    const open = async (version) => {
+      const { rpc, store } = version;
+      const shop = rpc.defineService('shop', { pay: rpc.method({ input: rpc.type(), output: rpc.type() }) });
+      const middleware = [
+        rpc.idempotencyKeys({ store: own(await store.connectStore({ members })), owner: () => 'ann' }),
+      ];
+      const pay = () => (charges++, sleep(500).then(() => VALUE));
+      const [a, b] = await pair(version, version);
+      own(rpc.rpcServer({ middleware, services: [rpc.implement(shop, { pay })] })).listen(a);
+      const client = own(rpc.rpcClient({ transport: b, servers: ['a'] })).service(shop);
+      return (amount) => client.pay(amount, { timeoutMs, metadata: { 'idempotency-key': 'order-7' } });
+    };
+    const [pay, retry] = [await open(one), await open(other)];
+    const responses = await Promise.all([pay(30), until('the first call runs', () => charges).then(() => retry(30))]);
+    assert.equal(plain(responses), plain([VALUE, VALUE]));
+    assert.equal(charges, 1, 'the retry waits for the response of the other server');
+    await assert.rejects(retry(31), { code: 'key-reused' });
   },
 
   async gossip(one, other) {
@@ -252,15 +305,17 @@ const CHECKS = {
   },
 
   async registers(one, other) {
-    const transports = await pair(one, other);
-    const options = { members: { a: null, b: null }, changes: { add: (sum) => sum + 1 } };
-    const open = ({ paxos, memory }, at) =>
-      paxos.RegisterNode.open({ ...options, transport: transports[at], journal: new memory.MemoryJournal() });
-    const nodes = (await Promise.all([one, other].map(open))).map((node) => own(node));
+    const nodes = await openRegisters(one, other);
     for (let sum = 1; sum <= 4; sum++) {
       const retry = { once: { client: `client-${sum}`, sequence: 1 } };
       for (const node of nodes) assert.equal(await node.change('k', 'add', null, retry), sum);
     }
+  },
+
+  async registerReplies(one, other) {
+    for (const node of await openRegisters(one, other))
+      for (const sum of [1, 2, 3])
+        assert.equal(await node.change('k', 'add', null, { once: { client: `client-${sum}`, sequence: 1 } }), sum);
   },
 
   async cookie(one, other) {
@@ -318,6 +373,8 @@ const CHECKS = {
   },
 };
 if (isFirstVersion) delete CHECKS.shards;
+if (!isAtLeast(versionIn(oldFolder), '0.4.0'))
+  for (const name of ['exact', 'storedKeys', 'registerReplies']) delete CHECKS[name];
 
 for (const name of names)
   if (!Object.hasOwn(CHECKS, name))

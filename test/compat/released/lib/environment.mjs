@@ -71,3 +71,6 @@ export function copyFor(folder, subfolder) {
 export function versionIn(folder) {
   return manifestOf(findPackage(folder)).version;
 }
+
+/** Compares two versions such as `0.4.0`. */
+export const isAtLeast = (version, minimum) => version.localeCompare(minimum, 'en', { numeric: true }) >= 0;

@@ -51,9 +51,9 @@ export class Program {
     this.#child.kill(signal);
   }
 
-  /** Sends it SIGTERM, and resolves with its exit code. */
-  stop() {
-    this.kill('SIGTERM');
+  /** Sends it a signal, and resolves with its exit code. */
+  stop(signal = 'SIGTERM') {
+    this.kill(signal);
     return Promise.race([this.#ended, sleep(PATIENCE_MS).then(() => 'it does not end')]);
   }
 

@@ -14,12 +14,18 @@ export const RELEASES = {
   d198248: { hasEarlyData: true, mixedIfThorough: ['logs'] },
   e01c831: { hasEarlyData: true, mixedIfThorough: ['store'] },
   '8ede0d96': { mixedIfThorough: ['logs', 'state', 'store', 'services'] },
-  '04335d1a': { hasExamples: true, mixed: ['logs', 'state', 'store', 'jobs', 'streams', 'services'] },
+  '04335d1a': { hasExamples: true, mixedIfThorough: ['logs', 'state', 'store', 'jobs', 'streams', 'services'] },
   b0a24604: {
     hasExamples: true,
     allowsRollback: true,
-    mixed: ['logs', 'app', 'quota', 'servers', 'services'],
-    mixedIfThorough: ['state', 'store', 'jobs', 'streams'], // `app` runs the same clients
+    mixed: ['quota'],
+    mixedIfThorough: ['restarts', 'logs', 'app', 'servers', 'services', 'state', 'store', 'jobs', 'streams'],
+  },
+  '15d18cda': {
+    hasExamples: true,
+    allowsRollback: true,
+    mixed: ['restarts', 'logs', 'app', 'servers', 'services', 'state'],
+    mixedIfThorough: ['store', 'jobs', 'streams'], // `app` runs the same clients
   },
 };
 
