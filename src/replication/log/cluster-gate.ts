@@ -11,19 +11,22 @@ import type { MemberProblem } from './problems.js';
 /** The fields that a {@link ClusterGate} adds to a message. Versions up to 0.2.0 ignore them. */
 export interface Stamped {
   readonly $clusterId?: Stamp;
-  /** Whether the receiver is known to read the stamp in the binary format of `LogCodec`. */
+  /** Whether the receiver is known to support the cluster id in the binary format of `LogCodec`. */
   readonly $compact?: boolean;
 }
 
-/** What a {@link ClusterGate} must know of a protocol. */
+/** The protocol-specific predicates with which a {@link ClusterGate} classifies messages. */
 export interface Senders<Message> {
   /** Whether the message is from a leader that this member will follow. */
   readonly isLeader: (message: Message) => boolean;
-  /** Whether the message answers this member as the current leader. */
+  /** Whether the message is a follower's reply to this member as the current leader. */
   readonly isFollower: (message: Message) => boolean;
-  /** Whether the message makes the machine stop, as a lone founder that has lost its journal. */
+  /**
+   * Whether the message proves that this member, which bootstrapped alone, has lost its journal. The machine then
+   * stops.
+   */
   readonly provesLoss: (message: Message) => boolean;
-  /** Compares an option of the protocol with that of the sender. */
+  /** Checks that the sender has the same value for a protocol option. */
   readonly optionCheck?: OptionCheck;
 }
 
@@ -43,10 +46,10 @@ interface GatedNode<Message> extends NodeWithList {
  */
 const MAX_ENTRIES_TO_UNKNOWN = 16;
 
-/** A foreign node is a problem until it has been silent for this many election timeouts. */
+/** A node of another cluster is listed in `problems` until it has been silent for this many election timeouts. */
 const FOREIGN_TIMEOUTS = 10;
 
-/** How many senders are remembered: more than a cluster has members. */
+/** The maximum number of tracked senders, which is more than any cluster has members. */
 const MAX_SENDERS = 256;
 
 interface Heard {
@@ -55,7 +58,7 @@ interface Heard {
   readonly stamp: Stamp | undefined;
 }
 
-/** Stamps each message of a member with the id of its cluster, and keeps out the messages of other clusters. */
+/** Stamps outgoing messages with the cluster id, and drops incoming messages from other clusters. */
 export class ClusterGate<Message> {
   readonly id: ClusterId;
   readonly #node: GatedNode<Message>;
@@ -72,11 +75,11 @@ export class ClusterGate<Message> {
     this.#founders = new MemberListCheck(node);
   }
 
-  /** The message with the stamp, in a form that the receiver's version can read. */
+  /** Adds the cluster id to a message, in a format that the receiver's version can read. */
   stamp(to: NodeId, given: Message): Message {
     const message = this.#node.senders.optionCheck?.mark(given) ?? given;
     const $clusterId = this.id.stamp;
-    // Without `$compact` it goes as MessagePack, which keeps the mark.
+    // Omit `$compact`: only the MessagePack encoding preserves the field that the member list check adds.
     if ($clusterId === 0 && (message as { readonly type: string }).type === 'introduction')
       return this.#founders.mark({ $clusterId, ...message });
     const heard = this.#heardWithin(to, 1);
@@ -88,7 +91,7 @@ export class ClusterGate<Message> {
     return { $clusterId, ...message, entries: entries.slice(0, MAX_ENTRIES_TO_UNKNOWN) };
   }
 
-  /** Whether the machine may get a message. `received` is that message as it arrived, with its stamp. */
+  /** Whether a message may be passed to the machine. `received` is the unparsed message, which still has its stamp. */
   admits(from: NodeId, message: Message, received: unknown): boolean {
     const { senders } = this.#node;
     const { $clusterId } = received as Stamped;
@@ -99,7 +102,7 @@ export class ClusterGate<Message> {
       return false;
     }
     senders.optionCheck?.compare(received, from);
-    if (this.id.final === undefined) this.#founders.compare(received, from); // later, the members may have changed
+    if (this.id.final === undefined) this.#founders.compare(received, from); // only during bootstrap: members may change later
     // An introduction may lack the stamp in any version, so only replication shows that a version is older.
     if (stamp !== undefined || senders.isFollower(message) || senders.isLeader(message)) this.#note(from, stamp);
     if (!stamp || this.id.final !== undefined) return true;
@@ -113,7 +116,7 @@ export class ClusterGate<Message> {
     this.#heard.delete(id);
   }
 
-  /** One for each node of another cluster that was heard lately. */
+  /** One problem for each node of another cluster that has recently sent a message. */
   get problems(): MemberProblem[] {
     return [...this.#heard.keys()].flatMap((id) => {
       const stamp = this.#heardWithin(id, FOREIGN_TIMEOUTS)?.stamp;

@@ -4,10 +4,13 @@ import { clusterNote, type Notes } from './notes.js';
 /*
  * A cluster has a random id, because two clusters can have the same name and the same members. A leader proposes the id
  * that it has stored, or else a new one. Followers store the proposal of their leader. The id is final once ALL members
- * have stored it: every later leader then proposes the same one. See docs/decisions/0029-cluster-ids.md.
+ * have stored it: every later leader then proposes the same id. See docs/decisions/0029-cluster-ids.md.
  */
 
-/** What a member knows of its cluster's id: the id once it is final, minus the id while it is proposed, or 0. */
+/**
+ * A member's view of the cluster id: the id once it is final, the negated id while it is only proposed, or 0 if
+ * unknown.
+ */
 export type Stamp = number;
 
 /** The key under which a machine stores the encoded stamp. */
@@ -20,7 +23,7 @@ export function stampOf(state: Notes): Stamp {
 
 const HEX_DIGITS = 12;
 
-/** A cluster id as errors show it. */
+/** Formats a cluster id for error messages. */
 export function showClusterId(id: number): string {
   return id.toString(16).padStart(HEX_DIGITS, '0');
 }
@@ -30,15 +33,15 @@ export interface ClusterIdOptions {
   readonly state: { readonly leader: NodeId | null; readonly acquaintances: Readonly<Record<NodeId, string>> };
   /** Random hexadecimal digits, from which a new id is taken. */
   readonly identity: string;
-  /** The term or ballot in which this member leads; 0 if it does not. */
+  /** The term or ballot in which this member leads; 0 if it is not the leader. */
   readonly reign: () => number;
-  /** The other members, with the learners. */
+  /** The ids of the other members, including learners. */
   readonly others: () => readonly NodeId[];
-  /** Has the machine put the note into its state, and write it. */
+  /** Asks the machine to store the encoded stamp in its state and in the journal. */
   readonly save: (note: string) => void;
 }
 
-/** One member's part in the agreement on the id of its cluster. */
+/** Runs one member's side of the agreement on the cluster id. */
 export class ClusterId {
   readonly #options: ClusterIdOptions;
   readonly #ownProposal: Stamp;
@@ -59,7 +62,10 @@ export class ClusterId {
     return this.#durable > 0 ? this.#durable : undefined;
   }
 
-  /** The id to tell clients. A member without a leader tells none: it may be the one that is in the wrong cluster. */
+  /**
+   * The id to advertise to clients; `undefined` without a leader, because this member may itself be in the wrong
+   * cluster.
+   */
   get told(): number | undefined {
     return this.#options.state.leader === null ? undefined : this.final;
   }
@@ -104,7 +110,7 @@ export class ClusterId {
     const stamp = stampOf(this.#options.state);
     append.then(
       () => (this.#durable = this.final ?? stamp),
-      () => {}, // the node fails
+      () => {}, // the caller handles the error
     );
     return append;
   }

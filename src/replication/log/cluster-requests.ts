@@ -8,7 +8,7 @@ import { showClusterId } from './cluster-id.js';
 import { seePage } from './log-errors.js';
 import { internalsOf } from './node-internals.js';
 
-/** Makes a member tell its cluster's id in answers, and refuse requests that are meant for another cluster. */
+/** Makes a member include its cluster id in responses, and refuse requests that are meant for another cluster. */
 export function serveOwnCluster(requests: Requests, node: object): void {
   const id = internalsOf(node).clusterId;
   if (id === undefined || !(requests instanceof ChannelRequests)) return;
@@ -18,7 +18,7 @@ export function serveOwnCluster(requests: Requests, node: object): void {
   };
 }
 
-/** As {@link serveOwnCluster}, for a channel on which the member also calls the other members. */
+/** Like {@link serveOwnCluster}, for a channel on which the member also calls the other members. */
 export function keepInCluster(requests: Requests, node: object): void {
   const id = internalsOf(node).clusterId;
   if (id === undefined || !(requests instanceof ChannelRequests)) return;
@@ -27,14 +27,14 @@ export function keepInCluster(requests: Requests, node: object): void {
 }
 
 /**
- * How long a client waits before it follows its only member to a new cluster, in milliseconds. The old cluster may have
- * grown without the client's knowledge. Its next leader then stops that member.
+ * How long a client that knows only one member waits before accepting that member's new cluster id, in milliseconds.
+ * The old cluster may have grown without the client's knowledge, in which case its next leader will stop that member.
  */
 const ONLY_MEMBER_MS = 3000;
 
 /**
- * Binds a client to the first cluster that tells its id, until ALL known members tell one other id: the cluster was then
- * founded again. Reports a member of another cluster, but not at each retry.
+ * Pins a client to the first cluster id that it receives. Switches only when all known members report the same new id,
+ * which means that the cluster was bootstrapped again. Reports a mismatch once, not at each retry.
  */
 export class ClientCluster implements CalledCluster {
   report: Report | undefined;

@@ -2,41 +2,46 @@ import type { Cancel, Clock } from '../../base/core/clock.js';
 import type { NodeId } from '../../base/core/node-id.js';
 import { soon } from '../../base/waiting/index.js';
 
-/** How long a notice waits at most, in milliseconds. */
+/** The maximum delay of a commit notice, in milliseconds. */
 const HOLD_MS = 2;
 
-/** Notices are delayed once this many in a row were followed by an append within that time. */
+/** Notices are delayed once this many in a row were followed by an append within `MAX_DELAY_MS`. */
 const BUSY_AFTER = 16;
 
-/** What a message says of the commit index: a `notice` says nothing else, and needs no answer; an `append` carries it along. */
+/**
+ * How a message carries the commit index: a `notice` carries nothing else and needs no reply; an `append` piggybacks
+ * it.
+ */
 export type CommitRole = 'notice' | 'append' | null;
 
-/** The role of a leader's message with entries, which is a heartbeat if it has a round. */
+/** Classifies a leader's append message. A message with neither entries nor a heartbeat round is a notice. */
 export function commitRoleOf(message: { readonly entries: readonly unknown[]; readonly round: number }): CommitRole {
   return message.entries.length === 0 && message.round === 0 ? 'notice' : 'append';
 }
 
-/** What {@link CommitNotices} are made with. */
+/** Options of {@link CommitNotices}. */
 export interface CommitNoticesOptions<Message> {
   readonly clock: Clock;
   readonly roleOf: (message: Message) => CommitRole;
-  /** Sends a notice that waited. */
+  /** Sends a delayed notice. */
   readonly send: (to: NodeId, message: Message) => void;
 }
 
 /**
- * Lets notices of a new commit index wait while a leader is busy, and drops those that an append overtakes. Without that they are a third of the
- * messages to each follower, and leave before the answers to clients. Networks delay and lose messages too, so no protocol notices a difference.
+ * Delays commit notices (messages that carry only a new commit index) while a leader is busy, and drops a notice if an
+ * append supersedes it. Otherwise notices are a third of the messages to each follower, and are sent before the
+ * responses to clients. This is safe, because the protocols tolerate delayed and lost messages.
  *
- * While the clock stands still, as a virtual one does, notices wait for one turn only: a program may await a follower.
+ * If the clock does not advance, as with a virtual clock, notices are delayed for one turn only, because the program
+ * may be waiting for a follower.
  */
 export class CommitNotices<Message> {
   readonly #options: CommitNoticesOptions<Message>;
   readonly #held = new Map<NodeId, Message>();
-  /** When the last notice came, if no append has followed it yet. */
+  /** The time of the first notice since the last append; `null` if there is no such notice. */
   #noticeAt: number | null = null;
   #needless = 0;
-  /** Since when notices wait, while some do. */
+  /** When the current delay began. */
   #heldSince = 0;
   #cancelTimer: Cancel | null = null;
 
@@ -53,7 +58,7 @@ export class CommitNotices<Message> {
     return false;
   }
 
-  /** Sends all that wait. */
+  /** Sends all delayed notices. */
   flush(): void {
     this.#cancelTimer?.();
     this.#cancelTimer = null;

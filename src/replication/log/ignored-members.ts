@@ -4,14 +4,15 @@ import { idsOf, type Member } from '../../io/driver/members.js';
 
 interface ListingNode extends LogOptions {
   readonly transport: Transport;
-  /** The option `members`. */
+  /** The value of the `members` option. */
   readonly members: readonly Member[];
   readonly currentMembers: () => readonly Member[];
 }
 
 /**
- * Warns once of servers that the option `members` lists and the log does not. A list may rightly name removed members,
- * so it warns only if such a server runs, or if this node has the only copy.
+ * Warns once about servers that are in the `members` option but not in the log's configuration. The option may
+ * legitimately list removed members, so the warning is logged only if such a server is running, or if this node is the
+ * only member.
  *
  * @returns a function to call when a peer connects
  */

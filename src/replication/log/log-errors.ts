@@ -31,7 +31,7 @@ export class NotLeaderError extends QuorateError {
   }
 }
 
-/** A command is larger than `place`, a message or the queue of proposals, can take. Code `too-large`. */
+/** A command exceeds the size limit of `container`, which is a message or the proposal queue. Code `too-large`. */
 export function tooLargeError(bytes: number, limit: number, place: string): QuorateError {
   const found = `the command has ${bytes} bytes; at most ${limit} fit into ${place}`;
   return new QuorateError('too-large', `${found}; split it into several`);
@@ -49,19 +49,21 @@ export function tooLargeEntryError({
   return new QuorateError('too-large', `entry ${index} does not fit into a message to ${member}, so ${remedy}`);
 }
 
-/** Another leader's entry was committed in the place of this proposal. Code `replaced`: it was not and will not be applied. */
+/**
+ * Another leader's entry was committed at this proposal's index. Code `replaced`: it was not and will not be applied.
+ */
 export function replacedError(): QuorateError {
   return new QuorateError('replaced', 'a new leader replaced the proposal before it was committed; propose it again');
 }
 
-/** As {@link replacedError}, for a command whose size may have cost the leader its office. */
+/** Like {@link replacedError}, for a command whose size may have caused the leader change. */
 export function oversizedError(bytes: number): QuorateError {
   const found = `a new leader replaced the proposal before it was committed; its ${bytes} bytes may be too large for what carries the packets`;
   const remedy = 'if so, split it, and set maxMessageBytes of createTransport below that limit; if not, retry';
   return new QuorateError('replaced', `${found}: ${remedy}`);
 }
 
-/** The node lost sight of a proposal. Code `proposal-lost`, outcome `unknown`. */
+/** The node lost track of a proposal. Code `proposal-lost`, outcome `unknown`. */
 export function lostError(): QuorateError {
   return lost('the proposal', 'read the state machine to find out');
 }
@@ -81,7 +83,7 @@ export function changingError(): QuorateError {
   return new QuorateError('change-in-progress', 'another change of members is under way; wait until it ends');
 }
 
-/** A change of members would leave too few that are known to be alive. Code `no-live-majority`. */
+/** A membership change would leave no majority of voters that are known to be alive. Code `no-live-majority`. */
 export function noLiveMajorityError(silent: readonly NodeId[], moved: readonly NodeId[]): QuorateError {
   const found = [
     ...(silent.length > 0 ? [`${silent.join(', ')} cannot be reached`] : []),
@@ -95,7 +97,7 @@ export function noLiveMajorityError(silent: readonly NodeId[], moved: readonly N
   return new QuorateError('no-live-majority', `the change would leave no live majority of voters: ${found}; ${remedy}`);
 }
 
-/** The member that is to lead does not answer. Code `no-successor`. */
+/** The target of a leadership transfer does not respond. Code `no-successor`. */
 export function silentSuccessorError(id: NodeId): QuorateError {
   return new QuorateError('no-successor', `${id} does not answer, so it cannot lead: start it, or name another voter`);
 }
@@ -132,12 +134,12 @@ export function refusedError(reason: Exclude<Refusal, 'overloaded'>, leader: Nod
   }
 }
 
-/** The state machine threw, or rejected, where it must have a result. Code `state-machine`. */
+/** The state machine's `apply` threw or rejected. Code `state-machine`. */
 export function applyError(cause: unknown, commands: readonly CommittedCommand[]): QuorateError {
   const [first, last] = [commands[0]!.index, commands.at(-1)!.index];
   const place = first === last ? `entry ${first}` : `one of the entries ${first} to ${last}`;
   const found = `the state machine threw while applying ${place}: ${cause instanceof Error ? cause.message : String(cause)}`;
-  if (isQuorateError(cause)) return new QuorateError('state-machine', found, { cause }); // which has a remedy of its own
+  if (isQuorateError(cause)) return new QuorateError('state-machine', found, { cause }); // the cause already names a remedy
   const remedy = 'every member will fail at that entry: fix the state machine, then restart the servers';
   return new QuorateError('state-machine', `${found}; ${remedy}`, { cause });
 }
@@ -153,21 +155,21 @@ export function journalLostError(id: NodeId, by: NodeId, hasWrittenAlone = false
   return new QuorateError('journal-lost', `${found}: ${why}; ${hasWrittenAlone ? `${loss}, and ` : ''}${remedy}`);
 }
 
-/** What to do with a member whose journal cannot be trusted. */
+/** The recovery instructions for a member whose journal cannot be trusted. */
 export function rejoinRemedy(id: NodeId, page: 'lost-disk' | 'old-copy'): string {
   const ofNode = 'remove it with changeMembers, open it with an empty journal and without members, and add it again';
   const start = 'start it with "quorate cluster start --rejoin" or the option rejoin: true of openMember';
   return `stop ${id}, ${ofNode}; for a store or a state, just move its folder away, and ${start} ${seePage(page)}`;
 }
 
-/** Names the page of the guide that has the steps for a disaster. */
+/** A reference to a disaster recovery guide, for error messages. */
 export function seePage(
   page: 'lost-disk' | 'lost-majority' | 'full-disk' | 'old-copy' | 'new-addresses' | 'other-cluster',
 ): string {
   return `(see docs/guide/disasters/${page}.md)`;
 }
 
-/** The leader's log contradicts what this member has committed. Code `journal-diverged`. */
+/** The leader's log conflicts with an entry that this member has committed. Code `journal-diverged`. */
 export function divergedError(id: NodeId, leader: NodeId, index: number): QuorateError {
   const found = `${id} has committed entry ${index}, and the log of the leader ${leader} lacks it`;
   const why =

@@ -63,14 +63,14 @@ interface Emitter {
   emit(event: 'snapshotFailed' | 'failed', error: unknown): boolean;
 }
 
-/** What every machine of a replicated log has in its state. */
+/** The state fields that the host reads from the machine of any protocol. */
 interface LogState extends Acquaintance {
   readonly lastApplied: number;
   readonly round: number;
   readonly log: { readonly snapshotIndex: number };
 }
 
-/** What a {@link LogHost} is made with: the options of a node, what its protocol does in its own way, and what the node adds. */
+/** Options of a {@link LogHost}: the node's resolved options, the protocol-specific hooks, and the node's callbacks. */
 export interface LogHostOptions<Message, Command, Output, Write, State, Entry, Result>
   extends
     ResolvedLogNodeOptions<Result>,
@@ -89,11 +89,11 @@ export interface LogHostOptions<Message, Command, Output, Write, State, Entry, R
   readonly heartbeatIntervalMs: number;
   readonly stalledWriteMs: number;
   readonly decodeEntry: (record: JournalRecord) => Entry;
-  /** Tells heartbeats and their answers from other messages. */
+  /** Extracts the round number from heartbeats and their replies. */
   readonly roundsOf: RoundsOf<Message>;
-  /** Tells notices of the commit index, and the messages that make them needless. */
+  /** Identifies commit notices, and the appends that supersede them. */
   readonly commitRoleOf: (message: Message) => CommitRole;
-  /** Tells what messages prove of journals that have lost entries. */
+  /** The checks that detect from messages that a journal has lost entries. */
   readonly evidence: Evidence<Message>;
   readonly senders: Senders<Message>;
   /** Called with each message before the machine gets it. */
@@ -102,21 +102,21 @@ export interface LogHostOptions<Message, Command, Output, Write, State, Entry, R
   readonly peerChanged?: () => void;
   /** Replaces a command before the machine gets it. */
   readonly prepare?: (command: NoInfer<Command> | LogMachineCommand<Entry>) => NoInfer<Command> | undefined;
-  /** Who the members are now. */
+  /** Returns the current members. */
   readonly currentMembers: () => readonly Member[];
   /** Whether no command was ever in the log. */
   readonly isNew: () => boolean;
   /** Called after entries were applied. */
   readonly applied?: (entries: readonly Entry[]) => void;
-  /** The node, whose events those of {@link LogNodeEvents} are. */
+  /** The node, on which the host emits the {@link LogNodeEvents}. */
   readonly events: Emitter;
   /** Called when the node has closed or failed. */
   readonly ended?: (reason: Error) => void;
 }
 
 /**
- * Runs the machine of a replicated log for its node, whatever protocol agrees on it: applies what is committed, answers calls,
- * takes snapshots, reads the log from the journal, and has the transport reach the members.
+ * Runs the machine of a replicated log for its node, independently of the protocol. Applies committed entries, settles
+ * calls, takes snapshots, reads the log from the journal, and gives the members' addresses to the transport.
  */
 export class LogHost<Message, Command, Output, Write, State extends LogState, Entry extends AnyEntry, Result> {
   readonly driver: ChannelDriver<Message, Command | LogMachineCommand<Entry>, Output, Write, State>;
@@ -140,10 +140,10 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
   readonly #watch: ProblemWatch;
   readonly #checkMemberList: () => void;
   readonly #gate: ClusterGate<Message>;
-  /** Callers of `snapshot`, who learn of a failure themselves. */
+  /** The number of pending `snapshot` calls. Their callers receive any error, so it is not reported separately. */
   #snapshotCalls = 0;
 
-  /** @throws what the transport throws: then the node does not take part */
+  /** @throws any error of the transport; the node is then closed */
   constructor(options: LogHostOptions<Message, Command, Output, Write, State, Entry, Result>) {
     const { machine, group, channel, transport, stateMachine, events } = options;
     const state = machine.state();
@@ -279,13 +279,13 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
     this.driver.command({ type: 'firstCommand', data: isOld ? null : this.#firstCommand });
   }
 
-  /** The log, for a call. @throws ClosedError once the node is over */
+  /** Returns the applied log. @throws ClosedError once the node has closed or failed */
   requireOpen(): AppliedLog<Command, Entry, Result> {
     this.driver.requireOpen();
     return this.log;
   }
 
-  /** Does what machines of all protocols ask for. */
+  /** Handles the machine outputs that all protocols share. */
   deliver(output: LogMachineOutput<Entry>): void {
     switch (output.type) {
       case 'apply':
@@ -323,7 +323,7 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
     tell(() => this.#options.events.emit('tooLarge', { member, index }) || this.#report(error));
   }
 
-  /** Takes the error of `failed` or `snapshotFailed`, to which the program does not listen. */
+  /** Handles the error of a `failed` or `snapshotFailed` event that has no listener. */
   unheard(error: unknown): void {
     if (this.driver.failed !== null && !this.#options.onError) throw error;
     if (this.driver.failed !== null || this.#snapshotCalls === 0) this.#report(error);
@@ -344,13 +344,13 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
     return whileHeld(this.#options.clock, this.snapshots.take()).finally(() => this.#snapshotCalls--);
   }
 
-  /** The snapshot of another member did not arrive, or was not stored. The machine asks for it again. */
+  /** Handles a failure to receive or store another member's snapshot. The machine requests the snapshot again. */
   installFailed(error: unknown): void {
     if (this.driver.over === null && !isRoutine(error)) this.#report(error);
     this.snapshots.installFailed();
   }
 
-  /** Lets the machine ask for another snapshot after a pause. The failure is reported already. */
+  /** Lets the machine request another snapshot after one heartbeat interval. The failure has already been reported. */
   async #snapshotNotTaken(): Promise<void> {
     await this.heartbeat();
     this.driver.command({ type: 'snapshotNotTaken' });
@@ -368,12 +368,15 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
       .catch((error: unknown) => this.driver.fail(error));
   }
 
-  /** Resolves after the time from one heartbeat to the next, or as soon as the signal aborts; default when the node ends. */
+  /**
+   * Resolves after one heartbeat interval, or as soon as the signal aborts. The default signal aborts when the node
+   * closes.
+   */
   heartbeat(signal = this.#over.signal): Promise<void> {
     return pauseInBackground(this.#options.clock, this.#options.heartbeatIntervalMs, signal);
   }
 
-  /** Stores the snapshot that was taken, with the log from `firstIndex` on behind it. */
+  /** Stores the snapshot that was taken, and keeps the log entries from `firstIndex` on. */
   storeSnapshot(snapshot: Omit<StoredSnapshot, 'carry'>, firstIndex: number, carry: readonly Write[]): void {
     const { encode, group, events } = this.#options;
     this.snapshots.store({ ...snapshot, carry: encode(group, carry) }, ({ index }) => {
@@ -382,7 +385,7 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
     });
   }
 
-  /** The checkpoint of another member is durable here: restores the state machine from it, then calls `installed`. */
+  /** Restores the state machine from another member's snapshot, which is now durable, and then calls `installed`. */
   install(index: number, installed: () => void): void {
     this.snapshots.install(index, () => {
       this.witness.keep([]); // the snapshot may hide that a member was removed and added again
@@ -399,7 +402,7 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
     checkCallOptions('ready', options, 'signal timeoutMs', this.#options);
     const signal = checkSignal(options.signal);
     const { transport, clock, standing, electionTimeoutMs } = this.#options;
-    // Those that were removed can read for a while.
+    // A successful read is not enough, because a removed member can still read for a while.
     const isMember = (): boolean => standing(electionTimeoutMs).isMember && this.steward?.hasRole() !== false;
     const end = new AbortController();
     const giveUp = (): void => end.abort();
@@ -426,9 +429,10 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
   }
 
   /**
-   * Leaders: who answers a heartbeat from now on, and this node. Waits until they are enough, for an election timeout at most.
+   * Leaders: returns this node and the members that answer a new heartbeat. Waits until `isEnough` returns true, but at
+   * most for an election timeout.
    *
-   * @throws ClosedError, and the reason of the signal
+   * @throws ClosedError, or the signal's reason
    */
   async rollCall(isEnough: (alive: readonly NodeId[]) => boolean, signal?: AbortSignal): Promise<NodeId[]> {
     const { id } = this.#options.transport;

@@ -80,10 +80,10 @@ export interface LogMachineOptions {
   readonly incarnation?: number;
 }
 
-/** Limits of numbers by option. Other numbers are whole, and at least 1. */
+/** The allowed range of each numeric option. An option without a range must be an integer of at least 1. */
 export type Limits<Options> = { readonly [Name in keyof Options]?: NumberRange };
 
-/** Limits of a fraction, and of a whole number that may be 0. */
+/** The range of an option that is a fraction. */
 export const FRACTION: NumberRange = { min: 0, max: 1, integer: false };
 const ANY: NumberRange = { min: 0 };
 const TRAILING_ENTRIES = 10_000;
@@ -91,7 +91,7 @@ const TRAILING_ENTRIES = 10_000;
 /**
  * Checks the options of a machine and fills in the defaults.
  *
- * @param own - the defaults of what only this protocol has, and its limits
+ * @param protocolDefaults - the defaults of the protocol-specific options
  * @throws InvalidOptionError naming the option, the value and what is allowed
  */
 export function resolveLogMachineOptions<Options extends LogMachineOptions>(
@@ -102,7 +102,7 @@ export function resolveLogMachineOptions<Options extends LogMachineOptions>(
   const { electionTimeoutMs = ELECTION_TIMEOUT_MS } = options;
   const usualTrailing = defaultUpTo(TRAILING_ENTRIES, options.maxTrailingEntries);
   const { trailingEntries = usualTrailing } = options;
-  // The types of the defaults say how each value is checked.
+  // The type of each default determines how the option is validated.
   const values = {
     electionTimeoutMs: ELECTION_TIMEOUT_MS,
     heartbeatIntervalMs: electionTimeoutMs / 10,

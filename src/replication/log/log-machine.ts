@@ -22,13 +22,13 @@ export type LogMachineCommand<Entry> =
   | { readonly type: 'cancelChange'; readonly id: number }
   /** The command to propose first if this node leads a log that never had a command; `null` for none. */
   | { readonly type: 'firstCommand'; readonly data: Uint8Array | null }
-  /** Store what the host knows of the cluster's id, among the journal identities. */
+  /** Store the encoded cluster id among the journal identities. */
   | { readonly type: 'noteCluster'; readonly note: string }
   /** Lead without waiting for an election timeout, if this node is the only voter. Give it after the first wake and `firstCommand`. */
   | { readonly type: 'leadIfAlone' }
   /**
    * Limit the bytes of entries in one message to a member; a dropped message may have been larger. `batchBytes` is a
-   * lower limit for batches and snapshot pieces, which a single entry may exceed.
+   * lower limit for batches and snapshot chunks, which a single entry may exceed.
    */
   | { readonly type: 'limit'; readonly peer: NodeId; readonly maxBytes: number; readonly batchBytes?: number }
   /** Answers `apply`: the state machine has applied everything up to `index`. */
@@ -51,7 +51,7 @@ export type LogMachineCommand<Entry> =
 export type Refusal =
   /** Another node leads, or none does. */
   | 'notLeader'
-  /** A limit on what may be pending is reached. */
+  /** Too many requests are pending. */
   | 'overloaded'
   /** A leadership transfer is in progress. */
   | 'transferring'
@@ -72,7 +72,7 @@ export type Refusal =
  * @group Machine
  */
 export type LogMachineOutput<Entry, Reason extends Refusal = Refusal> =
-  /** A proposal, a read or another request was refused; `leader` is who leads as far as is known. */
+  /** A proposal, a read or another request was refused; `leader` is the current leader, if known. */
   | { readonly type: 'refused'; readonly id: number; readonly reason: Reason; readonly leader: NodeId | null }
   /** The outcome of this request is unknown: it may have taken effect, fully or partly, or may still do so. */
   | { readonly type: 'lost'; readonly id: number }

@@ -8,7 +8,10 @@ import { checkReporting, resolveNodeOptions, type NodeOptions } from '../../io/d
 import { adoptWrapper } from './snapshot-contract.js';
 import type { AnyStateMachine, StateMachine } from './state-machine.js';
 
-/** The default of `electionTimeoutMs` in every protocol: call timeouts, heartbeats and the limit for disks follow it. */
+/**
+ * The default `electionTimeoutMs` of every protocol. The default call timeout, heartbeat interval and `stalledWriteMs`
+ * derive from it.
+ */
 export const ELECTION_TIMEOUT_MS = 1000;
 
 /** The options that the nodes of all replicated logs share. */
@@ -54,7 +57,7 @@ export const LOG_TUNING_KEYS = `members newCluster snapshotEveryEntries snapshot
   heartbeatIntervalMs leaseReads maxClockDrift maxApplyBytes maxPendingReads logMemoryBytes trailingEntries
   maxTrailingEntries stalledWriteMs seed`;
 
-/** The other options of the node of any log. */
+/** The option names that all log nodes accept in addition to {@link LOG_TUNING_KEYS}. */
 export const LOG_NODE_KEYS = 'transport journal stateMachine clock group callTimeoutMs incarnation onError log';
 
 /** {@link LogNodeOptions}, validated and with defaults filled in. @group Inner */
@@ -69,7 +72,7 @@ export interface ResolvedLogNodeOptions<Result> extends Required<NodeOptions>, R
   readonly snapshotEveryBytes: number;
 }
 
-/** What makes a blank node a founding member. */
+/** The options needed to bootstrap a blank node as an initial member. */
 export type Founding = Pick<ResolvedLogNodeOptions<unknown>, 'members' | 'identity' | 'newCluster'>;
 
 /**

@@ -20,12 +20,12 @@ export function storeWrites<Write>(
   return appendRecords(journal, encode(group, note ? [...writes, note] : writes), stored);
 }
 
-/** Appends the commit index when the node ends. Never rejects. */
+/** Appcloses the commit index when the node ends. Never rejects. */
 export async function storeLastCommit<Write>(log: LogWrites<Write>): Promise<void> {
   try {
     const note = log.takeCommitNote?.();
     if (note) await log.journal.append(log.encode(log.group, [note]));
   } catch {
-    // The journal is already closed or broken. It keeps the previous note.
+    // The journal is already closed or broken. It keeps the previous commit index.
   }
 }

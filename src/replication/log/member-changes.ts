@@ -14,17 +14,17 @@ import type { ChangeMembersOptions, MembershipChange, MembershipRequest } from '
 /** How many times a new voter is checked for silence within its timeout. */
 const LOOKS = 10;
 
-/** What a protocol knows of its members. */
+/** The protocol's view of the cluster membership. */
 export interface ProtocolMembers {
-  /** Who votes and who learns now. */
+  /** Returns the current voters and learners. */
   readonly membership: () => Membership;
-  /** Whether these members are enough to decide at each step from the present members to the target, and there. */
+  /** Whether the `alive` members form a quorum in every configuration on the way to `target`, including `target`. */
   readonly canReach: (target: Membership, alive: readonly NodeId[]) => boolean;
   /** The protocol's input for `problems`. A leader includes the members that were silent for this long. */
   readonly standing: (silentMs: number) => ProtocolStanding;
 }
 
-/** What {@link MemberChanges} are made with. */
+/** Options of {@link MemberChanges}. */
 export interface MemberChangesOptions extends ProtocolMembers, LogOptions {
   readonly clock: Clock;
   readonly transport: Transport;
@@ -32,23 +32,29 @@ export interface MemberChangesOptions extends ProtocolMembers, LogOptions {
   readonly electionTimeoutMs: number;
   readonly leader: () => NodeId | null;
   readonly problems: () => readonly MemberProblem[];
-  /** Who is alive now, this node included. */
+  /** Returns the members that are alive now, including this node. */
   readonly rollCall: (isEnough: (alive: readonly NodeId[]) => boolean, signal: AbortSignal) => Promise<NodeId[]>;
-  /** Has the machine make the change. */
+  /** Submits the change to the machine. */
   readonly submit: (change: MembershipChange, signal: AbortSignal) => Promise<void>;
 }
 
-/** Takes changes of members from callers to the machine, unless they would leave the cluster without a live majority. */
+/** Submits membership changes to the machine, unless they would leave the cluster without a live majority. */
 export class MemberChanges {
   readonly #options: MemberChangesOptions;
-  /** Belongs to the change in progress. A second change would be checked against outdated members. */
+  /**
+   * The signal of the change in progress. A concurrent change is refused, since it would be checked against outdated
+   * members.
+   */
   #open: AbortSignal | null = null;
 
   constructor(options: MemberChangesOptions) {
     this.#options = options;
   }
 
-  /** Catching up may take long, and is waited for. A new voter that is silent for `callTimeoutMs` never will catch up. */
+  /**
+   * Changes the members. Waits as long as new voters need to catch up, but fails if a new voter is silent for
+   * `callTimeoutMs`.
+   */
   async change(request: MembershipRequest, options: ChangeMembersOptions = {}): Promise<void> {
     checkCallOptions('changeMembers', options, 'signal force', this.#options);
     const { force = false } = options;
@@ -92,7 +98,7 @@ export class MemberChanges {
     const { transport, leader, rollCall, membership, standing } = this.#options;
     const call = (): Promise<NodeId[]> => rollCall((answered) => this.#isSure(change, answered), signal);
     let alive = await call();
-    // A learner was heard just after the call began, and not since: after another one it is known to be silent.
+    // A learner missed the probe, but was active too recently to count as silent. A second probe settles its status.
     if (this.#isSafe(change, alive) && !this.#isSure(change, alive)) alive = await call();
     if (this.#isSafe(change, alive)) return;
     if (leader() !== transport.id) throw new NotLeaderError(leader());
@@ -101,7 +107,10 @@ export class MemberChanges {
     throw noLiveMajorityError(silent, moved);
   }
 
-  /** Safe also without learners that may have just died: the machine takes them for caught up until it knows them to be silent. */
+  /**
+   * Whether the change is safe even without the learners that may have just crashed. The machine treats such learners
+   * as caught up until they have been silent for an election timeout.
+   */
   #isSure(change: MembershipChange, alive: readonly NodeId[]): boolean {
     const { membership, standing, electionTimeoutMs } = this.#options;
     const { silent } = standing(electionTimeoutMs);
@@ -109,7 +118,10 @@ export class MemberChanges {
     return this.#isSafe(change, alive, doubtful);
   }
 
-  /** A new voter counts as alive, since it gets its vote only once it has caught up. An invalid change is the machine's to refuse. */
+  /**
+   * Whether the change keeps a live majority. A new voter counts as alive, since it is promoted only after it has
+   * caught up. Returns true for an invalid change, which the machine will refuse.
+   */
   #isSafe(change: MembershipChange, alive: readonly NodeId[], doubtful: readonly NodeId[] = []): boolean {
     const { membership, canReach, standing } = this.#options;
     const current = membership();
@@ -124,7 +136,7 @@ export class MemberChanges {
   #moved(target: Membership): NodeId[] {
     const { transport, membership } = this.#options;
     const { address: own, peers } = transport.status();
-    if (own === transport.id) return []; // as in memory: members are reached by id
+    if (own === transport.id) return []; // the transport addresses members by id, like the in-memory transport
     const { voters } = membership();
     const isMoved = (id: NodeId, address: string | null): boolean =>
       voters.some((voter) => voter.id === id && voter.address !== address) &&

@@ -60,8 +60,8 @@ export function withStrangers(current: Membership, target: Membership): Membersh
 }
 
 /**
- * The next step on the way to other members: they get the log first, as learners, and vote once they have caught up. `reached` when
- * there is nothing left to do, `later` while a voter to be has not caught up.
+ * The next membership on the way to `target`. New members join as learners, and become voters once they have caught up.
+ * Returns `reached` if no step is left, and `later` while a future voter is still catching up.
  */
 export function nextMembers(
   current: Membership,
@@ -76,7 +76,7 @@ export function nextMembers(
   return isReached ? 'reached' : { voters: target.voters, learners: target.learners };
 }
 
-/** Who the members are, in a value from outside; `undefined` when it does not say so. */
+/** Parses an untrusted value. Returns `undefined` if it is not a valid membership. */
 export function parseMembership(value: unknown): Membership | undefined {
   const given = Object(value) as Record<string, unknown>;
   const voters = parseMembers(given.voters);

@@ -12,7 +12,9 @@ import type { ProtocolStanding } from './problems.js';
 /** After this time a refused size is tried again, in case the limit was raised. */
 const REFUSED_MS = 60_000;
 
-/** Hardly any carrier has a lower limit, so the size of a smaller command explains nothing. */
+/**
+ * The smallest command whose size is suspected when it is replaced. Almost no transport has a lower message size limit.
+ */
 const SUSPECT_BYTES = 7000;
 
 type Limit = Extract<LogMachineCommand<never>, { type: 'limit' }>;
@@ -25,13 +27,14 @@ interface LimitedNode {
 }
 
 /**
- * The sizes that the members of a log accept. Most limits are declared, but a user's transport may find one by a
- * refusal. Its guess at that limit only makes batches smaller: a command is too large only if one of its size was refused.
+ * Tracks the message size limit of each member. Most limits are declared, but a custom transport may discover a limit
+ * only when a message is refused. The transport's estimate of that limit only shrinks batches: a command counts as too
+ * large only if a command of that size was refused.
  */
 export class MessageLimits {
   readonly #node: LimitedNode;
   readonly #submit: (limit: Limit) => void;
-  /** For each member, the last command that was refused alone in its message. */
+  /** For each member, the size and time of the last refused message that held a single command. */
   readonly #refused = new Map<NodeId, { readonly bytes: number; readonly at: number }>();
 
   constructor(node: LimitedNode, submit: (limit: Limit) => void) {
@@ -39,14 +42,14 @@ export class MessageLimits {
     this.#submit = submit;
   }
 
-  /** The transport dropped a message with these entries as too large. */
+  /** Records that the transport dropped a message with these entries as too large. */
   refused(member: NodeId, entries: readonly { readonly data: unknown }[]): void {
     const data = entries.length === 1 && entries[0]!.data;
     if (isBytes(data) && this.#isUndeclared(member))
       this.#refused.set(member, { bytes: data.length, at: this.#node.clock.now() });
   }
 
-  /** Tells the machine what a member accepts. */
+  /** Submits a member's current size limits to the machine. */
   tell(peer: NodeId): void {
     const { channel } = this.#node;
     const maxBytes = Math.min(maxPayloadBytes(channel, [peer]), this.#notRefusedBy(peer));
@@ -74,7 +77,7 @@ export class MessageLimits {
     return Math.min(declared, ...sizes.filter(refusesMore));
   }
 
-  /** For an error: names the limit behind {@link largestCommand}. */
+  /** Describes the limit that determines {@link largestCommand}, for an error message. */
   describe(): string {
     const { channel, currentMembers } = this.#node;
     const members = idsOf(currentMembers());
@@ -88,7 +91,7 @@ export class MessageLimits {
     return isSuspect ? oversizedError(bytes) : replacedError();
   }
 
-  /** Whether the way to a member may have a lower limit than the transport says. */
+  /** Whether the link to a member may have a lower size limit than the transport declares. */
   #isUndeclared(member: NodeId): boolean {
     return this.#node.channel.advisedBytesTo?.(member) !== undefined;
   }

@@ -2,21 +2,23 @@ import type { NodeId } from '../../base/core/node-id.js';
 import { trySend, type Channel } from '../../base/core/transport.js';
 import { idsOf, type Member } from '../../io/driver/members.js';
 
-/** Stands for the journal of a member that joined: no founder draws this identity. */
+/**
+ * The placeholder journal identity of a member that joined later. It never equals an initial member's random identity.
+ */
 export const JOINED = 'joined';
 
-/** What {@link NewVoters} are made with. */
+/** Options of {@link IdentityAnnouncer}. */
 export interface NewVotersOptions {
   readonly id: NodeId;
   readonly channel: Channel;
   readonly state: { readonly identity: string | null; readonly introduced: boolean };
-  /** Who votes when the node opens. */
+  /** The voters at the time when the node opens. */
   readonly voters: readonly Member[];
 }
 
 /**
- * Tells each new voter which journal this member has. Otherwise, once the first journals of the others are gone, nobody would refuse
- * this member when it comes back as a founder with an empty one.
+ * Announces this member's journal identity to each new voter. Otherwise, once all other initial members have been
+ * replaced, no voter would refuse this member if it bootstrapped again with an empty journal.
  */
 export class NewVoters {
   readonly #options: NewVotersOptions;
@@ -27,12 +29,12 @@ export class NewVoters {
     this.#known = idsOf(options.voters);
   }
 
-  /** These are known to vote now. */
+  /** Called with the current voters. Sends an introduction to each voter that is new. */
   changed(voters: readonly Member[]): void {
     const { id, channel, state } = this.#options;
     const added = idsOf(voters).filter((voter) => voter !== id && !this.#known.includes(voter));
     this.#known = idsOf(voters);
-    if (!state.introduced) return; // it still introduces itself to all
+    if (!state.introduced) return; // the machine is still sending introductions to all voters
     const message = { type: 'introduction', identity: state.identity ?? JOINED };
     for (const voter of added) trySend(channel, voter, message);
   }

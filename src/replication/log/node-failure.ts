@@ -1,14 +1,14 @@
 import { internalsOf } from './node-internals.js';
 
 /**
- * Calls a function when a node of this package fails. A listener of its event `failed` would take the error from `onError`, and keep it
- * from ending the process.
+ * Registers an internal listener for a node's failure. Listening to the `failed` event instead would mark the error as
+ * handled, so that it would neither reach `onError` nor end the process.
  */
 export function onNodeFailure(node: object, listener: () => void): void {
   internalsOf(node).failureListeners.push(listener);
 }
 
-/** Calls the functions of {@link onNodeFailure}. */
+/** Calls the listeners that were registered with {@link onNodeFailure}. */
 export function tellNodeFailure(node: object): void {
   for (const listener of internalsOf(node).failureListeners) listener();
 }

@@ -7,11 +7,11 @@ export interface DiskUsage {
   readonly limit: number;
 }
 
-/** What the parts of this package share about a node, beside its public interface. */
+/** Internal state that the modules of this package attach to a node, outside its public interface. */
 interface NodeInternals {
-  /** A custom log has none. */
+  /** Absent for a custom log implementation. */
   clusterId?: ClusterId;
-  /** Finds further problems for the node's status, which pages and metrics read. */
+  /** Returns additional problems for the node's status, which status pages and metrics read. */
   findProblems?: () => readonly MemberProblem[];
   /** Set if the node has a directory. Returns `null` if the file system gives no figures. */
   measureDisk?: () => DiskUsage | null;
@@ -20,10 +20,12 @@ interface NodeInternals {
   readonly failureListeners: (() => void)[];
 }
 
-/** The key of that field. A copy or a proxy of the node has it too. */
+/**
+ * The property key of a node's internals. As a property, they are also reachable through a copy or a proxy of the node.
+ */
 export const INTERNALS = /* @__PURE__ */ Symbol('internals');
 
-/** Adds the field on first use. */
+/** Returns a node's internals, and creates them on first use. */
 export function internalsOf(node: object): NodeInternals {
   const internals = (node as { readonly [INTERNALS]?: NodeInternals })[INTERNALS] ?? { failureListeners: [] };
   Reflect.set(node, INTERNALS, internals); // does not throw for a frozen custom node

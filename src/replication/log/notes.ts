@@ -1,17 +1,17 @@
 import type { NodeId } from '../../base/core/node-id.js';
 
 /*
- * Notes are small durable facts of a member. They are stored as strings among the journal identities (`acquaintances`),
- * because every released version replays those and carries them through checkpoints, even under keys that it does not
- * know. The keys and strings here are a stored format.
+ * Markers are small items of a member's durable metadata. They are stored as strings among the journal identities
+ * (`acquaintances`), because every released version replays those and carries them through checkpoints, even under keys
+ * that it does not know. The keys and strings here are a stored format.
  */
 
-/** The part of a protocol's state that holds the notes. */
+/** The part of a protocol's state that holds the markers. */
 export interface Notes {
   readonly acquaintances: Record<NodeId, string>;
 }
 
-/** A note is a prefix and some integers, separated by spaces. */
+/** Reads and writes one marker, whose value is encoded as a prefix and space-separated integers. */
 class Note<Field extends string> {
   readonly key: string;
   readonly #fields: readonly Field[];
@@ -25,12 +25,12 @@ class Note<Field extends string> {
     this.#number = isSigned ? /^-?\d+$/ : /^\d+$/;
   }
 
-  /** A key cannot be deleted, so `null` has a string too. */
+  /** A key cannot be deleted, so `null` is encoded as a tombstone string. */
   encode(value: Readonly<Record<Field, number>> | null): string {
     return value === null ? 'settled' : this.#prefix + this.#fields.map((field) => value[field]).join(' ');
   }
 
-  /** Returns `null` for any other string, such as a journal identity. */
+  /** Returns `null` if the string is not a value of this marker, for example if it is a journal identity. */
   decode(text = ''): Record<Field, number> | null {
     const words = text.startsWith(this.#prefix) ? text.slice(this.#prefix.length).split(' ') : [];
     const numbers = words.map((word) => (this.#number.test(word) ? Number(word) : NaN));
@@ -56,9 +56,12 @@ export const clusterNote = /* @__PURE__ */ new Note('$cluster-id', ['stamp'], { 
 /** The last entry that this member knows to be committed. */
 export const commitNote = /* @__PURE__ */ new Note('(commit)', ['index', 'term']);
 
-/** The last entry that a former primary acknowledged, and the epoch in which it noted that. */
+/** The last entry that a former primary acknowledged, and the epoch in which this marker was written. */
 export const acknowledgedNote = /* @__PURE__ */ new Note('(acknowledged)', ['term', 'index', 'notedIn']);
 
-/** The log position at which a member joined, under its own id. A leader sends the same string to let it rejoin. */
+/**
+ * The log position at which a member joined, keyed by that member's id. A leader sends the same encoding to let a
+ * member rejoin.
+ */
 export const joiningNote = (id: NodeId): Note<'term' | 'index'> =>
   new Note(id, ['term', 'index'], { prefix: 'joined ' });

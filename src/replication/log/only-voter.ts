@@ -1,17 +1,21 @@
 import type { NodeId } from '../../base/core/node-id.js';
 import type { ProtocolStanding } from './problems.js';
 
-/** Enough microtasks for a new node to reach the program through all async functions that open it. Half of what `VirtualClock.run` waits. */
+/**
+ * The number of microtasks to wait so that all nested async `open` calls have returned. `VirtualClock.run` waits twice
+ * as many.
+ */
 const OPENING_MICROTASKS = 16;
 
-/** Whether this member decides alone. */
+/** Whether this member is the cluster's only voter. */
 export function isOnlyVoter(id: NodeId, { voters }: ProtocolStanding): boolean {
   return voters.length === 1 && voters[0] === id;
 }
 
 /**
- * The only voter leads in its first turn, and listeners that the program adds right after `open` must be told. `Clock.soon` is too early
- * for that where it is a microtask, as in browsers and on a `VirtualClock`, and a timer would not fire on a clock that stands still.
+ * Waits until `open` has returned to the caller. A single voter becomes leader in its first turn, and listeners added
+ * right after `open` must receive that event. `Clock.soon` fires too early where it is a microtask, as in browsers and
+ * on a `VirtualClock`, and a timer would never fire on a paused clock.
  */
 export async function openReturned(): Promise<void> {
   for (let turn = 0; turn < OPENING_MICROTASKS; turn++) await Promise.resolve();

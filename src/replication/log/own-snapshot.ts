@@ -5,38 +5,41 @@ import { isPromise } from '../../base/core/returned.js';
 import { Interruptible, onDeadline, soon } from '../../base/waiting/index.js';
 import { checkChunk, iteratorOf, type Chunks } from './snapshot-contract.js';
 
-/** How far the copy may be ahead of the journal. The last chunk may exceed it. */
+/**
+ * The maximum size of the chunks that are copied but not yet written to the journal. The last chunk may exceed the
+ * limit.
+ */
 const BUFFER_MIB = 64;
 
-/** About how much memory a chunk takes beside its bytes. */
+/** The approximate memory overhead of each buffered chunk. */
 const CHUNK_OVERHEAD_BYTES = 100;
 
-/** Copying yields to the event loop after this time, so that heartbeats go on. */
+/** Copying yields to the event loop after this time, so that heartbeats continue. */
 const REST_AFTER_MS = 10;
 
 /** How often the progress of a snapshot is checked. */
 const CHECK_MS = 500;
 
-/** A copy that holds up commands for this long gets a warning. */
+/** A warning is logged if copying blocks commands for longer than this. */
 const WARN_AFTER_MS = 1000;
 
 const REMEDY =
   'if snapshot reads a copy that later commands do not change, set snapshotIsFrozen: true on the state machine';
 
-/** What an {@link OwnSnapshot} needs of its node. */
+/** Options of a {@link LocalSnapshot}. */
 interface OwnSnapshotOptions {
   readonly clock: Clock;
-  /** How long the snapshot may hold up commands without progress. */
+  /** How long the snapshot may block commands without progress. */
   readonly stalledMs: number;
   /** Whether commands wait to be applied. */
   readonly hasBacklog: () => boolean;
   readonly warn: (message: string) => void;
 }
 
-/** Carries the chunks of one snapshot from the state machine to the journal: directly, or through a bounded buffer. */
+/** Streams the chunks of one snapshot from the state machine to the journal: directly, or through a bounded buffer. */
 export class OwnSnapshot {
   readonly index: number;
-  /** How many bytes the journal has taken. */
+  /** How many bytes the journal has consumed. */
   bytes = 0;
   readonly #options: OwnSnapshotOptions;
   readonly #source: ReturnType<typeof iteratorOf>;
@@ -45,7 +48,7 @@ export class OwnSnapshot {
   readonly #buffer: Uint8Array[] = [];
   #bufferedBytes = 0;
   #state: 'direct' | 'copying' | 'copied' = 'direct';
-  /** Wakes the side that waits: the copier at a full buffer, or the writer at an empty one. */
+  /** Wakes the copier if it waits on a full buffer, or the writer if it waits on an empty buffer. */
   #wake = (): void => {};
   #stalledMs = 0;
   #unwatch: Cancel | undefined;
@@ -58,7 +61,10 @@ export class OwnSnapshot {
     this.#source = iteratorOf(chunks);
   }
 
-  /** Reads ahead of the journal. Once this has resolved, the state may change. If it rejects, call `close`. */
+  /**
+   * Copies the snapshot into the buffer. Once the promise resolves, the state machine may change. If it rejects, call
+   * `close`.
+   */
   async copy(): Promise<void> {
     const { clock, warn } = this.#options;
     this.#watch();
@@ -84,13 +90,16 @@ export class OwnSnapshot {
     }
   }
 
-  /** The journal cannot store another member's snapshot before this one ends. That holds up commands too. */
+  /**
+   * Records that another member's snapshot cannot be stored until this snapshot is finished, which also blocks
+   * commands.
+   */
   noteBlockedInstall(): void {
     this.#blocksInstall = true;
     if (this.#unwatch === undefined) this.#watch();
   }
 
-  /** Warns of a slow copy, and ends a stalled snapshot. Only time in which commands wait counts. */
+  /** Warns about a slow copy, and aborts a stalled snapshot. Counts only the time during which commands are blocked. */
   #watch(): void {
     const { clock, stalledMs, hasBacklog, warn } = this.#options;
     let heldMs = 0;
@@ -124,7 +133,7 @@ export class OwnSnapshot {
     return new Promise((resolve) => (this.#wake = resolve));
   }
 
-  /** The chunks for the journal. They end with an error if the snapshot is closed before it is complete. */
+  /** Yields the header and then the chunks, for the journal. Throws if the snapshot is closed before it is complete. */
   async *behind(header: Uint8Array): AsyncGenerator<Uint8Array> {
     yield header;
     const chunks = this.#state === 'direct' ? this.#source : this.#buffered();

@@ -23,7 +23,7 @@ export interface PendingReadsOptions {
 export class PendingReads {
   readonly #options: PendingReadsOptions;
   readonly #open: OpenCalls<number, OpenCall<void>>;
-  /** The reads that are confirmed at an index which is not applied yet, by that index. */
+  /** The ids of confirmed reads, ordered by the read index that the state machine has yet to apply. */
   readonly #unapplied = new EventQueue<number>();
 
   constructor(options: PendingReadsOptions) {
@@ -69,7 +69,7 @@ export class PendingReads {
     this.#open.take(id)?.reject(reason());
   }
 
-  /** The read waits for the state machine. Those that were given up meanwhile must not pile up. */
+  /** Queues a read until `index` is applied. Prunes abandoned reads, so that the queue stays bounded. */
   #holdBack(id: number, index: number): void {
     if (this.#unapplied.size >= 2 * this.#options.maxPendingReads)
       this.#unapplied.retain((read) => this.#open.has(read));

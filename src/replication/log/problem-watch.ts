@@ -13,10 +13,13 @@ import {
   type ProtocolStanding,
 } from './problems.js';
 
-/** A follower is stuck if it answers, but has not advanced, at this many checks. */
+/** A follower counts as stuck after this many checks in which it responded but made no progress. */
 const STUCK_CHECKS = 5;
 
-/** Checks are an election timeout apart, and at least this long: a short timeout does not make disks faster. */
+/**
+ * The minimum interval between checks, which is otherwise an election timeout. A short timeout does not make disks
+ * faster.
+ */
 const LEAST_INTERVAL_MS = 1000;
 
 interface WatchedNode {
@@ -37,7 +40,7 @@ function isSame(one: Position, other: Position): boolean {
 export class ProblemWatch {
   readonly #node: WatchedNode;
   readonly #report: Report;
-  /** The position of each follower that is behind, and at how many checks it has answered without advancing. */
+  /** The position of each lagging follower, and the number of checks in which it responded but made no progress. */
   #behind = new Map<NodeId, Position & { readonly checks: number }>();
   #checkedAt = -Infinity;
 
@@ -46,7 +49,7 @@ export class ProblemWatch {
     this.#report = report;
   }
 
-  /** Call it for each answer to a heartbeat. Reports a stuck follower once. */
+  /** Called for each heartbeat reply. Reports a stuck follower once. */
   heartbeatAnswered(): void {
     const { clock, standing, electionTimeoutMs } = this.#node;
     if (clock.now() - this.#checkedAt < Math.max(electionTimeoutMs, LEAST_INTERVAL_MS)) return;

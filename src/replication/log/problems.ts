@@ -62,16 +62,16 @@ export interface MemberProblem {
   readonly isRunning?: boolean;
 }
 
-/** What the state of every machine of a replicated log says of members and their journals. */
+/** The fields of a machine's state that describe the leader and the admission of members. Common to all protocols. */
 export interface Acquaintance {
   readonly leader: NodeId | null;
-  /** Whether this node takes part. */
+  /** Whether this node takes part in the protocol. */
   readonly admitted: boolean;
-  /** Whether enough of the others know its journal: until then the cluster is being founded. */
+  /** Whether enough other members know this node's journal identity. Until then, the cluster is bootstrapping. */
   readonly introduced: boolean;
-  /** Who answered this node since it started. */
+  /** The members that have answered this node's introduction since it started. */
   readonly introductions: Readonly<Record<NodeId, boolean>>;
-  /** Whose journals this node knows. */
+  /** The journal identities of the other members, by id. */
   readonly acquaintances: Readonly<Record<NodeId, string>>;
 }
 
@@ -79,18 +79,18 @@ export interface Acquaintance {
 export interface Position {
   readonly id: NodeId;
   readonly index: number;
-  /** How much it has of a snapshot that is being sent. */
+  /** The bytes that the follower has received of a snapshot in transfer. */
   readonly snapshotBytes: number;
 }
 
-/** What a node of a replicated log knows of itself and the others. */
+/** The facts about a node and its peers from which {@link findProblems} diagnoses problems. */
 export interface Standing {
   readonly id: NodeId;
   readonly state: Acquaintance;
   readonly members: readonly Member[];
   /** Whether this node is a member, as far as it knows. */
   readonly isMember: boolean;
-  /** How many members must have been up before a new cluster begins. */
+  /** How many initial members must have started before a new cluster can bootstrap. */
   readonly foundersNeeded: number;
   /** Whether these members are enough to elect a leader and to decide. */
   readonly isQuorum: (ids: readonly NodeId[]) => boolean;
@@ -99,11 +99,11 @@ export interface Standing {
   /** Members that have not answered a request from the leader, or from this node as a candidate. */
   readonly silent: readonly NodeId[];
   /**
-   * On a leader: the followers that lack entries. Those that have received a whole snapshot are left out, since
+   * On a leader: the followers that lack entries. Followers that have received a whole snapshot are left out, since
    * restoring it may take any time.
    */
   readonly behind?: readonly Position[];
-  /** Those of them that answer, but have not advanced for long. */
+  /** The lagging followers that respond, but have made no progress for a long time. */
   readonly stuck?: readonly Position[];
   /**
    * The problems of the whole cluster, for protocols that do not work by majority. If set, they replace the result of
@@ -143,7 +143,7 @@ export function findProblems(standing: Standing): MemberProblem[] {
   ];
 }
 
-/** Why this node drops packets. Those of another cluster do no harm while this cluster works. */
+/** The reasons why this node drops packets. Packets from another cluster are reported only while there is no leader. */
 function packetProblems({ id, state, transport }: Standing): MemberProblem[] {
   return (transport.problems ?? [])
     .filter(({ reason }) => reason !== 'other-cluster' || state.leader === null)
@@ -162,7 +162,7 @@ function notAMember(id: NodeId, members: readonly Member[]): MemberProblem {
 
 function clusterProblem(standing: Standing, reached: readonly NodeId[]): MemberProblem | null {
   const { id, state, members, isQuorum } = standing;
-  if (!state.admitted) return null; // it waits for others, and says for whom
+  if (!state.admitted) return null; // the member problems name the members that it waits for
   if (isFollowing(standing)) return null;
   if (!isQuorum(reached)) {
     const message = `${id} reaches ${reached.length} of ${members.length} members, too few to decide anything`;
@@ -174,7 +174,10 @@ function clusterProblem(standing: Standing, reached: readonly NodeId[]): MemberP
   return { member: id, reason: 'no-leader', message: 'there is no leader', remedy };
 }
 
-/** Followers need only their leader, and some transports know only of peers that they hear. */
+/**
+ * Whether another member is the known leader. A follower needs only the leader, and some transports list only peers
+ * that send to it.
+ */
 function isFollowing({ id, state }: Standing): boolean {
   return state.leader !== null && state.leader !== id;
 }
@@ -219,7 +222,7 @@ function connectedProblem(
   return { member, reason: 'not-answering', message, remedy };
 }
 
-/** A follower answers, but does not advance. */
+/** The problem of a follower that responds but makes no progress. */
 export function stuckProblem({ id, index, snapshotBytes }: Position): MemberProblem {
   const place = snapshotBytes > 0 ? `byte ${snapshotBytes} of a snapshot` : `entry ${index}`;
   const message = `${id} answers heartbeats, but does not advance beyond ${place}`;
@@ -228,13 +231,13 @@ export function stuckProblem({ id, index, snapshotBytes }: Position): MemberProb
   return { member: id, reason: 'not-answering', message, remedy, isRunning: true };
 }
 
-/** What is wrong with the address of a member that the transport does not dial. */
+/** The problem with a member's address, if the transport has no usable address to dial. */
 function addressProblem(
   { id, transport }: Standing,
   address: string | null,
   peer: PeerStatus | undefined,
 ): Omit<MemberProblem, 'member'> | null {
-  const isReachedById = transport.address === id; // as in memory: there are no addresses
+  const isReachedById = transport.address === id; // like the in-memory transport, which has no addresses
   if (isReachedById || typeof peer?.address === 'string') return null;
   if (address !== null) {
     const message = `this transport cannot use its address, ${JSON.stringify(address)}`;
@@ -256,7 +259,7 @@ function peerOf({ transport }: Standing, id: NodeId): PeerStatus | undefined {
   return transport.peers.find((peer) => peer.id === id);
 }
 
-/** Why a node is over. */
+/** The problem that describes why a node has failed. */
 export function failureProblem(member: NodeId, { message, cause }: Error): MemberProblem {
   if (isQuorateError(cause, 'journal-diverged')) {
     return { member, reason: 'failed', message, remedy: rejoinRemedy(member, 'old-copy') };

@@ -8,7 +8,10 @@ import { lostError, replacedError } from './log-errors.js';
 import { LIMITS_SECONDS } from './round-trips.js';
 
 interface Proposal<Result> extends OpenCall<Result> {
-  /** The term or ballot round of its entry. It distinguishes the entry from another leader's at the same index. */
+  /**
+   * The term or ballot round of the proposal's entry. It distinguishes the entry from another leader's at the same
+   * index.
+   */
   term: number;
   bytes: number;
 }
@@ -86,7 +89,7 @@ export class Proposals<Result> {
     const bytes = gathering.bytes + this.#options.bytesOf(payload);
     if (bytes > this.#options.maxBytes && gathering.payloads.length > 0) throw this.overloaded();
     gathering.bytes = bytes;
-    gathering.payloads.push(copyBytes(payload)); // the log keeps it for those that are behind
+    gathering.payloads.push(copyBytes(payload)); // copied, because the log keeps it for lagging followers
     proposal.term = 0;
     proposal.bytes = payload.length;
     gathering.proposals.push(proposal);
@@ -110,7 +113,8 @@ export class Proposals<Result> {
     const batch = this.#batches.get(id);
     this.#batches.delete(id);
     batch?.forEach((proposal, i) => {
-      // An older proposal of ours stood there. Another server may still have that entry, and may yet commit it.
+      // An earlier proposal may be waiting at this index. Its outcome is unknown: another server may still commit its
+      // entry.
       this.#waiting.take(index + i)?.reject(lostError());
       proposal.term = term;
       this.#waiting.add(index + i, proposal);

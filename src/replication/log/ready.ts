@@ -2,7 +2,10 @@ import { QuorateError, type QuorateErrorOptions } from '../../base/core/errors.j
 import type { CallOptions } from '../../io/requests/call-options.js';
 import type { MemberProblem } from './problems.js';
 
-/** Members that are started together are up within seconds of each other, and an election takes two more. */
+/**
+ * The default timeout of `ready`. Members that are started together are up within seconds, and an election takes two
+ * more seconds.
+ */
 export const READY_TIMEOUT_MS = 30_000;
 
 /** Options of `ready`, which waits until a node is part of a working cluster. */

@@ -4,24 +4,24 @@ import { watchLimit } from '../../base/waiting/index.js';
 import type { RoundsOf } from './round-trips.js';
 
 interface Call {
-  /** The rounds of heartbeats that were sent since it began. */
+  /** The heartbeat rounds that were sent since the probe began. */
   readonly rounds: Set<number>;
   readonly answered: (from: NodeId) => void;
 }
 
-/** What {@link RollCalls} are made with. */
+/** Options of a {@link LivenessProbe}. */
 export interface RollCallOptions<Message> {
   readonly clock: Clock;
   readonly roundsOf: RoundsOf<Message>;
-  /** How long answers are waited for. */
+  /** How long to wait for replies. */
   readonly electionTimeoutMs: number;
-  /** Has a heartbeat sent now, if that can be done. Else the next regular one counts. */
+  /** Triggers a heartbeat now, if possible. Otherwise the probe uses the next regular heartbeat. */
   readonly hurry: (signal: AbortSignal) => void;
 }
 
 /**
- * Finds out on a leader who is alive: who answers a heartbeat that is sent after the question. When a member was last heard says
- * too little, since it may have been killed since, and a new leader has heard nobody.
+ * Lets a leader find the live members: the members that answer a heartbeat sent after the probe began. The time of last
+ * contact is not enough, because a member may have crashed since, and a new leader has had no contact yet.
  */
 export class RollCalls<Message> {
   readonly #options: RollCallOptions<Message>;
@@ -43,7 +43,10 @@ export class RollCalls<Message> {
     for (const { rounds, answered } of this.#calls) if (rounds.has(round)) answered(from);
   }
 
-  /** Resolves with those who have answered: as soon as they are enough, after an election timeout, or when the signal aborts. */
+  /**
+   * Resolves with the members that replied: as soon as `isEnough` returns true, after an election timeout, or when the
+   * signal aborts.
+   */
   async take(isEnough: (alive: readonly NodeId[]) => boolean, signal: AbortSignal): Promise<NodeId[]> {
     const { clock, electionTimeoutMs: timeoutMs, hurry } = this.#options;
     const alive: NodeId[] = [];

@@ -2,10 +2,12 @@ import type { Clock } from '../../base/core/clock.js';
 import { doubling, Histogram, type HistogramStatus } from '../../base/core/histogram.js';
 import type { NodeId } from '../../base/core/node-id.js';
 
-/** Rounds whose answers can still be timed. A leader that serves many reads begins the next ones before the answers are there. */
+/**
+ * The number of recent rounds whose send times are kept. A leader that serves many reads has several rounds in flight.
+ */
 const KEPT_ROUNDS = 64;
 
-/** From 0.1 ms to 3.3 s. */
+/** The bucket bounds of the latency histograms, from 0.1 ms to 3.3 s. */
 export const LIMITS_SECONDS = /* @__PURE__ */ doubling(0.0001, 16);
 
 /** A number for a round of heartbeats that is unique across terms; 0 for no round. */
@@ -13,20 +15,20 @@ export function roundNumber(term: number, round: number): number {
   return round === 0 ? 0 : term * 2 ** 26 + (round % 2 ** 26);
 }
 
-/** Which round of heartbeats a message begins or answers, by {@link roundNumber}. */
+/** Returns the {@link roundNumber} of a heartbeat (`asked`) or of its reply (`answered`); 0 for other messages. */
 export interface RoundsOf<Message> {
   readonly asked: (message: Message) => number;
   readonly answered: (message: Message) => number;
 }
 
-/** Measures on a leader how long heartbeats and their answers take, by member. */
+/** Measures the round-trip time of a leader's heartbeats to each member. */
 export class RoundTrips<Message> {
   readonly #clock: Clock;
   readonly #roundsOf: RoundsOf<Message>;
-  /** The rounds that were sent last, each at the place of its number, and when. */
+  /** Ring buffers of the latest rounds and their send times, indexed by round number. */
   readonly #rounds = new Float64Array(KEPT_ROUNDS);
   readonly #sentAt = new Float64Array(KEPT_ROUNDS);
-  /** Of members that were asked. */
+  /** A histogram for each member that was sent a heartbeat. */
   readonly #times = new Map<NodeId, Histogram>();
 
   constructor(clock: Clock, roundsOf: RoundsOf<Message>) {
@@ -52,7 +54,7 @@ export class RoundTrips<Message> {
     if (this.#rounds[place] === round) this.#times.get(from)?.add((this.#clock.now() - this.#sentAt[place]!) / 1000);
   }
 
-  /** In seconds, by member. Those that were removed are left out. */
+  /** The round-trip times in seconds, by member. Drops the histograms of removed members. */
   status(members: readonly NodeId[]): Readonly<Record<NodeId, HistogramStatus>> {
     for (const id of this.#times.keys()) if (!members.includes(id)) this.#times.delete(id);
     return Object.fromEntries(Array.from(this.#times, ([id, times]) => [id, times.status()]));

@@ -8,12 +8,12 @@ export class Serial {
   #running = false;
   #over = false;
 
-  /** @param failed - called with what the first failing job threw; no further job runs */
+  /** @param onError - called with the error of the first job that fails; no further job runs */
   constructor(failed: (error: unknown) => void) {
     this.#failed = failed;
   }
 
-  /** Whether jobs wait for the current one. */
+  /** Whether jobs are queued behind the running job. */
   get hasBacklog(): boolean {
     return this.#jobs.length > 0;
   }

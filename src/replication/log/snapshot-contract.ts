@@ -12,9 +12,9 @@ export type Chunks = Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
 
 interface Wrapping {
   readonly inner: AnyStateMachine;
-  /** Makes the wrapper's snapshot from that of the inner state machine. */
+  /** Builds the wrapper's snapshot from the inner state machine's snapshot. */
   readonly wrap: (chunks: Chunks) => Chunks;
-  /** Tells the wrapper where its warnings go. */
+  /** Sets the function through which the wrapper logs warnings. */
   readonly warnThrough: (warnOnce: WarnOnce) => void;
 }
 
@@ -46,7 +46,7 @@ const STUB_REMEDY =
 /**
  * Takes a snapshot. Unless it is frozen, the state must not change until its last chunk is read.
  *
- * @throws QuorateError with code `state-machine`, and what `snapshot` throws
+ * @throws QuorateError with code `state-machine`, and any error of `snapshot`
  */
 export function snapshotOf(machine: AnyStateMachine, warnOnce: WarnOnce): Chunks {
   if (machine.snapshot === undefined)
@@ -55,7 +55,10 @@ export function snapshotOf(machine: AnyStateMachine, warnOnce: WarnOnce): Chunks
   return machine.snapshotIsFrozen === true ? started(chunks) : chunks;
 }
 
-/** As {@link snapshotOf}, for a snapshot that replaces the log. It fails if it has data that `restore` cannot read. */
+/**
+ * Like {@link snapshotOf}, for a snapshot that will replace the log. Fails if the snapshot has data but `restore` is a
+ * stub.
+ */
 export function snapshotToStore(machine: AnyStateMachine, warnOnce: WarnOnce): Chunks {
   const { snapshot, restore } = innermost(machine);
   const hasStub = snapshot && restore && ignoresArgument(restore) && !givesPlaceholder(snapshot);
@@ -136,7 +139,7 @@ function started(chunks: Chunks): Chunks {
   };
 }
 
-/** The iterator of either kind of chunks. */
+/** Returns the iterator of sync or async chunks. */
 export function iteratorOf(chunks: Chunks): Iterator<Uint8Array> | AsyncIterator<Uint8Array> {
   return Symbol.asyncIterator in chunks ? chunks[Symbol.asyncIterator]() : chunks[Symbol.iterator]();
 }
@@ -158,7 +161,7 @@ const MISTAKE = /^(Type|Syntax|Range|Reference)Error$/;
 const RESTORE_REMEDY =
   'restore must read all chunks with `for await` before it resolves, even those that it does not need, and they may be split differently than snapshot wrote them';
 
-/** As {@link restoreWhole}, and adds a remedy to the error of a bug in `restore`. */
+/** Like {@link restoreWhole}, but adds advice to errors that indicate a bug in `restore`. */
 export async function restoreFrom(
   machine: AnyStateMachine,
   chunks: AsyncIterable<Uint8Array>,
@@ -174,10 +177,11 @@ export async function restoreFrom(
 }
 
 /**
- * Restores a state machine. Skipping data only gets a warning, since its own database may have that state already. It
- * fails if `restore` resolves while it waits for data: its state would then change after commands were applied.
+ * Restores a state machine. Only warns if `restore` skips data, since the state machine's own database may already have
+ * that state. Fails if `restore` resolves with a read still pending, because the state could then change after later
+ * commands were applied.
  *
- * @throws QuorateError with code `state-machine`, and what `restore` or the chunks throw
+ * @throws QuorateError with code `state-machine`, and any error of `restore` or of `chunks`
  */
 export async function restoreWhole(
   machine: AnyStateMachine,
@@ -191,7 +195,7 @@ export async function restoreWhole(
   const source = chunks[Symbol.asyncIterator]();
   let hasReturned = false;
   let isWaiting = false;
-  // A read whose result `restore` has not got: it is still under way, or has failed.
+  // A read whose result `restore` has not received, because the read is pending or has failed.
   let openRead: Promise<IteratorResult<Uint8Array>> | undefined;
   async function* read(): AsyncGenerator<Uint8Array> {
     for (;;) {

@@ -50,7 +50,7 @@ export async function openSnapshot(
   return { header, rest: prepend(bytes.subarray(LENGTH_BYTES + header.length), iterator) };
 }
 
-/** The bytes that were taken off an iterator and not used, then its rest. */
+/** Yields `first`, the leftover bytes of an earlier read, and then the rest of the iterator. */
 export async function* prepend(first: Uint8Array, rest: AsyncIterator<Uint8Array>): AsyncGenerator<Uint8Array> {
   if (first.length > 0) yield first;
   for (let next = await rest.next(); next.done !== true; next = await rest.next()) yield next.value;
@@ -58,12 +58,12 @@ export async function* prepend(first: Uint8Array, rest: AsyncIterator<Uint8Array
 
 const codec = /* @__PURE__ */ messagePackCodec();
 
-/** What the snapshots of a protocol begin with, as MessagePack. */
+/** Encodes and decodes a protocol's snapshot header, as MessagePack. */
 export class HeaderCodec<Header> {
   readonly #protocol: string;
   readonly #parse: (value: unknown) => Header | undefined;
 
-  /** @param protocol - for messages */
+  /** @param protocol - the protocol's name, for error messages */
   constructor(protocol: string, parse: (value: unknown) => Header | undefined) {
     this.#protocol = protocol;
     this.#parse = parse;
@@ -73,13 +73,17 @@ export class HeaderCodec<Header> {
     return encodeHeader(codec.encode(header));
   }
 
-  /** The header at the beginning of a snapshot; `undefined` while it is incomplete. @throws MalformedError when it is none */
+  /**
+   * The header at the beginning of a snapshot; `undefined` while it is incomplete.
+   *
+   * @throws MalformedError if the header is invalid
+   */
   decode(bytes: Uint8Array): Header | undefined {
     const header = headerOf(bytes);
     return header && this.#read(header);
   }
 
-  /** As {@link openSnapshot}, with the header decoded. */
+  /** Like {@link openSnapshot}, with the header decoded. */
   async open(chunks: AsyncIterable<Uint8Array>): Promise<{ header: Header; rest: AsyncIterable<Uint8Array> }> {
     const { header, rest } = await openSnapshot(chunks);
     return { header: this.#read(header), rest };
@@ -104,8 +108,8 @@ export interface RecoveryOptions<Header> extends LogOptions {
 }
 
 /**
- * Replays what the journal holds of a log, and brings the state machine to where the checkpoint was taken; what follows in the log
- * is applied once it is known to be committed.
+ * Replays a log's records from the journal, and restores the state machine from the checkpoint. Later entries are
+ * applied once they are known to be committed.
  */
 export async function recoverLog<Header>(options: RecoveryOptions<Header>): Promise<void> {
   const { journal, group, stateMachine, headers, replaySnapshot, replay } = options;

@@ -8,10 +8,10 @@ import { hasSnapshots, restoreFrom, snapshotToStore } from './snapshot-contract.
 import { openSnapshot } from './snapshot-header.js';
 import type { StateMachine } from './state-machine.js';
 
-/** A snapshot without progress may hold up commands for half of `callTimeoutMs`, and at least for this long. */
+/** The minimum time for which a stalled snapshot may block commands. The limit is otherwise half of `callTimeoutMs`. */
 const MIN_STALLED_MS = 5000;
 
-/** What {@link SnapshotTaking} needs of its node. @group Inner */
+/** Options of {@link SnapshotTaking}. @group Inner */
 export interface SnapshotTakingOptions extends LogOptions {
   readonly stateMachine: StateMachine;
   readonly journal: Journal;
@@ -35,7 +35,7 @@ export interface SnapshotTakingOptions extends LogOptions {
   isOver(): boolean;
   /** Runs a job once the state machine has finished all earlier jobs. If it returns a promise, later jobs must wait. */
   run(job: () => void): void;
-  /** Whether jobs wait for the current one. Default: always. */
+  /** Whether jobs are queued behind the running job. Default: always. */
   hasBacklog?(): boolean;
   /** How long callers wait for their commands, in milliseconds. Default: 10,000. */
   readonly callTimeoutMs?: number;
@@ -86,18 +86,18 @@ export class SnapshotTaking {
   readonly #warnOnce: WarnOnce;
   /** The result of the snapshot in progress, from its request until it is durable. */
   #taking: Deferred<number> | null = null;
-  /** Its data, once the state machine was asked for it. */
+  /** The data of the snapshot in progress, once the state machine's `snapshot` was called. */
   #snapshot: OwnSnapshot | null = null;
   #isInstalling = false;
-  /** Applied since the last snapshot of this run was begun. */
+  /** The bytes of commands applied since the last snapshot began. */
   #bytesSince = 0;
-  /** The index of this run's last durable snapshot. The machine learns it later. */
+  /** The index of the last snapshot stored since the node started. The machine's `snapshotIndex` lags behind it. */
   #durable = 0;
   /** The index of the last attempt. A failed attempt does not make the next one due sooner. */
   #begun = 0;
   /** The average size of the entries before the last snapshot, in bytes. */
   #bytesEach = 0;
-  /** The `keepFrom` that the journal wanted when the last snapshot was begun; 0 for none. */
+  /** The `keepFrom` that the journal had requested when the last snapshot began; 0 for none. */
   #keepFrom = 0;
 
   constructor(options: SnapshotTakingOptions) {
@@ -117,8 +117,8 @@ export class SnapshotTaking {
   }
 
   /**
-   * A new snapshot restarts a transfer to another member, so a slow transfer might never end.
-   * The new one therefore waits, until the log reaches its limit.
+   * Whether a snapshot is due. A new snapshot restarts any transfer to another member, so a slow transfer might never
+   * finish. During a transfer, the snapshot is therefore postponed until the log reaches its limit.
    */
   #isDue(): boolean {
     const { snapshotEveryEntries, snapshotEveryBytes, maxTrailingEntries } = this.#options;
@@ -155,7 +155,7 @@ export class SnapshotTaking {
     return taking;
   }
 
-  /** Runs a job that may be async, which the released type of `run` does not show. */
+  /** Runs a job that may be async, although the public type of `run` declares a `void` job. */
   #run(job: () => unknown): void {
     this.#options.run(job);
   }
@@ -228,7 +228,9 @@ export class SnapshotTaking {
     );
   }
 
-  /** The log before it stays, and the node goes on. The next one is due as if this one had been stored. */
+  /**
+   * Handles a failed snapshot. The log is kept and the node keeps running. The next snapshot is due at the usual time.
+   */
   #failed(error: unknown): void {
     this.#drop();
     this.#taking?.reject(error);
@@ -252,7 +254,7 @@ export class SnapshotTaking {
   install(index: number, restored: () => void): void {
     const { journal, group, stateMachine } = this.#options;
     this.#isInstalling = true;
-    this.#drop(); // its copy may wait for the journal, which would get it only after this installation
+    this.#drop(); // avoids a deadlock: the local copy may wait for the journal, which would read it only after this install
     this.#run(async () => {
       const { rest } = await openSnapshot(checkpointChunks(journal, group));
       await restoreFrom(stateMachine, rest, this.#warnOnce);

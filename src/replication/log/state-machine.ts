@@ -17,7 +17,7 @@ export function wrongReturn(must: string, returned: string): QuorateError {
 
 const RETURNED_ERROR = 'checkCommand returned an error, which does not refuse the command; throw it';
 
-/** Calls `apply`. A promise of another library becomes a native one. */
+/** Calls `apply`, and converts a thenable result to a native promise. */
 export function applyTo<Result>(
   stateMachine: AnyStateMachine<Result>,
   commands: readonly CommittedCommand[],
@@ -27,7 +27,7 @@ export function applyTo<Result>(
 }
 
 /**
- * Checks that a state machine gave a result for each command.
+ * Checks that a state machine returned a result for each command.
  *
  * @throws QuorateError with code `state-machine`
  */

@@ -2,8 +2,8 @@ import type { MemberProblem } from './problems.js';
 
 /** Changes the members of a log automatically, and can explain what the node waits for. */
 export interface Steward {
-  /** Whether the node has the role that it is to keep. That may be the role of a learner. */
+  /** Whether the node has reached its target role, which may be learner. */
   hasRole(): boolean;
-  /** The problems to show in the place of those that the node has found. */
+  /** Returns the problems to show instead of the problems that the node detected. */
   explain(found: readonly MemberProblem[]): MemberProblem[];
 }

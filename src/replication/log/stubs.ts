@@ -6,7 +6,7 @@
 
 type Method = (...parameters: never[]) => unknown;
 
-// These match source text without white space.
+// These patterns match source text with all whitespace removed.
 const NO_PARAMETER = /^[\w$]*\(\)/;
 const HEAD = /^[\w$*]*(\([\w$]*\)(=>)?|=>)/;
 const NO_WORK = /^(|undefined|void0|null|Promise\.resolve\(\))$/;
@@ -17,20 +17,20 @@ function sourceOf(method: Method): string {
   return Function.prototype.toString.call(method);
 }
 
-/** The body, without comments, white space, braces and `return`. */
+/** A function's body, without comments, whitespace, braces and `return`. */
 function bodyOf(method: Method): string {
   const code = sourceOf(method).replace(/\/\*[^]*?\*\/|\/\/.*|\s/g, '');
   return code.replace(HEAD, '').replace(/^\{(return)?|;?\}$/g, '');
 }
 
-/** Whether a function certainly does not use its argument, as `restore() {}`. */
+/** Whether a function certainly does not use its argument, like `restore() {}`. */
 export function ignoresArgument(method: Method): boolean {
   const source = sourceOf(method).replace(/\s/g, '');
   if (/arguments|\[nativecode\]|\[bytecode\]/.test(source)) return false;
   return NO_PARAMETER.test(source) || NO_WORK.test(bodyOf(method));
 }
 
-/** Whether a function gives a literal, as `snapshot: () => [Buffer.from('{}')]`. Such bytes hold no state. */
+/** Whether a function returns a literal, like `snapshot: () => [Buffer.from('{}')]`. Such bytes hold no state. */
 export function givesPlaceholder(method: Method): boolean {
   return LITERAL_BYTES.test(bodyOf(method));
 }

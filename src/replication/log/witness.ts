@@ -3,46 +3,55 @@ import { rejoinRemedy } from './log-errors.js';
 import type { MemberProblem } from './problems.js';
 
 /*
- * The protocols assume that a journal never loses what it has confirmed. Messages can prove that one did. The witness only
- * watches them, beside the machine, and changes none of its rules.
+ * The protocols assume that a journal never loses acknowledged entries, but messages can prove that a journal did. The
+ * detector only observes the messages, and changes none of the machine's rules.
  */
 
-/** What a member has confirmed to this leader. */
+/** The log position that a member has acknowledged to this leader. */
 export interface Confirmed {
-  /** The term or ballot in which it did. */
+  /** The term or ballot of the acknowledgement. */
   readonly reign: number;
-  /** The highest index. */
+  /** The highest acknowledged index. */
   index: number;
-  /** The last round of heartbeats that had begun by then: answers to later rounds cannot be older than the confirmation. */
+  /**
+   * The latest heartbeat round when the acknowledgement arrived. A reply to a later round cannot predate the
+   * acknowledgement.
+   */
   round: number;
 }
 
-/** What the messages of a protocol prove. */
+/** The protocol-specific checks of a {@link DivergenceDetector}. */
 export interface Evidence<Message> {
-  /** The term or ballot in which this node leads; 0 if it does not. */
+  /** The term or ballot in which this node leads; 0 if it is not the leader. */
   readonly reign: () => number;
-  /** Up to where this node knows the log to be committed. */
+  /** The highest index that this node knows to be committed. */
   readonly committed: () => number;
-  /** Leaders: up to where the sender has this leader's log durably; 0 if the message does not say. */
+  /**
+   * Leaders: the index up to which the message acknowledges this leader's log as durable; 0 if it is not an
+   * acknowledgement.
+   */
   readonly confirms: (message: Message) => number;
-  /** Leaders: whether the message answers a later round, and shows that the sender lacks what it had confirmed. */
+  /**
+   * Leaders: whether the message answers a later round, and shows that the sender lacks entries that it had
+   * acknowledged.
+   */
   readonly lacks: (message: Message, confirmed: Confirmed) => boolean;
-  /** An index that is committed here, and at which the sender's log has another entry; 0 for none. */
+  /** An index that is committed here, and at which the sender's log has a different entry; 0 for none. */
   readonly contradicts: (message: Message, from: NodeId) => number;
 }
 
-/** What a {@link Witness} is made with. */
+/** Options of a {@link DivergenceDetector}. */
 export interface WitnessOptions<Message> {
   readonly evidence: Evidence<Message>;
   readonly state: { readonly leader: NodeId | null; readonly round: number };
   readonly isMember: (id: NodeId) => boolean;
-  /** Called once for each member that has lost confirmed entries. */
+  /** Called once for each member that has lost acknowledged entries. */
   readonly reverted: (problem: MemberProblem) => void;
-  /** The log of the leader lacks what is committed here at this index. */
+  /** Called when the leader's log lacks the entry that this node has committed at `index`. */
   readonly diverged: (leader: NodeId, index: number) => void;
 }
 
-/** The question for a read and its answer, which all protocols share. */
+/** The fields of a ReadIndex request or reply, which all protocols share. */
 interface ReadMessage {
   readonly type: string;
   readonly incarnation: number;
@@ -50,24 +59,32 @@ interface ReadMessage {
   readonly index: number;
 }
 
-/** Notices a member that came back with less than it had confirmed, and a leader that lacks what is committed here. */
+/**
+ * Detects a member that has lost acknowledged entries, and a leader that lacks entries that this node has committed.
+ */
 export class Witness<Message> {
   readonly #options: WitnessOptions<Message>;
   readonly #confirmed = new Map<NodeId, Confirmed>();
   readonly #problems = new Map<NodeId, MemberProblem>();
-  /** The oldest open request for a read index, and the commit index when it was sent. No answer can be lower. */
+  /**
+   * The oldest pending ReadIndex request, and the commit index when it was sent. A correct reply cannot have a lower
+   * index.
+   */
   #question: (Pick<ReadMessage, 'incarnation' | 'ask'> & { readonly committed: number }) | null = null;
 
   constructor(options: WitnessOptions<Message>) {
     this.#options = options;
   }
 
-  /** One for each member that has lost confirmed entries. It stays after catch-up, since votes may be lost too. */
+  /**
+   * One problem for each member that has lost acknowledged entries. It remains after catch-up, since votes may be lost
+   * too.
+   */
   get problems(): MemberProblem[] {
     return [...this.#problems.values()];
   }
 
-  /** Forgets all but these members: one that is added again begins with nothing. */
+  /** Forgets all members except `ids`, because a member that is added again starts with an empty log. */
   keep(ids: readonly NodeId[]): void {
     for (const known of [this.#confirmed, this.#problems]) {
       for (const id of known.keys()) if (!ids.includes(id)) known.delete(id);
@@ -80,7 +97,7 @@ export class Witness<Message> {
     this.#question ??= { incarnation: read.incarnation, ask: read.ask, committed: this.#options.evidence.committed() };
   }
 
-  /** Call it before the machine gets the message. */
+  /** Checks an incoming message. Must be called before the machine processes the message. */
   received(from: NodeId, message: Message): void {
     const { evidence, diverged } = this.#options;
     const index = evidence.contradicts(message, from) || this.#missedByRead(from, message as ReadMessage);
