@@ -13,8 +13,8 @@ export interface BertierOptions extends ExpectedArrivalOptions {
   readonly windowSize?: number;
 }
 
-const enum Own {
-  /** The mean prediction error. This index must equal `Window.Own`. */
+const enum BertierSlot {
+  /** The mean prediction error. This index must equal `Window.End`. */
   Delay = 10,
   Deviation,
 }
@@ -46,22 +46,22 @@ export class Bertier extends ExpectedArrival {
     this.gamma = checkNumber('gamma', gamma, { min: 1e-6, max: 1, integer: false });
     this.beta = checkNumber('beta', beta, { min: 0, max: 1000, integer: false });
     this.phi = checkNumber('phi', phi, { min: 1e-6, max: 1000, integer: false });
-    this.put(Own.Deviation, intervalMs / phi);
+    this.put(BertierSlot.Deviation, intervalMs / phi);
   }
 
   /** @internal */
   protected margin(): number {
-    return this.beta * this.at(Own.Delay) + this.phi * this.at(Own.Deviation);
+    return this.beta * this.at(BertierSlot.Delay) + this.phi * this.at(BertierSlot.Deviation);
   }
 
   /** @internal */
   protected override learn(at: number, sequence: number): void {
-    const delay = this.at(Own.Delay);
-    const deviation = this.at(Own.Deviation);
+    const delay = this.at(BertierSlot.Delay);
+    const deviation = this.at(BertierSlot.Deviation);
     const error = at - this.expected(sequence) - delay;
     super.learn(at, sequence);
     if (Number.isNaN(error)) return; // the first heartbeat has no prediction
-    this.put(Own.Delay, delay + this.gamma * error);
-    this.put(Own.Deviation, deviation + this.gamma * (Math.abs(error) - deviation));
+    this.put(BertierSlot.Delay, delay + this.gamma * error);
+    this.put(BertierSlot.Deviation, deviation + this.gamma * (Math.abs(error) - deviation));
   }
 }

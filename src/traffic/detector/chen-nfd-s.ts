@@ -56,12 +56,12 @@ export class ChenNfdS extends Detector {
   }
 
   override deadline(): number {
-    const freshness = this.firstSentAt + (this.at(Slot.Highest) + 1) * this.intervalMs + this.shiftMs;
-    return this.at(Slot.Arrival) > -Infinity ? freshness : Math.max(freshness, this.due());
+    const freshness = this.firstSentAt + (this.at(Slot.HighestSequence) + 1) * this.intervalMs + this.shiftMs;
+    return this.at(Slot.LastArrival) > -Infinity ? freshness : Math.max(freshness, this.due());
   }
 
   /** @internal */
   protected due(): number {
-    return this.at(Slot.From) + this.intervalMs + this.shiftMs;
+    return this.at(Slot.WaitStart) + this.intervalMs + this.shiftMs;
   }
 }

@@ -12,13 +12,13 @@ let used = 0;
 /** The state slots that all detectors have. The slots of subclasses follow them. */
 export const enum Slot {
   /** When the wait for the next heartbeat began; initially `-Infinity`. */
-  From,
+  WaitStart,
   /** When the last heartbeat arrived; `-Infinity` if the time since then must not be used as a sample. */
-  Arrival,
+  LastArrival,
   /** The highest sequence number; -1 at first. */
-  Highest,
+  HighestSequence,
   /** The first slot that subclasses may use. */
-  Own,
+  End,
 }
 
 /**
@@ -38,7 +38,7 @@ export abstract class Detector implements FailureDetector {
 
   /** @param own - how many slots the subclass needs; they start at 0 */
   constructor(own: number) {
-    const length = (this.length = Slot.Own + own);
+    const length = (this.length = Slot.End + own);
     if (used + length > memory.length) {
       memory = new Float64Array(Math.max(length, Math.min(2 * memory.length, MOST_SHARED)));
       used = 0;
@@ -46,9 +46,9 @@ export abstract class Detector implements FailureDetector {
     this.memory = memory;
     this.start = used;
     used += length;
-    this.put(Slot.From, -Infinity);
-    this.put(Slot.Arrival, -Infinity);
-    this.put(Slot.Highest, -1);
+    this.put(Slot.WaitStart, -Infinity);
+    this.put(Slot.LastArrival, -Infinity);
+    this.put(Slot.HighestSequence, -1);
   }
 
   /** Reads a state slot. @internal */
@@ -72,19 +72,19 @@ export abstract class Detector implements FailureDetector {
 
   heartbeat(at: number, sequence?: number): void {
     const { memory, start } = this;
-    sequence ??= memory[start + Slot.Highest]! + 1;
-    if (!(sequence > memory[start + Slot.Highest]! && sequence < Infinity)) return;
-    checkTime(at, memory[start + Slot.From]!);
+    sequence ??= memory[start + Slot.HighestSequence]! + 1;
+    if (!(sequence > memory[start + Slot.HighestSequence]! && sequence < Infinity)) return;
+    checkTime(at, memory[start + Slot.WaitStart]!);
     this.learn(at, sequence);
-    memory[start + Slot.From] = at;
-    memory[start + Slot.Arrival] = at;
-    memory[start + Slot.Highest] = sequence;
+    memory[start + Slot.WaitStart] = at;
+    memory[start + Slot.LastArrival] = at;
+    memory[start + Slot.HighestSequence] = sequence;
   }
 
   expectFrom(at: number): void {
-    checkTime(at, this.at(Slot.From));
-    this.put(Slot.From, at);
-    this.put(Slot.Arrival, -Infinity);
+    checkTime(at, this.at(Slot.WaitStart));
+    this.put(Slot.WaitStart, at);
+    this.put(Slot.LastArrival, -Infinity);
   }
 
   isSuspect(now: number): boolean {
@@ -93,13 +93,13 @@ export abstract class Detector implements FailureDetector {
 
   /** Checks the time of a query, which may be a little before the last heartbeat, or 0 for "not started". @internal */
   protected readNow(now: number): number {
-    const from = this.memory[this.start + Slot.From]!;
+    const from = this.memory[this.start + Slot.WaitStart]!;
     return isInOrder(now, from) ? now : readUnusualTime(now, from);
   }
 
   /** When the process will be suspected unless a heartbeat arrives first; `Infinity` while none is expected. */
   deadline(): number {
-    return this.at(Slot.From) === -Infinity ? Infinity : this.due();
+    return this.at(Slot.WaitStart) === -Infinity ? Infinity : this.due();
   }
 
   state(): readonly number[] {

@@ -44,7 +44,7 @@ abstract class DeviationPhi extends PhiAccrual {
       if (this.phiAt(middle) < this.threshold) low = middle;
       else high = middle;
     }
-    this.put(Window.Own, high);
+    this.put(Window.End, high);
     this.assume(checkDuration('intervalMs', intervalMs));
   }
 
@@ -68,7 +68,7 @@ abstract class DeviationPhi extends PhiAccrual {
 
   /** @internal */
   protected due(): number {
-    return this.at(Slot.From) + this.mean() + this.pause + this.at(Window.Own) * this.scale();
+    return this.at(Slot.WaitStart) + this.mean() + this.pause + this.at(Window.End) * this.scale();
   }
 
   /** The standard deviation in milliseconds, or its lower bound. @internal */

@@ -62,10 +62,10 @@ export abstract class ExpectedArrival extends WindowedDetector {
 
   /** @internal */
   protected due(): number {
-    const next = this.expected(this.at(Slot.Highest) + 1);
-    if (this.at(Slot.Arrival) > -Infinity) return next + this.margin();
+    const next = this.expected(this.at(Slot.HighestSequence) + 1);
+    if (this.at(Slot.LastArrival) > -Infinity) return next + this.margin();
     // Not Math.max: `next` is NaN before the first sample, and must then lose the comparison.
-    const awaited = this.at(Slot.From) + this.intervalMs;
+    const awaited = this.at(Slot.WaitStart) + this.intervalMs;
     return (next > awaited ? next : awaited) + this.margin();
   }
 }

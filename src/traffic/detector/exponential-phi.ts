@@ -69,6 +69,6 @@ export class ExponentialPhi extends PhiAccrual {
 
   /** @internal */
   protected due(): number {
-    return this.at(Slot.From) + this.threshold * this.mean() * Math.LN10;
+    return this.at(Slot.WaitStart) + this.threshold * this.mean() * Math.LN10;
   }
 }

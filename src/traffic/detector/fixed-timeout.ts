@@ -42,6 +42,6 @@ export class FixedTimeout extends Detector {
 
   /** @internal */
   protected due(): number {
-    return this.at(Slot.From) + this.timeoutMs;
+    return this.at(Slot.WaitStart) + this.timeoutMs;
   }
 }

@@ -44,13 +44,13 @@ export class MissedChecks extends Detector {
 
   suspicion(now: number): number {
     const check = lastCheck(this.readNow(now), this.intervalMs);
-    const from = this.at(Slot.From);
+    const from = this.at(Slot.WaitStart);
     return from === -Infinity ? 0 : Math.max(0, check - lastCheck(from, this.intervalMs) - 1);
   }
 
   /** @internal */
   protected due(): number {
-    return (lastCheck(this.at(Slot.From), this.intervalMs) + this.misses + 1) * this.intervalMs;
+    return (lastCheck(this.at(Slot.WaitStart), this.intervalMs) + this.misses + 1) * this.intervalMs;
   }
 }
 

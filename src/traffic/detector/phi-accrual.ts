@@ -45,7 +45,7 @@ export abstract class PhiAccrual extends WindowedDetector {
   protected abstract assume(interval: number): void;
   /** The longest interval that is not an outlier: by default, the silence that causes a suspicion. @internal */
   protected longest(): number {
-    return this.due() - this.at(Slot.From);
+    return this.due() - this.at(Slot.WaitStart);
   }
   /** Records an interval that is not an outlier. @internal */
   protected record(interval: number): void {
@@ -56,7 +56,7 @@ export abstract class PhiAccrual extends WindowedDetector {
 
   /** @internal */
   protected override learn(at: number): void {
-    const interval = at - this.at(Slot.Arrival);
+    const interval = at - this.at(Slot.LastArrival);
     if (interval < Infinity) {
       if (interval > this.longest()) return this.learnOutlier(interval);
       this.record(interval);
@@ -83,22 +83,22 @@ export abstract class PhiAccrual extends WindowedDetector {
   }
 
   suspicion(now: number): number {
-    const silence = this.readNow(now) - this.at(Slot.From);
+    const silence = this.readNow(now) - this.at(Slot.WaitStart);
     return silence < Infinity ? this.phi(silence) : 0;
   }
 
   /** Returns all that the detector has learned, as numbers for `restore`. */
   override state(): readonly number[] {
-    // The released state format has no slot for the outlier count. It is added to `Slot.Arrival`, which otherwise
-    // equals `Slot.From`.
-    return super.state().with(Slot.Arrival, this.at(Slot.Arrival) + this.outliers);
+    // The released state format has no slot for the outlier count. It is added to `Slot.LastArrival`, which otherwise
+    // equals `Slot.WaitStart`.
+    return super.state().with(Slot.LastArrival, this.at(Slot.LastArrival) + this.outliers);
   }
 
   /** Restores the `state()` of a detector with the same options. @throws InvalidOptionError */
   override restore(state: readonly number[]): void {
     super.restore(state);
-    if (this.at(Slot.Arrival) === -Infinity) return;
-    this.outliers = Math.round(this.at(Slot.Arrival) - this.at(Slot.From));
-    this.put(Slot.Arrival, this.at(Slot.From));
+    if (this.at(Slot.LastArrival) === -Infinity) return;
+    this.outliers = Math.round(this.at(Slot.LastArrival) - this.at(Slot.WaitStart));
+    this.put(Slot.LastArrival, this.at(Slot.WaitStart));
   }
 }

@@ -3,10 +3,10 @@ import { Detector } from './detector.js';
 
 /** The state slots of the sample window. They are followed by the slots of subclasses, and then by the samples. */
 export const enum Window {
-  /** The number of samples. This index must equal `Slot.Own`, which bundlers cannot inline here. */
+  /** The number of samples. This index must equal `Slot.End`, which bundlers cannot inline here. */
   Count = 3,
   /** The ring buffer index for the next sample. */
-  Place,
+  NextIndex,
   /** The value that is subtracted from each sample before it is summed. */
   Shift,
   Sum,
@@ -15,7 +15,7 @@ export const enum Window {
   LapSum,
   LapSquares,
   /** The first slot that subclasses may use. */
-  Own,
+  End,
 }
 
 /**
@@ -32,8 +32,8 @@ export abstract class WindowedDetector extends Detector {
   protected readonly size: number;
 
   constructor(size: number, own: number) {
-    super(Window.Own - Window.Count + own + checkNumber('windowSize', size, { min: 1, max: 0x10_0000 }));
-    this.samples = Window.Own + own;
+    super(Window.End - Window.Count + own + checkNumber('windowSize', size, { min: 1, max: 0x10_0000 }));
+    this.samples = Window.End + own;
     this.size = size;
   }
 
@@ -43,7 +43,7 @@ export abstract class WindowedDetector extends Detector {
     const count = memory[start + Window.Count]!;
     if (count === 0) memory[start + Window.Shift] = sample;
     const shift = memory[start + Window.Shift]!;
-    const place = memory[start + Window.Place]!;
+    const place = memory[start + Window.NextIndex]!;
     const slot = start + this.samples + place;
     const added = sample - shift;
     const dropped = count < size ? 0 : memory[slot]! - shift;
@@ -53,13 +53,13 @@ export abstract class WindowedDetector extends Detector {
     memory[start + Window.LapSum]! += added;
     memory[start + Window.LapSquares]! += added * added;
     if (count < size) memory[start + Window.Count] = count + 1;
-    memory[start + Window.Place] = place + 1;
+    memory[start + Window.NextIndex] = place + 1;
     if (place + 1 === size) this.completeLap();
   }
 
   /** Drops all samples. @internal */
   protected clear(): void {
-    this.memory.fill(0, this.start + Window.Count, this.start + Window.Own);
+    this.memory.fill(0, this.start + Window.Count, this.start + Window.End);
   }
 
   /** Replaces the running sums with those of the completed pass, and recentres them on their mean. @internal */
@@ -71,7 +71,7 @@ export abstract class WindowedDetector extends Detector {
     this.put(Window.Sum, 0);
     this.put(Window.LapSum, 0);
     this.put(Window.LapSquares, 0);
-    this.put(Window.Place, 0);
+    this.put(Window.NextIndex, 0);
   }
 
   /** The mean of the samples; NaN when there are none. @internal */
@@ -87,7 +87,7 @@ export abstract class WindowedDetector extends Detector {
 
   /** A recent sample: 0 is the last, 1 the one before it. @internal */
   protected sample(before: number): number {
-    const place = this.at(Window.Place) - 1 - before;
+    const place = this.at(Window.NextIndex) - 1 - before;
     return this.at(this.samples + (place < 0 ? place + this.size : place));
   }
 }
