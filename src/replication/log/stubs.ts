@@ -1,7 +1,7 @@
 /*
- * Compatibility: a released program may have a real `snapshot` and a stub such as `restore() {}`. Its state survives a
- * restart only because its log is never compacted. Calling `restore` to find that out would replace the live state, so
- * this file reads source text. Its only effect is that a log is kept. Add no case.
+ * Compatibility: an existing program may have a real `snapshot` and a stub such as `restore() {}`. Its state survives a
+ * restart only because its log is never compacted. Calling `restore` to detect the stub would replace the live state,
+ * so this file inspects the source text. The only effect of a match is that the log is kept. Do not add more patterns.
  */
 
 type Method = (...parameters: never[]) => unknown;

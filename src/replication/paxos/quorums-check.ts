@@ -8,7 +8,7 @@ import type { NodeWithList, OptionCheck } from '../../io/driver/member-list-chec
 /** The checksums of the voters and of their quorums. */
 type Checksums = readonly [voters: string, quorums: string];
 
-/** The order of voters and of parts does not count. */
+/** Computes checksums that do not depend on the order of the voters or of the quorums' parts. */
 export function checksumsOf(voters: readonly NodeId[], { phase1, phase2 }: FlexibleSystem): Checksums {
   return [checksumOf([...voters].sort().join()), checksumOf(textOf(phase1) + textOf(phase2))];
 }
@@ -20,10 +20,10 @@ function textOf(system: Part): string {
 }
 
 /**
- * Warns once if a peer, or an earlier start, had other quorums for the same voters. Nothing is refused, since they may
- * still overlap. Versions up to 0.2.0 ignore the field `$quorums`.
+ * Warns once if a peer, or this node before a restart, used different quorums for the same voters. Nothing is refused,
+ * since the quorums may still intersect. Versions up to 0.2.0 ignore the field `$quorums`.
  *
- * @param own - this node's checksums, or `undefined` for a message that is not to carry them
+ * @param localChecksums - returns this node's checksums, or `undefined` for a message that should not carry them
  */
 export function quorumsCheck(node: NodeWithList, own: (value: unknown) => Checksums | undefined): OptionCheck {
   let hasWarned = false;

@@ -1,10 +1,10 @@
 /*
- * Where Raft is. This folder has the election, in `election.ts`. Raft shares all else with Zab and primary-backup, in
- * `../consensus/leader-log`:
+ * A map of the Raft code. This folder has leader election, in `election.ts`. Everything else is shared with Zab and
+ * primary-backup, in `../consensus/leader-log`:
  *
  *   rules.ts               which rule handles each input; start here
  *   replication.ts         the leader's side of AppendEntries, and the commit rule
- *   following.ts           the follower's side of AppendEntries
+ *   follower.ts            the follower's side of AppendEntries
  *   snapshot-sending.ts    InstallSnapshot, with snapshot-receiving.ts
  *   membership.ts          changes of members, by joint consensus
  *   node/                  what runs the machine on a transport and a journal

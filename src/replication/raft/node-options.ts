@@ -17,7 +17,10 @@ export interface RaftNodeOptions<Result = unknown, Machine = StateMachine<Result
 export const RAFT_TUNING_KEYS =
   `${LOG_TUNING_KEYS} ${FLOW_KEYS} preVote checkQuorum electionPriority failback` as const;
 
-/** @throws InvalidOptionError */
+/**
+ * Validates a node's options and fills in the defaults.
+ * @throws InvalidOptionError
+ */
 export function resolveNodeOptions<Result>(
   options: RaftNodeOptions<Result, AnyStateMachine<Result>>,
 ): ResolvedNodeOptions<Result, ResolvedRaftOptions> {

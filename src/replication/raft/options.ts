@@ -14,7 +14,10 @@ export interface RaftOptions extends LeaderLogOptions {
 /** {@link RaftOptions} with all defaults filled in. */
 export type ResolvedRaftOptions = Required<RaftOptions>;
 
-/** @throws InvalidOptionError */
+/**
+ * Validates a machine's options and fills in the defaults.
+ * @throws InvalidOptionError
+ */
 export function resolveOptions(options: RaftOptions): ResolvedRaftOptions {
   return resolveLeaderLogOptions(options, { preVote: true });
 }

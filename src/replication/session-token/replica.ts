@@ -78,8 +78,8 @@ export interface SessionReplicaOptions {
 }
 
 /**
- * The `positions` of a `MergeReplica` also say whether its other positions imply a shard's, and whether no replica has
- * what a session needs of it.
+ * The extended `positions` of a `MergeReplica`. `isCovered`: the other positions imply this shard's position. `isLost`:
+ * no replica has the changes that the session has seen in this shard.
  */
 type CausalPositions = (
   shards: readonly string[],
@@ -88,7 +88,10 @@ type CausalPositions = (
 
 const KEYS = 'positions onChange settle flush endOf isRetired maxTokenBytes timeoutMs maxWaiting clock';
 
-/** A replica may stand in for the options, itself or spread into them: its other fields are not mistakes. */
+/**
+ * Rejects unknown option keys. A replica may be passed as the options, or spread into them, so its own fields are
+ * allowed.
+ */
 function checkKeys(options: SessionReplicaOptions): void {
   const others = { data: undefined, _events: undefined, _eventsCount: undefined };
   if (isPlain(options))
@@ -111,7 +114,7 @@ export interface SessionAnswer<Value> {
  */
 export class SessionReplica {
   readonly #options: Required<Omit<SessionReplicaOptions, 'onChange'>>;
-  /** Each looks whether its call can be made by now. */
+  /** One callback per waiting call, which checks whether the replica has caught up. */
   readonly #waiting = new Set<() => void>();
   readonly #stopListening: () => void;
   #scheduled = false;
@@ -126,7 +129,7 @@ export class SessionReplica {
     checkKeys(options);
     this.#options = {
       positions: checkFunction('positions', positions),
-      flush: async () => options.flush?.(), // a method of merged replicas
+      flush: async () => options.flush?.(), // called as a method, because CRDT replicas need `this`
       settle: settle === undefined ? async (call) => call() : checkFunction('settle', settle),
       endOf: endOf === undefined ? () => undefined : checkFunction('endOf', endOf),
       isRetired: isRetired === undefined ? () => false : checkFunction('isRetired', isRetired),
@@ -161,7 +164,7 @@ export class SessionReplica {
     const signal = checkSignal(checkOptionKeys('run', options, 'signal')?.signal);
     const seen = parseToken(token ?? '');
     await this.#reached(seen, signal);
-    this.#format(this.#options.positions([]), 'failed'); // no call is made that cannot be answered
+    this.#format(this.#options.positions([]), 'failed'); // fail before the call if the token would be too large
     const value = await this.#options.settle(call);
     const answer = { value, token: this.#tokenFor(seen, token ?? '') };
     await this.#options.flush();
@@ -181,12 +184,14 @@ export class SessionReplica {
     this.#checkAll();
   }
 
-  /** Closes it: for `using`. */
+  /** Closes the replica, for `using`. */
   [Symbol.dispose](): void {
     this.close();
   }
 
-  /** How far this replica is after a call, and which shards the session can drop. */
+  /**
+   * Builds the token for an answer: this replica's positions, plus markers for the shards that the session can drop.
+   */
   #tokenFor(seen: SessionToken, text: string): string {
     const { isRetired, maxTokenBytes } = this.#options;
     const positions = this.#options.positions([]);
@@ -240,7 +245,9 @@ export class SessionReplica {
     if (behind !== null) throw new ReplicaBehindError(behind.shard, behind.position, token[behind.shard]!, timeoutMs);
   }
 
-  /** The first shard that has not come as far as the token. Shards of other replicas do not count. */
+  /**
+   * The first shard that is behind the token; `null` if none is. Shards that this replica does not have are ignored.
+   */
   #missing(token: SessionToken): { readonly shard: string; readonly position: Position } | null {
     const positions = this.#positionsFor(token);
     for (const [shard, needed] of Object.entries(token)) {
@@ -255,7 +262,10 @@ export class SessionReplica {
     return null;
   }
 
-  /** Looks once after all that changes in one turn: a log tells before it has moved its index. */
+  /**
+   * Schedules one check for all changes of this tick. The check is deferred because a log notifies before it advances
+   * its index.
+   */
   #changed(): void {
     if (this.#scheduled || this.#waiting.size === 0) return;
     this.#scheduled = true;
@@ -296,7 +306,7 @@ export class ReplicaBehindError extends QuorateError {
   }
 }
 
-/** What the session has seen was lost, and no replica will ever have it. Code `session-lost`. */
+/** Changes that the session has seen are permanently lost. Code `session-lost`. */
 function sessionLostError(shard: string, { epoch, index }: Position, end: number): QuorateError {
   const problem = `the session has seen index ${index} of epoch ${epoch} of shard ${JSON.stringify(shard)}, but that epoch ended at ${end}`;
   return new QuorateError(
@@ -305,7 +315,10 @@ function sessionLostError(shard: string, { epoch, index }: Position, end: number
   );
 }
 
-/** The positions of a replica do not fit into a token, and a shorter one would promise less. Code `token-too-large`. */
+/**
+ * The replica's positions do not fit into a token, and truncating it would weaken the guarantees. Code
+ * `token-too-large`.
+ */
 function tokenTooLargeError(problem: string, outcome: Outcome): QuorateError {
   const remedy = 'use fewer shards, or raise maxTokenBytes';
   return new QuorateError('token-too-large', `the session token ${problem}: ${remedy}`, { outcome });

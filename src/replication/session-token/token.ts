@@ -17,20 +17,20 @@ export interface Position {
 /** What a session has seen: the position of each shard that it used, by the shard's name. Plain data. */
 export type SessionToken = Readonly<Record<string, Position>>;
 
-/** How many shards a token may name: what a request header has room for. */
+/** The maximum number of shards in a token, so that the token fits into a request header. */
 export const MAX_SHARDS = 1000;
 
 const VERSION = '1';
 
 /**
- * Stands in place of the position of a shard that sessions are to drop. No position is written like this. To earlier versions it is
- * the position 0.0, which asks nothing of a replica and takes nothing from a session.
+ * Replaces the position of a shard that sessions should drop. Real positions have no leading zero. Earlier versions
+ * parse the marker as position 0.0, which is harmless: no replica waits for it, and no session moves backwards.
  */
 const RETIRED = '=00.0';
 
 /**
- * Begins the position of a shard that the rest of the token implies. A session drops the shard, unless a concurrent
- * answer has taken it further. Earlier versions read an ordinary position of epoch 0.
+ * Prefixes the index of a shard whose position is implied by the rest of the token. A session drops the shard, unless a
+ * concurrent answer has advanced it further. Earlier versions parse an ordinary position in epoch 0.
  */
 const COVERED = '=00.';
 
@@ -39,7 +39,11 @@ export function comparePositions(a: Position, b: Position): number {
   return a.epoch - b.epoch || a.index - b.index;
 }
 
-/** Takes a token in either form. @throws MalformedError for a text, and InvalidOptionError for a value, that is not one */
+/**
+ * Returns the entries of a token, given as an object or a string.
+ *
+ * @throws MalformedError for an invalid string, InvalidOptionError for any other invalid value
+ */
 function shardsOf(token: SessionToken | string): [string, Position][] {
   return checkRecord('token', typeof token === 'string' ? parseToken(token) : token, 'a session token');
 }
@@ -112,7 +116,7 @@ export function parseToken(text: string): SessionToken {
   return Object.fromEntries(parts.map(parseShard));
 }
 
-/** The text of a token, with as many retired and covered shards as the limits leave room for. */
+/** Appends markers for retired and covered shards to a token string, as many as fit within the size limits. */
 export function withRetired(
   text: string,
   retired: readonly string[],
@@ -134,7 +138,7 @@ export function withRetired(
   return `${VERSION}:${parts.join(';')}`;
 }
 
-/** The retired shards (with index 0) and the covered ones in a text that {@link parseToken} takes. */
+/** The shards that a valid token string marks as retired (with index 0) or covered. */
 export function droppedIn(text: string): Map<string, Position> {
   return new Map(
     partsOf(text)

@@ -75,16 +75,16 @@ export class SessionExpiredError extends QuorateError {
 /**
  * The error for a refusal.
  *
- * @param outcome - what is known of earlier attempts at the same command
+ * @param outcome - the outcome of earlier attempts at the same command
  */
 export function refusalError(code: SessionRefusal, outcome: Outcome): QuorateError {
   if (code === 'session-expired') return new SessionExpiredError(outcome);
-  if (code === 'too-many-sessions') return new QuorateError(code, reasons[code]); // an attempt that opened it would have shown
+  if (code === 'too-many-sessions') return new QuorateError(code, reasons[code]); // if an earlier attempt had opened the session, this attempt would have succeeded
   const applied = ERRORS[code].outcome === 'unknown';
   return new QuorateError(code, reasons[code], { outcome: applied ? 'unknown' : outcome });
 }
 
-/** The error for an answer to another kind of command. */
+/** The error for an answer whose type does not match the command. */
 export function strange({ type }: SessionAnswer): QuorateError {
   return new QuorateError('malformed', `the state machine gave an answer of the unexpected type ${type}`, {
     outcome: 'unknown',
@@ -106,13 +106,13 @@ export function resultOf<Result>(answer: SessionAnswer<Result>): Result {
 }
 
 /**
- * The answer in a value from outside. Unknown fields are ignored.
+ * Parses an untrusted value as an answer. Unknown fields are ignored.
  *
- * @throws MalformedError, with outcome `unknown`, when it is none
+ * @throws MalformedError, with outcome `unknown`, if the value is not a valid answer
  */
 export function parseAnswer<Result>(value: unknown): SessionAnswer<Result> {
   const answer = (value ?? {}) as Record<string, unknown>;
-  if (answer['type'] === 'result') return { type: 'result', result: answer['result'] as Result }; // as most are
+  if (answer['type'] === 'result') return { type: 'result', result: answer['result'] as Result }; // the common case
   const { type, session, used, limits, rules, code, reason } = answer;
   if (type === 'done') return { type };
   if (type === 'opened' && Number.isSafeInteger(session) && typeof used === 'boolean' && isLimits(limits)) {

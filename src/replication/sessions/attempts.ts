@@ -67,10 +67,10 @@ export interface RepeatOptions {
 /** {@link RepeatOptions} with the defaults filled in. */
 export type RepeatRules = Required<RepeatOptions> & { readonly warnOnce: WarnOnce };
 
-/** How much earlier than asked for the timers of platforms may fire. */
+/** How early a platform's timers may fire. */
 const EARLY_MS = 1;
 
-/** After this many refusals that name another leader, the proposer seems not to follow the leader. */
+/** After this many `not-leader` errors that name another leader, warn that the proposer does not follow redirects. */
 const MOST_REDIRECTS = 10;
 const ON_FOLLOWER =
   'a session keeps proposing on a follower, and waits until that node leads; open it on a LeaderRoute, or set forwardProposals: true on all members (Raft and Zab)';
@@ -93,36 +93,39 @@ export function isTooLarge(error: QuorateError): boolean {
   return error.code === 'reply-dropped' && reason === 'too-large';
 }
 
-/** Proposes commands and receives their outcomes. All commands share one such object. */
+/** The proposer, retry rules and callbacks that all {@link RetryingCall} objects of one owner share. */
 export interface CallOwner<Call, Result> {
   readonly proposer: Proposer<Result>;
   readonly rules: RepeatRules;
   readonly open: OpenAttempts;
-  /** The bytes of the next attempt: stamp and lowest sequence are those of its time. */
+  /** Encodes the next attempt, with the current timestamp and lowest pending sequence number. */
   encode(call: Call): Uint8Array;
   answered(call: Call, answer: SessionAnswer<Result>): void;
   failed(call: Call, error: unknown): void;
 }
 
 /**
- * Proposes one command, again and again, until it is answered, must not be repeated, or has taken too long. That time begins when
- * this is made; `cancel` must be called in the end.
+ * Proposes one command, and retries until it is answered, fails with a non-retryable error, or times out. The timeout
+ * starts at construction. The owner must always call `cancel` when the command ends.
  */
 export class Attempts<Call, Result> {
   readonly #owner: CallOwner<Call, Result>;
   readonly #call: Call;
   readonly #options: CallOptions | undefined;
-  /** A queued command starts when another one ends, and must not inherit that one's trace. */
+  /**
+   * Restores the caller's trace context. A queued command starts when another command ends, and must not inherit that
+   * trace.
+   */
   readonly #inOwnTrace = currentTrace();
-  /** When it is given up. */
+  /** When the command times out. */
   readonly deadline: number;
   /** Whether `cancel` was called. */
   isEnded = false;
-  /** Since the last news of the proposer. */
+  /** The number of attempts since the proposer's `news` signal last fired. Determines the backoff. */
   #attempts = 0;
   #redirects = 0;
   #news: AbortSignal | undefined;
-  /** An attempt had an unknown outcome: from then on the command may have been applied. */
+  /** Whether any attempt had an unknown outcome, so that the command may have been applied. */
   #unknown = false;
   #isUnderWay = false;
   #over = false;
@@ -139,8 +142,8 @@ export class Attempts<Call, Result> {
   }
 
   /**
-   * Makes the first attempt, or goes on after a failure with something else to propose. Not when the time is up: the timer is about
-   * to say so, and the command has then certainly not been applied.
+   * Makes the first attempt, or restarts after a failure with a changed command. Does nothing at the deadline: the
+   * timer is about to fire, and one more attempt would make the outcome unknown.
    */
   start(): void {
     this.#over = false;
@@ -149,14 +152,14 @@ export class Attempts<Call, Result> {
     else this.#inOwnTrace(() => this.#attempt());
   }
 
-  /** Gives up: neither `answered` nor `failed` is called any more. An attempt under way may still have its effect. */
+  /** Stops retrying; `answered` and `failed` are no longer called. An attempt in flight may still take effect. */
   cancel(): void {
     if (!this.isEnded) this.#owner.open.remove();
     this.#over = this.isEnded = true;
     this.#cancelPause?.();
   }
 
-  /** Not async, which would cost each command a frame and a promise. */
+  /** Not an async function, to save a stack frame and a promise per command. */
   #attempt(): void {
     this.#attempts++;
     this.#isUnderWay = true;
@@ -187,7 +190,7 @@ export class Attempts<Call, Result> {
     if (!this.#over) this.#failed(error);
   }
 
-  /** A refusal is the log's decision. Only a temporary one is retried. */
+  /** Handles the log's answer. Of its refusals, only `overloaded` is retried. */
   #answered(answer: SessionAnswer<Result>): void {
     if (answer.type !== 'refused') {
       this.#over = true;
@@ -223,7 +226,7 @@ export class Attempts<Call, Result> {
     this.#cancelPause = () => (cancel(), unwatch?.());
   }
 
-  /** The time is up. */
+  /** Fails the command with a `TimeoutError`. */
   timeOut(): void {
     const outcome: Outcome = this.#unknown || this.#isUnderWay ? 'unknown' : 'failed';
     const details = { outcome, cause: this.#lastFailure };
@@ -240,7 +243,9 @@ const MAYBE_APPLIED = '; an earlier attempt may have been applied';
 
 type Timed = Pick<Attempts<never, never>, 'deadline' | 'isEnded' | 'timeOut'>;
 
-/** The commands that have not ended: the process stays alive for them, and one timer ends those that take too long. */
+/**
+ * Tracks the pending commands. Keeps the process alive while any is pending, and times them out with one shared timer.
+ */
 export class OpenAttempts {
   readonly #clock: Clock;
   readonly #deadlines: Deadlines<Timed>;
@@ -262,18 +267,24 @@ export class OpenAttempts {
     if (command.deadline < Infinity) this.#deadlines.add(command, command.deadline);
   }
 
-  /** One of them has ended. The timer stays for the next one: a new one for each command would cost more than the rest of a session. */
+  /**
+   * Records that a command has ended. The timer is kept, because a new timer per command would dominate the cost of a
+   * session.
+   */
   remove(): void {
     if (--this.#count === 0) this.#releaseProcess();
   }
 
-  /** Stops the timer, once all have ended. */
+  /** Stops the timer. Call it after all commands have ended. */
   close(): void {
     this.#deadlines.close();
   }
 }
 
-/** Whether the session failed, and not the command. An idempotent command can be repeated in another session. */
+/**
+ * Whether the error concerns the session rather than the command. An idempotent command can then be retried in a new
+ * session.
+ */
 export function isSessionFailure({ code }: QuorateError): boolean {
   return code === 'session-expired' || code === 'already-answered' || code === 'too-many-sessions';
 }

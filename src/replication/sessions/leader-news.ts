@@ -7,47 +7,52 @@ import type { ReplicatedLog } from '../log/replicated-log.js';
 /** Members whose transport announces this feature answer a {@link LeaderQuestion}. */
 export const LEADER_NEWS = 'leader-news';
 
-/** A long poll, which a member answers once the leader differs from the one named here. */
+/** A long poll, which a member answers once the leader differs from `$leader`. */
 export interface LeaderQuestion {
   readonly $leader: NodeId | null;
 }
 
-/** With `null`, the member has nothing to tell yet: ask again. */
+/**
+ * The response to a {@link LeaderPoll}. `null` means that no new leader is known yet, and the client should poll again.
+ */
 export interface LeaderAnswer {
   readonly leader: NodeId | null;
 }
 
-/** The longest wait of a poll, in milliseconds, so that the polls of dead clients end. */
+/** The maximum duration of a poll, in milliseconds, so that the polls of dead clients expire. */
 export const QUESTION_MS = 30_000;
 
-/** Whether a request from outside is a {@link LeaderQuestion}. */
+/** Whether an untrusted request is a {@link LeaderPoll}. */
 export function isLeaderQuestion(body: unknown): body is LeaderQuestion {
   const { $leader } = Object(body) as Partial<Record<'$leader', unknown>>;
   return $leader === null || typeof $leader === 'string';
 }
 
 /**
- * Tells clients of a new leader. It names one only after a linearizable read, so a member that is out of date sends nobody to a former
- * leader. All questions share one read and one timer.
+ * Answers the clients' long polls for a new leader. Names a leader only after a linearizable read, so that a stale
+ * member never redirects clients to a former leader. All polls share one read and one timer.
  */
 export class LeaderNews {
   readonly #log: Pick<ReplicatedLog, 'read' | 'status'>;
   readonly #clock: Clock;
   readonly #mostWaiting: number;
   #waiting = 0;
-  /** Resolves with `true` when the leader changes, and with `false` when the questions have waited long enough. */
+  /** Resolves with `true` when the leader changes, and with `false` when the polls time out. */
   #change: Deferred<boolean> | null = null;
   #cancelTimer: Cancel = () => {};
   #read: Promise<void> | null = null;
 
-  /** @param mostWaiting - must leave room for other requests */
+  /** @param maxWaiting - the maximum number of waiting polls; must leave capacity for other requests */
   constructor(log: Pick<ReplicatedLog, 'read' | 'status'>, clock: Clock, mostWaiting: number) {
     this.#log = log;
     this.#clock = clock;
     this.#mostWaiting = mostWaiting;
   }
 
-  /** @throws OverloadedError; what `read` of the log throws; the reason of the signal */
+  /**
+   * Resolves with the leader once it differs from the client's, or with `null` after the timeout.
+   * @throws OverloadedError, any error of the log's `read`, or the signal's reason
+   */
   async answer({ $leader: known }: LeaderQuestion, signal?: AbortSignal): Promise<LeaderAnswer> {
     for (;;) {
       const { leader } = this.#log.status();

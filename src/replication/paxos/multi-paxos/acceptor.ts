@@ -70,8 +70,9 @@ function wasRemoved(node: Node, candidate: NodeId, { from }: Prepare): boolean {
 }
 
 /**
- * Whether a non-voter campaigns although this voter knows as much, and can campaign itself. Non-voters do not hear of
- * each other, so during a long phase 1 they could outbid each other forever.
+ * Whether the candidate is a non-voter, while this node is a voter with at least as many chosen entries and can
+ * campaign itself. Non-voters get no messages from each other, so during a long phase 1 they could outbid each other
+ * forever.
  */
 function isNeedless(node: Node, candidate: NodeId, { from }: Prepare): boolean {
   const { state, options } = node;

@@ -40,7 +40,7 @@ export function handleIntroductionReply(node: Node, from: NodeId, reply: Introdu
 }
 
 /**
- * Whether this node leads a cluster that it founded alone, and has never added a member. If another leader still
+ * Whether this node leads a cluster that it bootstrapped alone, and has never added a member. If another leader still
  * contacts this node, the node must have lost a journal in which it added members. The entries that it has chosen since
  * then conflict with the log of those members.
  */
@@ -51,7 +51,7 @@ export function hasAlwaysLedAlone(node: Pick<Node, 'state'>): boolean {
   return !isChangingMembers(node);
 }
 
-/** Stores what the host knows of the cluster's id. */
+/** Persists the encoded cluster id that the host provides. */
 export function noteCluster(node: Node, note: string): void {
   node.state.acquaintances[CLUSTER_NOTE] = note;
   write(node, { type: 'acquaintance', member: CLUSTER_NOTE, identity: note });

@@ -15,24 +15,24 @@ const PIECE_BYTES = 256 * 1024;
 /** Limits the size of `#fetches`, because requests can claim any number of sender ids. */
 const MOST_FETCHES = 1024;
 
-/** How far a member has come with fetching a checkpoint. */
+/** The progress of a member that is fetching this node's checkpoint. */
 interface Fetch {
-  /** The offset that it asked for last. */
+  /** The offset of the member's latest request. */
   readonly offset: number;
-  /** When it was sent the last piece; `-Infinity` before that. */
+  /** When the final chunk was sent; `-Infinity` before that. */
   readonly endedAt: number;
-  /** Whether it probably has all pieces. */
+  /** Whether the member is assumed to have all chunks. */
   readonly isComplete: boolean;
 }
 
-/** A member that has lost the last piece asks for it again within this time. */
+/** A member that did not receive the final chunk is expected to request it again within this time. */
 const RETRIED_WITHIN_MS = 15_000;
 
-/** Transfers checkpoints between members. A member that is far behind fetches another's checkpoint in pieces. */
+/** Transfers checkpoints between members. A member that is far behind fetches another's checkpoint in chunks. */
 export class CheckpointTransfers {
   readonly #options: ResolvedNodeOptions<unknown>;
   readonly #requests: Requests;
-  /** When another member last asked for a piece. */
+  /** When another member last requested a chunk. */
   #askedAt = -Infinity;
   readonly #fetches = new Map<NodeId, Fetch>();
 
@@ -56,7 +56,10 @@ export class CheckpointTransfers {
     });
   }
 
-  /** Nobody acknowledges the last piece, so it counts as received unless the member asks for it again. */
+  /**
+   * Records that a chunk was sent. The final chunk is never acknowledged, so it counts as received unless it is
+   * requested again.
+   */
   #served(member: NodeId, { offset, data, size }: CheckpointPiece): void {
     const now = this.#options.clock.now();
     const before = this.#fetches.get(member)?.endedAt ?? -Infinity;
@@ -66,7 +69,7 @@ export class CheckpointTransfers {
     this.#fetches.set(member, { offset, endedAt: isLast ? now : before, isComplete });
   }
 
-  /** How much of the checkpoint a member got when it last fetched it. */
+  /** How many bytes of the checkpoint a member received in its latest fetch. */
   bytesFetchedBy(member: NodeId): number | 'all' {
     const { offset = 0, isComplete = false } = this.#fetches.get(member) ?? {};
     return isComplete ? 'all' : offset;
@@ -80,7 +83,7 @@ export class CheckpointTransfers {
 
   /**
    * Fetches another member's checkpoint and stores it as this node's. Resolves with the header once the checkpoint is
-   * durable. The journal's checkpoint starts at once, before any piece arrives: promises made during the transfer are
+   * durable. The journal's checkpoint starts at once, before any chunk arrives: promises made during the transfer are
    * newer than the records in `carry`, so the checkpoint must not replace them. If `check` throws, nothing changes.
    */
   async fetch(
@@ -113,7 +116,7 @@ export class CheckpointTransfers {
     const answer = await this.#requests.request(from, offset);
     if (answer === null) return null;
     const { sequence, size, data } = Object(answer) as Record<string, unknown>;
-    // Without a valid total size, or with empty pieces, the transfer would never end.
+    // Without a valid total size, or with empty chunks, the transfer would never end.
     const isPiece = Number.isSafeInteger(sequence) && Number.isSafeInteger(size) && isBytes(data);
     if (!isPiece || (data.length === 0 && offset < (size as number))) {
       throw new MalformedError(`${from} answered with something other than a piece of a checkpoint`);

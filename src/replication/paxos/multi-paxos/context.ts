@@ -75,7 +75,7 @@ export function send(node: Node, to: NodeId, message: MultiPaxosMessage, after =
 
 /**
  * Learns that all entries up to `index` are chosen. If the membership changes, that is made durable before any further
- * message is sent: after a restart, the former members may no longer be there to repeat the news.
+ * message is sent: after a restart, the former members may no longer be there to announce the change again.
  */
 export function learn(node: Node, index: number): void {
   if (!learnChosen(node.state, index)) return;

@@ -34,8 +34,8 @@ export function leadIfAlone(node: Node): void {
 
 /**
  * Phase 1a for all undecided indexes: starts a ballot above all known ballots, and asks for promises. The candidate
- * makes its own promise last, in `lead`, so that a partitioned candidate can still follow the current leader when the
- * partition heals. A leader that moves to a new ballot keeps its pending requests.
+ * makes its own promise last, in `becomeLeader`, so that a partitioned candidate can still follow the current leader
+ * when the partition heals. A leader that moves to a new ballot keeps its pending requests.
  */
 export function prepare(node: Node): void {
   const { state, options } = node;

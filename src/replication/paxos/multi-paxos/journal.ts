@@ -38,7 +38,7 @@ export async function recover(
   return state;
 }
 
-/** Makes a node with an empty journal a founding member. Does nothing for any other node. */
+/** Makes a node with an empty journal an initial member. Does nothing for any other node. */
 export async function found(
   journal: Journal,
   group: string,

@@ -32,7 +32,7 @@ export function changeMembers(node: Node, id: number, change: MembershipChange):
 
 function isAllowed(node: Node, current: Membership, target: Membership): boolean {
   if (!isReachable(idsOf(current.voters, current.learners), target)) return false;
-  // It throws if the option `quorums` has no intersecting quorums for these voters.
+  // `quorumsOf` throws if the `quorums` option has no intersecting quorums for these voters.
   return unlessThrown(() => quorumsOf(node.options, target) !== null) ?? false;
 }
 

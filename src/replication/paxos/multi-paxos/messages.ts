@@ -45,7 +45,12 @@ export interface Accept {
   readonly chosenIndex: number;
   /** The number of the heartbeat round; 0 if this is not a heartbeat. Heartbeats are answered at once. */
   readonly round: number;
-  /** Stands for a chosen entry that the leader has compacted, for comparison. Versions up to 0.2.0 ignore it. @internal */
+  /**
+   * The index and ballot of a chosen entry that the leader has compacted, for the receiver to compare with its log.
+   * Versions up to 0.2.0 ignore it.
+   *
+   * @internal
+   */
   readonly origin?: Origin;
 }
 
@@ -82,9 +87,9 @@ export interface Truncated {
 /** Another member asks the leader for an index from which its own reads are linearizable. @group Machine */
 export interface ReadIndex {
   readonly type: 'readIndex';
-  /** The sequence number of this request within the sender's run. */
+  /** The sequence number of this request within the sender's incarnation. */
   readonly ask: number;
-  /** Distinguishes the runs of the member that asks. */
+  /** Changes at each restart of the sender. */
   readonly incarnation: number;
 }
 
@@ -96,7 +101,7 @@ export interface ReadIndexReply {
   readonly index: number;
 }
 
-/** What the nodes of Multi-Paxos tell each other. @group Machine */
+/** The messages that Multi-Paxos nodes exchange. @group Machine */
 export type MultiPaxosMessage =
   | Prepare
   | Promised

@@ -18,7 +18,7 @@ function isAnswer({ role, ballot }: MultiPaxosState, message: MultiPaxosMessage)
   return message.type === 'accepted' && role === 'leader' && compareBallots(message.ballot, ballot) === 0;
 }
 
-/** What a Multi-Paxos message shows of its sender. */
+/** The Multi-Paxos predicates with which the cluster gate classifies messages. */
 export function sendersOf<Result>(
   state: MultiPaxosState,
   options: ResolvedNodeOptions<Result>,
@@ -30,7 +30,7 @@ export function sendersOf<Result>(
     provesLoss: ({ type }) => type === 'accept' && hasAlwaysLedAlone({ state }),
     optionCheck: quorumsCheck(options, (message) => {
       const { type } = message as MultiPaxosMessage;
-      if (type !== 'prepare' && type !== 'promised') return undefined; // no member uses its quorums without an election
+      if (type !== 'prepare' && type !== 'promised') return undefined; // checking in phase 1 is enough: it precedes any use of quorums
       const voters = idsOf(currentMembership(state).data.voters);
       return voters.length === 0 ? undefined : checksumsOf(voters, options.paxos.quorums(voters));
     }),
@@ -61,7 +61,8 @@ export function evidenceOf(state: MultiPaxosState): Evidence<MultiPaxosMessage> 
  */
 function contradicts(state: MultiPaxosState, message: Accept): number {
   const { log, chosenIndex, lastApplied, history = [], role, peers } = state;
-  // A sole founder that hears from another leader has lost its journal. The machine reports that case itself.
+  // A node that bootstrapped alone and hears from another leader has lost its journal. The machine reports that case
+  // itself.
   if (role === 'leader' && peers.length === 0) return 0;
   const chosen = Math.min(chosenIndex, message.chosenIndex);
   const { origin } = message;
@@ -71,7 +72,7 @@ function contradicts(state: MultiPaxosState, message: Accept): number {
     const own = entryAt(log, index);
     if (own !== null && compareBallots(own.ballot, ballot) !== 0) return index;
     if (coversOther({ index: lastApplied, history }, index, termOf(ballot))) return index;
-    // A proposer on an old copy can use a ballot twice.
+    // A proposer that was restored from a stale journal can reuse a ballot, so compare the data too.
     if (own?.type === 'command' && (type !== 'command' || !equalBytes(own.data, data))) return index;
     if (compareBallots(storedBallotAt(log, index) ?? ballot, ballot) < 0) return index;
   }
@@ -105,7 +106,7 @@ export function noteApplied(state: MultiPaxosState, entries: readonly LogEntry[]
   });
 }
 
-/** An index that is chosen here, and at which another member's checkpoint covers another entry; 0 for none. */
+/** An index that is chosen here, and at which another member's checkpoint has a different entry; 0 for none. */
 export function replacedBy(state: MultiPaxosState, header: SnapshotHeader): number {
   const index = entryAt(state.log, state.chosenIndex)?.index ?? state.lastApplied;
   return coversOther(header, index, chosenTermAt(state, index)) ? index : 0;
@@ -115,7 +116,7 @@ export function replacedBy(state: MultiPaxosState, header: SnapshotHeader): numb
 export interface SamplesOptions {
   readonly state: MultiPaxosState;
   readonly send: (to: NodeId, message: Accept) => void;
-  /** Calls `take` with the entry of the vote with this number, if the journal still has that vote. */
+  /** Calls `onEntry` with the entry of the vote with this number, if the journal still has that vote. */
   readonly read: (number: number, take: (entry: LogEntry) => void) => void;
 }
 
@@ -186,7 +187,10 @@ export class Samples {
     else take(entry);
   }
 
-  /** A member whose log ends where the leader's begins gets neither that entry nor a snapshot to compare with. */
+  /**
+   * Sends the index and ballot of the last compacted entry. A member whose log ends at that entry would otherwise get
+   * neither an entry nor a snapshot to compare with.
+   */
   #sendOrigin(to: NodeId, index: number): void {
     const { state, send } = this.#options;
     const term = chosenTermAt(state, index);

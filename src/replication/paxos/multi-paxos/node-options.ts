@@ -33,7 +33,10 @@ export interface ResolvedNodeOptions<Result> extends ResolvedLogNodeOptions<Resu
   readonly channel: Channel;
 }
 
-/** @throws InvalidOptionError */
+/**
+ * Validates a node's options and fills in the defaults.
+ * @throws InvalidOptionError
+ */
 export function resolveNodeOptions<Result>(
   options: MultiPaxosNodeOptions<Result, AnyStateMachine<Result>>,
 ): ResolvedNodeOptions<Result> {

@@ -31,13 +31,19 @@ export interface MultiPaxosOptions extends LogMachineOptions {
 /** {@link MultiPaxosOptions} after validation, with the defaults filled in. */
 export type ResolvedMultiPaxosOptions = Required<MultiPaxosOptions>;
 
-/** @throws InvalidOptionError */
+/**
+ * Validates a machine's options and fills in the defaults.
+ * @throws InvalidOptionError
+ */
 export function resolveOptions(options: MultiPaxosOptions): ResolvedMultiPaxosOptions {
   const own = { quorums: majorities, maxAcceptBytes: 256 * 1024, maxOpenBytes: 16 * 1024 * 1024 };
   return resolveLogMachineOptions(options, own, {});
 }
 
-/** Any two majorities intersect, so this skips the check of `flexible`, which would enlarge the machine's bundle. */
+/**
+ * The default quorums. Any two majorities intersect, so this skips the check of `flexible`, which would enlarge the
+ * machine's bundle.
+ */
 export function majorities(voters: readonly NodeId[]): FlexibleSystem {
   const system = majority(voters);
   return { phase1: system, phase2: system };

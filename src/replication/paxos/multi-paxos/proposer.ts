@@ -183,7 +183,10 @@ export function handleAccepted(node: Node, peer: PeerState, message: Accepted): 
 
 const numbers: number[] = [];
 
-/** The highest number that a phase 2 quorum has reached. `own` is this node's number, and `of` gives a peer's. */
+/**
+ * The highest value that a phase 2 quorum has reached. `ownValue` is this node's value, and `peerValue` returns a
+ * peer's.
+ */
 export function reachedByQuorum(node: Node, own: number, of: (peer: PeerState) => number): number {
   const { phase2 }: { readonly phase2: QuorumSystem } = node.quorums!;
   const { members } = phase2;
@@ -199,7 +202,7 @@ const acceptedIndexOf = (peer: PeerState): number => peer.acceptedIndex;
 
 /**
  * A value is chosen when a quorum of phase 2 has accepted it in one ballot. Only votes in the ballot of this leader are
- * counted here, so that those of several ballots are never added up.
+ * counted here, so that votes of different ballots are never added up.
  */
 export function advanceChosen(node: Node): void {
   learn(node, reachedByQuorum(node, storedIndex(node.state), acceptedIndexOf));

@@ -82,7 +82,7 @@ function receiveAccepted(node: Node, from: NodeId, message: Accepted): void {
   handleAccepted(node, peer, message);
 }
 
-/** Only leaders have peers. */
+/** The replication state of a member; always `undefined` if this node is not the leader. */
 function peerOf({ state }: Node, id: NodeId): PeerState | undefined {
   return state.peers.find((peer) => peer.id === id);
 }
@@ -108,7 +108,7 @@ export function runCommand(node: Node, command: MultiPaxosCommand): void {
     case 'applied':
       return applying.applied(node, command.index);
     case 'snapshot':
-      applying.applied(node, command.index); // that report may come later
+      applying.applied(node, command.index); // the host's `applied` command may arrive later
       return snapshotTaken(node, command.index);
     case 'snapshotNotTaken':
       node.state.snapshotAsked = false;

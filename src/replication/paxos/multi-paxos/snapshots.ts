@@ -10,7 +10,7 @@ import { becomeFollower } from './roles.js';
 import { extendAccepted, membershipAt, startFrom, storedIndex } from './state.js';
 import { compact, firstNumberFrom } from './vote-log.js';
 
-/** The host took a snapshot of the state machine. */
+/** Records that the host took a snapshot of the state machine. */
 export function snapshotTaken({ state }: Node, index: number): void {
   if (index > state.log.snapshotIndex && index <= state.lastApplied) state.snapshotTaken = index;
 }

@@ -37,7 +37,8 @@ export function handleAccept(registers: Context, from: NodeId, proposal: Proposa
     if (!hasRoom(registers, key) || sizeOf(value) > options.maxValueBytes || isBehind(registers)) return;
     write(registers, { type: 'accepted', key, accepted: ballot, ...contentOf(proposal), next });
   } else if (next !== null && compareBallots(next, promisedFor(state, key)) > 0) {
-    // Recovery has brought the value without this promise, and the proposer counts the answer as one.
+    // Recovery copied the accepted value but not the promise for `next`. The proposer treats the reply as that promise,
+    // so make it now.
     if (isBehind(registers)) return;
     write(registers, { type: 'promised', key, ballot: next });
   }

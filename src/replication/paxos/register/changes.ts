@@ -41,7 +41,7 @@ export interface Attempt extends Changed {
   readonly round: number;
 }
 
-/** Applies a batch of changes in order, starting from `found`. A failed change leaves the value unchanged. */
+/** Applies a batch of changes in order, starting from `current`. A failed change leaves the value unchanged. */
 export function applyChanges(registers: Context, found: Accepted, batch: readonly Change[]): Changed {
   const { options } = registers;
   const limit = smallestLimit(registers);

@@ -50,7 +50,7 @@ export type RegisterCommand =
  */
 export type RegisterFailure = 'rejected' | 'too-large' | 'overloaded' | 'full' | 'timeout' | 'exhausted';
 
-/** What a {@link RegisterMachine} tells its host. @group Machine */
+/** The outputs of a {@link RegisterMachine}. @group Machine */
 export type RegisterOutput =
   /** The command succeeded. `value` is the register's value afterwards; `null` if the register does not exist. */
   | { readonly type: 'done'; readonly id: number; readonly value: unknown }

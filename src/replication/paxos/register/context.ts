@@ -118,7 +118,7 @@ const KEY_BYTES = 128;
 export function bytesOf(item: RegisterItems[ItemType] | Registers['registers'][number] | RegisterRecord): number {
   const extraKeyBytes = 'key' in item ? Math.max(0, sizeOf(item.key) - KEY_BYTES) : 0;
   if (!('value' in item)) return ITEM_BYTES + extraKeyBytes;
-  const replyBytes = item.replies === undefined ? 0 : sizeOf(item.replies, -2); // their values are two levels deeper
+  const replyBytes = item.replies === undefined ? 0 : sizeOf(item.replies, -2); // reply values are nested two levels deeper
   return ITEM_BYTES + extraKeyBytes + sizeOf(item.value) + sizeOf(item.applied) + replyBytes;
 }
 
@@ -168,12 +168,12 @@ export function takeMessages({ state, turn }: Context): Outgoing<RegisterMessage
   return messages;
 }
 
-/** How many rounds are reserved at once: one write in a million ballots, and room for a billion restarts. */
+/** How many rounds are reserved at once. This costs one write per million ballots, and allows a billion restarts. */
 const RESERVED_ROUNDS = 1_000_000;
 
 /**
- * Returns a ballot above all ballots that this node has seen in this run or has ever used; `null` if no ballot is left.
- * Requests with this ballot wait until its reservation is durable, so that a restart cannot reuse the ballot.
+ * Returns a ballot above all ballots that this node has seen since it started or has ever used; `null` if no ballot is
+ * left. Requests with this ballot wait until its reservation is durable, so that a restart cannot reuse the ballot.
  */
 export function newBallot({ options, state, turn }: Context): Ballot | null {
   const ballot = ballotAbove(options.id, state.highest);

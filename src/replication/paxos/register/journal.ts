@@ -16,7 +16,10 @@ import { initialRegisterState, recordsOf, replayRegister, type RegisterRecord, t
  */
 const codec = messagePackCodec();
 
-/** Only reservations name the members: they are rare, and each journal and checkpoint has one. */
+/**
+ * Adds the member list check only to reservation records: they are rare, but every journal and checkpoint contains a
+ * reservation.
+ */
 function encode(record: RegisterRecord, list?: MemberListCheck): Uint8Array {
   return codec.encode(list !== undefined && record.type === 'reserved' ? list.mark(record) : record);
 }

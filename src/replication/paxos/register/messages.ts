@@ -23,7 +23,7 @@ export interface Accepted {
   readonly replies?: readonly { readonly client: string; readonly value?: unknown }[];
 }
 
-/** What a ballot decides: a value, and the records of the changes that led to it. */
+/** The content that a ballot decides: the register's value, and the deduplication records of the applied changes. */
 export type Content = Omit<Accepted, 'accepted'>;
 
 /** Picks the content from a message or a record. */

@@ -14,11 +14,16 @@ const MAX_REPLY_BYTES = 64 * 1024;
 const ENTRY_BYTES = 21;
 const REPLY_BYTES = 31;
 
-/** The last change of each client of a register, by which a retry is recognized. Lives for one batch of changes. */
+/**
+ * Detects retries by tracking the last change of each client of a register. One instance serves one batch of changes.
+ */
 export class ClientTable {
   readonly #limits: Pick<ResolvedRegisterOptions, 'minClients' | 'maxClients'>;
   readonly #proposers: Record<string, number> = {};
-  /** Oldest first. A number is negated if the change failed, so that a delayed duplicate cannot succeed later. */
+  /**
+   * The last sequence number of each client, oldest first. Negated if the change failed, so that a delayed duplicate
+   * cannot succeed later.
+   */
   readonly #sequences = new Map<string, number>();
   readonly #replies = new Map<string, unknown>();
   isChanged = false;
@@ -29,7 +34,8 @@ export class ClientTable {
       if (name.startsWith(CLIENT)) this.#sequences.set(name.slice(CLIENT.length), number);
       else this.#proposers[name] = number;
     }
-    // Nodes before 0.4 keep no replies, and answer with the current value. Only the last client can have made that.
+    // Nodes before 0.4 store no replies, and answer a retry with the current value. That value can only be the latest
+    // client's result.
     for (const reply of replies ?? this.#newest(1).map((client) => ({ client })))
       this.#replies.set(reply.client, 'value' in reply ? reply.value : value);
   }
@@ -82,7 +88,7 @@ export class ClientTable {
       const value = this.#replies.get(client);
       valueBytes += value === current ? 0 : sizeOf(value);
       otherBytes += REPLY_BYTES + client.length;
-      const isLatest = replies.length === 0 && value === current; // always kept: it takes only its name
+      const isLatest = replies.length === 0 && value === current; // always kept: it costs only the client's name
       if (!isLatest && (valueBytes > MAX_REPLY_BYTES || valueBytes + otherBytes > maxBytes)) break;
       replies.push(value === current ? { client } : { client, value });
     }

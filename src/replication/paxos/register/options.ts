@@ -92,7 +92,7 @@ export type ResolvedRegisterOptions = Required<Omit<RegisterOptions, 'backOffMs'
 /** The most members that a set of registers may have. */
 const MAX_MEMBERS = 64;
 
-/** The longest time that may be set: a day. */
+/** The maximum value of a duration option: one day. */
 export const MAX_MS = 86_400_000;
 
 /** @throws InvalidOptionError, or DisjointQuorumsError if the quorums of the two phases do not intersect */

@@ -154,7 +154,7 @@ export function replayRegister(state: RegisterState, record: RegisterRecord): vo
       return;
     case 'reserved':
       state.reserved = record.ballot;
-      return observe(state, record.ballot); // never reuse a ballot that an earlier run may have used
+      return observe(state, record.ballot); // never reuse a ballot that may have been used before a restart
     case 'admitted':
       state.admitted = true;
   }

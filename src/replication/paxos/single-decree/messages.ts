@@ -76,7 +76,7 @@ export interface PaxosCommand {
   readonly value: Uint8Array;
 }
 
-/** What a machine tells its host. @group Machine */
+/** The outputs of a single-decree Paxos machine. @group Machine */
 export type PaxosOutput =
   /** The value that is chosen, once and for all. */
   | { readonly type: 'chosen'; readonly value: Uint8Array }
