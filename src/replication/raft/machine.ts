@@ -7,7 +7,7 @@
  *   follower.ts            the follower's side of AppendEntries
  *   snapshot-sending.ts    InstallSnapshot, with snapshot-receiving.ts
  *   membership.ts          changes of members, by joint consensus
- *   node/                  what runs the machine on a transport and a journal
+ *   node/                  runs the machine on a transport and a journal
  *
  * `docs/architecture.md` names the function for each rule of the paper.
  */

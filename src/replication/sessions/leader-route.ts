@@ -18,16 +18,19 @@ import { isLeaderQuestion, LEADER_NEWS, LeaderNews } from './leader-news.js';
 import { LeaderSearch, MEMBERS_TIMEOUT_MS } from './leader-search.js';
 import { RouteAddresses } from './route-addresses.js';
 
-/** How many members are remembered, former ones too: far more than a cluster has. */
+/** The maximum number of remembered members, including former members. Far more than any cluster has. */
 const MOST_MEMBERS = 256;
 
-/** More commands than a client of version 0.1 sends in one request. */
+/** The maximum number of commands in a batch request. Clients of version 0.1 send fewer. */
 const MOST_COMMANDS = 2048;
 
-/** How many times in a row the local member's leader is tried after a failure. A removed member learns of no new one. */
+/**
+ * How many times in a row to try the leader that the local member reports. Limited, because a removed member never
+ * learns of a new leader.
+ */
 const MOST_OWN_TURNS = 3;
 
-/** A quarter of the requests that are served at a time by default. */
+/** The maximum number of waiting leader polls: a quarter of the default limit on concurrent requests. */
 const MOST_QUESTIONS = 1024;
 
 /** Options of a request to the leader. */
@@ -88,7 +91,10 @@ function clockOf(requests: Requests): Clock {
   return requests instanceof ChannelRequests ? requests.clock : systemClock;
 }
 
-/** Answers a client of version 0.1 that uses `inBatches`. It sends a command again alone when the answer says so. */
+/**
+ * Serves a batch from a version 0.1 client that uses `inBatches`. The answer `send-alone` makes the client resend that
+ * command separately.
+ */
 function proposeEach(log: ReplicatedLog, commands: readonly unknown[]): Promise<unknown[]> {
   if (commands.length > MOST_COMMANDS) throw noBatches();
   const answerTo = async (command: unknown): Promise<unknown> => {
@@ -102,7 +108,7 @@ function proposeEach(log: ReplicatedLog, commands: readonly unknown[]): Promise<
   return Promise.all(commands.map(answerTo));
 }
 
-/** A member cannot take several commands in one request. Code `no-batches`, which no caller sees. */
+/** The error for a batch request that a member does not accept. Code `no-batches`, which never reaches a caller. */
 export function noBatches(): QuorateError {
   return new QuorateError('no-batches', 'this member takes one command in each request');
 }
@@ -129,25 +135,25 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
   /** @internal */
   readonly cluster: ClientCluster;
   readonly #options: LeaderRouteOptions;
-  /** Former members stay: one that is cut off may know nobody but itself. */
+  /** All known members. Former members are kept, because a partitioned member may report only itself. */
   readonly #members: Set<NodeId>;
   /** The routes that share one view of the cluster, including this one. */
   readonly #siblings: Set<LeaderRoute>;
   #leader: NodeId;
   #isLeaderKnown = false;
-  /** Whether it has shown that it leads. A refusal may name a former leader. */
+  /** Whether `#leader` has proved that it leads. A redirect is no proof, since it may name a former leader. */
   #isConfirmed = false;
-  /** The first question to that member. Calls wait for the answer. */
+  /** The first request to `#leader`, which checks that the member responds. Calls wait for it. */
   #meeting: Promise<void> | null = null;
-  /** Whether it was answered. */
+  /** Whether the handshake was answered. */
   #hasMet = false;
   #sentToOthers = 0;
-  /** How often it has turned to the leader of the own member, since a leader was confirmed. */
+  /** How often the route has tried the local member's leader since a leader was last confirmed. */
   #ownTurns = 0;
-  /** By member: aborts when another one is found to lead. */
+  /** For each member, a controller that aborts its idempotent requests when another member turns out to lead. */
   readonly #replaced = new Map<NodeId, AbortController>();
   readonly #addresses: RouteAddresses;
-  /** `null` where the member of this process tells who leads, and on requests of your own. */
+  /** `null` if the local member reports the leader, or with a custom `Requests` implementation. */
   readonly #search: LeaderSearch | null = null;
   #news: AbortController | null = null;
 
@@ -169,7 +175,10 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
     if (options.leader === undefined) this.#search = this.#openSearch(requests);
   }
 
-  /** A member that connects again may have restarted, and not listen yet. So it is met again before the next call. */
+  /**
+   * A member that reconnects may have restarted and may not be serving yet, so the handshake is repeated before the
+   * next call.
+   */
   #connected(id: NodeId): void {
     if (id === this.#leader && this.#hasMet) {
       this.#meeting = null;
@@ -189,7 +198,7 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
         hasNews: (id) => featuresOf(id)?.includes(LEADER_NEWS) !== false,
         news: this.news,
         learn: (addresses) => this.#learn(addresses),
-        // It goes only to a leader that has answered itself: this process may reach nobody but a follower.
+        // Switch only to a leader that has responded itself, because this process may be able to reach only a follower.
         told: (by, leader) => (by === leader || leader === transport.id ? this.follow(leader) : this.#tellNews()),
         missed: (id) => this.#addresses.missed(id),
         silent: (id, cause) =>
@@ -261,7 +270,10 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
     return this.#ask(body, { ...(signal && { signal }), ...(timeoutMs !== undefined && { timeoutMs }) }, idempotent);
   }
 
-  /** @param follows - whether a refusal that names the leader takes the request there */
+  /**
+   * Sends a request to the current target, and changes the target after a failure.
+   * @param mayRedirect - whether to resend the request if a `not-leader` error names the leader
+   */
   #ask(body: unknown, options: RequestOptions, idempotent = false, follows = true): Promise<unknown> {
     const asked = this.#leader;
     const answer = this.#askMember(asked, body, options, idempotent);
@@ -277,7 +289,7 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
       search?.ended(look, isMissed ? 'missed' : 'other');
       if (!isMissed) throw error;
       if (asked === this.#leader) await unlessAborted(this.#turnFrom(asked, error), options.signal);
-      const mayRepeat = error.outcome === 'failed' || (idempotent && !isBytes(body)); // a session must hear of an unknown outcome
+      const mayRepeat = error.outcome === 'failed' || (idempotent && !isBytes(body)); // a session must see an unknown outcome
       const isSentOn = error.code === 'not-leader' && mayRepeat && leaderIn(error) === this.#leader;
       if (!isSentOn || !follows) throw error;
       options.signal?.throwIfAborted();
@@ -289,7 +301,8 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
     const { transport, self } = this.#options;
     if (id === transport.id && self !== undefined) {
       const answer = self(body, options.signal, options.timeoutMs);
-      // A former leader learns only from a later entry what became of its proposals.
+      // Stop waiting when the leader changes: a deposed leader learns the outcome of its proposals only from a later
+      // entry.
       return isBytes(body) ? unlessAborted(answer, this.#untilReplaced(id)) : answer;
     }
     this.#sentToOthers++;
@@ -308,7 +321,10 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
     return withAnySignal(signals, (signal) => requests.request(id, body, { ...options, signal }));
   }
 
-  /** Resolves when a member answers, if only by a refusal. What waits for it has not been sent. */
+  /**
+   * Resolves when the member responds, even with an error. If this rejects, the waiting calls have certainly not been
+   * sent.
+   */
   async #meet(id: NodeId): Promise<void> {
     try {
       await this.#learnFrom(id, this.#untilReplaced(id));
@@ -324,7 +340,7 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
   async #turnFrom(asked: NodeId, error: unknown): Promise<void> {
     const leader = leaderIn(error);
     const isKnown = (): boolean => typeof leader === 'string' && this.#members.has(leader) && leader !== asked;
-    const mayLearn = !isKnown() && error instanceof RequestError; // it answers, so it can tell
+    const mayLearn = !isKnown() && error instanceof RequestError; // the member responds, so it can list the members
     if (mayLearn) await this.#learnFrom(asked, this.#untilReplaced(asked)).catch(() => {});
     if (asked !== this.#leader) return; // another call has changed the target meanwhile
     this.#addresses.missed(asked);
@@ -345,7 +361,7 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
   follow(leader: NodeId): void {
     if (!this.#members.has(leader)) return;
     if (leader !== this.#leader) this.#turnTo(leader);
-    this.#isConfirmed = false; // it is news even so
+    this.#isConfirmed = false; // notify again, even if the leader is unchanged
     this.#confirm();
   }
 
@@ -371,7 +387,7 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
     }
   }
 
-  /** Ends the requests to a member that may be handled twice. */
+  /** Aborts the pending idempotent requests to a member. */
   #leave(id: NodeId, reason: QuorateError): void {
     const replaced = this.#replaced.get(id);
     this.#replaced.delete(id);
@@ -416,7 +432,7 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
     }
   }
 
-  /** The member to ask when one has failed and named no leader. */
+  /** The member to try next, after the member `id` has failed without naming a leader. */
   #after(id: NodeId): NodeId {
     const own = this.#options.leader?.() ?? null;
     if (own !== null && this.#members.has(own) && this.#ownTurns++ < MOST_OWN_TURNS) return own;
@@ -425,13 +441,16 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
   }
 }
 
-/** Whether another member is to be asked after an error: this one does not lead, or does not answer. */
+/**
+ * Whether the error shows that the member is not the leader or does not respond, so that another member should be
+ * tried.
+ */
 function sendsElsewhere(error: QuorateError): boolean {
   const { kind } = meaningOf(error);
   return kind === 'not-taken' || kind === 'no-answer' || error.code === 'not-leader' || error.code === 'closed';
 }
 
-/** Where the leader is, if the member that refused has said so. */
+/** The leader that the error names, if any. */
 function leaderIn(error: unknown): unknown {
   if (error instanceof NotLeaderError) return error.leader;
   const { leader } = Object(error instanceof RequestError && error.details) as { readonly leader?: unknown };

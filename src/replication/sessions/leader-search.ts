@@ -6,65 +6,76 @@ import { doubled, pauseInBackground, pauseUntilNews } from '../../base/waiting/i
 import type { ChannelRequests } from '../../io/requests/request.js';
 import { QUESTION_MS, type LeaderAnswer, type LeaderQuestion } from './leader-news.js';
 
-/** What a {@link LeaderSearch} knows of its route, and tells it. */
+/** The parts of the route that a {@link LeaderSearch} reads and notifies. */
 export interface SearchingRoute {
   readonly members: () => readonly NodeId[];
-  /** The member that gets the requests. */
+  /** The member to which the route currently sends requests. */
   readonly asked: () => NodeId;
-  /** Whether this member has shown that it leads, and nothing has failed there since. */
+  /** Whether this member has proved that it leads, and no request to it has failed since. */
   readonly isConfirmed: (id: NodeId) => boolean;
-  /** `false` for a member of a version that does not answer questions for the leader. */
+  /** `false` for a member whose version does not support leader polls. */
   readonly hasNews: (id: NodeId) => boolean;
-  /** See `LeaderRoute.news`. */
+  /** A signal that aborts when a retry may succeed; see `LeaderRoute.news`. */
   readonly news: () => AbortSignal;
-  /** A member has said who the members are. */
+  /** Called with the member addresses that a member has reported. */
   readonly learn: (addresses: unknown) => void;
-  /** A member has said who leads. */
+  /** Called when the member `by` has reported the leader. */
   readonly told: (by: NodeId, leader: NodeId) => void;
-  /** A member did not take a question, or did not answer. */
+  /** Called when a member refused a poll or did not respond. */
   readonly missed: (id: NodeId) => void;
-  /** The member that gets the requests has not answered for seconds. */
+  /** Called when the current target has not answered a ping. */
   readonly silent: (id: NodeId, error: unknown) => void;
 }
 
-/** How long a member may take to say who the members are, in milliseconds: others can say it, too. */
+/**
+ * The timeout of a request for the member list, in milliseconds. It is short, because any other member can answer too.
+ */
 export const MEMBERS_TIMEOUT_MS = 1000;
 
-/** An answer is late after one to two times this, in milliseconds: less than any election takes. */
+/**
+ * A response counts as late after one to two times this interval, in milliseconds. That is shorter than any election.
+ */
 const LATE_MS = 40;
 
-/** How long the search goes on after a failure, in milliseconds: longer than the pause before the next attempt. */
+/**
+ * How long the search continues after a failure, in milliseconds. Longer than the backoff before the caller's next
+ * attempt.
+ */
 const AFTER_FAILURE_MS = 2000;
 
-/** How often a member is asked for a sign of life while requests wait there, and how long it may take, in milliseconds. */
+/** The interval and the timeout of pings to a member that has late requests, in milliseconds. */
 const PING_MS = 1500;
 const SILENT_MS = 5000;
 
-/** The pauses between questions that fail. News end them, so they need no jitter. */
+/** The backoff between failed polls. It needs no jitter, because the retry signal usually ends it early. */
 const PAUSES = { backoffMs: 50, maxBackoffMs: 1000, random: () => 1 };
 
 /**
- * Finds a new leader as soon as it is elected, also when the old one is frozen and no connection closes. While an answer is late or calls
- * fail, one question waits at each other member, which answers it when the leader changes.
+ * Finds a new leader as soon as it is elected, even if the old leader is frozen and no connection closes. While a
+ * response is late or calls fail, the search keeps a long poll open at each other member, which responds when the
+ * leader changes.
  *
- * Costs nothing but a timer while answers come in time. However many requests wait, it sends one ping in 1.5 s to their member, and two
- * requests in 30 s to each other one. Nothing of it keeps the process alive.
+ * While responses arrive in time, the only cost is a timer. However many requests are late, the search sends one ping
+ * per 1.5 s to their target, and two requests per 30 s to each other member. It never keeps the process alive.
  */
 export class LeaderSearch {
   readonly #route: SearchingRoute;
   readonly #requests: ChannelRequests;
   readonly #clock: Clock;
   readonly #over = new AbortController();
-  /** The members that are being asked. */
+  /** The members that are being polled. */
   readonly #asking = new Set<NodeId>();
   /** Counts the checks for late requests. A request is late at the second check after its start. */
   #look = 0;
   #young = 0;
   #old = 0;
   #cancelLook: Cancel | null = null;
-  /** When a request failed last, unless one was answered since. */
+  /** When a request last failed. Reset by the next successful request. */
   #failedAt = -Infinity;
-  /** The last leader found, and how often since the last answer. This backs off from a leader that refuses everything. */
+  /**
+   * The last leader found, and how often it was found again since the last success. Used to back off from a leader that
+   * refuses every request.
+   */
   #found: NodeId | null = null;
   #foundAgain = 0;
   #isPinging = false;
@@ -81,14 +92,17 @@ export class LeaderSearch {
     });
   }
 
-  /** A request begins. Returns what {@link LeaderSearch.ended} takes. */
+  /** Records the start of a request. Returns the tick to pass to {@link LeaderSearch.ended}. */
   began(): number {
     this.#young++;
     this.#lookSoon();
     return this.#look;
   }
 
-  /** A request has ended. `missed`: it has to go to another member. `other`: by its signal, or by an error of its own. */
+  /**
+   * Records the end of a request. `missed`: it must go to another member. `other`: it was aborted, or failed for an
+   * unrelated reason.
+   */
   ended(look: number, how: 'answered' | 'missed' | 'other'): void {
     if (look === this.#look) this.#young--;
     else this.#old--;
@@ -144,7 +158,7 @@ export class LeaderSearch {
       } catch (error) {
         known = null;
         route.missed(id);
-        if (isQuorateError(error, 'unreachable')) break; // until it connects, or the next request is late
+        if (isQuorateError(error, 'unreachable')) break; // until the member connects, or the next request is late
         if (isTemporary(error)) failures = await pauseUntilNews(pauses, failures + 1, news);
         else await pauseUntilNews({ ...pauses, backoffMs: QUESTION_MS, maxBackoffMs: QUESTION_MS }, 1, route.news());
       }
@@ -152,7 +166,7 @@ export class LeaderSearch {
     this.#asking.delete(id);
   }
 
-  /** Returns whether that member leads. */
+  /** Reports the leader to the route. Returns whether the responding member is the leader itself. */
   #tell(by: NodeId, leader: NodeId): boolean {
     if (by === leader) {
       this.#foundAgain = leader === this.#found ? this.#foundAgain + 1 : 0;
@@ -163,9 +177,10 @@ export class LeaderSearch {
   }
 
   /**
-   * A member that is being opened may drop requests without a word, so a short one goes first.
+   * Long-polls a member for the leader. A member that is starting may drop requests silently, so a request with a short
+   * timeout goes first.
    *
-   * @returns `null` when the member has nothing new to tell
+   * @returns `null` if the member knows no new leader
    */
   async #question(id: NodeId, known: NodeId | null): Promise<NodeId | null> {
     this.#route.learn(await this.#request(id, 'members', MEMBERS_TIMEOUT_MS));
@@ -177,7 +192,10 @@ export class LeaderSearch {
     throw new Error(`${id} did not name a leader`);
   }
 
-  /** An answer may be lost in a cut, and a transport notices a dead connection only when it has sent something. */
+  /**
+   * Pings the target while requests are late. A response may be lost in a partition, and a transport detects a dead
+   * connection only when it sends.
+   */
   async #ping(): Promise<void> {
     this.#isPinging = true;
     while (this.#old > 0 && !this.#over.signal.aborted) {
@@ -192,7 +210,7 @@ export class LeaderSearch {
     this.#isPinging = false;
   }
 
-  /** Belongs to no trace, and lets the process end. */
+  /** Sends a background request, which is not traced and does not keep the process alive. */
   #request(id: NodeId, body: unknown, timeoutMs: number): Promise<unknown> {
     const requests = this.#requests;
     return new Promise((resolve, reject) =>

@@ -42,7 +42,7 @@ const ranges: Readonly<Record<keyof SessionLimits, Required<Omit<NumberRange, 'i
   maxResultBytes: { min: 1, max: 2 ** 24 },
 };
 
-/** What a new log begins with. Never to be changed: logs are replayed with them. */
+/** The limits of a new log. They must never change, because existing logs are replayed with them. */
 export const DEFAULT_LIMITS: SessionLimits = {
   sessionTimeoutMs: 3_600_000,
   maxSessions: 1024,
@@ -55,7 +55,7 @@ export const MOST_SESSIONS = ranges.maxSessions.max;
 export const MOST_RESULTS = ranges.maxOutstanding.max;
 export const MOST_RESULT_BYTES = ranges.maxResultBytes.max;
 
-/** All limits, checked. @throws InvalidOptionError */
+/** Validates the limits and fills in the defaults. @throws InvalidOptionError */
 export function resolveLimits(limits: Partial<SessionLimits>): SessionLimits {
   const chosen = (name: keyof SessionLimits): number =>
     checkNumber(name, limits[name] ?? DEFAULT_LIMITS[name], ranges[name]);
@@ -67,19 +67,19 @@ export function resolveLimits(limits: Partial<SessionLimits>): SessionLimits {
   };
 }
 
-/** The limits as they are written: always in this order. */
+/** The limits in their stored order, which must never change. */
 export function limitCounts(limits: SessionLimits): number[] {
   return [limits.sessionTimeoutMs, limits.maxSessions, limits.maxOutstanding, limits.maxResultBytes];
 }
 
-/** The limits of what {@link limitCounts} gave; `null` when one is out of range. */
+/** The inverse of {@link limitCounts}. Returns `null` if a limit is out of range. */
 export function limitsOf(counts: readonly number[]): SessionLimits | null {
   const [sessionTimeoutMs, maxSessions, maxOutstanding, maxResultBytes] = counts as [number, number, number, number];
   const limits: SessionLimits = { sessionTimeoutMs, maxSessions, maxOutstanding, maxResultBytes };
   return isLimits(limits) ? limits : null;
 }
 
-/** Whether a value from outside is a full set of limits, all in range. */
+/** Whether an untrusted value is a full set of limits, all in range. */
 export function isLimits(value: unknown): value is SessionLimits {
   if (typeof value !== 'object' || value === null) return false;
   return Object.entries(ranges).every(([name, { min, max }]) => {

@@ -5,13 +5,13 @@ const PARTS = 16;
 const LATEST_STAMP = 2 ** 51;
 const LATEST_TIME = 2 ** 52;
 
-/** What is known of the clock of a client, which may be wrong by any amount, and be set at any time. */
+/** The log's estimate of a client's clock, which may be off by any amount and may be reset at any time. */
 export interface ClientClock {
-  /** The log time at which it was last heard of. */
+  /** The log time of the client's last command. */
   usedAtMs: number;
-  /** How far it is ahead of the log time; below 0 when it is behind. */
+  /** The clock's offset from the log time; negative if the clock is behind. */
   aheadMs: number;
-  /** The furthest that it was ever ahead. */
+  /** The highest value that `aheadMs` has ever had. */
   furthestMs: number;
 }
 
@@ -21,46 +21,50 @@ export function unknownClock(usedAtMs: number): ClientClock {
 }
 
 /**
- * The time as the log knows it, which all members must have in common: it follows from the stamps of commands alone. No single
- * stamp moves it by more than a part of the timeout, so that one wrong clock ends no session.
+ * The log's deterministic clock. It is derived only from the timestamps of commands, so all members agree on it. A
+ * single timestamp advances it by at most a fraction of the session timeout, so that one wrong clock cannot expire a
+ * session.
  */
 export class LogTime {
-  /** Milliseconds since the Unix epoch, by the clock that began to count. */
+  /** Milliseconds since the Unix epoch, according to the client clock that initialized the log time. */
   nowMs = 0;
-  /** The log time when more had passed than counts. */
+  /** The log time at which an advance was last capped at the maximum step. */
   cutAtMs = 0;
   /** One shared clock for all clients that are refused because the table is full. */
   refused = unknownClock(0);
 
-  /** By the first rules it is the greatest stamp; what does not count of one counts with the next stamps. */
+  /**
+   * Rules version 1: advances toward the highest timestamp. If `isCapped`, advances by at most one step, and later
+   * timestamps make up the rest.
+   */
   reach(stampMs: number, timeoutMs: number, isNeeded: boolean): void {
     const latest = isNeeded ? this.nowMs + longestStep(timeoutMs) : stampMs;
     this.nowMs = Math.max(this.nowMs, Math.min(stampMs, latest));
   }
 
-  /** Begins anew, by any clock: for when no session is open. */
+  /** Restarts the log time from a timestamp. Used only when no session is open. */
   begin(stampMs: number): void {
     this.nowMs = Math.min(stampMs, LATEST_STAMP);
     this.cutAtMs = 0;
     this.refused = unknownClock(this.nowMs);
   }
 
-  /** The clock of a client that is heard of for the first time, just now. */
+  /** Creates the clock of a new client from its first timestamp. */
   clockOf(stampMs: number): ClientClock {
     const aheadMs = Math.min(stampMs, LATEST_STAMP) - this.nowMs;
     return { usedAtMs: this.nowMs, aheadMs, furthestMs: aheadMs };
   }
 
   /**
-   * By the second rules a clock tells how much time has passed, whatever it says. What does not count is forgotten for all
-   * clocks: each must be heard again before it can tell of as much.
+   * Rules version 2: advances by the time that has elapsed on a client's clock, whatever its offset. Time beyond the
+   * maximum step is discarded for all clocks: each must send another timestamp before it can cause a full step again.
    */
   hear(clock: ClientClock, stampMs: number, timeoutMs: number): void {
     const longest = longestStep(timeoutMs);
     const aheadMs = Math.min(stampMs, LATEST_STAMP) - this.nowMs;
     let passed = aheadMs - clock.aheadMs;
-    const isOff = Math.abs(passed) > longest; // the log was quiet, or somebody set the clock
-    if (passed > longest) passed = aheadMs - clock.furthestMs; // or set it back, and forward again
+    const isOff = Math.abs(passed) > longest; // the log was idle, or the clock was reset
+    if (passed > longest) passed = aheadMs - clock.furthestMs; // ignore a clock that was set back and then forward again
     const isCut = passed > longest && clock.usedAtMs >= this.cutAtMs;
     if (passed > longest) passed = isCut ? longest : 0;
     passed = Math.max(Math.min(passed, LATEST_TIME - this.nowMs), 0);

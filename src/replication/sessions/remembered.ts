@@ -5,16 +5,16 @@ export const NO_RESULT = new Uint8Array(0);
 
 const codec = /* @__PURE__ */ messagePackCodec();
 
-/** A command of a session that was applied or is being applied, and what is remembered of its result. */
+/** The cached result of a session's command that was applied or is being applied. */
 export class Remembered {
   readonly sequence: number;
-  /** Grows with the place in the log: snapshots hold results in that order. */
+  /** Increases with the log index. Snapshots store results in this order. */
   readonly order: number;
-  /** How large its result may be, by the limit that held when its turn came. */
+  /** The size limit for the result, as of the command's log index. */
   readonly maxResultBytes: number;
-  /** Its place among the commands that are being applied; -1 once it has its result. */
+  /** The command's index in the batch that is being applied; -1 once the result is known. */
   place: number;
-  /** `undefined` while nobody has needed the bytes of `#value`. */
+  /** The encoded result; `undefined` until `#value` is lazily encoded. */
   #bytes: Uint8Array | null | undefined = null;
   #value: unknown = undefined;
 
@@ -25,7 +25,7 @@ export class Remembered {
     this.place = place;
   }
 
-  /** What a snapshot has of a command. */
+  /** Restores a cached result from a snapshot. */
   static of(sequence: number, order: number, bytes: Uint8Array | null): Remembered {
     const remembered = new Remembered(sequence, order, 0, -1);
     remembered.#bytes = bytes;
@@ -38,13 +38,15 @@ export class Remembered {
     return this.#bytes;
   }
 
-  /** The command was applied. */
+  /** Stores the encoded result of the applied command. */
   keep(bytes: Uint8Array | null): void {
     this.place = -1;
     this.#bytes = bytes;
   }
 
-  /** As `keep`, of a value that never changes and can be encoded. Most are forgotten before anybody needs their bytes. */
+  /**
+   * Stores an immutable, encodable result without encoding it. Most results are evicted before their bytes are needed.
+   */
   keepValue(value: unknown): void {
     this.place = -1;
     this.#bytes = undefined;

@@ -8,20 +8,23 @@ interface Addresses {
   /** The address that the members report. */
   learned: string;
   usesGiven: boolean;
-  /** What the transport had when this last looked. Any other address is from the user. */
+  /** The transport's address at the last check. If the transport now has a different address, the user has set it. */
   inUse: string | null | undefined;
   since: number;
-  /** Why the given one was last left. */
+  /** The problem that last caused a switch away from the user's address. */
   problem?: PeerProblem | undefined;
 }
 
-/** How long an address is tried after its dial has failed, and while the transport does not say so, in milliseconds. */
+/**
+ * How long to try an address before switching, in milliseconds: the minimum if the transport reports a problem,
+ * otherwise the maximum.
+ */
 const LEAST_TURN_MS = 250;
 const LONGEST_TURN_MS = 5000;
 
 /**
- * Gives a transport the addresses that members tell, and keeps those that the user gave: one may be a forwarded port. While a member is
- * not reached, the two take turns.
+ * Passes the addresses that members report to the transport, but remembers the user's addresses, which may be forwarded
+ * ports. While a member is unreachable, alternates between its two addresses.
  */
 export class RouteAddresses {
   readonly #transport: Transport;
@@ -33,7 +36,7 @@ export class RouteAddresses {
     this.#clock = clock;
   }
 
-  /** A member has told where another one is. @throws InvalidOptionError */
+  /** Records an address that a member has reported. @throws InvalidOptionError */
   learn(id: NodeId, learned: string): void {
     const known = this.#members.get(id) ?? {
       given: null,
@@ -50,7 +53,10 @@ export class RouteAddresses {
     else this.#use(id, known, false);
   }
 
-  /** A member was not reached. */
+  /**
+   * Handles a failure to reach a member. Switches to its other address if the current address was tried for long
+   * enough.
+   */
   missed(id: NodeId): void {
     const known = this.#members.get(id);
     if (known === undefined) return;
@@ -68,7 +74,7 @@ export class RouteAddresses {
     return [atGiven, problem].filter((one) => one !== undefined);
   }
 
-  /** Treats an address that was not set here as the user's. */
+  /** Returns the peer's status, and records any address that this class did not set as the user's address. */
   #look(id: NodeId, known: Addresses): PeerStatus | undefined {
     const peer = this.#peer(id);
     const address = peer?.address;

@@ -1,23 +1,26 @@
 import { QuorateError } from '../../base/core/errors.js';
 
 /*
- * By which rules a log is applied is part of the replicated state: a log begins with the first ones, and a command switches to
- * the next ones, so that members of all versions agree. They come one at a time: a command for others does nothing anywhere. A log
- * may only begin with rules that all its members know: newer ones need a feature of their own in `FEATURES` of `core`, as these have.
+ * The version of the session rules is part of the replicated state, so that members of all releases agree. A log starts
+ * at version 1, and a command upgrades it by one version; a command that skips a version has no effect on any member. A
+ * new log may only start with rules that all its members support, so each new version needs its own feature in
+ * `FEATURES` of `core`.
  *
- * 1. Time is the greatest stamp, in steps. A session more than there may be displaces the one that was idle for longest.
- * 2. Each clock tells how much time has passed. A session more than there may be is refused, unless one was idle for the whole
- *    timeout.
+ * 1. The log time follows the highest timestamp, in bounded steps. A session beyond `maxSessions` evicts the least
+ *    recently used session.
+ * 2. The log time advances by the time elapsed on each client's clock. A session beyond `maxSessions` is refused,
+ *    unless another session has expired.
  */
 
-/** Those of the first version. They must never change: logs are replayed with them. */
+/** The rules of the first release. They must never change, because existing logs are replayed with them. */
 export const FIRST_RULES = 1;
 
-/** The newest that this version knows. */
+/** The newest rules that this release supports. */
 export const NEWEST_RULES = 2;
 
 /**
- * To go on by other rules than the other members would give this one another state.
+ * Throws for rules that this release does not support. Continuing with older rules would make this member's state
+ * diverge.
  *
  * @throws QuorateError with code `unknown-rules`
  */

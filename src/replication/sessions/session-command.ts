@@ -5,18 +5,18 @@ import { limitCounts, limitsOf, resolveLimits, type SessionLimits } from './limi
 import { FIRST_RULES, NEWEST_RULES } from './rules.js';
 
 /**
- * What the log holds for a state machine with sessions. `stampMs` is the wall clock of whoever proposed it: all that
- * tells the log how time passes.
+ * A log command of a state machine with sessions. `stampMs` is the proposer's wall clock, and the log's only source of
+ * time.
  */
 export type SessionCommand =
-  /** A command of no session: applied as often as it is in the log. */
+  /** A command without a session. It is applied each time it appears in the log. */
   | { readonly type: 'plain'; readonly payload: Uint8Array }
   | { readonly type: 'open'; readonly stampMs: number; readonly id: string }
   | OrderedCommand
   | { readonly type: 'keepAlive'; readonly stampMs: number; readonly session: number; readonly lowest: number }
   | { readonly type: 'close'; readonly stampMs: number; readonly session: number }
   | { readonly type: 'limits'; readonly limits: SessionLimits }
-  /** Newer rules hold from here on. Brings the first command of the state machine inside along, if that has one. */
+  /** Switches to newer rules. `payload` is the first command of the wrapped state machine, if any. */
   | { readonly type: 'rules'; readonly rules: number; readonly payload: Uint8Array | null };
 
 /** A command of a session. */
@@ -25,7 +25,7 @@ export interface OrderedCommand {
   readonly stampMs: number;
   /** The log index at which the session was opened. */
   readonly session: number;
-  /** Counts the commands of the session, from any number above 0. */
+  /** The command's sequence number in the session. Numbering may start at any positive integer. */
   readonly sequence: number;
   /** The lowest sequence number whose answer the client lacks, at most `sequence`. */
   readonly lowest: number;
@@ -33,9 +33,9 @@ export interface OrderedCommand {
 }
 
 /*
- * The first byte is the kind. No UTF-8 text begins with any of these, so that commands which were proposed without an
- * envelope are noticed at the first try. Other kinds do nothing under the rules of today, on members of any version: one that a
- * later version adds comes with new rules, which members that lack them refuse to follow.
+ * The first byte is the command's kind. No UTF-8 string starts with these bytes, so a command that was proposed without
+ * an envelope is detected at once. Under the current rules, all releases ignore unknown kinds. A new kind therefore
+ * needs new rules, which older members refuse to follow.
  */
 const PLAIN = 0xf8;
 const OPEN = 0xf9;
@@ -50,24 +50,24 @@ const RULES_MARK = Uint8Array.of(0x51, 0x53, 0x45, 0x53);
 
 const SESSION_ID = /^[\x21-\x7e]{1,128}$/;
 
-/** Whether a text may be the id of a session: 1 to 128 printable ASCII characters, without spaces. */
+/** Whether a value is a valid session id: 1 to 128 printable ASCII characters, without spaces. */
 export function isSessionId(id: unknown): id is string {
   return typeof id === 'string' && SESSION_ID.test(id);
 }
 
-/** The bytes of a session's id. */
+/** Encodes a session id. */
 export function idBytes(id: string): Uint8Array {
   return Uint8Array.from(id, (character) => character.charCodeAt(0));
 }
 
-/** The id of bytes from outside; `null` when they are none. */
+/** Decodes untrusted bytes as a session id; `null` if they are invalid. */
 export function idOf(bytes: Uint8Array): string | null {
   if (bytes.length > 128) return null;
   const id = String.fromCharCode(...bytes);
   return isSessionId(id) ? id : null;
 }
 
-/** The bytes of a command. O(its size). */
+/** Encodes a command. O(size). */
 export function encodeSessionCommand(command: SessionCommand): Uint8Array {
   switch (command.type) {
     case 'plain':
@@ -93,9 +93,9 @@ export function encodeSessionCommand(command: SessionCommand): Uint8Array {
 }
 
 /**
- * The command of bytes from outside, whose payload aliases them; `null` when they are none. Never throws.
+ * Parses untrusted bytes as a command; `null` if they are invalid. The payload aliases `bytes`. Never throws.
  *
- * @param start - where it begins
+ * @param start - the offset of the command in `bytes`
  */
 export function parseSessionCommand(bytes: Uint8Array, start = 0): SessionCommand | null {
   const cursor: Cursor = { at: start + 1 };
@@ -142,7 +142,10 @@ function parseOrdered(bytes: Uint8Array, cursor: Cursor): OrderedCommand | null 
   return { type: 'command', stampMs, session, sequence, lowest: sequence - ahead, payload };
 }
 
-/** Of rules that this version does not know the rest may have any form. */
+/**
+ * Parses a `rules` command. For an unknown version, the remaining bytes are ignored, since their format may have
+ * changed.
+ */
 function parseRules(bytes: Uint8Array, cursor: Cursor): SessionCommand | null {
   if (!RULES_MARK.every((byte) => bytes[cursor.at++] === byte)) return null;
   const rules = readCount(bytes, cursor);
@@ -194,13 +197,13 @@ export function sessionRules(): Uint8Array {
 
 const NO_BYTES = new Uint8Array(0);
 
-/** The head of a snapshot has the most, 11. */
+/** The maximum number of counts per call. The largest user is the snapshot header, with 11. */
 const MOST_COUNTS = 16;
 
-/** Where counts are written before it is known how many bytes they take. */
+/** A reusable buffer for encoding counts, whose total size is not known in advance. */
 const scratch = /* @__PURE__ */ new Uint8Array(1 + MOST_COUNTS * MAX_COUNT_BYTES);
 
-/** At most {@link MOST_COUNTS} counts and what follows them, in bytes of their own; before them a byte that marks them, if there is one. */
+/** Returns a new array with the optional `kind` byte, at most {@link MOST_COUNTS} counts, and then `tail`. */
 export function packCounts(counts: readonly number[], tail: Uint8Array = NO_BYTES, mark?: number): Uint8Array {
   let length = 0;
   if (mark !== undefined) scratch[length++] = mark;

@@ -40,7 +40,7 @@ export interface SessionOptions extends RepeatOptions, ReportOptions {
   readonly keepAlive?: boolean;
 }
 
-/** {@link SessionOptions} with all that is needed. */
+/** {@link SessionOptions} after validation, with the defaults filled in. */
 export interface ResolvedOptions {
   readonly id: string;
   readonly rules: RepeatRules;
@@ -72,7 +72,7 @@ export function resolveOptions(options: SessionOptions): ResolvedOptions {
   return { id, rules, signal, maxOutstanding, maxWaiting, keepAlive, report };
 }
 
-/** Clocks shorten what is longer than 2^31 - 1. */
+/** Validates the timeout. Timers do not support delays above 2^31 - 1 ms. */
 function checkTimeout(callTimeoutMs: number | undefined): number {
   if (callTimeoutMs === undefined) return Infinity;
   return checkNumber('callTimeoutMs', callTimeoutMs, { min: 1, max: 2 ** 31 - 1, integer: false });

@@ -61,15 +61,18 @@ export interface Session<Result = unknown> extends AsyncDisposable {
 }
 
 /**
- * How many keep-alives fit into the timeout of a session: many may be lost. And the log, which counts a sixteenth of the timeout at
- * most for each, learns from them how time passes when nothing else happens.
+ * The number of keep-alives per session timeout, so that many may be lost. They also advance the time of an idle log,
+ * which counts at most a sixteenth of the timeout per command.
  */
 const KEEP_ALIVES = 20;
 
-/** Where sequence numbers may begin: they fit into four bytes for a hundred million commands. */
+/**
+ * The range of a session's first sequence number. Sequence numbers still fit into four bytes after a hundred million
+ * commands.
+ */
 const OFFSETS = 2 ** 27;
 
-/** A session sends no more while this much is unanswered. More would fill the send queue, and be sent again and again. */
+/** The limit on unanswered bytes per session. More would overflow the send queue, and cause repeated retries. */
 const WINDOW_BYTES = 6 * 1024 ** 2;
 
 /** How long closing waits for the log, in milliseconds. Without a majority there is no answer, and the session expires. */
@@ -123,7 +126,7 @@ async function closeUnused(
 
 type Opened = SessionAnswer & { readonly type: 'opened' };
 
-/** Has the log open a session. */
+/** Proposes an `open` command, and retries until the log answers. */
 async function open(
   proposer: Proposer,
   { id, rules }: Pick<ResolvedOptions, 'id' | 'rules'>,
@@ -171,21 +174,21 @@ async function untilAnswered<Result>(
   }
 }
 
-/** A command that was proposed here, until its promise is settled. */
+/** A proposed command whose promise has not settled yet. */
 class Call<Result> {
-  /** Once an attempt was sent, the caller may use these bytes for something else. */
+  /** Valid only until the first attempt is sent: the caller may then reuse the bytes. */
   payload: Uint8Array;
   /** The length of the payload. */
   readonly length: number;
-  /** The last attempt, which ends with the payload; `null` before the first. */
+  /** The bytes of the last attempt, which end with the payload; `null` before the first attempt. */
   sent: Uint8Array | null = null;
   readonly resolve: (result: Result) => void;
   readonly reject: (reason: unknown) => void;
-  /** No longer listens to the signal. */
+  /** Removes the abort listener. */
   unwatch: Cancel | undefined = undefined;
-  /** 0 while it waits for its turn. */
+  /** The sequence number; 0 while the call is queued. */
   sequence = 0;
-  /** Begin when its turn has come. */
+  /** The retry loop, which starts when the call leaves the queue. */
   readonly attempts: Attempts<Call<Result>, Result>;
 
   constructor(
@@ -206,18 +209,21 @@ class Call<Result> {
 class ClientSession<Result> implements Session<Result> {
   readonly #proposer: Proposer<Result>;
   readonly #options: ResolvedOptions;
-  /** Commands under way, by sequence number. */
+  /** The commands in flight, by sequence number. */
   readonly #outstanding = new NumberMap<Call<Result>>();
-  /** The lowest sequence number whose answer is not here yet. */
+  /** The lowest unanswered sequence number. */
   #lowest = 1;
-  /** Commands that the log has not applied, since it had forgotten the session: they go first when that is open again. */
+  /**
+   * Commands that were not applied because the session had expired. They are sent first once the session is reopened.
+   */
   readonly #postponed = new Set<Call<Result>>();
-  /** Commands that wait for their turn, in the order of the calls. */
+  /** The queued commands, in call order. */
   readonly #waiting = new LinkedMap<Call<Result>, Call<Result>>();
   readonly #owner: CallOwner<Call<Result>, Result>;
   /**
-   * Added to all sequence numbers in the log. A new log in place of this one may give the session's number to another session. Their
-   * sequence numbers are then far apart, so that one of them is refused, and none takes a result of the other for its own.
+   * Added to all sequence numbers in the log. If the log is replaced, the new log may assign this session's number to
+   * another session. Their sequence numbers are then far apart, so one session is refused, and neither receives the
+   * other's results.
    */
   readonly #offset: number;
   #opened!: Opened;
@@ -225,7 +231,7 @@ class ClientSession<Result> implements Session<Result> {
   #outstandingBytes = 0;
   #idleSince = 0;
   #expired = false;
-  /** Gives up opening the session anew; `null` when that is not under way. */
+  /** Aborts the reopening of the session; `null` if no reopening is in progress. */
   #opening: AbortController | null = null;
   #closing: Promise<void> | null = null;
   #cancelKeepAlive: Cancel | null = null;
@@ -288,7 +294,7 @@ class ClientSession<Result> implements Session<Result> {
     return this.close();
   }
 
-  /** The log has opened the session. */
+  /** Adopts the session that the log has opened. */
   #use(opened: Opened): void {
     this.#opened = opened;
     this.#expired = false;
@@ -296,7 +302,10 @@ class ClientSession<Result> implements Session<Result> {
     if (this.#options.keepAlive) this.#armKeepAlive();
   }
 
-  /** Under the first rules, even a session in use can expire. */
+  /**
+   * Whether an expired session is reopened. That is needed under rules version 1, which can evict a session that is in
+   * use.
+   */
   get #opensAnew(): boolean {
     return this.#opened.rules === undefined;
   }
@@ -312,7 +321,7 @@ class ClientSession<Result> implements Session<Result> {
     return isNext && this.#freePlaces > 0 && this.#outstandingBytes < WINDOW_BYTES;
   }
 
-  /** Sends queued commands while there is room. */
+  /** Sends queued commands while the limits allow it. */
   #admit(): void {
     if (this.#expired) return this.#openAnew();
     for (let next = this.#waiting.first; next !== undefined && this.#mayBegin(next); next = this.#waiting.first) {
@@ -346,7 +355,7 @@ class ClientSession<Result> implements Session<Result> {
 
   #failed(call: Call<Result>, error: unknown): void {
     const isExpired = error instanceof SessionExpiredError;
-    if (isExpired || isQuorateError(error, 'already-answered')) this.#expire(); // another session has its number
+    if (isExpired || isQuorateError(error, 'already-answered')) this.#expire(); // `already-answered`: another session has the same number
     if (!isExpired || error.outcome === 'unknown' || !this.#opensAnew) return this.#reject(call, error);
     this.#takeBack(call);
     this.#postponed.add(call);
@@ -358,7 +367,9 @@ class ClientSession<Result> implements Session<Result> {
     this.#end(call);
   }
 
-  /** The promise of a call is settled. From here on its sequence number counts as answered: the log applies it no more. */
+  /**
+   * Cleans up a settled call. Its sequence number now counts as answered, so the log will no longer apply the command.
+   */
   #end(call: Call<Result>): void {
     call.unwatch?.();
     call.attempts.cancel();
@@ -369,7 +380,7 @@ class ClientSession<Result> implements Session<Result> {
     this.#admit();
   }
 
-  /** Whether it was under way. */
+  /** Removes a call from the outstanding commands. Returns whether the call was in flight. */
   #takeBack({ sequence, length }: Call<Result>): boolean {
     const isUnderWay = this.#outstanding.delete(sequence);
     if (isUnderWay) this.#outstandingBytes -= length;
@@ -377,14 +388,16 @@ class ClientSession<Result> implements Session<Result> {
     return isUnderWay;
   }
 
-  /** Commands already sent wait for the log's answer, since they may have been applied. */
+  /**
+   * Marks the session as expired. Commands in flight still wait for the log's answer, since they may have been applied.
+   */
   #expire(): void {
     this.#expired = true;
     this.#cancelKeepAlive?.();
     if (!this.#opensAnew) this.#rejectWaiting(() => new SessionExpiredError('failed'));
   }
 
-  /** Opens the session again for commands that were certainly not applied, once nothing else is under way. */
+  /** Reopens the session for commands that were certainly not applied, once no command is in flight. */
   #openAnew(): void {
     const isNeeded = this.#waiting.size + this.#postponed.size > 0 && this.#closing === null;
     if (!isNeeded) this.#opening?.abort();
@@ -413,7 +426,7 @@ class ClientSession<Result> implements Session<Result> {
 
   #rejectWaiting(toReason: () => unknown): void {
     const waiting = [...this.#postponed, ...this.#waiting.values()];
-    for (const call of waiting) this.#waiting.delete(call); // so that none of them gets its turn when another one ends
+    for (const call of waiting) this.#waiting.delete(call); // dequeue all first, or rejecting one call would send the next
     for (const call of waiting) this.#reject(call, toReason());
   }
 
@@ -441,10 +454,11 @@ class ClientSession<Result> implements Session<Result> {
     this.#cancelKeepAlive = clock.after(Math.max(dueIn, 0), () => void this.#keepAlive());
   }
 
-  /** One attempt each time: the next one is the repetition. */
+  /** Sends a keep-alive if the session is idle. A failure is not retried: the next keep-alive serves as the retry. */
   async #keepAlive(): Promise<void> {
     const { clock } = this.#options.rules;
-    // The same sum as the timer has: a difference rounds otherwise, and a virtual clock would then never move on.
+    // Use the same sum as the timer. A subtraction could round differently, and a virtual clock would then never
+    // advance.
     if (clock.now() < this.#idleSince + this.#keepAliveMs) return this.#armKeepAlive();
     this.#idleSince = clock.now();
     this.#armKeepAlive();
@@ -463,5 +477,5 @@ async function proposeOnce(proposer: Proposer, command: SessionCommand, signal?:
   return parseAnswer(await proposer.propose(encodeSessionCommand(command), signal && { signal }));
 }
 
-/** A session that cannot be closed does no harm: the log forgets it after its timeout. */
+/** Ignores a failure to close a session: the log expires the session after its timeout. */
 function itExpires(): void {}

@@ -3,7 +3,10 @@ import { MAX_COUNT_BYTES, readCount, writeCount, type Cursor } from '../../base/
 import { MalformedError } from '../../base/core/errors.js';
 import { prepend } from '../log/snapshot-header.js';
 
-/** Reads counts and bytes off pieces that may be cut anywhere. Holds no more than one piece and what is being read. */
+/**
+ * Reads counts and byte strings from chunks with arbitrary boundaries. Buffers at most one chunk plus the value being
+ * read.
+ */
 export class SnapshotReader {
   readonly #pieces: AsyncIterator<Uint8Array>;
   #bytes: Uint8Array = new Uint8Array(0);
@@ -13,7 +16,7 @@ export class SnapshotReader {
     this.#pieces = pieces[Symbol.asyncIterator]();
   }
 
-  /** @throws MalformedError when there is none, or one above `most` */
+  /** Reads a count. @throws MalformedError if the count is missing or above `max` */
   async count(what: string, most = Number.MAX_SAFE_INTEGER): Promise<number> {
     await this.#fill(MAX_COUNT_BYTES);
     const count = readCount(this.#bytes, this.#cursor);
@@ -21,7 +24,7 @@ export class SnapshotReader {
     return count;
   }
 
-  /** The next bytes, in memory of their own. Memory is taken as they come, not as they are announced. */
+  /** Reads a copy of the next `length` bytes. Allocates only as data arrives, because `length` is untrusted. */
   async bytes(what: string, length: number): Promise<Uint8Array> {
     await this.#fill(length);
     const { at } = this.#cursor;
@@ -31,7 +34,7 @@ export class SnapshotReader {
     return bytes;
   }
 
-  /** All that follows. */
+  /** Yields all remaining bytes. */
   rest(): AsyncGenerator<Uint8Array> {
     return prepend(this.#bytes.subarray(this.#cursor.at), this.#pieces);
   }
@@ -52,7 +55,7 @@ export class SnapshotReader {
   }
 }
 
-/** A count, as {@link SnapshotReader.count} reads it. */
+/** Encodes a count for {@link SnapshotReader.count}. */
 export function encodeCount(count: number): Uint8Array {
   const bytes = new Uint8Array(MAX_COUNT_BYTES);
   return bytes.subarray(0, writeCount(bytes, 0, count));

@@ -8,14 +8,17 @@ import { malformed, type SnapshotReader } from './snapshot-reader.js';
 import { newSession, SessionTable, type SessionState } from './table.js';
 
 /*
- * What a snapshot begins with: the letters QSES; then counts: the version of the rules, the log time, the limits, and how many
- * sessions. A session, the one that was idle for longest first: its number, when it was used, its lowest sequence, how many
- * results, the length of its id; and its id. A result: how far its sequence is above the lowest, its length, and its bytes.
- * Lengths begin at 2: 0 says that the result cannot be kept, 1 that nothing was returned.
+ * The format of the session table at the start of a snapshot. All numbers are encoded as counts.
  *
- * From version 2 on there are more counts behind the number of sessions: when time was cut, and the clock of clients that
- * found no place; and behind each id: the clock of its client, and whether it is spare. A clock: what it says at the log time at which it was
- * last heard of, and how much further ahead it ever was.
+ * - Header: the letters QSES, rules version, log time, limits, number of sessions.
+ * - Each session, least recently used first: number, time of last use, lowest sequence, number of results, id length,
+ *   id.
+ * - Each result: sequence minus the lowest sequence, length plus 2, bytes. In the length field, 0 means that the result
+ *   could not be kept, and 1 that the command returned nothing.
+ *
+ * From version 2 on, the header ends with `cappedAtMs` and the shared clock of refused clients, and each id is followed
+ * by the client's clock and `isEvictable`. A clock is stored as its reading at the time of last use, then its highest
+ * offset minus its current offset.
  */
 const MAGIC = Uint8Array.of(0x51, 0x53, 0x45, 0x53);
 const NOT_KEPT = 0;
@@ -23,7 +26,7 @@ const NOTHING_RETURNED = 1;
 const LENGTHS = 2;
 const MOST_ID_BYTES = 128;
 
-/** The bytes of all sessions as of this call: one piece for each, made when it is taken. */
+/** Encodes all sessions as of this call. Produces one chunk per session, lazily. */
 export function encodeTable(table: SessionTable): Iterable<Uint8Array> {
   const { rules, time, limits, size } = table;
   const counts = [rules, time.nowMs, ...limitCounts(limits), size];
@@ -57,7 +60,7 @@ function encodeResult(ahead: number, bytes: Uint8Array | null): Uint8Array {
 }
 
 /**
- * The sessions that a snapshot begins with. No count is believed above what is ever written.
+ * Reads the session table at the start of a snapshot. Rejects counts above the limits that a writer can reach.
  *
  * @throws MalformedError
  */

@@ -5,34 +5,37 @@ import { LogTime, unknownClock, type ClientClock } from './log-time.js';
 import type { Remembered } from './remembered.js';
 import { FIRST_RULES } from './rules.js';
 
-/** One session: what is needed to apply each of its commands once, and to know when its client is gone. */
+/** The state of one session: the data needed to deduplicate its commands and to expire it. */
 export interface SessionState extends ClientClock {
-  /** The log index at which it was opened. No other session ever has it. */
+  /** The log index at which the session was opened, which identifies it uniquely. */
   readonly number: number;
-  /** What its client calls it. */
+  /** The id that the client chose. */
   readonly id: string;
-  /** All commands below are answered, and none of them is applied any more. */
+  /** All commands with lower sequence numbers are answered, and will no longer be applied. */
   lowest: number;
-  /** The commands from `lowest` on that were applied. */
+  /** The cached results of the applied commands from `lowest` on. */
   readonly results: NumberMap<Remembered>;
-  /** Whether it gives way to a new one: fewer sessions were allowed since it was last heard of. */
+  /** Whether a new session may evict this session, because `maxSessions` was lowered since its last use. */
   isSpare: boolean;
-  /** The number of snapshots that were taken before it was made. They do not contain it. */
+  /**
+   * For copy-on-write: the number of snapshots taken before this object was created. Those snapshots do not reference
+   * it.
+   */
   epoch: number;
 }
 
 /**
- * The open sessions, and the log time. Everything here follows from the log alone, so that all members forget the same sessions
- * at the same index; the version of the rules is in the log, too.
+ * The open sessions and the log time. All state, including the rules version, is derived from the log alone, so all
+ * members expire the same sessions at the same index.
  *
- * The log time never goes back while a session is open, so those that were used last have the greatest `usedAtMs`.
+ * The log time never decreases while a session is open, so the LRU order is also the order of `usedAtMs`.
  */
 export class SessionTable {
   /** The version of the rules by which the log is applied. */
   rules = FIRST_RULES;
   limits: SessionLimits = DEFAULT_LIMITS;
   readonly time = new LogTime();
-  /** Those that were idle for longest come first. */
+  /** The sessions by number, least recently used first. */
   readonly #byNumber = new LinkedMap<number, SessionState>();
   readonly #byId = new Map<string, SessionState>();
   #epoch = 0;
@@ -41,12 +44,12 @@ export class SessionTable {
     return this.#byNumber.size;
   }
 
-  /** All sessions; those that were idle for longest come first. */
+  /** All sessions, least recently used first. */
   sessions(): Iterable<SessionState> {
     return this.#byNumber.values();
   }
 
-  /** All sessions as of this call, whatever happens to them later: each is copied before it changes. O(sessions). */
+  /** Returns a point-in-time view of all sessions, which are copied on write from now on. O(sessions). */
   snapshot(): readonly SessionState[] {
     this.#epoch++;
     return [...this.sessions()];
@@ -67,7 +70,10 @@ export class SessionTable {
     return this.#byNumber.get(number);
   }
 
-  /** Opens a session, or returns the open one with that id: opening may be repeated. `null` when there are too many. */
+  /**
+   * Opens a session, or returns the existing session with that id, so that opening is idempotent. Returns `null` if the
+   * table is full.
+   */
   open(stampMs: number, id: string, index: number): SessionState | null {
     const known = this.#byId.get(id);
     if (known === undefined && this.rules > FIRST_RULES) this.#hearNewClient(stampMs);
@@ -110,7 +116,7 @@ export class SessionTable {
     return session;
   }
 
-  /** A session for changes, which no snapshot has. From here on it is the one that was used last. */
+  /** Marks a session as most recently used, and returns it for writing. Copies it first if a snapshot references it. */
   #use(number: number): SessionState | undefined {
     const session = this.#byNumber.use(number);
     if (session === undefined || session.epoch === this.#epoch) return session;
@@ -119,7 +125,7 @@ export class SessionTable {
     return copy;
   }
 
-  /** Forgets a session, if it is there. */
+  /** Removes a session, if it exists. */
   close(stampMs: number, number: number): void {
     const session = this.touch(stampMs, number);
     if (session !== undefined) this.#forget(session);
@@ -145,14 +151,17 @@ export class SessionTable {
     while (this.size > this.limits.maxSessions) this.#forget(this.#oldest!);
   }
 
-  /** Whether there is a place for one more session, after those that give way. */
+  /** Evicts evictable sessions as needed. Returns whether another session now fits. */
   #hasRoom(): boolean {
     const { maxSessions } = this.limits;
     while (this.size >= maxSessions && this.#oldest!.isSpare) this.#forget(this.#oldest!);
     return this.size < maxSessions;
   }
 
-  /** Where all others may be gone, somebody must tell the time who is not known yet. */
+  /**
+   * Takes the time from a new client if the table is empty or full. All other clients may be gone, and their sessions
+   * would otherwise never expire.
+   */
   #hearNewClient(stampMs: number): void {
     const { time, limits } = this;
     if (this.size === 0) time.begin(stampMs);
@@ -169,7 +178,7 @@ export class SessionTable {
   }
 }
 
-/** A session in which nothing has happened yet. */
+/** Creates a session without results. */
 export function newSession(number: number, id: string, { usedAtMs, aheadMs, furthestMs }: ClientClock): SessionState {
   return { number, id, usedAtMs, aheadMs, furthestMs, lowest: 1, results: new NumberMap(), isSpare: false, epoch: 0 };
 }
@@ -180,7 +189,7 @@ function copyOf(session: SessionState): SessionState {
   return copy;
 }
 
-/** The client has all answers below `lowest`: their results are forgotten. */
+/** Evicts the results below `lowest`, which the client has received. */
 export function acknowledge(session: SessionState, lowest: number): void {
   const { results } = session;
   if (lowest <= session.lowest) return;

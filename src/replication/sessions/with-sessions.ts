@@ -91,15 +91,15 @@ export function withSessions<Result>(
   });
 }
 
-/** What makes sessions cheaper for a state machine of this package. */
+/** Internal hooks that make sessions cheaper for this package's own state machines. */
 export interface SessionTraits<Result> {
-  /** Where a command begins in the bytes of the log; at their end or behind it when there is none. Default: at 0 */
+  /** The offset of the session command in an entry's bytes; at or past the end if the entry has none. Default: 0. */
   readonly startOf?: (data: Uint8Array) => number;
-  /** Whether MessagePack can encode a result in {@link SMALL_BYTES} or less, and it never changes. */
+  /** Whether a result is immutable, and takes at most {@link SMALL_BYTES} in MessagePack. */
   readonly isSmall: (result: Result) => boolean;
   /**
-   * For a machine with large results: a quick lower bound of their encoded size. With it, a result that is too large to
-   * keep still answers the attempt that made it.
+   * Returns a cheap lower bound of a result's encoded size. If set, a result that is too large to cache is still
+   * returned to the attempt that produced it.
    */
   readonly leastBytes?: ((result: Result, mostBytes: number) => number) | undefined;
   /** Whether to warn of an entry that is skipped because it is not a command of a session. */
@@ -114,12 +114,12 @@ export function isSmall(value: unknown): boolean {
   return Number.isFinite(value) || typeof value === 'boolean' || value === null;
 }
 
-/** What was decided of a batch before it is applied. Nothing here may depend on where a batch begins and ends. */
+/** The deduplication decisions for a batch, made before it is applied. They must not depend on the batch boundaries. */
 interface Batch<Result> {
   /** For each command: its answer, or the position in `commands` whose answer it gets. */
   readonly decisions: (SessionAnswer<Result> | number)[];
   readonly commands: CommittedCommand[];
-  /** For each of them what its session remembers; `null` for plain ones. */
+  /** The cache entry for each of `commands`; `null` for a plain command. */
   readonly remembered: (Remembered | null)[];
 }
 
@@ -135,7 +135,7 @@ function answerOf<Result>(result: Result): SessionAnswer<Result> {
   return result === undefined ? NOTHING : { type: 'result', result };
 }
 
-/** What {@link withSessions} makes. */
+/** The state machine that {@link withSessions} returns. */
 export class WrappedMachine<Result> implements SessionMachine<Result> {
   readonly #machine: AnyStateMachine<Result>;
   readonly #codec: Codec;
@@ -145,7 +145,7 @@ export class WrappedMachine<Result> implements SessionMachine<Result> {
   readonly #warnsOfMalformed: boolean;
   #warnOnce = warnOnce;
   #table = new SessionTable();
-  /** That of the state machine inside, if it has one. */
+  /** Delegates to the wrapped state machine, if that has this method. */
   declare readonly restoredFromBackup?: NonNullable<StateMachine['restoredFromBackup']>;
 
   constructor(machine: AnyStateMachine<Result>, codec: Codec, traits: SessionTraits<Result>) {
@@ -179,14 +179,17 @@ export class WrappedMachine<Result> implements SessionMachine<Result> {
     return this.#answers(batch, results);
   }
 
-  /** The same sessions around another state machine. They decide as these do, given the same commands. */
+  /**
+   * Wraps another state machine with a copy of the session table. Given the same commands, both make the same
+   * decisions.
+   */
   fork(machine: StateMachine<Result>): WrappedMachine<Result> {
     const fork = new WrappedMachine(machine, this.#codec, { isSmall: this.#isSmall });
     fork.#table = this.#table.fork();
     return fork;
   }
 
-  /** The answer to a command that was applied before; `null` for any other. Changes nothing. */
+  /** The cached answer to a command that was already applied; otherwise `null`. Has no side effects. */
   recall(command: SessionCommand | null): SessionAnswer<Result> | null {
     if (command?.type !== 'command') return null;
     const remembered = this.#table.find(command.session)?.results.get(command.sequence);
@@ -195,7 +198,7 @@ export class WrappedMachine<Result> implements SessionMachine<Result> {
 
   checkCommand(data: Uint8Array): void {
     const command = parseSessionCommand(data, this.#startOf(data));
-    if (command?.type === 'rules') requireKnown(command.rules); // it would end all members
+    if (command?.type === 'rules') requireKnown(command.rules); // unknown rules would stop all members
     const payload = command !== null && 'payload' in command ? command.payload : null;
     if (payload !== null) checkBy(this.#machine, payload, this.#warnOnce);
   }
@@ -270,7 +273,7 @@ export class WrappedMachine<Result> implements SessionMachine<Result> {
     acknowledge(session, command.lowest);
     if (sequence < session.lowest) return refused('already-answered');
     const remembered = session.results.get(sequence);
-    if (remembered !== undefined && remembered.place >= 0) return remembered.place; // it is in this batch twice
+    if (remembered !== undefined && remembered.place >= 0) return remembered.place; // a duplicate within this batch
     if (remembered !== undefined) return this.#recall(remembered.bytes);
     const { maxOutstanding, maxResultBytes } = this.#table.limits;
     if (sequence - session.lowest >= maxOutstanding) return refused('overloaded');
@@ -285,7 +288,7 @@ export class WrappedMachine<Result> implements SessionMachine<Result> {
     return decisions.map((decision) => (typeof decision === 'number' ? answers[decision]! : decision));
   }
 
-  /** Remembers a result, and makes the answer of it. */
+  /** Caches a result, and returns the answer. */
   #remember(remembered: Remembered | null, result: Result): SessionAnswer<Result> {
     if (remembered === null) return answerOf(result);
     const { maxResultBytes } = remembered;
@@ -299,7 +302,10 @@ export class WrappedMachine<Result> implements SessionMachine<Result> {
     return bytes === null && leastBytes === undefined ? refused('result-not-kept') : answerOf(result);
   }
 
-  /** `null` for what cannot be kept: a result may depend on what a client sent, and must not end the node. */
+  /**
+   * Returns `null` if the result is too large or cannot be encoded. Never throws: a result may depend on client input,
+   * which must not crash the node.
+   */
   #encode(result: Result, maxResultBytes: number): Uint8Array | null {
     if (result === undefined) return NO_RESULT;
     try {
@@ -328,7 +334,7 @@ function add<Result>(batch: Batch<Result>, command: CommittedCommand, remembered
 }
 
 function opened({ rules, limits }: SessionTable, session: SessionState | null): SessionAnswer<never> {
-  // Clients of the first version know the code, and try again until there is a place.
+  // Clients of the first release know only `overloaded`, and retry until a slot is free.
   if (session === null) return { type: 'refused', code: 'overloaded', reason: 'too-many-sessions' };
   const { number, lowest, results } = session;
   const answer = { type: 'opened', session: number, used: lowest > 1 || results.size > 0, limits } as const;

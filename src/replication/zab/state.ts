@@ -80,7 +80,7 @@ export function lastZxid({ state: { log } }: Zab): Zxid {
   return { epoch: lastTerm(log), index: log.lastIndex };
 }
 
-/** Whether one history is more recent than another. */
+/** Whether history `a` is more recent than history `b`. */
 export function isAhead(one: Zxid, other: Zxid): boolean {
   return one.epoch === other.epoch ? one.index > other.index : one.epoch > other.epoch;
 }

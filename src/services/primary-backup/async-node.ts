@@ -34,7 +34,7 @@ export interface AsyncPrimaryBackupEvents extends PrimaryBackupEvents {
   lost: [range: LostRange];
 }
 
-/** Passed on as they are. */
+/** The inner node's events that are re-emitted unchanged. */
 const EVENTS = [
   'role',
   'leader',
@@ -60,10 +60,10 @@ export class AsyncPrimaryBackupNode<Result = unknown>
   readonly #options: PrimaryBackupNodeOptions<Result, AnyStateMachine<Result>>;
   readonly #settings: Settings<Result>;
   readonly #position = new AppliedPosition();
-  /** The state before the first command. */
+  /** A snapshot of the state machine before the first command. */
   readonly #blank: readonly Uint8Array[];
   #node!: PrimaryBackupNode<Result>;
-  /** While the node inside is being replaced. */
+  /** Set while the inner node is being restarted for a rollback. */
   #rewinding: Promise<void> | null = null;
   #rewinds = 0;
   #failed: Error | null = null;
@@ -120,14 +120,17 @@ export class AsyncPrimaryBackupNode<Result = unknown>
     if (this.#isClosed) await node.close();
   }
 
-  /** A restart in this process: the journal has the log without the lost entries, and no snapshot ever had them. */
+  /**
+   * Rolls back lost entries by restarting the inner node. The journal no longer has those entries, and no snapshot ever
+   * had them.
+   */
   async #rewind({ journal, group, stateMachine, onError }: Settings<Result>): Promise<void> {
     try {
       this.#rewinds++;
       this.#position.restored(null);
       await this.#node.close();
       await checkpointUnderWay(journal, group);
-      await journal.append([]); // what the node has written is there
+      await journal.append([]); // wait for the closed node's pending writes
       if ((await journal.readCheckpoint(group, 0, 1)) === null)
         await restoreFrom(stateMachine, copiedChunks(this.#blank), warner(this.#settings));
       if (!this.#isClosed) await this.#start(resolveNodeOptions(this.#options));
@@ -138,7 +141,10 @@ export class AsyncPrimaryBackupNode<Result = unknown>
     }
   }
 
-  /** @param cutOff - what to do when a rewind has closed the node under the call. Default: make it again */
+  /**
+   * Runs a call on the inner node, after any rollback in progress.
+   * @param onInterrupted - called if a rollback closes the node during the call; by default, retries the call
+   */
   async #call<Value>(
     options: CallOptions | undefined,
     call: (node: PrimaryBackupNode<Result>) => Promise<Value>,

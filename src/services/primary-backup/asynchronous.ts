@@ -6,15 +6,15 @@ import type { FailoverOutput } from './messages.js';
 import type { Member, PrimaryBackupState } from './state.js';
 
 /*
- * Asynchronous mode commits as the synchronous one does, when the whole in-sync set has an entry. Only the primary applies entries before
- * that, as soon as its own disk has them. So backups and snapshots never have what a failover can lose, and a former primary gets rid of it by
- * starting again from its own snapshot.
+ * Asynchronous mode commits like synchronous mode, when the whole in-sync set has an entry. Only the primary applies
+ * entries earlier, as soon as they are on its own disk. So backups and snapshots never include the effects of entries
+ * that a failover can lose, and a former primary discards those effects by restarting from its own snapshot.
  *
- * A later epoch erases from the journal what a former primary has acknowledged. So a note keeps that until the loss is
- * reported.
+ * A later epoch may overwrite the entries that a former primary has acknowledged. So a marker in the journal keeps the
+ * last acknowledged position until the loss is reported.
  */
 
-/** Up to where the state machine may apply the log. */
+/** The highest index that the state machine may apply. */
 export function appliableIndex({ state }: Member): number {
   if (state.mustRewind) return 0;
   const { role, acknowledged, currentTerm, commitIndex } = state;
@@ -24,8 +24,9 @@ export function appliableIndex({ state }: Member): number {
 }
 
 /**
- * Reads the note after a replay. Without one, a server that stopped as the primary may have acknowledged all that it has.
- * The same holds if the note was written in an earlier epoch: version 0.2.0 has run since, and ignored it.
+ * Restores the last acknowledged position after a replay. Without a marker, a server that stopped as the primary may
+ * have acknowledged its whole log. The same holds if the marker is from an earlier epoch: version 0.2.0, which ignores
+ * markers, has run since.
  */
 export function recallAcknowledged(state: PrimaryBackupState, id: NodeId): void {
   const { log, votedFor, currentTerm } = state;
@@ -35,7 +36,7 @@ export function recallAcknowledged(state: PrimaryBackupState, id: NodeId): void 
   } else if (noted !== null) state.acknowledged = { term: noted.term, index: noted.index };
 }
 
-/** Writes the note, each time just before the journal gets a later epoch. */
+/** Writes the marker. Called each time just before a later epoch is written to the journal. */
 export function noteAcknowledged(member: Member): void {
   const { acknowledged, currentTerm } = member.state;
   if (acknowledged === null || acknowledged.term === currentTerm) return;
@@ -50,13 +51,19 @@ function writeNote(member: Member, note: ReturnType<typeof acknowledgedNote.read
   member.state.hardStateWrite = write(member, { type: 'introduced', ...acknowledgedNote.set(member.state, note) });
 }
 
-/** One turn after the report, so that a crash in between repeats the report rather than loses it. */
+/**
+ * Clears the marker one turn after the loss is reported, so that a crash in between repeats the report instead of
+ * losing it.
+ */
 function dropNote(member: Member): void {
   writeNote(member, null);
   if (member.state.mustRewind) output<FailoverOutput>(member, { type: 'rewind' }, member.state.writeCount);
 }
 
-/** At the end of each turn, before anything is applied. */
+/**
+ * Updates the last acknowledged position and detects lost entries. Runs at the end of each turn, before entries are
+ * applied.
+ */
 export function trackAcknowledged(member: Member): void {
   const { state, options } = member;
   if (state.acknowledged === null && hasNote(state)) dropNote(member);
@@ -65,35 +72,44 @@ export function trackAcknowledged(member: Member): void {
   if (state.mustRewind) return void (state.snapshotTaken = 0);
   if (options.acks !== 0 || state.role !== 'leader' || state.commitIndex < state.termStartIndex) return;
   if (state.acknowledged?.term === state.currentTerm) state.acknowledged.index = state.storedIndex;
-  // After a crash, a note that is still on the disk would hide this epoch.
+  // Wait until the old marker is durably cleared. After a crash, it would hide this epoch's acknowledgements.
   else if (!hasNote(state) && state.hardStateWrite === 0)
     state.acknowledged = { term: state.currentTerm, index: state.storedIndex };
 }
 
-/** An entry of a later epoch is committed, so it is final where this one ended. */
+/**
+ * Reports any acknowledged entries that were lost. Called once an entry of a later epoch is committed, so that the end
+ * of epoch `term` is final.
+ */
 function settle(member: Member, { term, index }: NonNullable<PrimaryBackupState['acknowledged']>): void {
   const { state } = member;
   const end = endOf(state, term);
   if (end === undefined && !knowsEnds(state)) return;
-  noteAcknowledged(member); // again: the end of this write starts the turn that drops the note
+  noteAcknowledged(member); // rewrite the marker: the write's completion starts the turn that clears it
   state.acknowledged = null;
   if (end === undefined || end >= index) return;
   output<FailoverOutput>(member, { type: 'lostRange', range: { epoch: term, from: end + 1, to: index } });
-  // A snapshot of the new primary has replaced the whole state, and with it the log of that epoch.
+  // No rollback is needed if a snapshot from the new primary has already replaced the state and the log of that epoch.
   state.mustRewind = state.applying > end && state.log.snapshotIndex <= end;
 }
 
-/** The last entry of an epoch that is over; `undefined` if neither the log nor the record has it. */
+/** The last index of a finished epoch; `undefined` if neither the log nor the epoch record has it. */
 export function endOf({ log, store }: PrimaryBackupState, epoch: number): number | undefined {
   return lastIndexOfTerm(log, epoch) ?? store.record?.ends.find(({ term }) => term === epoch)?.index;
 }
 
-/** Whether the record was read since the epoch of the snapshot began, so that it has the ends of all that the log has dropped. */
+/**
+ * Whether the known epoch record is at least as recent as the snapshot's epoch, and so lists the ends of all compacted
+ * epochs.
+ */
 export function knowsEnds({ log, store }: PrimaryBackupState): boolean {
   return (store.record?.start.term ?? 0) >= log.snapshotTerm;
 }
 
-/** The log drops where an epoch ended only once the record has it. Otherwise nobody could tell any more what of that epoch was lost. */
+/**
+ * Allows compacting the end of an epoch only once the epoch record lists it. Otherwise the lost entries of that epoch
+ * could no longer be determined.
+ */
 export function mayCompact({ state: { log, store } }: Member, term: number): boolean {
   return term <= Math.max(log.snapshotTerm, store.record?.start.term ?? 0);
 }

@@ -8,10 +8,13 @@ import type { Settings } from './node-options.js';
 import { MAX_ENDS, type EpochRecord } from './record.js';
 import type { PrimaryBackupState } from './state.js';
 
-/** How many election timeouts a primary gets to remove the mark. It reads the record once in each. */
+/**
+ * How many election timeouts to wait for a running primary to remove the mark. A primary reads the record once per
+ * timeout.
+ */
 const WAIT_TIMEOUTS = 3;
 
-/** The calls that the check makes. */
+/** The store and timer operations that {@link CloneCheck} uses. */
 interface RecordCalls {
   read(): Promise<{ readonly record: EpochRecord | null }>;
   /** Resolves with the new revision. */
@@ -22,12 +25,14 @@ interface RecordCalls {
 /**
  * Keeps a clone of a running cluster from taking the original's record.
  *
- * A member that starts at another address than its log has was moved or copied. Only in the second case does the
- * primary still run. So before the member claims an epoch, it marks the record and waits. A running primary restores
- * its record, which makes the claim fail.
+ * A member whose address differs from the address in its log was either moved or copied. Only if it was copied is the
+ * original primary still running. So before the member claims an epoch, it marks the record and waits. A running
+ * primary restores its record, which makes the claim fail.
  */
 export class CloneCheck {
-  /** Set once the original's primary has answered. The clone then also stays out while the original restarts. */
+  /**
+   * Set once the original primary has been detected. The clone then stays blocked, even while the original restarts.
+   */
   refusal: QuorateError | null = null;
   readonly #settings: Settings<unknown>;
   readonly #state: PrimaryBackupState;
@@ -40,14 +45,14 @@ export class CloneCheck {
     this.#calls = calls;
   }
 
-  /** Ends the check for good if the member has a primary. */
+  /** Disables the check permanently once this member knows a primary. */
   notePrimary(): void {
     if (this.#state.leader === null) return;
     this.#hasJoined = true;
     this.refusal = null;
   }
 
-  /** Writes the record, unless that is the claim of a clone. @throws QuorateError with code `wrong-cluster` */
+  /** Writes the record, unless this member turns out to be a clone. @throws QuorateError with code `wrong-cluster` */
   async write(record: EpochRecord, ifRevision: bigint): Promise<bigint> {
     const calls = this.#calls;
     const before = this.#state.store.record;
@@ -69,7 +74,7 @@ export class CloneCheck {
     }
   }
 
-  /** Names both addresses of this member; `null` if its options agree with its log. */
+  /** Describes this member's new and old address; `null` if the configured address matches the log. */
   #describeMove(): string | null {
     const { transport, members } = this.#settings;
     const addressIn = (list: readonly Member[]) => list.find(({ id }) => id === transport.id)?.address ?? null;
@@ -81,12 +86,15 @@ export class CloneCheck {
   }
 }
 
-/** The mark repeats the last of `ends`. That changes no meaning, and version 0.2.0 notices it, unlike a new field. */
+/**
+ * Marks a record by duplicating the last item of `ends`. That keeps the meaning, and version 0.2.0 detects the change,
+ * whereas it would ignore a new field.
+ */
 function marked(record: EpochRecord): EpochRecord {
   return { ...record, ends: [...record.ends, ...record.ends.slice(-1)].slice(-MAX_ENDS) };
 }
 
-/** A record without ends needs no mark: a running primary is about to write them. */
+/** A record with empty `ends` counts as marked, because a running primary is about to rewrite it anyway. */
 function isMarked({ ends }: EpochRecord): boolean {
   return ends.at(-1)?.term === ends.at(-2)?.term;
 }

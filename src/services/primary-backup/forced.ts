@@ -6,11 +6,12 @@ import { evidenceOf } from '../../replication/consensus/leader-log/node/evidence
 import type { PrimaryBackupState } from './state.js';
 
 /*
- * A restarted member protects the entries that it knew to be committed. But `force` is the operator's order to drop
- * what the new primary lacks. The member learns of that order from the record.
+ * A restarted member refuses to overwrite entries that it knew to be committed. A forced promotion overrides that: the
+ * operator has chosen to drop the entries that the new primary lacks. The member learns of the forced promotion from
+ * the epoch record.
  */
 
-/** Ends that protection if the record shows a forced promotion after the last entry. */
+/** Forgets the stored commit index if the record shows a forced promotion after this log's last entry. */
 export function obeyForce(state: PrimaryBackupState): void {
   if ((state.store.record?.forced ?? 0) > lastTerm(state.log)) delete state.notedCommit;
 }

@@ -14,21 +14,22 @@ import type { Lag, Member, Office } from './state.js';
 import { writeRecord } from './store-requests.js';
 
 /*
- * How the primary changes its record. It first makes entries wait for the new set as well as the old one. It writes the record when the new
- * set has all that is committed. It stops waiting for the old set when the store has confirmed the write. So whichever record a successor
- * finds, that record's set has every committed entry, and nothing is committed behind the successor's back.
+ * The primary changes the in-sync set in three steps. First, commits wait for both the old and the new set. Second,
+ * once the new set has all committed entries, the primary writes the record. Third, once the store confirms the write,
+ * commits stop waiting for the old set. So whichever record a successor reads, that record's set has every committed
+ * entry, and no entry can be committed without that set.
  */
 
 const quorums = new WeakMap<EpochRecord, QuorumSystem>();
 const jointQuorums = new WeakMap<EpochRecord, QuorumSystem>();
 
-/** Who commits by one record. */
+/** The commit quorum that a record defines. */
 export function quorumBy(record: EpochRecord): QuorumSystem {
   if (!quorums.has(record)) quorums.set(record, choose(record.copies, ...record.inSync));
   return quorums.get(record)!;
 }
 
-/** Who commits now. */
+/** The current commit quorum. While the record is changing, it requires the quorums of both records. */
 export function quorum({ state }: Member): QuorumSystem {
   const { record, next } = state.office!;
   if (next === null) return quorumBy(record);
@@ -36,12 +37,12 @@ export function quorum({ state }: Member): QuorumSystem {
   return jointQuorums.get(next)!;
 }
 
-/** The office of a server that the store has just given its epoch. */
+/** The initial state of a primary that has just claimed its epoch. */
 export function newOffice({ now }: Member, record: EpochRecord): Office {
   return { record, next: null, isUnsure: false, repairRound: 0, lags: {}, reviewAt: now };
 }
 
-/** A backup is known to be gone: the primary need not wait for `maxLagMs`. */
+/** Marks a backup as gone, so that the primary removes it without waiting for `maxLagMs`. */
 export function noteGone(member: Member, office: Office, id: NodeId): void {
   if (peerOf(member, id) === undefined) return;
   lagOf(member, office, id).goneUntil = member.now + member.options.maxLagMs;
@@ -62,7 +63,10 @@ export function pauseSince({ now, options }: Member, dueAt: number): number {
   return now - dueAt > options.heartbeatIntervalMs ? now - dueAt : 0;
 }
 
-/** Once a heartbeat: measures the lags, and chooses the next record, unless one may be on its way into the store. */
+/**
+ * Runs once per heartbeat interval: measures the backups' lag, and chooses the next record unless a write may be in
+ * flight.
+ */
 export function review(member: Member, office: Office): void {
   const { state, options, now } = member;
   const pausedMs = pauseSince(member, office.reviewAt);
@@ -83,7 +87,7 @@ export function review(member: Member, office: Office): void {
 
 function setNext({ turn }: Member, office: Office, next: EpochRecord | null): void {
   office.next = next;
-  turn.matchChanged = true; // fewer may be waited for
+  turn.matchChanged = true; // a smaller quorum may allow a commit
 }
 
 function wantedRecord(member: Member, office: Office): EpochRecord {
@@ -99,7 +103,7 @@ function wantedRecord(member: Member, office: Office): EpochRecord {
   return { ...wanted, ...history(member, record), cluster: ownerAfter(record, member.state) };
 }
 
-/** The voters, without those whom the next step of a change removes. */
+/** The voters that remain after the next step of a membership change. */
 function stayingVoters(member: Member): NodeId[] {
   const current = currentConfiguration(member.state);
   const next = nextConfiguration(current, member.state.change, () => true) ?? current;
@@ -107,8 +111,8 @@ function stayingVoters(member: Member): NodeId[] {
 }
 
 /**
- * A backup leaves the record before it leaves the voters, and a primary leaves only with a backup in sync. Otherwise the record could
- * name none but former members, and nobody could take over.
+ * A backup must leave the in-sync set before it is removed as a voter, and a primary may leave only if a backup is in
+ * sync. Otherwise the record could list only former members, and no member could take over.
  */
 export function mayChangeTo(member: Member, configuration: Configuration): boolean {
   const { record, next } = member.state.office!;
@@ -118,7 +122,10 @@ export function mayChangeTo(member: Member, configuration: Configuration): boole
   return next === null && record.inSync.every((id) => id === own || stays(id)) && (stays(own) || record.copies > 1);
 }
 
-/** Whether a voter belongs into the set: it stays while it keeps up, or where no single one is waited for. It joins when it is close. */
+/**
+ * Whether a voter belongs in the in-sync set. A member stays while it keeps up, or always if `acks` is a positive
+ * number. A voter joins once its lag is at most half of `maxLagMs`.
+ */
 function counts(member: Member, office: Office, id: NodeId): boolean {
   const { options, now } = member;
   const { since, isClose, goneUntil } = lagOf(member, office, id);
@@ -126,7 +133,10 @@ function counts(member: Member, office: Office, id: NodeId): boolean {
   return office.record.inSync.includes(id) ? keepsUp || isByCount(options) : keepsUp && isClose;
 }
 
-/** Once the first entry of this epoch is committed, it is settled where the earlier ones ended. */
+/**
+ * Computes the record's `start` and `ends`. The ends of earlier epochs are final once this epoch's first entry is
+ * committed.
+ */
 function history({ state }: Member, { start, ends }: EpochRecord): Pick<EpochRecord, 'start' | 'ends'> {
   const { log, currentTerm, termStartIndex, commitIndex } = state;
   if (commitIndex < termStartIndex || start.term === currentTerm) return { start, ends };
@@ -143,7 +153,7 @@ function history({ state }: Member, { start, ends }: EpochRecord): Pick<EpochRec
   return { start: { term: currentTerm, index: termStartIndex }, ends: all.slice(-MAX_ENDS) };
 }
 
-/** Writes the next record, once its set has all that is committed, and all of earlier epochs. */
+/** Writes the next record, once its in-sync set has all committed entries and all entries of earlier epochs. */
 export function publish(member: Member, office: Office): void {
   const { state, options } = member;
   const { next, repairRound } = office;
@@ -155,7 +165,9 @@ export function publish(member: Member, office: Office): void {
   writeRecord(member, next);
 }
 
-/** The store has shown the primary a revision that it had not seen. So no write that compares an earlier one can take place any more. */
+/**
+ * Handles a new revision of the record on the primary. Conditional writes on earlier revisions can no longer succeed.
+ */
 export function recordChanged(member: Member, office: Office, record: EpochRecord | null): void {
   const { state, options } = member;
   office.isUnsure = false;
@@ -168,7 +180,8 @@ export function recordChanged(member: Member, office: Office, record: EpochRecor
     office.repairRound = 0;
     return setNext(member, office, null);
   }
-  // The store has lost data. It may also have lost the claim of a successor, which has fenced members that this server waits for.
+  // The store has lost data, possibly including a successor's claim. A successor would have fenced part of this
+  // server's quorum, so confirm leadership with a heartbeat round before rewriting the record.
   office.next ??= { ...office.record };
   office.repairRound = state.round + 1;
 }

@@ -6,8 +6,8 @@ import type { Evidence } from '../../replication/log/witness.js';
 import type { PrimaryBackupState } from './state.js';
 
 /**
- * Adds a sign of diverged logs to the usual ones. A store that has lost writes can give an epoch to a second primary,
- * whose entries then look like those of the first, by index and term.
+ * Extends the divergence checks to detect two primaries in one epoch. A store that has lost writes can assign an epoch
+ * twice, and the entries of both primaries then match by index and term.
  */
 export function evidenceOfEpochs(state: PrimaryBackupState): Evidence<LeaderLogMessage> {
   const usual = evidenceOf(state);

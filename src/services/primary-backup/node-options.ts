@@ -42,13 +42,13 @@ export interface PrimaryBackupNodeOptions<Result = unknown, Machine = StateMachi
 
 const STORE = 'a store of quorate/coordination';
 
-/** The options of both kinds of nodes. */
+/** The option names that the synchronous and the asynchronous node share. */
 export const KEYS =
   `${LOG_NODE_KEYS} ${FLOW_KEYS} members newCluster snapshotEveryEntries snapshotEveryBytes electionTimeoutMs
   heartbeatIntervalMs electionPriority maxApplyBytes maxPendingReads logMemoryBytes trailingEntries maxTrailingEntries stalledWriteMs seed
   store key storeTimeoutMs minInSync maxLagMs failover failback` as const;
 
-/** {@link PrimaryBackupNodeOptions}, checked and complete. */
+/** {@link PrimaryBackupNodeOptions} after validation, with the defaults filled in. */
 export interface Settings<Result> extends ResolvedNodeOptions<Result, ResolvedPrimaryBackupOptions> {
   readonly store: CoordinationStore;
   readonly key: string;
@@ -75,7 +75,7 @@ export function resolveNodeOptions<Result>(
   };
 }
 
-/** @throws QuorateError with code `no-fencing` */
+/** Requires a linearizable store with fencing tokens. @throws QuorateError with code `no-fencing` */
 export function requireSafe({ engine, caps }: CoordinationStore): void {
   if (caps.fencing !== 'none' && caps.linearizable) return;
   const found = caps.fencing === 'none' ? 'may lose writes, and gives no fencing tokens' : 'is not linearizable';

@@ -8,20 +8,20 @@ import type { PrimaryBackupState } from './state.js';
 /** A member's log positions, for a `SessionReplica` from `quorate/session-token`. */
 export type SessionPositions = Pick<SessionReplicaOptions, 'positions' | 'onChange' | 'endOf' | 'settle'>;
 
-/** Follows how far the state machine is, also across a restart of its node. */
+/** Tracks the epoch and index that the state machine has applied, even across restarts of the inner node. */
 export class AppliedPosition {
   readonly #listeners = new Set<() => void>();
   #state: PrimaryBackupState | null = null;
   #epoch = 0;
   #index = 0;
 
-  /** The state machine was restored from the snapshot of this state; `null` while it is being restored. */
+  /** Resets the position to the snapshot of `state`. Pass `null` while the state machine is being restored. */
   restored(state: PrimaryBackupState | null): void {
     this.#state = state;
     this.advanced({ term: state?.log.snapshotTerm ?? 0, index: state?.log.snapshotIndex ?? 0 });
   }
 
-  /** Returns whether another epoch has begun. */
+  /** Updates the position and notifies the listeners. Returns whether the epoch changed. */
   advanced({ term, index }: Position): boolean {
     const isNew = term !== this.#epoch;
     this.#epoch = term;
@@ -30,7 +30,7 @@ export class AppliedPosition {
     return isNew;
   }
 
-  /** What a `SessionReplica` needs. */
+  /** Returns the options for a `SessionReplica`. */
   of(shard: string): SessionPositions {
     return {
       positions: () => ({ [shard]: { epoch: this.#epoch, index: this.#index } }),
@@ -43,7 +43,10 @@ export class AppliedPosition {
     };
   }
 
-  /** An epoch that neither the log nor the record knows has left nothing, or is so old that nobody can tell. */
+  /**
+   * The last index of an epoch. Returns 0 if neither the log nor the record has the epoch: it left no entries, or is
+   * too old to be listed.
+   */
   #endOf(state: PrimaryBackupState, epoch: number): number {
     const end = endOf(state, epoch);
     if (end !== undefined || knowsEnds(state)) return end ?? 0;
@@ -54,7 +57,10 @@ export class AppliedPosition {
   }
 }
 
-/** A call has changed something by the primary, and this member cannot catch up. Code `replica-behind`, outcome `unknown`. */
+/**
+ * A forwarded call ran on the primary, but this member cannot catch up to issue a token. Code `replica-behind`, outcome
+ * `unknown`.
+ */
 export function noTokenError(cause: unknown): QuorateError {
   const message = 'the call ran, but this member cannot catch up to issue a session token; read from the primary';
   return new QuorateError('replica-behind', message, { cause, outcome: 'unknown' });

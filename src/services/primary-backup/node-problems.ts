@@ -10,7 +10,7 @@ import { leastCopies } from './options.js';
 import { isRecordOutdated, lacksReported, obstacleIn } from './promotion.js';
 import type { PrimaryBackupState } from './state.js';
 
-/** What the texts are made of. */
+/** The inputs from which problem and error messages are built. */
 export interface Situation {
   readonly settings: Settings<unknown>;
   readonly state: PrimaryBackupState;
@@ -104,7 +104,7 @@ function oneOf(members: readonly NodeId[], without: NodeId): string {
   return members.filter((member) => member !== without).join(' or ');
 }
 
-/** Backups answer, and cannot take over. Code `no-successor`. */
+/** The backups respond, but cannot take over because they are not in sync. Code `no-successor`. */
 export function notInSyncError(backups: readonly NodeId[]): QuorateError {
   const found = `${backups.join(', ')} ${backups.length === 1 ? 'is' : 'are'} not in sync`;
   return new QuorateError('no-successor', `${found}; wait for the event inSync, or see status().problems`);
@@ -115,21 +115,27 @@ export function votersNeeded({ settings, state }: Pick<Situation, 'settings' | '
   return Math.min(leastCopies(settings.tuning), state.store.record?.copies ?? 1);
 }
 
-/** A change of members would stop the cluster. Code `no-live-majority`, as where majorities decide. */
+/**
+ * A membership change would leave too few voters to commit. Code `no-live-majority`, as in the majority-based
+ * protocols.
+ */
 export function tooFewVotersError(situation: Situation): QuorateError {
   const found = `the change would leave fewer than ${votersNeeded(situation)} voters that answer, too few to commit`;
   const remedy = 'start or add a member first, or use force (--force) if you accept fewer copies or an outage';
   return new QuorateError('no-live-majority', `${found}; ${remedy}`);
 }
 
-/** `promote` did not succeed. A claim that the store did not answer may have ended the epoch of the former primary. */
+/**
+ * The error of a failed `promote`. After a store failure the outcome is unknown: the claim may have ended the former
+ * primary's epoch.
+ */
 export function notPromotedError(obstacle: Obstacle, situation: Situation): QuorateError {
   const { message, remedy } = explain(obstacle, situation);
   const ofStore = { cause: situation.failure, outcome: 'unknown' } as const;
   return new QuorateError('not-promoted', `${message}; ${remedy}`, obstacle === 'store' ? ofStore : {});
 }
 
-/** What is wrong with the cluster as a whole, as this member sees it. */
+/** The cluster-wide problems, as this member sees them. */
 export function clusterProblems(situation: Situation): MemberProblem[] {
   const { settings, state, failure } = situation;
   const member = settings.tuning.id;
@@ -145,7 +151,7 @@ export function clusterProblems(situation: Situation): MemberProblem[] {
   return [{ member, reason: 'no-majority', message, remedy: 'start or add backups' }];
 }
 
-/** Voters that answer the primary and are not in its set. Nothing else tells of them, as it does of those that are silent. */
+/** The problems for voters that respond but are not in sync. The general checks report only silent voters. */
 function slowBackups({ settings: { clock, tuning }, state }: Situation): MemberProblem[] {
   const voters = voterIdsIn(currentConfiguration(state));
   const isOut = (id: NodeId): boolean => voters.includes(id) && state.store.record?.inSync.includes(id) === false;

@@ -16,7 +16,7 @@ interface Stored {
   readonly revision: bigint;
 }
 
-/** Reads and writes the record for a machine, within a time limit. Reports the first failure of each outage. */
+/** Reads and writes the record for a machine, with a timeout. Reports the first failure of each outage. */
 export class RecordAccess {
   /** Why the last request failed, or why this member must leave the record alone; otherwise `null`. */
   failure: Error | null = null;
@@ -56,7 +56,7 @@ export class RecordAccess {
 
   #call<Result>(send: (signal: AbortSignal) => Promise<Result>): Promise<Result> {
     const { clock, store, storeTimeoutMs: timeoutMs } = this.#settings;
-    requireSafe(store); // some engines learn only from their server what they can promise
+    requireSafe(store); // some engines learn their capabilities only from the server
     const what = `the store ${store.engine}`;
     return withLimit({ clock, timeoutMs, signal: this.#closed.signal, what, letsProcessEnd: true }, send);
   }
@@ -82,7 +82,7 @@ export class RecordAccess {
     throw new QuorateError('wrong-cluster', `${found}; check the key and the directory of ${tuning.id}`);
   }
 
-  /** Gives up what is under way. */
+  /** Aborts the requests in flight. */
   close(): void {
     this.#closed.abort();
   }

@@ -66,11 +66,11 @@ export interface PromoteOptions extends CallOptions {
   readonly force?: boolean | undefined;
 }
 
-/** What an asynchronous node is told by the node inside it. */
+/** The hooks through which the inner node notifies an `AsyncPrimaryBackupNode`. */
 export interface Owner {
   readonly position: AppliedPosition;
   lost(range: LostRange): void;
-  /** The state machine is idle, and has applied entries that are lost. */
+  /** Called when the state machine is idle and must be rolled back, because it has applied lost entries. */
   rewind(): void;
 }
 
@@ -233,7 +233,9 @@ export class PrimaryBackupNode<Result = unknown> extends LeaderLogNode<Result, P
     return super.stop();
   }
 
-  /** The backups that answer and are wanted as the successor, unless one of them is in sync. */
+  /**
+   * The responsive backups that could be the successor but are not in sync. Empty if any possible successor is in sync.
+   */
   #lateSuccessors({ peers, inSync }: PrimaryBackupStatus, to: NodeId | null): NodeId[] {
     const { electionTimeoutMs } = this.#settings.tuning;
     const wanted = peers.filter(
@@ -251,7 +253,7 @@ export class PrimaryBackupNode<Result = unknown> extends LeaderLogNode<Result, P
     );
   }
 
-  /** Waits while this member is the primary and something holds. Resolves with `false` when the time is up first. */
+  /** Waits while this member is the primary and `condition` is true. Resolves with `false` on timeout. */
   async #waitWhile(
     holds: (status: PrimaryBackupStatus) => boolean,
     timeoutMs: number,
@@ -275,7 +277,7 @@ export class PrimaryBackupNode<Result = unknown> extends LeaderLogNode<Result, P
     const settle = async <Value>(call: () => Value | Promise<Value>): Promise<Value> => {
       const before = this.#proposalsAsBackup;
       const value = await call();
-      // The answer to a forwarded command comes before its entry.
+      // The result of a forwarded command may arrive before this member has applied its entry.
       if (this.#settings.forwardProposals && this.#proposalsAsBackup !== before)
         await this.read().catch((cause: unknown) => Promise.reject(noTokenError(cause)));
       return value;
@@ -347,7 +349,7 @@ export class PrimaryBackupNode<Result = unknown> extends LeaderLogNode<Result, P
   }
 }
 
-/** The host of the log passes on commands that it does not know. */
+/** Casts a command for the log's host, which passes unknown commands to the machine unchanged. */
 function passed(command: FailoverCommand): LeaderLogCommand {
   return command as unknown as LeaderLogCommand;
 }

@@ -37,7 +37,7 @@ export interface PrimaryBackupOptions extends Omit<LeaderLogOptions, 'checkQuoru
   readonly failover?: 'automatic' | 'manual';
 }
 
-/** {@link PrimaryBackupOptions} with nothing left open. */
+/** {@link PrimaryBackupOptions} with all defaults filled in. */
 export type ResolvedPrimaryBackupOptions = Required<PrimaryBackupOptions & LeaderLogOptions>;
 
 /** @throws InvalidOptionError */
@@ -60,12 +60,12 @@ export function resolveOptions(options: PrimaryBackupOptions): ResolvedPrimaryBa
   return resolved;
 }
 
-/** Whether any k backups commit. Otherwise the whole in-sync set does, also where the primary answers before that. */
+/** Whether a commit needs any `acks` backups. Otherwise it needs the whole in-sync set, even in asynchronous mode. */
 export function isByCount({ acks }: ResolvedPrimaryBackupOptions): boolean {
   return acks !== 'all' && acks > 0;
 }
 
-/** How many copies the options ask for at least. */
+/** The minimum number of copies that the options require. */
 export function leastCopies(options: ResolvedPrimaryBackupOptions): number {
   return isByCount(options) ? Number(options.acks) + 1 : options.minInSync;
 }

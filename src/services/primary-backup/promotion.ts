@@ -33,9 +33,9 @@ import { readRecord, writeRecord } from './store-requests.js';
  * How a backup becomes the primary:
  *
  * 1. It reads the record.
- * 2. It polls the other members. That avoids needless failovers, and shows if its journal or the record is an old copy.
- * 3. It claims the next epoch by a write that compares the revision. So an epoch has one primary, and the in-sync set
- *    is the one that it read.
+ * 2. It polls the other members. That avoids needless failovers, and shows if its journal or the record is stale.
+ * 3. It claims the next epoch with a compare-and-swap on the record. So each epoch has one primary, and the in-sync set
+ *    cannot have changed since step 1.
  * 4. It fences enough of that set that the former primary cannot commit, and checks that none of them has a more recent
  *    log. If commits need the whole set, fencing itself is enough.
  */
@@ -44,7 +44,10 @@ type Of<Type> = FailoverMessage & { readonly type: Type };
 
 const NOWHERE = { term: 0, index: 0 };
 
-/** Begins an attempt. A call takes the place of one that began by itself, unless that may have its epoch already. */
+/**
+ * Starts a promotion attempt. An explicit call replaces an automatic attempt, or joins it if that attempt may already
+ * have claimed its epoch.
+ */
 export function promote(member: Member, cause: Promotion['cause'], callId = 0): void {
   const { state } = member;
   const open = state.promotion;
@@ -65,7 +68,7 @@ function answer(member: Member, id: number, obstacle: Obstacle | null): void {
     );
 }
 
-/** Ends the attempt, well or not. */
+/** Ends the promotion attempt. `obstacle` is `null` on success. */
 export function endPromotion(member: Member, obstacle: Obstacle | null): void {
   const { state } = member;
   answer(member, state.promotion!.callId, obstacle);
@@ -73,7 +76,7 @@ export function endPromotion(member: Member, obstacle: Obstacle | null): void {
   if (state.role === 'candidate') becomeFollower(member, state.currentTerm, null);
 }
 
-/** What the record and the log of this server say against its promotion. */
+/** The reason, if any, why the epoch record or this server's log rules out a promotion. */
 export function obstacleIn({ state, options }: Pick<Member, 'state' | 'options'>): Obstacle | null {
   const { log, currentTerm, store } = state;
   if (store.record === null) return currentTerm > 1 ? 'noRecord' : null;
@@ -99,7 +102,7 @@ function lastCommitted(state: PrimaryBackupState): Position {
   return { term: termAt(state.log, index)!, index };
 }
 
-/** The record was read for this attempt. */
+/** Continues the promotion after the record has been read. */
 export function recordRead(member: Member, promotion: Promotion): void {
   const { state, options } = member;
   const { record } = state.store;
@@ -121,7 +124,10 @@ function beginAsking(member: Member, promotion: Promotion, step: 'poll' | 'fence
   ask(member, promotion);
 }
 
-/** Asks those that have not answered. The number of the read tells this poll from earlier ones. */
+/**
+ * Sends the poll or fence request to the members that have not replied. A poll uses the id of the preceding store read,
+ * which identifies stale replies.
+ */
 function ask(member: Member, promotion: Promotion): void {
   const { state, options, now } = member;
   const isPoll = promotion.step === 'poll';
@@ -140,7 +146,7 @@ function othersOf(member: Member): NodeId[] {
   return [...all].filter((id) => id !== member.options.id);
 }
 
-/** A deadline of the attempt may be reached. */
+/** Handles the resend timer and the timeout of a promotion attempt. */
 export function wakePromotion(member: Member, promotion: Promotion): void {
   if (promotion.step === 'poll' && promotion.isExtended !== true && pauseSince(member, promotion.resendAt) > 0) {
     promotion.isExtended = true;
@@ -165,17 +171,21 @@ export function handlePoll(member: Member, from: NodeId, message: Of<'poll'>): v
   const primary = { hearsPrimary: leaderIsAlive(member), isPrimary: state.role === 'leader' };
   const reply = { type: 'pollReply', id: message.id, granted, ...primary } as const;
   send<FailoverMessage>(member, from, granted ? reply : { ...reply, committed: lastCommitted(state) });
-  // The other lets this server go first only once, so it does not wait for its own timeout.
+  // The sender defers to this server's more recent log only once, so start a promotion without waiting for the election
+  // timeout.
   if (!granted && state.leader === null && state.admitted) promote(member, 'timeout');
 }
 
-/** Counts an answer. A caller of `promote` may know sooner than the backups that the primary is gone. */
+/**
+ * Counts a poll reply. Only the primary itself can veto an explicit `promote`, because the caller may know before the
+ * backups that the primary is gone.
+ */
 export function handlePollReply(member: Member, from: NodeId, message: Of<'pollReply'>): void {
   const { state } = member;
   const { promotion, store, reported = NOWHERE } = state;
   const { committed = NOWHERE } = message;
   if (!othersOf(member).includes(from)) return;
-  if (isBefore(reported, committed)) state.reported = { ...committed, by: from }; // also true of a late answer
+  if (isBefore(reported, committed)) state.reported = { ...committed, by: from }; // valid even if the reply is stale
   if (promotion?.step !== 'poll' || message.id !== store.requests) return;
   if (promotion.cause === 'timeout' ? message.hearsPrimary : message.isPrimary)
     return endPromotion(member, 'primaryAlive');
@@ -183,7 +193,7 @@ export function handlePollReply(member: Member, from: NodeId, message: Of<'pollR
   countAnswers(member, promotion, false);
 }
 
-/** Goes on when enough agree, and the others have had a heartbeat interval to object. */
+/** Claims the epoch once enough members agree, and the others have had a heartbeat interval to object. */
 function countAnswers(member: Member, promotion: Promotion, hasWaited: boolean): void {
   const { state, options } = member;
   const { answers } = promotion;
@@ -194,12 +204,13 @@ function countAnswers(member: Member, promotion: Promotion, hasWaited: boolean):
   if (result === 'lost') return endPromotion(member, 'behind');
   if (isBehind && state.store.record === null) return endPromotion(member, 'noRecord');
   if (lacksReported(state)) return endPromotion(member, 'behind');
-  // An outdated record does not say who has the committed entries, so every voter must agree.
+  // An outdated record does not show which members have the committed entries, so every voter must agree.
   if (isRecordOutdated(state) && voterIds(member).some((id) => id !== options.id && answers[id] !== true)) return;
-  // What the other has more may be acknowledged: in asynchronous mode, or if this journal is an old copy.
+  // Another member's extra entries may have been acknowledged: in asynchronous mode, or if this journal is a stale
+  // copy.
   if (isBehind && promotion.cause === 'call' && options.acks === 'all') return endPromotion(member, 'behind');
   if (isBehind && promotion.cause === 'timeout' && !state.hasDeferred) {
-    state.hasDeferred = true; // only once, since the other may be unable to take over
+    state.hasDeferred = true; // only once, since the other member may be unable to take over
     return endPromotion(member, 'behind');
   }
   const alive = Object.keys(answers).length + 1;
@@ -207,12 +218,12 @@ function countAnswers(member: Member, promotion: Promotion, hasWaited: boolean):
   if (hasWaited || alive > othersOf(member).length) claim(member, promotion);
 }
 
-/** Whether so many agree that one of them has each committed entry. */
+/** Tallies the answers against a quorum that intersects every commit quorum. */
 function fenceResult({ inSync, copies }: EpochRecord, answers: Readonly<Record<NodeId, boolean>>): VoteResult {
   return tally(choose(inSync.length - copies + 1, ...inSync), answers);
 }
 
-/** Nothing is committed yet, so all founders are in sync. */
+/** The record of a new cluster. Nothing is committed yet, so all initial members are in sync. */
 function foundingRecord(member: Member): EpochRecord {
   const { options } = member;
   const inSync = [...voterIds(member)].sort();
@@ -236,7 +247,9 @@ function claim(member: Member, promotion: Promotion): void {
   });
 }
 
-/** The history of this server is the one that counts from now on, whatever others have. */
+/**
+ * The record fields of a forced promotion: this server is the only in-sync member, and its log becomes authoritative.
+ */
 function alone({ state, options }: Member, { ends }: EpochRecord): Partial<EpochRecord> {
   const kept = ends.filter(({ term }) => term < lastTerm(state.log));
   return { inSync: [options.id], copies: 1, start: NOWHERE, ends: kept };
@@ -246,7 +259,9 @@ function isBusy(member: Member): boolean {
   return member.state.install !== null || member.state.mustRewind || diskStalled(member);
 }
 
-/** The store has given this server the epoch. From here on it takes nothing from the former primary. */
+/**
+ * Starts fencing after the store has accepted the claim. From now on this server rejects the former primary's messages.
+ */
 export function recordClaimed(member: Member, promotion: Promotion, record: EpochRecord | null): void {
   const { state, options } = member;
   if (record?.primary !== options.id || record.epoch <= state.currentTerm) return endPromotion(member, 'overtaken');
@@ -262,7 +277,7 @@ export function recordClaimed(member: Member, promotion: Promotion, record: Epoc
   countFenced(member, promotion);
 }
 
-/** Takes nothing of earlier epochs any more, and says so once that is durable. */
+/** Adopts the sender's epoch, so that messages of earlier epochs are rejected. Replies once the epoch is durable. */
 export function handleFence(member: Member, from: NodeId, message: Of<'fence'>): void {
   const { state } = member;
   if (message.term > state.currentTerm) {

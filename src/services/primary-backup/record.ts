@@ -4,7 +4,7 @@ import { MAX_MEMBERS } from '../../io/driver/members.js';
 import { count, identity, nodeId, parseFields, parseList, type Fields } from '../../replication/consensus/fields.js';
 import type { Position } from '../../replication/consensus/joining.js';
 
-/** For so many epochs the record says where they ended. */
+/** The maximum number of epochs whose ends the record lists. */
 export const MAX_ENDS = 64;
 
 const FORMAT = 1;
@@ -39,7 +39,7 @@ export interface EpochRecord {
   readonly cluster?: string | undefined;
 }
 
-/** The text that the store gets. Equal records have the same. */
+/** Serializes a record for the store. Equal records produce the same string. */
 export function formatRecord(record: EpochRecord): string {
   const { cluster, epoch, primary, inSync, copies, changes, forced } = record;
   const plain = ({ term, index }: Position): Position => ({ term, index });
@@ -48,12 +48,12 @@ export function formatRecord(record: EpochRecord): string {
   return JSON.stringify({ format: FORMAT, cluster, epoch, primary, inSync, copies, start, ends, changes, forced });
 }
 
-/** Whether `one` was written before `other`. Revisions do not tell: a store that is restored may renumber them. */
+/** Whether `a` was written before `b`. Revisions cannot be used, because a restored store may renumber them. */
 export function isOlder(one: EpochRecord, other: EpochRecord): boolean {
   return one.epoch === other.epoch ? (one.changes ?? 0) < (other.changes ?? 0) : one.epoch < other.epoch;
 }
 
-/** Whether two records say the same. */
+/** Whether two records are equal. */
 export function isSame(one: EpochRecord | null, other: EpochRecord | null): boolean {
   return one === other || (one !== null && other !== null && formatRecord(one) === formatRecord(other));
 }
@@ -71,7 +71,7 @@ const FIELDS: Fields<Omit<EpochRecord, 'changes' | 'forced' | 'cluster'>> = {
   ends: (value) => parseList(value, position, MAX_ENDS),
 };
 
-/** The record in a text from the store; `undefined` when it has none of this format. */
+/** Parses a string from the store. Returns `undefined` if it is not a valid record in this format. */
 export function parseRecord(text: string): EpochRecord | undefined {
   const value = tryParseJson(text);
   if (value === undefined) return undefined;

@@ -23,14 +23,16 @@ import {
 import type { Member, Office } from './state.js';
 import { noteAnswer, readRecord } from './store-requests.js';
 
-/** The store says who the primary is, and who must have an entry before it is committed. */
+/**
+ * In primary-backup, the store determines the primary, and the members that must store an entry before it is committed.
+ */
 export const PRIMARY_BACKUP: Protocol<Member, FailoverMessage, FailoverCommand> = {
   receive,
   electionTimeout,
   campaign: (member, isHandover) => promote(member, isHandover ? 'handover' : 'timeout'),
   quorum,
   mayChangeTo,
-  // Time to notice a silent backup, and to have the store take it out of the set.
+  // Allows enough time to detect a silent backup, and to remove it from the in-sync set in the store.
   maxSilenceMs: ({ options }) =>
     options.electionTimeoutMs + (isByCount(options) ? 0 : options.maxLagMs + options.electionTimeoutMs),
   appliableIndex,
@@ -42,7 +44,10 @@ export const PRIMARY_BACKUP: Protocol<Member, FailoverMessage, FailoverCommand> 
   finishTurn,
 };
 
-/** The rules of the log can end an office at any step, and do not know of it. */
+/**
+ * The primary's state, or `null` on a backup. Checks the role, because the shared log rules can step down without
+ * clearing `state.office`.
+ */
 function officeOf({ state }: Member): Office | null {
   return state.role === 'leader' ? state.office : null;
 }
@@ -65,7 +70,10 @@ function receive(member: Member, from: NodeId, message: FailoverMessage): void {
   }
 }
 
-/** The primary is silent. Who cannot take over polls the voters all the same: if it was removed, it hears so. */
+/**
+ * Starts a promotion because the primary is silent. A server that cannot take over still polls the voters, to learn
+ * whether it was removed.
+ */
 function electionTimeout(member: Member): void {
   const { state, options } = member;
   state.leader = null;
@@ -107,13 +115,17 @@ function storeAnswered(member: Member, answer: FailoverCommand & { type: 'record
   }
   if (office !== null && request!.isWrite && answer.outcome !== 'failed') office.isUnsure = true;
   if (promotion === null) return;
-  // The write that came between may be the primary's last one, and no rival's.
+  // After a conflict, a requested promotion retries: the conflicting write may be the primary's last update rather than
+  // a rival's claim.
   if (answer.outcome !== 'conflict' || promotion.cause === 'timeout') return endPromotion(member, 'store');
   promotion.step = 'read';
   readRecord(member);
 }
 
-/** An attempt relies on the record that it has read, so none is read meanwhile. */
+/**
+ * When to read the record next. Periodic reads are suspended during a promotion, which relies on the record that it has
+ * read.
+ */
 function readAt({ state }: Member): number {
   return state.promotion === null ? state.store.readAt : Infinity;
 }
@@ -132,7 +144,10 @@ function wake(member: Member): void {
   if (office !== null && now >= office.reviewAt) review(member, office);
 }
 
-/** An attempt ends when a later epoch has begun, or the silent primary speaks again. A claim that is on its way counts in any case. */
+/**
+ * Ends a promotion attempt if a later epoch has begun, or the silent primary is back. An attempt with a claim in flight
+ * always continues.
+ */
 function dropOvertaken(member: Member): void {
   const { promotion, role, leader } = member.state;
   if (promotion === null || promotion.step === 'claim') return;
@@ -140,7 +155,9 @@ function dropOvertaken(member: Member): void {
     endPromotion(member, 'overtaken');
 }
 
-/** Stores the primary of the epoch as this server's vote, so that the node can notice a second one after a restart. */
+/**
+ * Stores the primary of the epoch as this server's vote, so that the node can detect a second primary after a restart.
+ */
 function notePrimary({ state, turn }: Member): void {
   if (state.leader === null || state.votedFor === state.leader) return;
   state.votedFor = state.leader;

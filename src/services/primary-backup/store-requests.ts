@@ -3,12 +3,12 @@ import type { FailoverCommand, FailoverOutput } from './messages.js';
 import { isOlder, type EpochRecord } from './record.js';
 import type { Member } from './state.js';
 
-/** Has the host read the record. An answer to an earlier request no longer counts. */
+/** Asks the host to read the record. Responses to earlier requests are ignored from now on. */
 export function readRecord(member: Member): void {
   output<FailoverOutput>(member, { type: 'readRecord', id: begin(member, false) });
 }
 
-/** Has the host write the record, in the place of the revision that was seen last. */
+/** Asks the host to write the record, on condition that the store still has the last seen revision. */
 export function writeRecord(member: Member, record: EpochRecord): void {
   const ifRevision = member.state.store.revision!;
   output<FailoverOutput>(member, { type: 'writeRecord', id: begin(member, true), record, ifRevision });
@@ -20,7 +20,10 @@ function begin({ state: { store } }: Member, isWrite: boolean): number {
   return store.requests;
 }
 
-/** Takes an answer in. The next read is due after an election timeout, and after a failure sooner. */
+/**
+ * Updates the view of the store from a response. Schedules the next read after an election timeout, or sooner after a
+ * failure.
+ */
 export function noteAnswer(member: Member, answer: FailoverCommand & { type: 'record' | 'recordFailed' }): void {
   const { state, options, now } = member;
   const { store } = state;
