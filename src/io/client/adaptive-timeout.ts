@@ -1,9 +1,9 @@
 import type { Clock } from '../../base/core/clock.js';
 
-/** How long the limit stays raised after the last slow request. */
+/** How long the timeout stays raised after the last slow request. */
 const SLOW_FOR_MS = 60_000;
 
-/** A time limit that grows to twice the duration of a slow request, so that large requests get through a slow link. */
+/** A timeout that grows to twice the duration of a slow request, so that large requests get through a slow link. */
 export class AdaptiveTimeout {
   readonly #clock: Clock;
   readonly #usualMs: number;
@@ -16,7 +16,7 @@ export class AdaptiveTimeout {
     this.#maxMs = maxMs;
   }
 
-  /** Measures a request, which must itself keep the limit that it gets. */
+  /** Runs a request and measures its duration. The request must enforce `timeoutMs` itself. */
   async measure<Result>(request: (timeoutMs: number) => Promise<Result>): Promise<Result> {
     const start = this.#clock.now();
     const timeoutMs = this.#limitAt(start);

@@ -2,21 +2,26 @@ import type { Clock } from '../../base/core/clock.js';
 import { ClosedError, OverloadedError, TimeoutError } from '../../base/core/errors.js';
 import { deferred, watchLimit } from '../../base/waiting/index.js';
 
-/** What {@link EngineCalls} are made with. */
+/** Options of {@link EngineCalls}. */
 export interface EngineCallsOptions {
-  /** The name of the engine, for messages. */
+  /** The name of the engine, for error messages. */
   readonly engine: string;
   readonly clock: Clock;
   /** How long a call may take, in milliseconds. */
   readonly timeoutMs: number;
 }
 
-/** How many calls may be under way. What comes beyond is refused: an engine that is so far behind answers none in time. */
+/**
+ * The limit on calls in flight. Further calls are rejected: an engine this far behind would not answer them in time.
+ */
 const MOST_OPEN = 10_000;
 
 const upkeep = new WeakSet<AbortSignal>();
 
-/** Gives the call with this signal room beyond the limit. For renewals, of which each session has one at a time: load must not starve them. */
+/**
+ * Exempts the call with this signal from the in-flight limit, so that load cannot starve session renewals. Each session
+ * has at most one renewal in flight.
+ */
 export function asUpkeep(signal: AbortSignal): AbortSignal {
   upkeep.add(signal);
   return signal;
@@ -24,7 +29,7 @@ export function asUpkeep(signal: AbortSignal): AbortSignal {
 
 export const isUpkeep = (signal: AbortSignal | undefined): boolean => signal !== undefined && upkeep.has(signal);
 
-/** The calls of an engine that are under way. Each ends when it has its answer, when its time is over or its signal aborts, and on closing. */
+/** Tracks an engine's in-flight calls. A call settles when it is answered, times out or is aborted, or on `close`. */
 export class EngineCalls {
   readonly #options: EngineCallsOptions;
   readonly #open = new Set<(reason: unknown) => void>();
@@ -35,7 +40,8 @@ export class EngineCalls {
   }
 
   /**
-   * Waits for an answer, and keeps the process alive: a driver that has lost its connection may have nothing open.
+   * Runs a call with a timeout. Keeps the process alive meanwhile, because a disconnected driver may have no open
+   * handle.
    *
    * @param action - gets a signal that aborts when the caller has given up
    * @throws TimeoutError; ClosedError; OverloadedError; the reason of the signal

@@ -24,12 +24,12 @@ export function unlessRefused<Result>(code: ErrorCode, request: Promise<Result>)
 const QUIET_MS = 3000;
 const AGAIN_MS = 60_000;
 
-/** Reports the errors of one series of attempts: not while the server is away for a moment, and then once a minute. */
+/** Throttles the error reports of a retry loop: ignores outages shorter than `quietMs`, then reports once a minute. */
 export function whenLasting(clock: Clock, report: Report, quietMs = QUIET_MS): Report {
   let due = -Infinity;
   return (error) => {
     const now = clock.now();
-    if (now > due + 2 * AGAIN_MS) due = now + quietMs; // the first error, or the first of another outage
+    if (now > due + 2 * AGAIN_MS) due = now + quietMs; // the first error of a new outage
     if (now < due) return;
     due = now + AGAIN_MS;
     report(error);
@@ -43,15 +43,15 @@ export class UnconfirmedError extends QuorateError {
   }
 }
 
-/** Refusals of a server that a client handles itself, and that have no error code of their own. */
+/** Server errors that the client handles internally, and that have no error code of their own. */
 type Refusal = 'compacted' | 'future-revision' | 'auth-disabled' | 'unknown-node';
 
-/** Marks an error where the server's answer is read, so that nothing depends on the wording of our message. */
+/** Tags an error while the server's response is parsed, so that callers need not match the error message. */
 export function asRefusal(refusal: Refusal | undefined, error: QuorateError): QuorateError {
   return refusal === undefined ? error : Object.assign(error, { refusal });
 }
 
-/** Whether {@link asRefusal} has marked an error so. */
+/** Whether {@link tagRefusal} has tagged the error with `refusal`. */
 export function isRefusal(error: unknown, refusal: Refusal): boolean {
   return (Object(error) as { readonly refusal?: Refusal }).refusal === refusal;
 }

@@ -5,7 +5,7 @@ import { isOfBackground, onAbort } from '../../base/waiting/index.js';
 /** How long an idle connection stays open. Servers wait longer: a write that races their close has an unknown outcome. */
 const IDLE_MS = 4000;
 
-/** After this silence, TCP probes the server. A watch may receive nothing for hours. */
+/** The idle time before TCP keep-alive probes start. A watch may receive nothing for hours. */
 const PROBE_MS = 30_000;
 
 type Request = Omit<Https.RequestOptions, 'signal'> & {
@@ -19,7 +19,7 @@ interface HttpModule {
   readonly Agent: new (options: Https.AgentOptions) => Agent;
 }
 
-/** Sends requests by HTTP/1.1, so a request that is given up takes its connection with it. Follows no redirect. */
+/** Sends HTTP/1.1 requests, so aborting a request also closes its connection. Does not follow redirects. */
 export class HttpsClient {
   readonly #https: HttpModule;
   readonly #agent: Agent;
@@ -30,7 +30,7 @@ export class HttpsClient {
     this.#agent = new https.Agent({ ...tls, keepAlive: true, timeout: IDLE_MS, rejectUnauthorized: true });
   }
 
-  /** Resolves when the head of the answer has arrived. A request of background work lets the process end. */
+  /** Resolves when the response headers arrive. Background requests do not keep the process alive. */
   send(url: string, { body, signal, ...options }: Request): Promise<IncomingMessage> {
     return new Promise((resolve, reject) => {
       signal?.throwIfAborted();

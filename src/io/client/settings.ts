@@ -6,7 +6,7 @@ import { checkClock } from '../../base/core/system.js';
 import { whenLasting } from './errors.js';
 import { checkEngineTls, type EngineTls, type EngineTlsOptions } from './tls.js';
 
-/** The options that the clients of all servers take. `ServerStoreOptions` describes them. */
+/** The options shared by all server clients. See `ServerStoreOptions` for descriptions. */
 export interface ServerOptions extends ReportOptions {
   readonly callTimeoutMs?: number;
   readonly clock?: Clock;
@@ -14,14 +14,14 @@ export interface ServerOptions extends ReportOptions {
   readonly random?: (() => number) | undefined;
 }
 
-/** {@link ServerOptions}, checked and complete. */
+/** Validated {@link ServerOptions}, with defaults filled in. */
 export interface ServerSettings {
   readonly clock: Clock;
   readonly callTimeoutMs: number;
-  /** `null`: as the address says. */
+  /** If `null`, the address determines whether TLS is used. */
   readonly tls: EngineTls | null;
   readonly random?: (() => number) | undefined;
-  /** Gets what the driver says outside of calls. Reports once a minute at most, but lost data each time. */
+  /** Reports driver errors that occur outside of calls, at most once a minute. Data loss is always reported. */
   readonly report: Report;
 }
 

@@ -22,12 +22,12 @@ export interface EngineTlsOptions {
   readonly servername?: string;
 }
 
-/** {@link EngineTlsOptions}, checked, as `tls.connect` of Node.js takes them. */
+/** Validated {@link EngineTlsOptions}, in the form that Node.js `tls.connect` accepts. */
 export type EngineTls = { readonly [Name in keyof EngineTlsOptions]: string } & {
   readonly allowPartialTrustChain?: true;
 };
 
-/** `null` without TLS. @throws InvalidOptionError, which never shows a key */
+/** Returns `null` if TLS is off. @throws InvalidOptionError, which never includes a private key */
 export function checkEngineTls(tls: boolean | EngineTlsOptions = false): EngineTls | null {
   if (typeof tls === 'boolean') return tls ? {} : null;
   const { ca, cert, key, servername } = checkOptions('tls', tls, 'true, or an object { ca, cert, key }');

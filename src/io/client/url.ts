@@ -1,22 +1,22 @@
 import { InvalidOptionError } from '../../base/core/errors.js';
 
-/** A password with `/` or `?` in it: its beginning would be taken for a port, and the user for the host. */
+/** Matches a URL whose password has an unescaped `/` or `?`. A parser would misread `user:password` as `host:port`. */
 const CUT_PASSWORD = /^[a-z]+:\/\/[^@/?[,:]*:(?!\d*[/?,])[^@/?]*[/?].*@/s;
 
-/** @param schemes - those that the url may have @throws InvalidOptionError, which does not show passwords */
+/** @param schemes - the allowed URL schemes @throws InvalidOptionError, which does not show passwords */
 export function checkUrl(url: unknown, schemes: readonly string[]): string {
   const hasScheme = typeof url === 'string' && schemes.includes(/^([a-z]+):\/\//.exec(url)?.[1] ?? '');
   if (hasScheme && !CUT_PASSWORD.test(url)) return url;
   throw urlError(url, schemes[0]!);
 }
 
-/** The error for a url that cannot be read. */
+/** The error for a URL that cannot be parsed. */
 export function urlError(url: unknown, scheme: string): InvalidOptionError {
   const allowed = `a url such as ${scheme}://user:password@host:port, with the password encoded by encodeURIComponent`;
   return new InvalidOptionError('url', withoutPassword(url), allowed);
 }
 
-/** A url as errors may show it. */
+/** Redacts the credentials in a URL, for error messages. */
 export function withoutPassword(url: unknown): unknown {
   return typeof url === 'string' ? url.replace(/^.*@/s, '...@') : url;
 }

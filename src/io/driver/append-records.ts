@@ -5,7 +5,7 @@ import { checkWrite } from './check-methods.js';
 const MAX_CALL_BYTES = 1024 * 1024;
 
 /**
- * Appends the records of one turn, and resolves when all are durable. Large batches are written in pieces, so that a
+ * Appends the records of one turn, and resolves when all are durable. Large batches are written in chunks, so that a
  * slow disk shows progress within an election timeout.
  *
  * @param stored - called with the number of durable records while others are still pending

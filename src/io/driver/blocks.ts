@@ -13,7 +13,7 @@ export function encodeBlock(block: Uint8Array): Uint8Array {
 
 /**
  * Yields the blocks in a stream of chunks, whose boundaries may fall anywhere. Buffers at most one block and one chunk,
- * and joins the pieces of a block only once.
+ * and joins the parts of a block only once.
  *
  * @param what - names the data in the error message
  * @throws MalformedError if the last block is truncated

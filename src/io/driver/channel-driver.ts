@@ -23,7 +23,7 @@ export interface ChannelDriverOptions<Message, Command, Output, Write, State> ex
    * Returns `true` to keep a message from the channel. The node then sends it itself, or not at all. Default: never.
    */
   readonly holds?: (to: NodeId, message: Message) => boolean;
-  /** Adds to each message that is sent, and decides which received messages the machine gets. @internal */
+  /** Adds fields to each outgoing message, and filters incoming messages before they reach the machine. @internal */
   readonly gate?: {
     stamp(to: NodeId, message: NoInfer<Message>): unknown;
     admits(from: NodeId, message: NoInfer<Message>, received: unknown): boolean;

@@ -39,7 +39,7 @@ export function checkpointChunks(journal: Journal, group: string): AsyncGenerato
   return chunksOf((offset) => journal.readCheckpoint(group, offset, READ_BYTES));
 }
 
-/** Like {@link checkpointChunks}, but gets each piece from `read`. */
+/** Like {@link checkpointChunks}, but gets each chunk from `read`. */
 export async function* chunksOf(read: (offset: number) => Promise<CheckpointPiece | null>): AsyncGenerator<Uint8Array> {
   let offset = 0;
   let sequence: number | undefined;

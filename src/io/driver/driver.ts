@@ -51,7 +51,10 @@ export class Driver<Message, Command, Output, Write, State> {
   #over = false;
   #written = 0;
   #stored = 0;
-  /** The calls of `store` from the oldest unfinished one on. A write counts only once all before it are durable. */
+  /**
+   * The `store` calls, starting with the oldest unfinished call. A write counts only once all earlier writes are
+   * durable.
+   */
   readonly #storeCalls: { storedUpTo: number; readonly end: number }[] = [];
   /** When the disk last completed a write, or got a new write while idle. */
   #storedAt = 0;
@@ -162,7 +165,7 @@ export class Driver<Message, Command, Output, Write, State> {
     return isDone;
   }
 
-  /** Checks `#over` for each message, because an earlier effect may have closed the driver. */
+  /** Checks `#isClosed` for each message, because an earlier effect may have closed the driver. */
   #send({ to, message }: Outgoing<Message>): void {
     if (!this.#over) this.#options.send(to, message);
   }

@@ -43,7 +43,7 @@ export function notOwn(member: NodeId): QuorateError {
   return new QuorateError('journal-mismatch', `the journal belongs to another member, not to ${member}; ${remedy}`);
 }
 
-/** The CRC-32 of a text, as eight hexadecimal digits. */
+/** The CRC-32 of a string, as eight hexadecimal digits. */
 export function checksumOf(text: string): string {
   return hex(crc32(encoder.encode(text)));
 }
@@ -67,12 +67,15 @@ export function maxPayloadBytes(channel: Channel, to: readonly NodeId[] = []): n
   return most - ENVELOPE_BYTES;
 }
 
-/** The size to which batches and pieces for a peer are cut. It is below the declared limit after a refusal on the way. */
+/**
+ * The target size of batches and chunks for a peer. Falls below the declared limit after a message is refused in
+ * transit.
+ */
 export function advisedPayloadBytes(channel: Channel, to: NodeId): number {
   return Math.min(maxPayloadBytes(channel, [to]), (channel.advisedBytesTo?.(to) ?? Infinity) - ENVELOPE_BYTES);
 }
 
-/** For an error: names the message that has the lowest size limit, and the option that sets this limit. */
+/** Describes, for an error message, which node has the lowest message size limit and which option sets it. */
 export function smallestMessage(channel: Channel, to: readonly NodeId[] = []): string {
   const most = maxPayloadBytes(channel, to);
   const member = most < maxPayloadBytes(channel) && to.find((id) => maxPayloadBytes(channel, [id]) === most);
@@ -84,7 +87,7 @@ export function smallestMessage(channel: Channel, to: readonly NodeId[] = []): s
  * Returns the user's value of a size option, or else the default, capped to fit into one message.
  *
  * @param resolved - the checked options, with their usual defaults
- * @param most - the largest payload of a message, in bytes
+ * @param maxBytes - the largest payload of a message, in bytes
  * @throws InvalidOptionError if the user's value does not fit, or if a message has no room for any payload
  */
 export function fittedSize<Option extends string>(

@@ -13,17 +13,22 @@ interface Shared {
 
 const transports = new WeakMap<Transport, Shared>();
 
-/** Maps the members as a log stores them to where they are reached. A member with the address `null` is not dialed. */
+/**
+ * Maps the member addresses stored in a log to the addresses to dial. A member with the address `null` is not dialed.
+ */
 export type Redirect = (stored: readonly Member[]) => readonly Member[];
 
 const redirects = new WeakMap<Transport, Redirect>();
 
-/** Overrides stored addresses on this transport. Call it before a node opens: a copied log names the original's servers. */
+/**
+ * Overrides stored addresses on this transport. Call it before a node opens: a copied log still holds the original
+ * cluster's addresses.
+ */
 export function setRedirect(transport: Transport, redirect: Redirect): void {
   redirects.set(transport, redirect);
 }
 
-/** The members with the addresses to dial, and to give to clients. */
+/** Applies the transport's address overrides. The resulting addresses are dialed and advertised to clients. */
 export function redirected(transport: Transport, stored: readonly Member[]): readonly Member[] {
   return redirects.get(transport)?.(stored) ?? stored;
 }

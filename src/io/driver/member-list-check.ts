@@ -11,15 +11,15 @@ export interface NodeWithList extends LogOptions {
   readonly option?: string;
 }
 
-/** Finds out whether an option differs between members, by a mark on their messages and records. */
+/** Detects that an option differs between members, using a marker on their messages and records. */
 export interface OptionCheck {
   mark<Value>(value: Value): Value;
   compare(value: unknown, source: string): void;
 }
 
 /**
- * Warns once if a peer, or an earlier start, had another option `members`. Messages and records carry a checksum of the
- * ids, in a field that versions up to 0.2.0 ignore. Nothing is refused, since the quorums may still overlap.
+ * Warns once if a peer, or an earlier start, had a different `members` option. Messages and records carry a checksum of
+ * the ids, in a field that versions up to 0.2.0 ignore. Nothing is refused, since the quorums may still overlap.
  */
 export class MemberListCheck {
   readonly #node: NodeWithList;
@@ -28,7 +28,7 @@ export class MemberListCheck {
   readonly #also: OptionCheck | undefined;
   #hasWarned = false;
 
-  /** @param also - checks another option on the same messages and records */
+  /** @param extraCheck - checks another option on the same messages and records */
   constructor(node: NodeWithList, also?: OptionCheck) {
     this.#also = also;
     this.#node = node;

@@ -3,39 +3,42 @@ import { decoder, encoder } from '../../base/core/utf8.js';
 import { mix32, withWord, wordAt } from '../../base/hashing/mix.js';
 
 /*
- * Verifies the files of records that lie beside a journal, for members and for backups. It needs no encryption key.
+ * Verifies the record files stored next to a journal, for members and for backups. Needs no encryption key.
  *
- * A file is a row of frames. A frame has a head and a body, and each begins with its checksum (u32). The second field of
- * the head is the size of the body (u32).
+ * A file is a sequence of frames. A frame has a header and a body, and each begins with its checksum (u32). The second
+ * header field is the size of the body (u32).
  */
 const CHECKSUM_BYTES = 4;
 
-/** So that zeros have no valid checksum. */
+/** A nonzero seed, so that a zero-filled region never has a valid checksum. */
 export const BODY_SEED = 0x5eed;
 
 /** How much is read at a time, unless a frame is larger. */
 const BLOCK_BYTES = 256 * 1024;
 
-/** Whole frames, by their positions: the bytes that their partition ever had before them. `to` is excluded. */
+/**
+ * A range of whole frames; `to` is exclusive. A position is a byte offset into everything ever written to the
+ * partition.
+ */
 export interface Range {
   readonly from: number;
   readonly to: number;
 }
 
-/** A file, and the positions that it has. */
+/** A record file and the range of positions that it covers. */
 export interface RecordFile extends Range {
   readonly name: string;
   /** Records before this position are trimmed, so damage to them does no harm. */
   readonly start: number;
-  /** The seed of its partition. */
+  /** The checksum seed of the file's partition. */
   readonly seed: number;
   readonly headBytes: number;
 }
 
-/** Reads from a byte of a file. Returns fewer bytes if there are no more. */
+/** Reads `length` bytes at a file offset. Returns fewer bytes at the end of the file. */
 export type ReadFile = (at: number, length: number) => Promise<Uint8Array>;
 
-/** The steps of MurmurHash3, since a CRC in JavaScript takes several times as long. */
+/** A checksum based on MurmurHash3, because a CRC in JavaScript is several times slower. */
 export function checksum(bytes: Uint8Array, from: number, to: number, seed: number): number {
   let sum = seed;
   let at = from;
@@ -44,20 +47,20 @@ export function checksum(bytes: Uint8Array, from: number, to: number, seed: numb
   return mix32(sum ^ (to - from));
 }
 
-/** Whether these bytes begin with the checksum of their rest. */
+/** Whether the range begins with the checksum of its remaining bytes. */
 export function isSealed(bytes: Uint8Array, from: number, to: number, seed: number): boolean {
   return wordAt(bytes, from) >>> 0 === checksum(bytes, from + CHECKSUM_BYTES, to, seed);
 }
 
-/** The seed of a head's checksum. It makes a frame valid at one position of one partition only. */
+/** The seed of a header's checksum. It makes a frame valid at one position of one partition only. */
 export function seedAt(seed: number, position: number): number {
   return mix32(seed ^ position) ^ (position / 2 ** 32);
 }
 
 /**
- * Returns the parts of a range that are damaged or missing. After a damaged head, it searches for the next valid one.
+ * Returns the parts of a range that are damaged or missing. After a damaged header, scans for the next valid header.
  *
- * @param onIntact - gets each run of intact frames, and the byte of the file at which it begins
+ * @param onIntact - called with each run of intact frames and its file offset
  */
 export async function findDamage(
   file: RecordFile,
@@ -89,7 +92,7 @@ function checkBlock(file: RecordFile, bytes: Uint8Array, position: number) {
   while (at + file.headBytes <= bytes.length) {
     const body = at + file.headBytes;
     const end = body + (wordAt(bytes, at + CHECKSUM_BYTES) >>> 0);
-    const isPlausible = end > body && position + end <= file.to; // spares most checksums of a search
+    const isPlausible = end > body && position + end <= file.to; // avoids most checksum computations during a scan
     if (!isPlausible || !isSealed(bytes, at, body, seedAt(file.seed, position + at))) {
       at++;
       continue;
@@ -110,13 +113,13 @@ export function manifestName(index: number): string {
   return `synced-${index}.records`;
 }
 
-/** The manifests among some names, the newest first. */
+/** Returns the file names that are manifests, newest first. */
 export function manifestsIn(names: readonly string[]): string[] {
   const indexOf = (name: string): number => Number(/^synced-(\d+)\.records$/.exec(name)?.[1]);
   return names.filter((name) => indexOf(name) >= 0).sort((a, b) => indexOf(b) - indexOf(a));
 }
 
-/** A checksum, and then JSON. */
+/** Encodes a manifest as a checksum followed by JSON. */
 export function encodeManifest(files: Iterable<RecordFile>): Uint8Array {
   const text = JSON.stringify([...files], ['name', 'from', 'to', 'start', 'seed', 'headBytes']);
   const bytes = joinBytes([new Uint8Array(CHECKSUM_BYTES), encoder.encode(text)]);

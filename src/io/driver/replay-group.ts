@@ -47,7 +47,7 @@ export function refuseSealed(group: string, data: Uint8Array): void {
   throw new QuorateError('journal-key', `The journal of group ${group} is encrypted; ${remedy}`);
 }
 
-/** As {@link refuseSealed}, for a checkpoint. */
+/** Like {@link refuseEncrypted}, but for a checkpoint. */
 export async function* refuseSealedChunks(
   group: string,
   chunks: AsyncIterable<Uint8Array>,

@@ -1,20 +1,20 @@
 import { InvalidOptionError } from '../../base/core/errors.js';
 import { checkUrl, urlError } from '../client/url.js';
 
-/** What the url of a store says. */
+/** A parsed Redis URL. */
 export interface RedisAddress {
   readonly kind: 'server' | 'sentinel' | 'cluster';
   /** The sentinels, or nodes of the cluster, each as `host:port`. None for a single server. */
   readonly hosts: readonly string[];
-  /** How the sentinels call the primary. */
+  /** The name under which the sentinels monitor the primary. */
   readonly name: string;
-  /** The url of a server that has the data, as the client reads it. */
+  /** The URL of a data server (not a sentinel), in the format that `ioredis` accepts. */
   urlOf(host: string): string;
-  /** The urls of a sentinel: the next one is tried when it refuses the user of the one before. */
+  /** The URLs to try for a sentinel, in order. The next URL is used if the sentinel rejects the credentials. */
   sentinelUrlsOf(host: string): readonly string[];
 }
 
-/** Where Redis is, and who logs in. */
+/** The address of Redis and the credentials to log in with. */
 export interface RedisAccess {
   /**
    * Where the servers are. `rediss` in place of `redis` turns on TLS.
@@ -37,7 +37,7 @@ export interface RedisAccess {
 /** The keys of {@link RedisAccess}. */
 export const ACCESS_KEYS = 'url username password sentinelUsername sentinelPassword';
 
-/** Users that are given beside the url. */
+/** Credentials passed as options instead of in the URL. */
 export type RedisUsers = Omit<RedisAccess, 'url'>;
 
 const SEVERAL = /^(rediss?)\+(sentinel|cluster):\/\/([^/?#]*@)?([^/?#@]+)(\/[^?#@]*)?(?:\?([^#]*))?$/;
@@ -93,7 +93,7 @@ function oneLogin(ofUrl: string | undefined, users: RedisUsers): string {
   throw new InvalidOptionError('url', 'a url with a user', 'a url without a user when username or password is given');
 }
 
-/** A user as it stands in a url before the host; `''` for none. */
+/** Formats credentials as the `user:password@` part of a URL. Returns `''` if there are none. */
 function loginOf(users: RedisUsers, ...names: readonly (keyof RedisUsers)[]): string {
   if (names.every((name) => users[name] === undefined)) return '';
   const parts = names.map((name) => {
@@ -104,15 +104,22 @@ function loginOf(users: RedisUsers, ...names: readonly (keyof RedisUsers)[]): st
   return `${parts.join(':')}@`;
 }
 
-/** An address that a server has named, as `host:port`. @param asked - that server: an empty host means its own */
+/**
+ * Formats an address from a server's reply as `host:port`.
+ * @param responder - the server that replied, whose host is used if `host` is empty
+ */
 export function hostOf(host: string, port: string | number, asked = ''): string {
   if (host === '') return asked.replace(/\d+$/, `${port}`);
   return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
 }
 
-/** What the keys of a store begin with in a cluster, where they must share a slot. @throws InvalidOptionError */
+/**
+ * Adds a hash tag to a key prefix that has none, so that all keys of a store share a cluster slot.
+ *
+ * @throws InvalidOptionError
+ */
 export function withHashTag(keyPrefix: string, option = 'keyPrefix'): string {
   if (/^[^{]*\{[^}]+\}/.test(keyPrefix)) return keyPrefix;
-  if (!/[{}]/.test(keyPrefix)) return `${keyPrefix}{${keyPrefix || 'quorate'}}`; // rights for the prefix still apply
+  if (!/[{}]/.test(keyPrefix)) return `${keyPrefix}{${keyPrefix || 'quorate'}}`; // ACL rules for the prefix still match
   throw new InvalidOptionError(option, keyPrefix, 'a prefix without braces, or with a hash tag such as {shop}:');
 }

@@ -2,14 +2,14 @@ import { hostOf, type RedisAddress } from './address.js';
 import { briefly, type Dial } from './connection.js';
 import { allFailed, redisError, wordsOf } from './errors.js';
 
-/** Where a node of a cluster sends a call. */
+/** A `MOVED` or `ASK` redirection from a cluster node. */
 export interface Redirect {
   readonly host: string;
-  /** `ASK`: the slot is being moved, and only this call goes there. */
+  /** True for `ASK`: the slot is migrating, and only this call is redirected. */
   readonly isOnce: boolean;
 }
 
-/** `null` for other errors. @param asked - the node that has answered */
+/** Parses a redirection. Returns `null` for other errors. @param responder - the node that replied */
 export function redirectOf(error: unknown, asked: string): Redirect | null {
   const [, kind, host, port] = /^(MOVED|ASK) \d+ (\S*):(\d+)/.exec(wordsOf(error)) ?? [];
   return kind === undefined ? null : { host: hostOf(host!, port!, asked), isOnce: kind === 'ASK' };
@@ -18,7 +18,7 @@ export function redirectOf(error: unknown, asked: string): Redirect | null {
 /** A row of `CLUSTER SLOTS`. */
 type SlotRange = readonly [first: number, last: number, ...nodes: (readonly [host: string | null, port: number])[]];
 
-/** How many nodes are remembered beside those of the url. All are asked when the primary is lost. */
+/** How many discovered nodes are kept in addition to the nodes in the URL. All are queried when the primary is lost. */
 const MOST_LEARNT = 5;
 
 /** A Redis Cluster. All keys of a store are in one slot, so one node has them. */
@@ -28,14 +28,16 @@ export class Cluster {
   readonly #key: string;
   #learnt: readonly string[] = [];
 
-  /** @param key - one of the store */
+  /** @param key - any key of the store */
   constructor(address: RedisAddress, dial: Dial, key: string) {
     this.#address = address;
     this.#dial = dial;
     this.#key = key;
   }
 
-  /** The primary of the slot, as the quickest node knows it. If that is wrong, there is a redirect. */
+  /**
+   * Finds the slot's primary, according to the first node that answers. A stale answer is corrected by a redirection.
+   */
   locate(signal: AbortSignal): Promise<string> {
     const hosts = [...this.#address.hosts, ...this.#learnt];
     return briefly(signal, (until) =>
@@ -51,7 +53,7 @@ export class Cluster {
       this.#learn((await client.call('CLUSTER', 'SLOTS')) as readonly SlotRange[], host);
     } catch (error) {
       const failure = redisError(error, 'failed');
-      if (failure.code !== 'unauthorized') throw failure; // without that right the nodes of the url must do
+      if (failure.code !== 'unauthorized') throw failure; // without this permission, use only the nodes in the URL
     }
     try {
       await client.get(this.#key);

@@ -21,41 +21,41 @@ export async function loadRedis(purpose: string): Promise<RedisClient> {
   }
 }
 
-/** What all connections of an engine are made with. */
+/** The options shared by all connections of an engine. */
 export interface DialOptions extends ServerSettings {
-  /** The one script of the engine. */
+  /** The Lua script that implements all of the engine's operations. */
   readonly lua: string;
-  /** The keys that each call has. The first is also the name of its channel. */
+  /** The keys passed to every script call. The first key is also the name of the pub/sub channel. */
   readonly keys: readonly string[];
-  /** Whether the process may end while connections are open. */
+  /** Whether the process may exit while connections are open. */
   readonly letsProcessEnd?: boolean;
 }
 
 /** Connects to one server. The connection lasts until the signal aborts. @throws QuorateError with outcome `failed` */
 export type Dial = (url: string, signal: AbortSignal) => Promise<Redis>;
 
-/** How long the system waits before it asks whether a silent server is there, in milliseconds. */
+/** The idle time before TCP keep-alive probes start, in milliseconds. */
 const KEEP_ALIVE_MS = 10_000;
 
-/** Makes the {@link Dial} of an engine. */
+/** Creates an engine's {@link Dial} function. */
 export function createDial(Client: RedisClient, { tls, report, lua, letsProcessEnd }: DialOptions): Dial {
   const newClient = (url: string): Redis => {
     try {
       return new Client(url, {
         ...(tls !== null && { tls }),
         lazyConnect: true,
-        // A call is sent once, or not at all: what comes later than its answer was wanted does harm.
+        // Never queue or resend: a command could run after its caller has timed out.
         enableOfflineQueue: false,
         autoResendUnfulfilledCommands: false,
         maxRetriesPerRequest: null,
         retryStrategy: null,
         disconnectTimeout: 0,
-        enableReadyCheck: false, // it needs a right that many users lack
+        enableReadyCheck: false, // the check needs a permission that many users lack
         keepAlive: KEEP_ALIVE_MS,
         scripts: { quorate: { lua } },
       });
     } catch {
-      throw urlError(url, 'redis'); // the cause has the password in it
+      throw urlError(url, 'redis'); // the original error contains the password
     }
   };
   return async (url, signal) => {
@@ -72,12 +72,12 @@ export function createDial(Client: RedisClient, { tls, report, lua, letsProcessE
     isReady = failure === null;
     if (isReady && letsProcessEnd === true) client.stream.unref();
     if (isReady) return client;
-    client.disconnect(); // it would go on in database 0 when the server refuses that of the url
+    client.disconnect(); // the client would fall back to database 0 if the server rejects the URL's database
     throw redisError(failure, 'failed');
   };
 }
 
-/** A connection that is being made, is there, or is over. It is never made again. */
+/** A single connection, from connecting until closed. It never reconnects. */
 export class Connection {
   readonly #client: Promise<Redis>;
   readonly #over = new AbortController();
@@ -95,7 +95,11 @@ export class Connection {
     return !this.#isRetired;
   }
 
-  /** Does something once it is there. @throws QuorateError as of `CoordinationStore`; the reason of the signal */
+  /**
+   * Runs `action` once connected.
+   *
+   * @throws QuorateError as documented on `CoordinationStore`; the signal's abort reason
+   */
   async run<Result>(signal: AbortSignal | undefined, action: (client: Redis) => Promise<Result>): Promise<Result> {
     const send = async (): Promise<Result> => {
       const client = await this.#client;
@@ -107,14 +111,14 @@ export class Connection {
     try {
       return await unlessAborted(send(), signal);
     } catch (error) {
-      if (isQuorateError(signal?.reason, 'timeout')) this.#isRetired = true; // it may be cut off without notice
+      if (isQuorateError(signal?.reason, 'timeout')) this.#isRetired = true; // the connection may have been dropped silently
       throw redisError(error, 'unknown');
     } finally {
       if (--this.#calls === 0 && this.#isRetired) this.close();
     }
   }
 
-  /** Closes it when the calls under way have their answers. */
+  /** Closes the connection once the calls in flight have finished. */
   retire(): void {
     this.#isRetired = true;
     if (this.#calls === 0) this.close();
@@ -126,21 +130,21 @@ export class Connection {
   }
 }
 
-/** What a {@link Subscription} is made with. */
+/** Options of {@link Subscription}. */
 export interface SubscriptionOptions {
   readonly clock: Clock;
   readonly open: (signal: AbortSignal) => Promise<Redis>;
   readonly channels: readonly string[];
   readonly take: (message: string) => void;
-  /** Is called when listening begins and when it ends: messages may have been missed. */
+  /** Called when the subscription starts or ends, because messages may have been missed. */
   readonly onGap?: (() => void) | undefined;
   readonly report: Report;
 }
 
-/** How long after an attempt to subscribe the next one is made at the earliest, in milliseconds. */
+/** The minimum delay between attempts to subscribe, in milliseconds. */
 const [AFTER_LOSS_MS, AFTER_REFUSAL_MS] = [1000, 60_000];
 
-/** Listens to channels whose messages only make things quicker. */
+/** A best-effort pub/sub subscription. Its messages only reduce latency, so losing them is safe. */
 export class Subscription {
   readonly #options: SubscriptionOptions;
   #connection: Connection | null = null;
@@ -150,7 +154,7 @@ export class Subscription {
     this.#options = options;
   }
 
-  /** Subscribes, unless it has, or has just tried to. */
+  /** Subscribes, unless already subscribed or the last attempt was too recent. */
   keep(): void {
     const { clock, open, channels, take, onGap = () => {}, report } = this.#options;
     if (this.#connection?.takesCalls === true || clock.now() < this.#nextAt) return;
@@ -164,20 +168,20 @@ export class Subscription {
       })
       .catch((error: unknown) => {
         connection.close();
-        if (isQuorateError(error, 'unavailable')) return; // calls tell of that
+        if (isQuorateError(error, 'unavailable')) return; // regular calls already report an outage
         this.#nextAt = clock.now() + AFTER_REFUSAL_MS;
         report(error);
       });
   }
 
-  /** Ends the connection. `keep` makes another one. */
+  /** Closes the connection. `ensureSubscribed` opens a new connection. */
   end(): void {
     this.#connection?.close();
     this.#nextAt = -Infinity;
   }
 }
 
-/** Runs an action whose connections are closed when it is over. */
+/** Runs `action` with a signal that aborts when it finishes, which closes the connections that it opened. */
 export async function briefly<Result>(
   signal: AbortSignal,
   action: (signal: AbortSignal) => Promise<Result>,

@@ -9,15 +9,15 @@ import { Connection, createDial, Subscription, type Dial, type DialOptions, type
 import { wordsOf } from './errors.js';
 import { requirePrimary, Sentinels } from './sentinels.js';
 
-/** How {@link RedisConnections} connect. */
+/** Options of {@link RedisConnections}. */
 export interface RedisConnectionsOptions extends DialOptions {
   readonly address: RedisAddress;
   readonly hint: (message: string) => void;
-  /** Is called when hints may have been missed. */
+  /** Called when hints (pub/sub change notifications) may have been missed. */
   readonly onGap?: () => void;
 }
 
-/** The script as a command of the client, which sends it again to a server that has lost it. */
+/** The script as a custom `ioredis` command. The client resends the script if the server no longer has it cached. */
 type WithScript = Record<
   'quorate' | 'quorateBuffer',
   (args: readonly (string | number | Buffer)[]) => Promise<unknown>
@@ -25,15 +25,15 @@ type WithScript = Record<
 
 type Send = (client: Redis) => Promise<unknown>;
 
-/** Refusals that say that nothing was done, and that pass in a moment. */
+/** Transient errors which guarantee that the command was not executed. */
 const PASSING = /^(MOVED|ASK|TRYAGAIN|LOADING) /;
 
-/** Refusals of a server that is not the primary any more, or is cut off from the others. */
+/** Errors from a server that is no longer the primary, or is partitioned from the other servers. */
 const DEMOTED = /^(READONLY|MASTERDOWN|CLUSTERDOWN) /;
 
 /**
- * The connections to the primary, wherever that is: one for operations, and one for hints once they are needed. What is lost is opened again
- * when it is next needed.
+ * The connections to the current primary: one for operations, and one, opened on demand, for hints (pub/sub change
+ * notifications). A lost connection is reopened when it is next needed.
  */
 export class RedisConnections {
   readonly #options: RedisConnectionsOptions;
@@ -44,9 +44,9 @@ export class RedisConnections {
   /** Where the primary was last found; `''` for a single server. */
   #host = '';
   #operations: Connection | null = null;
-  /** The one before, which may still wait for answers. */
+  /** The previous operations connection, which may still have calls in flight. */
   #retired: Connection | null = null;
-  /** To the node that the slot is being moved to. */
+  /** The connection to the node that is importing the slot during a migration. */
   #importing: { readonly host: string; readonly connection: Connection } | null = null;
   #isOpen = true;
 
@@ -63,11 +63,11 @@ export class RedisConnections {
   }
 
   /**
-   * Runs an operation of the script. It is sent again only after a refusal.
+   * Runs an operation of the script. Retries only if the server refused to execute it.
    *
-   * @param form - of the strings in the reply
-   * @param moreKeys - of this call, in the slot of the others
-   * @throws QuorateError as of `CoordinationStore`
+   * @param form - how strings in the reply are returned
+   * @param moreKeys - additional keys for this call, in the same slot as the store's keys
+   * @throws QuorateError as documented on `CoordinationStore`
    */
   run(
     args: readonly (string | number | Uint8Array)[],
@@ -80,7 +80,7 @@ export class RedisConnections {
     const all = [keys.length + moreKeys.length, ...keys, ...moreKeys, ...values];
     const send: Send = (client) =>
       (client as unknown as WithScript)[form === 'text' ? 'quorate' : 'quorateBuffer'](all);
-    const giveUpAt = clock.now() + callTimeoutMs / 2; // the refusal says more than a timeout would
+    const giveUpAt = clock.now() + callTimeoutMs / 2; // the server's error is more informative than a timeout
     const mayRetry = (error: unknown): boolean => {
       const words = wordsOf(error);
       return (PASSING.test(words) || (address.kind !== 'server' && DEMOTED.test(words))) && clock.now() < giveUpAt;
@@ -89,13 +89,16 @@ export class RedisConnections {
     return retryTemporary(pauses, () => this.#attempt(signal, send), mayRetry);
   }
 
-  /** A section of what the primary says about itself; `''` if the user may not ask. */
+  /** Returns a section of the primary's `INFO` output; `''` if the user lacks permission. */
   async info(section: string, signal: AbortSignal): Promise<string> {
     const asking = this.#primary().run(signal, (client) => client.info(section));
     return (await unlessRefused('unauthorized', unlessRefused('wrong-server', asking))) ?? '';
   }
 
-  /** The policy by which a full server would throw away keys that never expire; `null` for none, or if the user may not ask. */
+  /**
+   * Returns the `maxmemory` policy if it can evict keys without a TTL; `null` otherwise, or if the user lacks
+   * permission.
+   */
   async evictionPolicy(signal: AbortSignal): Promise<string | null> {
     const info = await this.info('memory', signal);
     return /^maxmemory:0\b/m.test(info) ? null : (/^maxmemory_policy:(allkeys\S+)/m.exec(info)?.[1] ?? null);
@@ -107,7 +110,7 @@ export class RedisConnections {
     try {
       return await connection.run(signal, send);
     } catch (error) {
-      if (DEMOTED.test(wordsOf(error))) connection.retire(); // also a single url may lead to a new primary by now
+      if (DEMOTED.test(wordsOf(error))) connection.retire(); // even a single URL may point to a new primary by now
       const redirect = redirectOf(error, this.#host);
       if (redirect === null || signal.aborted) throw error;
       if (this.#cluster === null) {
@@ -136,7 +139,7 @@ export class RedisConnections {
     return this.#operations?.takesCalls === true ? this.#operations : this.#connect();
   }
 
-  /** @param known - where the primary is, if a server has just said so */
+  /** @param knownHost - the primary's address, if a server has just reported it */
   #connect(known?: string): Connection {
     this.#retired?.close();
     this.#retired = this.#operations;
@@ -156,14 +159,14 @@ export class RedisConnections {
     return client;
   }
 
-  /** Leaves the old primary at once: what it acknowledges from now on is lost. */
+  /** Disconnects from the old primary at once, because any write that it acknowledges from now on is lost. */
   #follow(host: string): void {
     if (host === this.#host || !this.#isOpen) return;
     this.#operations?.close();
     this.#connect(host);
   }
 
-  /** Begins to listen for hints, if it does not yet. */
+  /** Subscribes to hints, unless already subscribed. */
   listen(): void {
     if (this.#isOpen) this.#hints.keep();
   }

@@ -23,13 +23,17 @@ const KINDS: readonly (readonly [RegExp, string, string])[] = [
   [/^ERR max number of clients/, 'unavailable', 'close connections, or raise maxclients'],
 ];
 
-/** Errors that a script may meet after it has written something. Redis undoes nothing. */
+/** Errors that a script may raise after it has already written. Redis does not roll back. */
 const IN_SCRIPT = /^(ERR|WRONGTYPE|NOPERM) .*\bscript: /;
 
-/** Gives an error of Redis or its driver a code and a remedy. @param outcome - of a call that had no answer */
+/**
+ * Wraps a Redis or driver error with a code and a remedy.
+ *
+ * @param outcome - the outcome to report if there was no reply
+ */
 export function redisError(error: unknown, outcome: Outcome): QuorateError {
   if (isQuorateError(error)) return error;
-  // The client adds the arguments of the command, and the server may repeat them. Those of a login have the password.
+  // Strip the command's arguments, which the client attaches and the server may echo: they can include the password.
   const reason = reasonOf(error).replace(/, with args beginning with.*/s, '');
   const cause = 'command' in Object(error) ? new Error(reason) : error;
   const [, code, remedy] = KINDS.find(([pattern]) => pattern.test(reason)) ?? [null, 'unavailable', 'try again later'];
@@ -37,12 +41,15 @@ export function redisError(error: unknown, outcome: Outcome): QuorateError {
   return new QuorateError(code, `Redis: ${reason}; ${remedy}`, { cause, outcome: isRefusal ? 'failed' : outcome });
 }
 
-/** The words of the server or the client in an error of {@link redisError}. */
+/** The original server or client message of an error from {@link redisError}. */
 export function wordsOf(error: unknown): string {
   return isQuorateError(error) && error.cause !== undefined ? reasonOf(error.cause) : reasonOf(error);
 }
 
-/** One error for servers that have all failed. It is final only if each of theirs is. @param what - such as `no sentinel answers` */
+/**
+ * Combines the errors of several servers. The result is permanent only if every error is.
+ * @param summary - such as `no sentinel answers`
+ */
 export function allFailed(what: string, errors: readonly unknown[]): unknown {
   if (!errors.some(isTemporary)) return errors[0];
   const reasons = [...new Set(errors.map(wordsOf))].join('; ');

@@ -10,14 +10,14 @@ import type { RedisClient } from './connection.js';
 import { RedisConnections } from './connections.js';
 import { wordsOf } from './errors.js';
 
-/** Where the data of a {@link ScriptClient} is. */
+/** The validated settings of a {@link ScriptClient}. */
 export interface ScriptSettings extends ServerSettings {
   readonly address: RedisAddress;
-  /** In a cluster it has a hash tag. */
+  /** The key prefix. In a cluster it includes a hash tag. */
   readonly prefix: string;
 }
 
-/** The options that say where Redis is. */
+/** The names of the Redis connection options. */
 export const SCRIPT_KEYS = `${ACCESS_KEYS} prefix tls`;
 
 /** @throws InvalidOptionError */
@@ -31,15 +31,17 @@ export function checkScriptOptions(
   return { ...settings, address, prefix: address.kind === 'cluster' ? withHashTag(prefix, 'prefix') : prefix };
 }
 
-/** What a script gets for an argument without a value. No text has this sign. */
+/** Stands in for a `null` or `undefined` script argument. No valid string contains this character. */
 const NONE = '\0';
 
 export type ScriptArgument = string | number | null | undefined;
 
-/** The pause between two looks whether the subscription is still there, in milliseconds. */
+/** How often to check that the subscription is still connected, in milliseconds. */
 const LISTEN_MS = 250;
 
-/** Runs the script of jobs or of streams, and listens to what it publishes. Only a call keeps the process alive. */
+/**
+ * Runs the Lua script of the job or stream engine, and subscribes to its messages. Only calls keep the process alive.
+ */
 export class ScriptClient {
   readonly #clock: Clock;
   readonly #connections: RedisConnections;
@@ -66,7 +68,10 @@ export class ScriptClient {
     });
   }
 
-  /** @throws QuorateError as of `CoordinationStore`; with code `unauthorized` also if the script answers `NORIGHT what;` */
+  /**
+   * @throws QuorateError as documented on `CoordinationStore`; with code `unauthorized` if the script replies
+   *   `NORIGHT <command>;`
+   */
   async run(args: readonly ScriptArgument[], signal?: AbortSignal, moreKeys?: readonly string[]): Promise<unknown> {
     const sent = args.map((arg) => arg ?? NONE);
     const send = (until: AbortSignal): Promise<unknown> => this.#connections.run(sent, 'text', until, moreKeys);
@@ -93,7 +98,9 @@ export class ScriptClient {
     });
   }
 
-  /** @param listener - gets each message, and `null` whenever it may have missed one, as when it begins */
+  /**
+   * @param listener - called with each message, and with `null` at the start and whenever messages may have been missed
+   */
   listen(listener: (message: string | null) => void): Cancel {
     this.#listeners.add(listener);
     queueMicrotask(() => this.#listeners.has(listener) && listener(null));

@@ -7,27 +7,27 @@ import { hostOf, type RedisAddress } from './address.js';
 import { briefly, Subscription, type Dial } from './connection.js';
 import { allFailed, redisError } from './errors.js';
 
-/** What {@link Sentinels} are made with. */
+/** Options of {@link Sentinels}. */
 export interface SentinelsOptions {
   readonly address: RedisAddress;
   readonly dial: Dial;
   readonly clock: Clock;
   readonly report: Report;
-  /** Is told of a new primary: the old one goes on taking writes for a while, and loses them. */
+  /** Called with the new primary. The old primary keeps accepting writes for a while, and then loses them. */
   readonly onFailover: (host: string) => void;
 }
 
-/** How long after the first answer those of the other sentinels are waited for, in milliseconds. */
+/** How long to wait for the other sentinels after the first has answered, in milliseconds. */
 const OTHERS_WITHIN_MS = 200;
 
-/** The sentinel that leads a failover sends the first, and all send the second. */
+/** The sentinel that leads a failover publishes `+promoted-slave`; all sentinels publish `+switch-master`. */
 const CHANNELS = ['+promoted-slave', '+switch-master'];
 const MESSAGES = [
   /^slave \S+ (?<host>\S+) (?<port>\d+) @ (?<name>\S+) /,
   /^(?<name>\S+) \S+ \d+ (?<host>\S+) (?<port>\d+)$/,
 ];
 
-/** The sentinels of a primary. */
+/** Finds the primary through Redis Sentinel, and watches for failovers. */
 export class Sentinels {
   readonly #options: SentinelsOptions;
   readonly #subscriptions: readonly Subscription[];
@@ -41,7 +41,7 @@ export class Sentinels {
     });
   }
 
-  /** Listens for failovers, also at sentinels that were lost. */
+  /** Subscribes to failover events on every sentinel, reconnecting where necessary. */
   listen(): void {
     for (const subscription of this.#subscriptions) subscription.keep();
   }
@@ -51,7 +51,7 @@ export class Sentinels {
     if (name === this.#options.address.name) this.#options.onFailover(hostOf(host!, port!));
   }
 
-  /** The primary that most of them name: one that is cut off still names the old one. */
+  /** Returns the primary that most sentinels report, because a partitioned sentinel still reports the old primary. */
   locate(signal: AbortSignal): Promise<string> {
     const { address, clock } = this.#options;
     return briefly(signal, async (until) => {
@@ -101,7 +101,7 @@ export class Sentinels {
 export async function requirePrimary(client: Redis): Promise<void> {
   const fields = await client.call('HELLO').catch((error: unknown) => {
     throw redisError(error, 'failed');
-  }); // unlike ROLE, it needs no right
+  }); // unlike ROLE, HELLO needs no permission
   const all = Array.isArray(fields) ? fields : Object.entries(fields as object).flat();
   if (all[all.indexOf('role') + 1] !== 'master')
     throw redisError(new Error('READONLY the sentinels name a server that is a replica'), 'failed');

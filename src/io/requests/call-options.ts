@@ -7,7 +7,7 @@ export interface CallOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
-/** Warns of unknown options. The context of a handler may stand in for them, since it has a signal. */
+/** Warns about unknown options. Checks only plain objects, because a handler's context may be passed for its signal. */
 export function checkCallOptions(
   call: string,
   options: CallOptions | undefined,

@@ -9,7 +9,7 @@ import { parseWaitMs } from '../../base/core/reason.js';
  */
 export type Envelope =
   | RequestEnvelope
-  /** The requester no longer waits. */
+  /** The requester has stopped waiting. */
   | { readonly type: 'cancel'; readonly run: number; readonly id: number }
   | { readonly type: 'reply'; readonly run: number; readonly id: number; readonly body: unknown }
   | ErrorEnvelope;
@@ -20,7 +20,7 @@ export interface RequestEnvelope {
   readonly run: number;
   readonly id: number;
   readonly body: unknown;
-  /** Its place in a trace; left out by most. Members of former versions ignore it. */
+  /** The W3C trace context, if the request is traced. Older versions ignore it. */
   readonly traceparent?: string;
 }
 
@@ -33,7 +33,7 @@ export interface ErrorEnvelope {
   readonly message: string;
   readonly outcome: Outcome;
   readonly details?: unknown;
-  /** After how many milliseconds the request may pass. Members of former versions ignore it. */
+  /** How long to wait before a retry may succeed, in milliseconds. Older versions ignore it. */
   readonly retryAfterMs?: number | undefined;
 }
 
@@ -53,7 +53,7 @@ export interface ServedCluster {
   refusal(expected: number): string | null;
 }
 
-/** Adds a cluster id, if there is one, to an envelope that is about to be sent. Former versions ignore it. */
+/** Adds a cluster id, if there is one, to an envelope that is about to be sent. Older versions ignore it. */
 export function addClusterId(envelope: object, id: number | undefined): object {
   if (id !== undefined) (envelope as { $clusterId?: number }).$clusterId = id;
   return envelope;
@@ -62,7 +62,7 @@ export function addClusterId(envelope: object, id: number | undefined): object {
 /** Later versions of `traceparent` may be longer than the 55 characters of the first. */
 const MAX_TRACEPARENT_LENGTH = 128;
 
-/** The envelope in a message from outside, or `null` when it is none. Unknown fields are ignored. */
+/** Parses an untrusted message. Returns `null` if it is not a valid envelope. Unknown fields are ignored. */
 export function parseEnvelope(value: unknown): Envelope | null {
   if (typeof value !== 'object' || value === null) return null;
   const { type, run, id, body = null, traceparent } = value as Record<string, unknown>;
@@ -85,7 +85,7 @@ export function parseEnvelope(value: unknown): Envelope | null {
   }
 }
 
-/** Its form is for those who trace to judge. */
+/** Checks only type and length. Tracing subscribers validate the format. */
 function isTraceparent(value: unknown): value is string {
   return typeof value === 'string' && value.length <= MAX_TRACEPARENT_LENGTH;
 }

@@ -106,7 +106,7 @@ export interface RequestsStatus {
   readonly malformed: number;
 }
 
-/** Codes that a handler may pass on from a nested call which has had an effect. */
+/** Error codes that a handler may forward from a nested call which may already have taken effect. */
 const UNCERTAIN = /^(?:timeout|connection-lost|reply-dropped|invalid-output|dependency-failed|internal)$/;
 
 function warnOfOutcome(code: string): void {
@@ -192,7 +192,7 @@ export function openRequests(channel: Channel, options: RequestsOptions = {}): R
   return new ChannelRequests(channel, options);
 }
 
-/** Who learns how a request has ended. Neither method may throw. */
+/** Receives the result of a request. Neither method may throw. */
 export interface Waiter {
   resolve(value: unknown): void;
   reject(reason: unknown): void;
@@ -207,11 +207,11 @@ interface Pending {
   readonly holdsProcess: boolean;
 }
 
-/** What {@link openRequests} makes. */
+/** The implementation behind {@link openRequests}. */
 export class ChannelRequests implements Requests {
-  /** Told when a peer has connected. */
+  /** Listeners called when a peer connects. */
   readonly onPeerUp = new Set<(id: NodeId) => void>();
-  /** Told when this closes. */
+  /** Listeners called on close. */
   readonly onClose = new Set<() => void>();
   /** Set by the clients and members of a replicated log, so that no request crosses to another cluster. */
   calledCluster: CalledCluster | null = null;
@@ -223,7 +223,7 @@ export class ChannelRequests implements Requests {
   readonly #run: number;
   readonly #server: Server;
   readonly #stopListening: () => void;
-  /** By id. */
+  /** Outgoing requests that await an answer, by id. */
   readonly #pending = new NumberMap<Pending>();
   readonly #deadlines: Deadlines<Pending>;
   readonly #warnOnce: WarnOnce;
@@ -271,7 +271,7 @@ export class ChannelRequests implements Requests {
     });
   }
 
-  /** What times the requests. */
+  /** The clock for request timeouts. */
   get clock(): Clock {
     return this.#clock;
   }
@@ -287,7 +287,7 @@ export class ChannelRequests implements Requests {
     return new Promise((resolve, reject) => this.begin(to, body, options, { resolve, reject }, context?.traceparent));
   }
 
-  /** A request without a promise and a span of its own. @throws why it was not sent */
+  /** Sends a request without allocating a promise or a trace span. @throws if the request could not be sent */
   begin(to: NodeId, body: unknown, options: RequestOptions, waiter: Waiter, traceparent?: string): void {
     const timeoutMs = checkNumber('timeoutMs', options.timeoutMs ?? this.#timeoutMs, { min: 1, integer: false });
     const signal = checkSignal(options.signal);
@@ -303,7 +303,7 @@ export class ChannelRequests implements Requests {
     this.#add(signal === undefined ? pending : this.#watch(pending, signal));
   }
 
-  /** The requests that `ask` makes before it returns let the process end: the program does not wait for them. */
+  /** Runs `ask`. Requests that it makes synchronously do not keep the process alive. */
   inBackground<Result>(ask: () => Result): Result {
     this.#isInBackground = true;
     try {
@@ -343,7 +343,7 @@ export class ChannelRequests implements Requests {
     return this.close();
   }
 
-  /** Ends the request when the signal aborts, and the watch when the request ends. */
+  /** Cancels the request when the signal aborts, and removes the abort listener when the request settles. */
   #watch(pending: Pending, signal: AbortSignal): Pending {
     const { waiter } = pending;
     const unwatch = onAbort(signal, () => {
@@ -391,7 +391,7 @@ export class ChannelRequests implements Requests {
     this.#deadlines.add(pending, pending.deadline);
   }
 
-  /** The request that an answer belongs to, which is pending no longer. */
+  /** Removes and returns the pending request that an answer belongs to. */
   #take(from: NodeId, { run, id }: Envelope): Pending | undefined {
     const pending = run === this.#run ? this.#remove(from, id) : undefined;
     if (pending === undefined) this.#lateReplies++;
@@ -424,7 +424,7 @@ export class ChannelRequests implements Requests {
     pending.waiter.reject(new TimeoutError(`the request to ${pending.to}`, pending.timeoutMs));
   }
 
-  /** Waits no longer, and tells the peer. */
+  /** Stops waiting for the request, and sends the peer a cancellation. */
   #giveUp({ to, id }: Pending): void {
     this.#remove(to, id);
     this.#channel.send(to, { type: 'cancel', run: this.#run, id });
@@ -435,7 +435,7 @@ function checkHandler(handler: RequestHandler): RequestHandler {
   return checkFunction('handler', handler, 'a function that answers requests');
 }
 
-/** Why a request was not handed over: it has certainly not happened. */
+/** The error for a request that the transport did not accept, and that therefore had no effect. */
 function notSent(channel: Channel, to: NodeId, reason: DropReason): QuorateError {
   switch (reason) {
     case 'too-large':

@@ -34,10 +34,10 @@ export interface RequestContext {
  */
 export type RequestHandler = (body: unknown, context: RequestContext) => unknown;
 
-/** How much is left of the text of an error that does not fit into a message. */
+/** The length to which an error message is truncated if the error does not fit into a transport message. */
 const MAX_MESSAGE_LENGTH = 200;
 
-/** What a {@link Server} works with. */
+/** Options of {@link Server}. */
 export interface ServerOptions {
   /** The name of the channel. */
   readonly channel: string;
@@ -46,24 +46,24 @@ export interface ServerOptions {
   readonly onError: Report<[request: RequestContext]>;
   /** Called with each request that is refused as `overloaded`. */
   readonly onOverloaded?: ((body: unknown, from: NodeId, message: string) => void) | undefined;
-  /** Sends an answer, and tells why not when it was dropped at once. */
+  /** Sends an answer. Returns the reason if it was dropped immediately. */
   send(to: NodeId, envelope: Envelope): DropReason | null;
 }
 
 /**
  * The serving half of `openRequests`: runs the handler, at most `maxServing` at a time and `maxServingPerPeer` for one
- * requester, and sends what comes of it.
+ * requester, and sends the result.
  */
 export class Server {
-  /** Requests that a handler was called for. */
+  /** Requests that were passed to a handler. */
   served = 0;
-  /** Requests turned away because too many were being served. */
+  /** Requests rejected because too many were being served. */
   overloaded = 0;
   /** Requests that arrived again while they were being served. */
   duplicates = 0;
   /** Answers that could not be sent. */
   repliesDropped = 0;
-  /** `null` while nothing is served. */
+  /** `null` until a handler is set. */
   handler: RequestHandler | null;
   readonly #options: ServerOptions;
   readonly #requests = new ServedRequests<Served>();
@@ -97,7 +97,7 @@ export class Server {
     }
   }
 
-  /** The same handler, unless a program listens to what is served. */
+  /** Wraps the handler in a trace if the `quorate:serve` channel has subscribers. */
   #traced(handler: RequestHandler, traceparent: string | undefined): RequestHandler {
     const { service } = traced;
     if (service?.hasSubscribers !== true) return handler;
@@ -108,14 +108,14 @@ export class Server {
     };
   }
 
-  /** The requester no longer waits. */
+  /** Aborts a request whose requester has stopped waiting. */
   cancel(from: NodeId, { run, id }: Envelope & { type: 'cancel' }): void {
     this.#requests.get(this.#requests.requester(from), run, id)?.abort();
   }
 
   /**
-   * Sends the answer before the handler returns, whose result is then ignored. Otherwise says why not, and the request
-   * stays open.
+   * Replies before the handler returns; the handler's result is then ignored. If the reply cannot be sent, returns the
+   * reason and leaves the request open.
    *
    * @throws whatever the codec throws
    */
@@ -128,7 +128,7 @@ export class Server {
     return reason;
   }
 
-  /** A peer is gone, and does not wait for its answers. */
+  /** Aborts all requests of a peer that has disconnected. */
   gone(peer: NodeId): void {
     for (const served of this.#requests.all(peer)) served.abort();
   }
@@ -145,8 +145,8 @@ export class Server {
   }
 
   /**
-   * Answers at once where the handler does, so that answers to requests that came together leave together. Answers once, also where what
-   * the handler returned is no orderly promise and settles twice.
+   * Replies synchronously if the handler is synchronous, so that requests that arrive together are answered together.
+   * Replies only once, even if the handler returns a thenable that settles twice.
    */
   #begin(handler: RequestHandler, body: unknown, served: Served): void {
     this.served++;
@@ -182,7 +182,7 @@ export class Server {
   #sendError(served: Served, error: unknown): void {
     const { from, run, id } = served;
     const envelope = describe(error, run, id);
-    const isGivenUp = served.aborted && meaningOf(error).kind === 'stopped'; // the handler followed its signal
+    const isGivenUp = served.aborted && meaningOf(error).kind === 'stopped'; // the handler honored its abort signal
     if (envelope.code === 'internal' && !isGivenUp) this.#options.onError(error, served);
     if (served.aborted) return;
     try {
@@ -209,7 +209,7 @@ export class Server {
   }
 }
 
-/** One request while it is served, and the context that its handler sees. */
+/** An incoming request that is being served. Also acts as the handler's context. */
 class Served implements RequestContext {
   readonly requester: Requester;
   readonly from: NodeId;
@@ -226,7 +226,7 @@ class Served implements RequestContext {
     this.id = id;
   }
 
-  /** Made when a handler first asks for it: most never do, and a signal costs more than the rest of a request. */
+  /** Created lazily: most handlers never read the signal, and it costs more than the rest of the request. */
   get signal(): AbortSignal {
     if (this.#controller === null) {
       this.#controller = new AbortController();
@@ -241,7 +241,7 @@ class Served implements RequestContext {
   }
 }
 
-/** Tells the requester that there was an answer. Clients know by `reason` whether it makes sense to ask again. */
+/** The error sent in place of a reply that was dropped. Clients use `reason` to decide whether to retry. */
 export function unsent(reason: DropReason, run: number, id: number): ErrorEnvelope {
   const why =
     reason === 'too-large'

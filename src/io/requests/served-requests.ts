@@ -1,27 +1,30 @@
 import { NumberMap } from '../../base/collections/number-map.js';
 import type { NodeId } from '../../base/core/node-id.js';
 
-/** A node that asks, and how many of its requests are being served. */
+/** A requesting node, and how many of its requests are being served. */
 export interface Requester {
   readonly from: NodeId;
   serving: number;
 }
 
-/** A request that {@link ServedRequests} hold. */
+/** An entry of {@link ServedRequests}. */
 interface ServedRequest {
   readonly requester: Requester;
   readonly run: number;
   readonly id: number;
-  /** The next one whose run and id have the same sum; only this table changes it. */
+  /** The next request in the same hash bucket (`run + id`). Only the table modifies this field. */
   next: this | undefined;
 }
 
-/** Above this many requesters those without requests are forgotten. */
+/** Idle requesters are first evicted when the number of requesters exceeds this. */
 const MANY = 256;
 
-/** The requests that a node serves, each found by who asks, its run and its id. They come and go too quickly for a `Map` of texts. */
+/**
+ * A hash table of the requests being served, keyed by requester, run and id. A `Map` with string keys would be too
+ * slow.
+ */
 export class ServedRequests<Request extends ServedRequest> {
-  /** By the sum of run and id. */
+  /** The head of each bucket's chain, keyed by `run + id`. */
   readonly #requests = new NumberMap<Request>();
   readonly #requesters = new Map<NodeId, Requester>();
   #many = MANY;
@@ -31,7 +34,7 @@ export class ServedRequests<Request extends ServedRequest> {
     return this.#size;
   }
 
-  /** How many nodes are remembered. */
+  /** The number of tracked requesters. */
   get requesters(): number {
     return this.#requesters.size;
   }
@@ -52,7 +55,7 @@ export class ServedRequests<Request extends ServedRequest> {
     return request;
   }
 
-  /** Adds a request that is not there. */
+  /** Adds a request, which must not be in the table yet. */
   add(request: Request): void {
     const key = request.run + request.id;
     request.next = this.#requests.get(key);
@@ -61,7 +64,7 @@ export class ServedRequests<Request extends ServedRequest> {
     this.#size++;
   }
 
-  /** Whether it was there. */
+  /** Removes a request, and returns whether it was in the table. */
   delete(request: Request): boolean {
     const key = request.run + request.id;
     const first = this.#requests.get(key);
@@ -81,7 +84,7 @@ export class ServedRequests<Request extends ServedRequest> {
     return true;
   }
 
-  /** All of them, or those of one node. */
+  /** Returns all requests, or only the requests from one node. */
   all(from?: NodeId): Request[] {
     const found: Request[] = [];
     for (const first of this.#requests.values()) {
@@ -92,7 +95,7 @@ export class ServedRequests<Request extends ServedRequest> {
     return found;
   }
 
-  /** @param newest - has no request yet, and stays */
+  /** @param newest - the requester just added, which is kept although it has no request yet */
   #forget(newest: Requester): void {
     for (const [from, requester] of this.#requesters) {
       if (requester.serving === 0 && requester !== newest) this.#requesters.delete(from);

@@ -49,15 +49,15 @@ interface Diagnostics {
   tracingChannel<Context>(name: string): TracingChannel<Context>;
 }
 
-/** Node.js alone has these modules, so they are not imported. */
+/** Loads a Node.js built-in module at run time. A static import would fail on other platforms. */
 function builtin(name: string): unknown {
   const { process } = globalThis as { readonly process?: { getBuiltinModule?(name: string): unknown } };
   return process?.getBuiltinModule?.(`node:${name}`);
 }
 
 /**
- * The tracing channel `quorate:NAME` of Node.js. Elsewhere there is none. Keep it for as long as the program runs: Node.js forgets a channel
- * that nobody keeps, with those who listen.
+ * Returns the Node.js tracing channel `quorate:NAME`, or `undefined` on other platforms. Keep a reference to it:
+ * Node.js garbage-collects an unreferenced channel along with its subscribers.
  */
 export function tracingChannel<Context extends TracedWork>(name: string): TracingChannel<Context> | undefined {
   return (builtin('diagnostics_channel') as Diagnostics | undefined)?.tracingChannel(`quorate:${name}`);
@@ -70,7 +70,7 @@ export const traced = {
   proposal: /* @__PURE__ */ tracingChannel<TracedProposal>('propose'),
 };
 
-/** Does some work, and tells the subscribers of a channel, if there are any. */
+/** Calls `run`, and traces the call if the channel has subscribers. */
 export function trace<Context extends TracedWork, Result>(
   channel: TracingChannel<Context> | undefined,
   context: Context,
@@ -80,12 +80,12 @@ export function trace<Context extends TracedWork, Result>(
   return channel.tracePromise(() => context.around?.(run) ?? run(), context);
 }
 
-/** Whether the channel of requests has subscribers. */
+/** Whether the `quorate:request` channel has subscribers. */
 export function tracesRequests(): boolean {
   return traced.request?.hasSubscribers === true;
 }
 
-/** For work that another caller sets off later: runs it in the trace that is active now. `undefined` while nobody traces. */
+/** Captures the active trace, for work that another caller triggers later. Returns `undefined` if tracing is off. */
 export function currentTrace(): (<Result>(run: () => Result) => Result) | undefined {
   if (!tracesRequests()) return undefined;
   const { AsyncResource } = builtin('async_hooks') as {

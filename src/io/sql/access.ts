@@ -13,16 +13,16 @@ import { postgresError } from './postgres-errors.js';
 import { rowsOf, type DriverQuery, type Query } from './query.js';
 import { forCall } from './share.js';
 
-/** The server ends a transaction whose process says nothing for this long, and so frees its locks. */
+/** The server aborts a transaction that is idle for this many seconds, which releases its locks. */
 const MAX_SILENCE_S = 3;
 
-/** An expression of PostgreSQL that sets this for the rest of its transaction. */
+/** A PostgreSQL expression that sets the idle timeout for the current transaction. */
 export const END_IF_SILENT = `set_config('idle_in_transaction_session_timeout', '${MAX_SILENCE_S}s', true)`;
 
-/** How long a transaction of the user waits for a second connection, which creates the tables. */
+/** How long a user's transaction waits for a second connection to create the tables. */
 const CREATE_MS = 10_000;
 
-/** A statement of MySQL has the texts of a call, up to 4 MiB, which may take twice their size, and its names. */
+/** A MySQL statement holds up to 4 MiB of a call's strings, which may double in size, plus the call's names. */
 const MIN_PACKET_BYTES = 16 * 1024 ** 2;
 
 const RESET_MYSQL =
@@ -39,7 +39,7 @@ const IS_HASTY = "current_setting('synchronous_commit') = 'off'";
 const postgresBounds = ({ isDurable = false }): TransactionBounds => ({
   begin: inTurn(
     'BEGIN ISOLATION LEVEL READ COMMITTED',
-    // To compile a statement takes far longer than any of ours runs.
+    // JIT compilation takes far longer than running any of our statements.
     `SELECT ${END_IF_SILENT}, set_config('jit', 'off', true),
       CASE WHEN ${isDurable} AND ${IS_HASTY} THEN set_config('synchronous_commit', 'on', true) END`,
   ),
@@ -63,42 +63,42 @@ const BOUNDS: Readonly<Record<'mysql' | 'sqlite', TransactionBounds | undefined>
 
 type Work<Session, Result> = (session: Session) => Promise<Result>;
 
-/** What an engine works on. */
+/** The database connections that an engine uses. */
 export interface Connections extends LogOptions {
   readonly database: Database;
-  /** The same pool for the user's statements, if `database` suits only ours. */
+  /** The same pool, configured for the user's statements. Set if `database` suits only internal statements. */
   readonly forUser?: Database;
   readonly listen: Listen | undefined;
   /** The schema of the tables, if their prefix has none. @defaultValue what `locate` finds */
   readonly schema?: string | undefined;
-  /** @deprecated is not called: the client watches its own connections */
+  /** @deprecated never called: the client monitors its own connections */
   readonly follow?: (signal: AbortSignal) => () => void;
   readonly close?: () => Promise<void>;
 }
 
-/** The connections of a pool of the user's, which stays open. */
+/** Wraps a user's pool. Closing the engine leaves the pool open. */
 export function borrowed(database: Database, { log }: LogOptions = {}): Connections {
   return { database, log, listen: database.dialect === 'postgres' ? listenerOf(poolOf(database)) : undefined };
 }
 
 /** The tables of an engine. */
 interface Tables<Session> {
-  /** What they keep, for messages, such as `jobs`. */
+  /** What the tables store, for error messages, such as `jobs`. */
   readonly what: string;
   readonly schema: readonly string[];
-  /** The one that `schema` creates last. */
+  /** The table that `schema` creates last. */
   readonly lastTable: string;
-  /** Whether commits wait for the disk also where PostgreSQL has `synchronous_commit` off. */
+  /** Whether commits wait for the disk even if PostgreSQL has `synchronous_commit` off. */
   readonly isDurable?: boolean;
   /** Wraps the creation of missing tables in the engine's own checks. */
   readonly aroundCreation?: ((create: () => Promise<void>) => Promise<void>) | undefined;
   readonly sessionOf: (query: DriverQuery, qualifier: string) => Session;
 }
 
-/** Where the tables were found. Engines on the same connections share it, as streams and their store do. */
+/** The resolved location of the tables, shared by engines on the same connections, such as streams and their store. */
 const locations = new WeakMap<Connections, Location>();
 
-/** Lends sessions on tables that are there, and gives errors the meaning that they have for an engine. */
+/** Runs an engine's SQL sessions. Creates missing tables first, and translates database errors into engine errors. */
 export class Access<Session> {
   readonly database: Database;
   readonly schema: readonly string[];
@@ -107,9 +107,12 @@ export class Access<Session> {
   readonly #bounds: TransactionBounds | undefined;
   #prepared: Promise<void> | undefined;
   #location = AS_NAMED;
-  /** Where transactions of the user find the tables, once they are known to exist. */
+  /** The location of the tables for user transactions. Set once the tables are known to exist. */
   #found: Location | undefined;
-  /** Whether a statement needs no transaction around it. Above READ COMMITTED it would fail after each wait for a row. */
+  /**
+   * Whether statements can run without an explicit transaction. Above READ COMMITTED they would fail after each row
+   * lock wait.
+   */
   #mayRunAlone = false;
   #isClosed = false;
 
@@ -122,7 +125,7 @@ export class Access<Session> {
     this.#bounds = database.dialect === 'postgres' ? postgresBounds(tables) : BOUNDS[database.dialect];
   }
 
-  /** Creates the tables that are missing, in the first schema of the connection's path. */
+  /** Creates the tables that are missing, in the first schema of the connection's search path. */
   createTables(): Promise<void> {
     return this.#prepareAgain(true);
   }
@@ -137,7 +140,7 @@ export class Access<Session> {
     );
   }
 
-  /** Runs statements that change nothing. */
+  /** Runs read-only statements. */
   read<Result>(
     signal: AbortSignal | undefined,
     work: Work<Session, Result>,
@@ -151,7 +154,7 @@ export class Access<Session> {
     );
   }
 
-  /** Runs statements of PostgreSQL that each commit by themselves, so that a frozen process holds no lock. */
+  /** Runs PostgreSQL statements in autocommit mode, so that a frozen process holds no lock. */
   alone<Result>(signal: AbortSignal | undefined, work: Work<Session, Result>): Promise<Result> {
     const database = forCall(this.database, signal);
     let outcome: Outcome = 'failed';
@@ -180,7 +183,9 @@ export class Access<Session> {
     );
   }
 
-  /** Runs statements in a transaction of the user, whose errors stay as they are: the user may have to begin it again. */
+  /**
+   * Runs statements in the user's transaction. Errors are not translated, because the user may need them to retry it.
+   */
   async within<Result>(
     query: DriverQuery,
     signal: AbortSignal | undefined,
@@ -190,7 +195,7 @@ export class Access<Session> {
     this.#checkOpen();
     if (this.#found === undefined)
       await this.#findIn(async (text, values = []) => rowsOf(await query(text, [...values])));
-    // SQLite has one writer, and that is the user. In a pool, the user may have the last connection.
+    // SQLite allows one writer, which is the user's transaction. With a pool, the user may hold the last connection.
     if (this.#found === undefined && dialect !== 'sqlite')
       await waitAtMost({ clock, signal, timeoutMs: CREATE_MS }, this.#prepareAgain());
     signal?.throwIfAborted();
@@ -212,7 +217,7 @@ export class Access<Session> {
     return async (query) => {
       const { qualifier, followsSession } = this.#location;
       const current = followsSession && (await currentQualifier(this.database.dialect, query, this.#tables.lastTable));
-      signal?.throwIfAborted(); // it may have waited for its connection
+      signal?.throwIfAborted(); // the signal may have aborted during the wait for a connection
       return work(this.#tables.sessionOf(query, current ?? qualifier));
     };
   }
@@ -227,11 +232,12 @@ export class Access<Session> {
     if (!isExplicit) return known ?? locate(database, query, lastTable, setsUpConnections(database), this.#connections);
     // `createTables` ties the engine to the current schema, so that each tenant can have an engine on one pool.
     const { qualifier, mayVary } = await locate(database, query, lastTable, true, this.#connections);
-    // An application that creates the tables in several schemas chooses among them by the path of its connections.
+    // An application that creates the tables in several schemas chooses among them by the search path of its
+    // connections.
     return known === undefined || known.qualifier === qualifier ? { ...known, qualifier, mayVary } : AS_NAMED;
   }
 
-  /** Looks for the tables in a transaction of the user. */
+  /** Looks up the tables from within the user's transaction. */
   async #findIn(query: Query): Promise<void> {
     const { dialect } = this.database;
     const location = await this.#locate(query);
@@ -268,7 +274,7 @@ export class Access<Session> {
     this.#mayRunAlone = (await database.connection((query) => valueOf(query, `(${fits})::text`))) === 'true';
   }
 
-  /** @param ifLost - what has happened when the connection ends during `call` */
+  /** @param outcomeIfLost - the outcome to report if the connection is lost during `call` */
   async #guard<Result>(
     signal: AbortSignal | undefined,
     ifLost: () => Outcome,
@@ -296,7 +302,10 @@ async function valueOf(query: Query, expression: string): Promise<string> {
   return String(Object.values(row!)[0]);
 }
 
-/** Refuses a server that cannot store each result: a worker would repeat that write for ever, and hold up all its others. */
+/**
+ * Rejects a server that cannot store every possible result: a worker would retry that write forever and block its other
+ * writes.
+ */
 async function checkServer(dialect: SqlDialect, query: Query, what: string): Promise<void> {
   if (dialect === 'postgres') {
     const encoding = await valueOf(query, "current_setting('server_encoding')");
@@ -317,7 +326,7 @@ async function checkServer(dialect: SqlDialect, query: Query, what: string): Pro
   if (most < 2 ** 31 - 1) throw refuse(`sql_select_limit cuts results off after ${most} rows`, 'set it to DEFAULT');
 }
 
-/** Gives the code `unavailable` to errors that may pass. */
+/** Translates a database error. Errors that may be transient get the code `unavailable`. */
 export function engineError(error: unknown, ifLost: Outcome): unknown {
   const passing = (outcome: Outcome, message = `the database failed: ${fullReasonOf(error)}; try again`): unknown =>
     new QuorateError('unavailable', message, { cause: error, outcome });

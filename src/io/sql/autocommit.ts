@@ -1,7 +1,7 @@
 import type { Database } from './database.js';
 import type { Query } from './query.js';
 
-/** Runs statements on a connection of MariaDB or MySQL so that each commits by itself, also where `autocommit` is off. */
+/** Runs `work` in autocommit mode on a MariaDB or MySQL connection, even if `autocommit` is normally off. */
 export async function withAutocommit<Result>(query: Query, work: () => Promise<Result>): Promise<Result> {
   const [row] = await query('SELECT @@autocommit AS autocommit');
   if (Number(row?.['autocommit']) !== 0) return work();

@@ -6,7 +6,7 @@ import { faultOf } from './errors.js';
 import type { Query } from './query.js';
 import { statement } from './statement.js';
 
-/** What one statement of a schema creates. */
+/** The table, index or column that one schema statement creates. */
 interface Part {
   readonly kind: 'table' | 'index' | 'column';
   readonly table: string;
@@ -24,7 +24,7 @@ const FORMS = {
 /** Queries that find a table by its schema (or null) and name, or its index `$3`. They wait for no lock. */
 const LOOKUPS: Readonly<Record<SqlDialect, { readonly table: string; readonly index?: string }>> = {
   postgres: {
-    // A table further down the search path counts only if none can be created in front of it.
+    // A table later in the search path counts only if the user cannot create tables in the current schema.
     table: `SELECT 1 FROM pg_class JOIN pg_namespace n ON n.oid = relnamespace
       WHERE relname = lower($2)::name AND (nspname = COALESCE((parse_ident($1))[1], current_schema())
         OR $1 IS NULL AND pg_table_is_visible(pg_class.oid) AND NOT has_schema_privilege(current_schema(), 'CREATE'))`,
@@ -40,13 +40,16 @@ const LOOKUPS: Readonly<Record<SqlDialect, { readonly table: string; readonly in
   },
 };
 
-/** An assignment for SET in MariaDB and MySQL, after which new tables have transactions. */
+/** A SET assignment for MariaDB and MySQL that makes new tables use a transactional storage engine. */
 export const TRANSACTIONAL_ENGINE =
   "default_storage_engine = IF(@@default_storage_engine IN ('MyISAM', 'Aria', 'MEMORY'), 'InnoDB', @@default_storage_engine)";
 
 const RESET_MYSQL = 'SET lock_wait_timeout = @quorate_table_wait, default_storage_engine = @quorate_engine';
 
-/** The statements around a change. It waits a second at most for a lock, since all other users of its table wait behind it. */
+/**
+ * The statements that wrap a schema change. The lock timeout is one second, because all other queries on the table
+ * queue behind the change.
+ */
 const AROUND: Readonly<Record<SqlDialect, { begin: readonly string[]; end: string; undo: string }>> = {
   postgres: { begin: ['BEGIN', 'SET LOCAL lock_timeout = 1000'], end: 'COMMIT', undo: 'ROLLBACK' },
   mysql: {
@@ -64,8 +67,8 @@ const RETRIES = { backoffMs: 20, maxBackoffMs: 1000 };
 const MAX_RETRIES = 10;
 
 /**
- * Creates those tables, indexes and columns that are missing. If none is, it takes no lock and needs no right to
- * create. Any number of processes may call it at once. An index that cannot be added to an existing table is only a warning.
+ * Creates missing tables, indexes and columns. If nothing is missing, takes no lock and needs no CREATE permission. Any
+ * number of processes may call it at once. An index that cannot be added to an existing table is only a warning.
  *
  * @param schema - statements that begin with `CREATE TABLE IF NOT EXISTS`, `CREATE INDEX IF NOT EXISTS` or
  *   `ALTER TABLE t ADD COLUMN`; the last kind is left out for a table that this call creates
@@ -103,7 +106,7 @@ export async function createMissing(
   return retryTemporary({ ...RETRIES, clock, random: systemRandom }, () => database.connection(attempt), isRace);
 }
 
-/** Whether a table is there. It does not end a transaction of PostgreSQL, nor begin the snapshot of one in MySQL. */
+/** Whether a table exists. The check neither aborts a PostgreSQL transaction nor starts a MySQL snapshot. */
 export function hasTable(dialect: SqlDialect, query: Query, table: string): Promise<boolean> {
   return isThere(dialect, query, { kind: dialect === 'postgres' ? 'table' : 'column', table, name: '1', text: '' });
 }

@@ -46,7 +46,7 @@ export interface DatabaseOptions {
 
 const DIALECTS: readonly unknown[] = ['postgres', 'mysql', 'sqlite'] satisfies SqlDialect[];
 
-/** The pauses between the attempts of a transaction. */
+/** The backoff between attempts of a transaction. */
 const BACK_OFF = { backoffMs: 8, maxBackoffMs: 750 };
 
 /** The options that all databases share. */
@@ -89,7 +89,7 @@ export const localBounds = (begin: string): TransactionBounds => ({
 const LOCAL: Readonly<Record<SqlDialect, TransactionBounds>> = {
   postgres: localBounds('BEGIN'),
   mysql: localBounds('START TRANSACTION'),
-  sqlite: localBounds('BEGIN IMMEDIATE'), // one that reads before it writes would fail at once when another one writes
+  sqlite: localBounds('BEGIN IMMEDIATE'), // a deferred transaction that reads first would fail at once if another connection is writing
 };
 
 /**
@@ -101,11 +101,15 @@ export class Database {
   readonly clock: Clock;
   /** Has the `log` of the app that opened this database, if any. @internal */
   ownerLogging: LogOptions = {};
-  /** For the pool of an app whose URL names a schema: what stands before our tables. A pooler may drop the search path. @internal */
+  /**
+   * The prefix of our table names if the app's URL names a schema. Needed because a pooler may drop the search path.
+   *
+   * @internal
+   */
   qualifier = '';
-  /** For the pool of an app: how long the server may take to answer BEGIN. @internal */
+  /** The timeout for BEGIN. Set only for an app's own pool. @internal */
   beginTimeoutMs: number | undefined;
-  /** Set by `ofPool`. @internal */
+  /** Set by `registerPool`. @internal */
   declare readonly poolOrigin?: { readonly pool: object; readonly database: Database };
   readonly #connect: DatabaseOptions['connect'];
   readonly #maxRetries: number;
@@ -169,7 +173,11 @@ export class Database {
     return this.retryConflicts(attempt, () => statements?.isDivided !== true);
   }
 
-  /** Repeats an attempt that the database ended for the sake of another transaction, as `maxRetries` allows. @internal */
+  /**
+   * Retries an attempt that failed because of a conflict with another transaction, up to `maxRetries` times.
+   *
+   * @internal
+   */
   retryConflicts<Result>(attempt: () => Promise<Result>, mayRepeat = (): boolean => true): Promise<Result> {
     const mayRetry = (error: unknown, failures: number): boolean =>
       failures <= this.#maxRetries && faultOf(error) === 'conflict' && mayRepeat();
@@ -213,7 +221,10 @@ export class Database {
     return copy;
   }
 
-  /** After a failover an idle connection may be silent. Unlike the user's statements, a plain BEGIN is never slow. */
+  /**
+   * Times out BEGIN, because an idle connection may hang after a failover. Unlike user statements, a plain BEGIN is
+   * never slow.
+   */
   #begin(connection: LentConnection, bounds: TransactionBounds): Promise<unknown> {
     const { clock, beginTimeoutMs: timeoutMs } = this;
     const beginning = bounds.begin(connection.query);
@@ -225,7 +236,9 @@ export class Database {
     });
   }
 
-  /** Its own connection may be in a transaction of others by now. */
+  /**
+   * Runs a late query on a new connection, because the released connection may now be in another caller's transaction.
+   */
   #runLate(...statement: Parameters<Query>): ReturnType<Query> {
     const message = 'a query was made after its connection was released, so it runs on another connection';
     this.warnOnce(message, 'late-query', () => `${message}; await each query inside the function that got it`);
@@ -252,7 +265,7 @@ export class Database {
   }
 }
 
-/** Does the work of a transaction that has begun, and ends the transaction. */
+/** Runs `work` in an open transaction, then commits or rolls back. */
 async function runToEnd<Result>(
   statements: Statements,
   query: Query,
@@ -269,12 +282,15 @@ async function runToEnd<Result>(
     return result;
   } catch (error) {
     const reason = await statements.abandon(error);
-    await undo(query).catch(() => {}); // the database or the end of the connection may have done it
+    await undo(query).catch(() => {}); // the database may have rolled back already, or the connection may be lost
     throw reason;
   }
 }
 
-/** With `autocommit` off even a SELECT opens a transaction. So it is ended, unless the server says that none is open. */
+/**
+ * With `autocommit` off, even a SELECT opens a transaction. So commit after `work`, unless the server reports no open
+ * transaction.
+ */
 async function committing<Result>(
   connection: LentConnection,
   work: (query: Query) => Promise<Result>,
@@ -297,14 +313,14 @@ async function committing<Result>(
   }
   if (!mayBeOpen()) return result;
   await connection.query('COMMIT').catch((error: unknown) => {
-    if (preparedFaultOf(error) === 'absent') return; // the work has left a branch of XA to this connection
+    if (preparedFaultOf(error) === 'absent') return; // `work` left an XA branch attached to this connection
     connection.isBroken = true;
     if (hasWritten) throw lostAnswer(error);
   });
   return result;
 }
 
-/** What an error of a statement that commits means: if the connection has ended, it may have committed. */
+/** Turns a lost connection during a commit into `commit-unknown`, because the commit may have succeeded. */
 export function lostAnswer(error: unknown): unknown {
   if (!isQuorateError(error, 'database-unavailable')) return error;
   const message = 'the connection ended before the answer to COMMIT; check whether the transaction committed';

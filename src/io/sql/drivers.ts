@@ -51,7 +51,10 @@ export interface PostgresPool {
 
 const ignore = (): void => {};
 
-/** `mysql2` only half-closes a discarded connection, and `pg` may wait for its statements. A silent one would stay open. */
+/**
+ * `mysql2` only half-closes a discarded connection, and `pg` may wait for its statements. An unresponsive connection
+ * would stay open.
+ */
 function destroySocket(client: object): void {
   const { connection } = client as { readonly connection?: { readonly stream?: { destroy?(): unknown } } };
   connection?.stream?.destroy?.();
@@ -94,8 +97,8 @@ function postgresConnector(pool: PostgresPool): Connect {
 }
 
 function pgConnector(pool: PgPool): Connect {
-  // Without a listener, the loss of an idle connection would end the process. The next statement gets another one, or fails.
-  pool.off?.('error', ignore); // it may have it from another call
+  // Without a listener, losing an idle connection would crash the process. The next statement reconnects or fails.
+  pool.off?.('error', ignore); // an earlier call may have added the listener
   pool.on?.('error', ignore);
   return async () => {
     const client = await pool.connect();
@@ -125,7 +128,7 @@ export interface MysqlPool {
   }>;
 }
 
-/** With `completion_type`, the end of a transaction would begin the next one, or close the connection. */
+/** Overrides `completion_type`, which can make COMMIT or ROLLBACK start a new transaction or close the connection. */
 const withPlainEnd = (text: string): string =>
   text === 'COMMIT' || text === 'ROLLBACK' ? `${text} AND NO CHAIN NO RELEASE` : text;
 

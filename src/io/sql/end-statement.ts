@@ -2,18 +2,19 @@ import type { SqlConnection, SqlDialect } from './database.js';
 import { rowsOf } from './query.js';
 
 /**
- * Ends the server's session whose current statement has a tag. Closing the connection does not do that: the server
- * notices only when it answers. It needs no rights, since the session is of the same user, and works through poolers.
+ * Kills the server session that is running the statement with this tag. Closing the connection is not enough: the
+ * server notices only when it tries to reply. This works through poolers, and needs no permission because the session
+ * belongs to the same user.
  *
- * A commit is left alone: if it waits for a standby, it would become visible without being replicated.
+ * A commit is never killed: if it is waiting for a standby, it would become visible without being replicated.
  *
- * @returns whether the session was still there
+ * @returns whether the session was found
  */
 export async function endStatement(dialect: SqlDialect, connection: SqlConnection, tag: string): Promise<boolean> {
-  // Only after the first word: a statement of the application may quote ours, to log or explain it.
+  // Match the tag only after the first word: the application may quote our statement in its own, to log or EXPLAIN it.
   const pattern = `'^[[:space:]]*[[:alpha:]]+ /[*] ${tag} [*]/'`;
   if (dialect === 'postgres') {
-    // A session belongs to the user who logged in, and is hidden from a role that it has set.
+    // Reset the role: a session belongs to the login user, and is hidden from a role chosen with SET ROLE.
     const asUser = "(SELECT set_config('role', 'none', true)) IS NOT NULL";
     const end = `SELECT CASE WHEN wait_event ~* '^(SyncRep|WAL)' THEN false ELSE pg_terminate_backend(pid) END
       FROM pg_stat_activity WHERE ${asUser} AND state <> 'idle' AND query ~ ${pattern}`;

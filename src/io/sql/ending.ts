@@ -20,18 +20,20 @@ const CONTROL = {
 /** Whether a statement reads or writes rows. */
 export const isAboutRows = (text: string): boolean => DATA.test(text);
 
-/** Whether MariaDB and MySQL commit before they run a statement, so also if it fails. */
+/** Whether MariaDB and MySQL commit implicitly before running a statement, even if the statement then fails. */
 export const commitsFirst = (text: string): boolean => COMMITS_IN_MYSQL.test(text);
 
 /** Whether a statement of MariaDB or MySQL may take locks that the next transaction would release. */
 export const locksTables = (text: string): boolean => LOCKS_TABLES.test(text);
 
-/** What a statement does, if it begins or ends a transaction. */
+/**
+ * Classifies a statement that begins, commits or rolls back a transaction. Returns `undefined` for other statements.
+ */
 export function controlOf(text: string): keyof typeof CONTROL | undefined {
   return (['begin', 'commit', 'rollback'] as const).find((kind) => CONTROL[kind].test(text));
 }
 
-/** Whether a statement that succeeds may end its transaction. Only {@link isOpen} knows whether it did. */
+/** Whether a successful statement may have ended its transaction. Only {@link isInTransaction} can tell for sure. */
 export function mayEnd(dialect: SqlDialect, text: string): boolean {
   const isSeveral = /;\s*\S/.test(text);
   if (!isSeveral && isAboutRows(text)) return false;
@@ -41,9 +43,9 @@ export function mayEnd(dialect: SqlDialect, text: string): boolean {
 
 /** Whether an error has ended its transaction; `undefined` if the server must be asked. */
 export function endsTransaction(dialect: SqlDialect, error: unknown): boolean | undefined {
-  if (dialect === 'postgres') return false; // it refuses all statements itself, until one returns to a savepoint
+  if (dialect === 'postgres') return false; // PostgreSQL itself rejects all statements until a rollback to a savepoint
   if (dialect === 'sqlite') return undefined;
-  if (hasCode(error, 1213, 1614)) return true; // deadlocks, after which a branch of XA still counts as open
+  if (hasCode(error, 1213, 1614)) return true; // deadlocks, after which an XA branch still counts as open
   return hasCode(error, 1062) ? false : undefined; // a duplicate key
 }
 

@@ -3,9 +3,13 @@ import { causesOf, reasonOf } from '../../base/core/reason.js';
 import { isRefusedByPooler } from './postgres-errors.js';
 
 /**
- * What an error of a database means for a transaction. `conflict`: it was rolled back for the sake of another one, and can be run again.
- * `duplicate`: a row with this key is there, or a table or column with this name. `missing`: a table or a column is missing. `lost`: the connection is gone, or leads to a
- * server that takes no writes, as after a failover. `other`: the statement is wrong, or a rule of the database forbids it.
+ * The meaning of a database error for a transaction.
+ *
+ * - `conflict`: the transaction was rolled back in favor of another, and can be retried.
+ * - `duplicate`: the key, table or column already exists.
+ * - `missing`: a table or column does not exist.
+ * - `lost`: the connection is lost, or its server is read-only, as after a failover.
+ * - `other`: the statement is invalid, or violates a database rule.
  */
 export type SqlFault = 'conflict' | 'duplicate' | 'missing' | 'lost' | 'other';
 
@@ -18,9 +22,9 @@ interface DriverError {
   readonly sqlState?: unknown;
   /** The number of the error in `node:sqlite`. */
   readonly errcode?: unknown;
-  /** What `mysql2` and `mariadb` say of errors after which the connection is gone. */
+  /** Set by `mysql2` and `mariadb` if the error has closed the connection. */
   readonly fatal?: unknown;
-  /** Where in PostgreSQL it arose; a pooler names no such place. */
+  /** The PostgreSQL source routine that raised the error. Errors from a pooler have none. */
   readonly routine?: unknown;
   readonly severity?: unknown;
   readonly message?: unknown;
@@ -64,25 +68,25 @@ const MYSQL_NUMBERS: Readonly<Record<number, SqlFault>> = {
   4031: 'lost',
 };
 
-/** Names that drivers and Node.js give to lost connections. */
+/** The error codes that drivers and Node.js use for a lost connection. */
 const LOST = /^(08|E?CONN|EPIPE|ETIMEDOUT|PROTOCOL_|ER_SOCKET|ER_CMD_CONNECTION_CLOSED|CONNECTION_)/;
 
 /**
- * How `pg` and `mysql2` begin the messages that have no code. Users' text may stand anywhere else in a message. After `query_timeout` of `pg`
- * the statement goes on, and ROLLBACK may never be sent.
+ * Connection errors from `pg` and `mysql2` that have no code. Anchored, because user data may appear later in a
+ * message. Includes `query_timeout` from `pg`: the statement keeps running, and ROLLBACK may never be sent.
  */
 const LOST_WORDS =
   /^(connection (terminated|ended|closed|is closed|lost)|client (has encountered|was closed)|query read timeout$|can't .* closed state$)/i;
 
-/** The error of MariaDB and MySQL for any option of the server that forbids a statement. */
+/** The MariaDB and MySQL error number for a statement that a server option forbids. */
 const OPTION_PREVENTS = 1290;
 
-/** What triggers say of a row that a branch has changed, and may still undo. */
+/** The message that triggers raise for a row that a transaction branch has changed and may still roll back. */
 export const LOCKED_BY_BRANCH = 'a distributed transaction has changed this row, and has not ended; try again';
 
 /**
- * An error and the errors that it wraps: an ORM puts that of the driver in `cause`. The list ends with the first error
- * of this package, which has sorted its own cause already.
+ * An error and its chain of causes, since ORMs wrap driver errors. The chain stops at the first `QuorateError`, which
+ * has already classified its own cause.
  */
 function layersOf(error: unknown): readonly DriverError[] {
   const causes = causesOf(error);
@@ -91,7 +95,10 @@ function layersOf(error: unknown): readonly DriverError[] {
   return layers.flatMap((layer) => [layer, ...behindPrisma(layer)]);
 }
 
-/** Prisma keeps only the code and the words of the driver's error, in `cause` of the error of its adapter. */
+/**
+ * Rebuilds the driver's error from a Prisma error, which keeps only the code and message, in its adapter error's
+ * `cause`.
+ */
 function behindPrisma(error: object): DriverError[] {
   const { meta } = error as { readonly meta?: { readonly driverAdapterError?: unknown } };
   const { cause } = Object(meta?.driverAdapterError ?? error) as { readonly cause?: unknown };
@@ -104,7 +111,7 @@ function behindPrisma(error: object): DriverError[] {
 /** How many characters of a wrapping error are kept: an ORM quotes the whole statement. */
 const MAX_WRAPPER_LENGTH = 300;
 
-/** Why something failed, with the words of the errors that it wraps, such as those of the database. */
+/** An error's message, followed by the messages of its causes, such as the database's own error. */
 export function fullReasonOf(error: unknown): string {
   let text = reasonOf(error);
   for (const cause of layersOf(error).slice(1)) {
@@ -114,7 +121,7 @@ export function fullReasonOf(error: unknown): string {
   return text;
 }
 
-/** Finds out what an error of a driver means. */
+/** Classifies a driver error. */
 export function faultOf(error: unknown): SqlFault {
   const faults = layersOf(error).map(ownFaultOf);
   return faults.find((fault) => fault !== 'other') ?? 'other';
@@ -133,44 +140,44 @@ function ownFaultOf(error: DriverError): SqlFault {
 
 const isOfSqlite = ({ code }: DriverError): boolean => /^(SQLITE_|ERR_SQLITE_ERROR$)/.test(String(code));
 
-/** Too few or too many parameters. PgBouncer gives the same code to its own troubles, which pass. */
+/** Detects a wrong number of parameters. PgBouncer uses the same code for its own transient errors. */
 const isWrongCall = ({ code, routine, severity }: DriverError): boolean =>
   code === '08P01' && routine !== undefined && severity !== 'FATAL';
 
 /**
- * SQLSTATE for what would fail again: values that do not fit, keys, checks and what triggers refuse, and statements that are wrong, too large, or
- * name what is not there or not allowed.
+ * The SQLSTATEs of permanent errors: invalid values, constraint violations, errors raised by triggers, and statements
+ * that are invalid, too large, or refer to missing or forbidden objects.
  */
 const PERMANENT_STATES = /^((0A|2[0-37BDF]|3[BDF]|4[245]|54)[\dA-Z]{3}|25001|P000[1-4])$/;
 
 /**
- * What passes in spite of its SQLSTATE: a prepared statement or a cursor that a pooler has given to another client, a
- * plan from before a migration, and limits in MySQL.
+ * Errors that are transient despite their SQLSTATE: a prepared statement or cursor that a pooler gave to another
+ * client, a plan cached before a migration, and MySQL resource limits.
  */
 const TEMPORARY: readonly unknown[] = ['42P03', '42P05', 'RevalidateCachedQuery', 1203, 1226, 1461];
 
-/** What would fail again, and has no SQLSTATE that says so. */
+/** Permanent errors that cannot be recognized by their SQLSTATE. */
 const PERMANENT_CODES: readonly unknown[] = [
-  ...[1265, 1300, 1364, 1366, 1367, 1369, 1411, 1423, 1525, 1526, 3819, 3854, 3988], // values in MariaDB and MySQL
-  ...[1093, 1096, 1111, 1116, 1175, 1191, 1193, 1210, 1221, 1238, 1267, 1270, 1271, 1273], // their wrong statements
+  ...[1265, 1300, 1364, 1366, 1367, 1369, 1411, 1423, 1525, 1526, 3819, 3854, 3988], // MySQL, MariaDB: invalid values
+  ...[1093, 1096, 1111, 1116, 1175, 1191, 1193, 1210, 1221, 1238, 1267, 1270, 1271, 1273], // invalid statements
   ...[1288, 1347, 1348, 1393, 1395, 1442, 1471, 1906, 3065, 3105],
-  ...['ER_MISSING_PARAMETER', 'ER_PARAMETER_UNDEFINED', 'UNDEFINED_VALUE', 'MAX_PARAMETERS_EXCEEDED'], // of drivers
+  ...['ER_MISSING_PARAMETER', 'ER_PARAMETER_UNDEFINED', 'UNDEFINED_VALUE', 'MAX_PARAMETERS_EXCEEDED'], // driver errors
 ];
 
-/** What SQLite refuses: wrong statements, files that may only be read, values that do not fit, and changes against rules. */
+/** Permanent SQLite errors: invalid statements, read-only files, invalid values and constraint violations. */
 const SQLITE_PERMANENT = /^SQLITE_(ERROR|READONLY|PERM|AUTH|MISMATCH|TOOBIG|RANGE|CONSTRAINT.*)$/;
 const SQLITE_PERMANENT_NUMBERS: readonly number[] = [1, 3, 8, 18, 19, 20, 23, 25];
 
-/** Whether the same statement would fail again until people change something. */
+/** Whether the statement would keep failing until someone intervenes. */
 export function isPermanent(error: unknown): boolean {
-  if (faultOf(error) === 'conflict') return false; // triggers of branches use such errors too
+  if (faultOf(error) === 'conflict') return false; // branch triggers signal conflicts with such codes too
   return layersOf(error).some(failsAgain);
 }
 
 function failsAgain(error: DriverError): boolean {
   const { code, errno, errcode, sqlState = code, routine } = error;
   if (isOfSqlite(error)) {
-    if (isSqliteStateWrong(error)) return false; // another statement left it so
+    if (isSqliteStateWrong(error)) return false; // an earlier statement caused this state
     return SQLITE_PERMANENT.test(String(code)) || SQLITE_PERMANENT_NUMBERS.includes(Number(errcode) & 0xff);
   }
   if ([code, errno, routine].some((mark) => TEMPORARY.includes(mark))) return false;
@@ -178,7 +185,7 @@ function failsAgain(error: DriverError): boolean {
   return typeof sqlState === 'string' && (PERMANENT_STATES.test(sqlState) || PERMANENT_CODES.includes(code));
 }
 
-/** SQLite has one code for all wrong statements, so its words must tell. */
+/** SQLite uses one code for all invalid statements, so the message has to be matched. */
 const isSqliteStateWrong = ({ message }: DriverError): boolean =>
   /cannot (start a transaction within a transaction|\w+ - no transaction is active)$/.test(String(message));
 
@@ -187,7 +194,10 @@ export function hasCode(error: unknown, ...codes: readonly unknown[]): boolean {
   return layersOf(error).some(({ code, errno }) => codes.includes(code) || codes.includes(errno));
 }
 
-/** Whether the server refused the login. Another one may succeed: passwords are changed while transactions are open. */
+/**
+ * Whether the server rejected the login. A later login may succeed, since passwords can change while transactions are
+ * open.
+ */
 export function isRefusedLogin(error: unknown): boolean {
   if (isRefusedByPooler(error)) return true;
   // Without TLS, mysql2 may give up with the second code before MySQL has refused an unknown user or a wrong password.
@@ -204,24 +214,26 @@ export function isForbidden(error: unknown): boolean {
   });
 }
 
-/** Whether a statement gave up waiting for a row in PostgreSQL, MariaDB or MySQL. */
+/** Whether a statement timed out waiting for a row lock in PostgreSQL, MariaDB or MySQL. */
 export function isLockTimeout(error: unknown): boolean {
   return layersOf(error).some(({ code, errno }) => code === '55P03' || errno === 1205);
 }
 
-/** Whether a trigger refused to change a row that a branch may still undo. */
+/** Whether a trigger refused to change a row that a transaction branch may still roll back. */
 export function isLockedByBranch(error: unknown): boolean {
   return faultOf(error) === 'conflict' && fullReasonOf(error).includes(LOCKED_BY_BRANCH);
 }
 
 /**
- * What an error of a statement about a prepared transaction means. `absent`: it is not there, or is still with the
- * connection that prepared it. `not-now`: another connection is ending it, or the server prepares none. `full`: too
- * many are prepared.
+ * Why a statement on a prepared transaction failed.
+ *
+ * - `absent`: the transaction does not exist, or is still attached to the connection that prepared it.
+ * - `not-now`: another connection is finishing it, or prepared transactions are disabled.
+ * - `full`: there are too many prepared transactions.
  */
 export type PreparedFault = 'absent' | 'not-now' | 'full' | 'exists' | 'rolled-back';
 
-/** By SQLSTATE for PostgreSQL, and by number for MariaDB and MySQL. */
+/** Keyed by SQLSTATE for PostgreSQL, and by number for MariaDB and MySQL. */
 const PREPARED_FAULTS: Readonly<Record<string, PreparedFault>> = {
   '42704': 'absent',
   '55000': 'not-now',
@@ -232,7 +244,7 @@ const PREPARED_FAULTS: Readonly<Record<string, PreparedFault>> = {
   1440: 'exists',
 };
 
-/** Finds out what an error of a statement about a prepared transaction means; `undefined` for any other error. */
+/** Classifies an error from a statement on a prepared transaction. Returns `undefined` for unrelated errors. */
 export function preparedFaultOf(error: unknown): PreparedFault | undefined {
   const faults = layersOf(error).map(({ code, errno }) => PREPARED_FAULTS[String(errno ?? code)]);
   return faults.find((fault) => fault !== undefined);
@@ -244,7 +256,7 @@ function sqliteFault({ code, errcode }: DriverError, message: string): SqlFault 
   if (is(/^SQLITE_(BUSY|LOCKED)/, 5, 6)) return 'conflict';
   if (is(/^SQLITE_CONSTRAINT_(UNIQUE|PRIMARYKEY|ROWID)$/, 1555, 2067, 2579)) return 'duplicate';
   if (is(/^SQLITE_CONSTRAINT/, 19) && message.endsWith(LOCKED_BY_BRANCH)) return 'conflict';
-  // Some drivers give only the primary code. They, and ORMs, may put words of their own first.
+  // Some drivers report only the primary result code. Drivers and ORMs may also add a prefix to the message.
   if (code === 'SQLITE_CONSTRAINT' && /(^|: | - )UNIQUE constraint failed: /.test(message)) return 'duplicate';
   if (!is(/^SQLITE_ERROR$/, 1)) return 'other';
   if (/(^|: | - )duplicate column name: /.test(message)) return 'duplicate';

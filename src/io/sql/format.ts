@@ -28,7 +28,7 @@ const keyOf = (table: string): string => `'${table.slice(table.indexOf('.') + 1)
 export async function prepareTables(database: Database, schema: readonly string[], owner?: LogOptions): Promise<void> {
   await checkFormat(database, schema);
   const created = await createMissing(database, schema, owner);
-  // A user who may create tables may lack the right to insert. No row means the same format.
+  // A user who may create tables may lack the INSERT permission. That is harmless: a missing row means format 1.
   if (created.length > 0) await recordFormat(database, created).catch(() => {});
 }
 
@@ -61,7 +61,7 @@ export async function checkFormatIn(dialect: SqlDialect, query: Query, schema: r
   throw new QuorateError('unknown-format', `${found}; ${remedy}`);
 }
 
-/** Gives no rows if the table is missing, or the user may not read it. */
+/** Returns no rows if the table is missing, or the user may not read it. */
 async function readIfAllowed(
   dialect: SqlDialect,
   query: Query,

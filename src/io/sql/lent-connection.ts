@@ -3,10 +3,10 @@ import type { SqlConnection } from './database.js';
 import { faultOf, fullReasonOf, isPermanent, isRefusedLogin } from './errors.js';
 import { rowsOf, type Query } from './query.js';
 
-/** A connection while one caller has it. */
+/** A connection that one caller has checked out of the pool. Tracks whether the connection is broken. */
 export class LentConnection {
   readonly #connection: SqlConnection;
-  /** Whether it is closed afterwards, instead of used again. */
+  /** Whether to close the connection on release instead of reusing it. */
   isBroken = false;
 
   constructor(connection: SqlConnection) {
@@ -36,9 +36,9 @@ export class LentConnection {
   }
 }
 
-/** Says that a connection could not be made, or has ended. */
+/** The error for a connection that could not be opened, or was lost. */
 export function unavailable(cause: unknown, remedy?: string): QuorateError {
-  if (isQuorateError(cause, 'database-unavailable')) return cause; // of another Database, on which this one stands
+  if (isQuorateError(cause, 'database-unavailable')) return cause; // from a Database that this one wraps
   remedy ??=
     isPermanent(cause) || isRefusedLogin(cause)
       ? 'check host, user, password and database in the settings of the pool'

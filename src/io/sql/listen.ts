@@ -15,7 +15,7 @@ interface PgClient {
   on(event: string, listener: (message: { readonly payload: string }) => void): unknown;
 }
 
-/** What pools have that can listen: `listen` of the package `postgres`, or `Client` and `options` of `pg`. */
+/** The pool members needed for LISTEN: `listen` for the `postgres` package, or `Client` and `options` for `pg`. */
 interface Pool {
   listen?(
     channel: string,
@@ -26,12 +26,15 @@ interface Pool {
   readonly options?: unknown;
 }
 
-/** How to listen by the driver of a pool, if it can. That takes a connection beside the pool, so a pool of one still works. */
+/**
+ * Returns a {@link Listen} function if the pool's driver supports it. It connects outside the pool, so a pool of size 1
+ * still works.
+ */
 export function listenerOf(pool: Pool): Listen | undefined {
   const { Client } = pool;
   if (typeof pool.listen === 'function') {
     return async (channel, onMessage, onEnd) => {
-      let starts = 0; // the package connects again by itself
+      let starts = 0; // the driver reconnects automatically
       const listening = await pool.listen!(channel, onMessage, () => starts++ > 0 && onEnd(true));
       return () => listening.unlisten();
     };
@@ -45,7 +48,7 @@ export function listenerOf(pool: Pool): Listen | undefined {
       await client.connect();
       await client.query(`LISTEN "${channel}"`);
     } catch (error) {
-      client.end().catch(() => {}); // it may never have connected
+      client.end().catch(() => {}); // the client may never have connected
       throw error;
     }
     return () => client.end();

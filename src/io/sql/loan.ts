@@ -3,15 +3,21 @@ import type { SqlConnection, SqlDialect } from './database.js';
 import { unavailable } from './lent-connection.js';
 import { isUnconfirmedNotice, unconfirmedError } from './postgres-errors.js';
 
-/** A client of `pg` emits the notices of the server. */
+/** A `pg` client, which emits the server's notices. */
 type NoticeSource = Partial<Record<'on' | 'off', (event: 'notice', listener: (notice: object) => void) => unknown>>;
 
-/** The first word of a statement that gets a tag. In MySQL, a commit that waits for a replica must not be found and killed. */
+/**
+ * Matches a statement's first word, which the tag follows. MySQL commits stay untagged, so that they are never killed
+ * while waiting for a replica.
+ */
 const FIRST_WORD = { postgres: /^\s*\w+/, mysql: /^\s*(?!COMMIT|ROLLBACK)\w+/ };
 
-/** A connection that can be taken away from its borrower. Its statements carry a tag, by which the server finds them. */
+/**
+ * A connection that can be revoked from its user. Tags its statements, so that they can be found and killed on the
+ * server.
+ */
 export class Loan implements SqlConnection {
-  /** Whether it creates a table or an index, which may take any time. */
+  /** Whether the connection has run CREATE or ALTER, which may take arbitrarily long. */
   isCreating = false;
   readonly #connection: SqlConnection;
   readonly #notices: NoticeSource | undefined;

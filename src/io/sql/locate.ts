@@ -7,9 +7,9 @@ import { textOf } from './template.js';
 
 /** Where tables are, or will be created. */
 export interface Location {
-  /** What stands before their names: a quoted schema and a dot, or nothing. */
+  /** The prefix for table names: a quoted schema and a dot, or an empty string. */
   readonly qualifier: string;
-  /** Whether each tenant may have its own tables, so that a transaction of the user must find them by itself. */
+  /** Whether each tenant may have its own tables, so that a user's transaction must use unqualified names. */
   readonly mayVary: boolean;
   /** Set if the application picks a tenant by switching its connection: see {@link currentQualifier}. */
   readonly followsSession?: true;
@@ -21,7 +21,7 @@ export const AS_NAMED: Location = { qualifier: '', mayVary: false };
 
 const PATH_SOURCE = "(SELECT source FROM pg_settings WHERE name = 'search_path')";
 
-/** Whether the first schema of the path was chosen to keep this connection apart from the table `c`. */
+/** Whether the first schema in the search path was chosen deliberately, to isolate this connection from table `c`. */
 const IS_KEPT_APART = `(${PATH_SOURCE} IN ('client', 'session')
   OR ${PATH_SOURCE} IN ('user', 'database user') AND pg_get_userbyid(relowner) <> current_user AND current_schema() <> current_user)`;
 
@@ -36,14 +36,16 @@ const IN_POSTGRES = `SELECT current_schema()::text AS first, has_schema_privileg
 const IN_MYSQL = 'SELECT table_schema AS name FROM information_schema.tables WHERE table_name = ?';
 
 /**
- * Finds the schema of a table whose name has none. An application may switch a connection to a tenant with
- * `SET search_path`: a table that is visible then is used, and no second one is created in front of it. A path in the
- * settings of the pool or of another role than the table's owner is the user's choice of where tables belong. A schema that
- * is first for any other reason, such as `$user`, hides no table that the role may write.
+ * Resolves the schema of an unqualified table name.
  *
- * Compatibility: released programs find their data by these rules. Add no case; new programs name the schema.
+ * - After `SET search_path`, as used to switch tenants, a visible table is used and no second table is created to
+ *   shadow it.
+ * - A search path configured on the pool, or on a role other than the table's owner, is the user's choice of schema.
+ * - A schema that is first for any other reason, such as `$user`, never shadows a table that the role may write.
  *
- * @param isChosen - whether a path from `SET` is such a choice too
+ * Compatibility: released programs find their data by these rules. Do not add cases; new programs name the schema.
+ *
+ * @param honorsSessionPath - whether a path from `SET` also counts as the user's choice of schema
  */
 export async function locate(
   database: Database,
@@ -80,8 +82,8 @@ export async function locate(
 }
 
 /**
- * The columns of {@link IN_POSTGRES}, and the `schema` that they lead to; none if the role may not read the catalog.
- * `inherited` is a later schema of the path whose table is meant for this connection too.
+ * Returns the row of {@link POSTGRES_LOOKUP} plus the resolved `schema`, or an empty row if the role may not read the
+ * catalog. `inherited` is a later schema in the search path whose table this connection should share.
  */
 export async function findInPostgres(query: Query, table: string, isChosen: boolean): Promise<Row> {
   const [row] = await query(IN_POSTGRES, [table]).catch((error: unknown): Row[] => {
@@ -109,7 +111,7 @@ function warnOfChoice(owner: LogOptions, table: string, schema: unknown, detail:
   warn(owner, 'unsafe-setting', `the table ${table} in the schema ${String(schema)} is used${detail}; ${remedy}`);
 }
 
-/** A name that would need escaping is left to the connection. */
+/** Returns `''` for a schema name that would need escaping, so that the connection's own schema applies. */
 export function qualifierIn(dialect: SqlDialect, schema: unknown): string {
   const quote = dialect === 'mysql' ? '`' : '"';
   return typeof schema === 'string' && /^[\p{L}\w-]+$/u.test(schema) ? `${quote}${schema}${quote}.` : '';

@@ -4,7 +4,7 @@ import { rowsOf, type DriverQuery } from './query.js';
 /** Whether a client is from version 3 of the package `postgres`. */
 export const isPostgres3 = (sql: object): boolean => 'file' in sql && !('identifier' in sql);
 
-/** Warns of version 3 of the package `postgres`, which throws where nobody can catch it. Returns whether it is that version. */
+/** Warns if the client is from `postgres` version 3, which can throw uncatchable errors. Returns whether it is. */
 export function warnOfOldPostgres(sql: object): boolean {
   if (!isPostgres3(sql)) return false;
   const message = 'this version of the package postgres can end the process when the server closes a connection';
@@ -16,7 +16,7 @@ type Escaper = (values: unknown[]) => unknown[];
 
 const asTheyAre: Escaper = (values) => values;
 
-/** What `mysql2` would write with a backslash. */
+/** The characters that `mysql2` would escape with a backslash. */
 const SPECIAL = /['"\\\p{Cc}]/u;
 
 const withoutBackslashes: Escaper = (values) =>
@@ -26,12 +26,15 @@ const withoutBackslashes: Escaper = (values) =>
     return { toSqlString: () => `'${value.replaceAll("'", "''")}'`, toString: () => value };
   });
 
-/** By the inner connection of `mysql2`, which stays the same while the pool has it. */
+/**
+ * Whether the server misreads backslash escapes. Keyed by the inner `mysql2` connection, which is stable across
+ * checkouts.
+ */
 const misread = new WeakMap<object, boolean>();
 
 /**
- * How values must be given to a connection of MariaDB or MySQL. Older versions of `mysql2` escape with backslashes even
- * under `NO_BACKSLASH_ESCAPES`, where a quote in a value would then be read as SQL. One statement for each new connection tells.
+ * Returns the escaper for a MariaDB or MySQL connection. Older versions of `mysql2` escape with backslashes even under
+ * `NO_BACKSLASH_ESCAPES`, where a quote in a value would be read as SQL. Each new connection is probed once.
  */
 export async function escaperOf(
   connection: { query: DriverQuery; connection?: object },

@@ -33,7 +33,7 @@ export function connectionOf<Connection = unknown>(query: DriverQuery): Connecti
   return guarded.get(statements) as Connection;
 }
 
-/** An object that is as `target`, but for the members that `replacements` makes of the original ones. */
+/** A proxy for `target` in which each function in `replacements` wraps the member of the same name. */
 function overlay(
   target: Members,
   replacements: Readonly<Record<string, (original: Method) => unknown>>,
@@ -59,7 +59,7 @@ function overlay(
 
 const doNothing = (): Method => () => {};
 
-/** For what runs outside of the turns, such as a stream: it is checked only when it starts. */
+/** Wraps a method that bypasses the statement queue, such as a stream. The transaction is checked only at the start. */
 const checking =
   (statements: Statements) =>
   (original: Method): Method =>
@@ -73,7 +73,7 @@ const SAVEPOINTS = {
 
 type Send = (text: string, call: (text: string) => unknown) => Promise<unknown>;
 
-/** Sends the statements of an ORM, with a savepoint in place of its own transaction. */
+/** Sends an ORM's statements, and turns the ORM's own transaction into a savepoint. */
 function sender(statements: Statements): Send {
   let isNested = false;
   return async (text, call) => {
@@ -93,7 +93,7 @@ function sender(statements: Statements): Send {
   };
 }
 
-/** A connection of `pg`, `mysql2` or `mariadb`, with promises or callbacks. */
+/** Guards a `pg`, `mysql2` or `mariadb` connection, with either the promise or the callback API. */
 function guardClient(client: Members, statements: Statements, send = sender(statements), hasPromises = true): Members {
   const inTurn =
     (original: Method): Method =>
@@ -123,14 +123,16 @@ function guardClient(client: Members, statements: Statements, send = sender(stat
     commit: sending('COMMIT'),
     rollback: sending('ROLLBACK'),
     release: doNothing,
-    // That of mysql2 with callbacks, which Kysely and Knex use.
+    // The inner, callback-based mysql2 connection, which Kysely and Knex use.
     connection: (inner) =>
       'query' in inner ? guardClient(inner as unknown as Members, statements, send, false) : inner,
   });
   return proxy;
 }
 
-/** A connection of the package `postgres`. Its queries run when they are first awaited, and never if they are parts of others. */
+/**
+ * Guards a `postgres` connection. Its queries run when first awaited, and never if they are fragments of another query.
+ */
 function guardTag(sql: Members, statements: Statements): Members {
   const inTurn =
     (original: Method): Method =>
@@ -148,7 +150,7 @@ function guardTag(sql: Members, statements: Statements): Members {
   return overlay(sql, { unsafe: inTurn, file: checking(statements), release: doNothing }, { apply });
 }
 
-/** A handle of SQLite. Its statements run at once. */
+/** Guards a SQLite handle, whose statements run synchronously. */
 function guardSqlite(handle: Members, statements: Statements): Members {
   const hasEnded = (): boolean => (handle['inTransaction'] ?? handle['isTransaction']) === false;
   const atOnce =

@@ -1,23 +1,23 @@
 import type { Database, SqlConnection } from './database.js';
 
-/** Takes a connection. */
+/** Acquires a connection. */
 export type Connect = () => Promise<SqlConnection>;
 
 /** A pool whose driver is known to close a broken connection at once, even during a statement. */
 export interface KnownPool {
-  /** The most connections that it opens, if it has a limit. */
+  /** The maximum number of connections, if the pool has a limit. */
   readonly size?: number | undefined;
   /** How many of its connections the engines may hold together. */
   readonly share: number;
   readonly connect: Connect;
-  /** Opens a connection beside the pool, which is closed when it is released. */
+  /** Opens a connection outside the pool. Releasing the connection closes it. */
   readonly connectExtra?: Connect | undefined;
 }
 
-/** By the driver's pool, which several databases may share. */
+/** Keyed by the driver's pool, which several databases may share. */
 const known = new WeakMap<object, KnownPool>();
 
-/** Records which pool a database was made of. */
+/** Records which pool a database was created from. */
 export function ofPool(pool: object, database: Database, facts: KnownPool | undefined): Database {
   // Not enumerable, so that logging a database does not print the pool's password.
   Object.defineProperty(database, 'poolOrigin', { value: { pool, database }, configurable: true });
@@ -25,7 +25,7 @@ export function ofPool(pool: object, database: Database, facts: KnownPool | unde
   return database;
 }
 
-/** The same object for all databases that were made of one pool. */
+/** Returns the same object for all databases that were created from the same pool. */
 export function poolOf(database: Database): object {
   return database.poolOrigin?.pool ?? database;
 }
@@ -38,14 +38,17 @@ export function knownPoolOf(database: Database): KnownPool | undefined {
 /** How many connections of a pool the engines may hold. */
 export const shareOf = (size: number): number => Math.max(1, Math.floor(size * 0.8));
 
-/** A pool of the application, which keeps a fifth of it. A pool that does not tell its size is unknown. */
+/**
+ * Describes an application's pool, and leaves a fifth of it to the application. Returns `undefined` if its size is
+ * unknown.
+ */
 export function sharedPool(size: unknown, connect: Connect, connectExtra?: Connect): KnownPool | undefined {
   if (size === undefined) return undefined;
-  const share = Number(size) > 0 ? shareOf(Number(size)) : Infinity; // 0 is no limit in mysql2
+  const share = Number(size) > 0 ? shareOf(Number(size)) : Infinity; // 0 means unlimited in mysql2
   return { size: Number(size) || undefined, share, connect, connectExtra };
 }
 
-/** What the pools of `pg` and `mysql2` have beyond the methods that users' own pools must have. */
+/** The members that `pg` and `mysql2` pools have in addition to the methods required of custom pools. */
 export interface DriverPool {
   readonly constructor: new (options: object) => DriverPool;
   readonly options?: { readonly max?: number; readonly onConnect?: unknown };
@@ -62,17 +65,17 @@ export function setsUpConnections(database: Database): boolean {
   return pool.options?.onConnect !== undefined || (pool.listeners?.('connect').length ?? 0) > 0;
 }
 
-/** The database that the settings of a pool of `mysql2/promise` name: `''` for none, `undefined` for other drivers. */
+/** The database name configured on a `mysql2/promise` pool: `''` for none, `undefined` for other drivers. */
 export function configuredNameOf(database: Database): string | undefined {
   const { pool } = poolOf(database) as { readonly pool?: { readonly config?: Partial<DriverPool['config']> } };
   const settings = pool?.config?.connectionConfig;
   return settings && (settings.database ?? '');
 }
 
-/** An empty pool of `pg` with the same settings. */
+/** Creates an empty `pg` pool with the same settings. */
 export const copyPgPool = (pool: DriverPool): DriverPool => copyPool(pool, pool.options!, 'connect');
 
-/** An empty pool of `mysql2/promise` with the settings of an inner pool. */
+/** Creates an empty `mysql2/promise` pool with the settings of the given inner pool. */
 export function copyMysqlPool(pool: DriverPool): DriverPool {
   const original = pool.config.connectionConfig;
   // The new pool writes to these settings.
@@ -80,14 +83,14 @@ export function copyMysqlPool(pool: DriverPool): DriverPool {
   return copyPool(pool, { config: { ...pool.config, connectionConfig } }, 'connection').promise();
 }
 
-/** @param event - of a new connection: its listeners may set a role */
+/** @param event - the event for a new connection. Its listeners are copied, because they may set a role */
 function copyPool(pool: DriverPool, options: object, event: string): DriverPool {
   const copy = new pool.constructor(options);
   for (const listener of pool.listeners(event)) copy.on(event, listener);
   return copy;
 }
 
-/** Takes one connection of a new pool, and ends the pool with it. */
+/** Acquires one connection from a temporary pool. Releasing the connection closes the pool. */
 export async function connectOnce(
   pool: Pick<DriverPool, 'end'>,
   connectorOf: (pool: never) => Connect,
@@ -108,7 +111,10 @@ export async function connectOnce(
   }
 }
 
-/** Closes the connection of a query of the package `postgres`, which has no public way. Version 3 cannot: `false`. */
+/**
+ * Closes the connection of a `postgres` query, for which there is no public API. Returns `false` on version 3, which
+ * cannot.
+ */
 export function closeConnectionOf(query: unknown): boolean {
   const { connection } = Object(query) as { readonly connection?: { readonly destroy?: () => void } | null };
   connection?.destroy?.();

@@ -18,10 +18,10 @@ import { parametersOf, readUrlTls, withoutParameters, type SecuredUrl } from './
 /** The package `postgres`. */
 export type Postgres = typeof postgres;
 
-/** The pauses of the package before it connects again: short, since sessions are lost meanwhile. */
+/** The driver's reconnect backoff. It is short, because sessions can expire during the wait. */
 const RECONNECTS = { backoffMs: 50, maxBackoffMs: 1000 };
 
-/** Types of PostgreSQL, by their numbers: without them each statement would be described first, which takes a round trip. */
+/** PostgreSQL type OIDs. Without explicit types, each statement needs an extra Describe round trip. */
 const TEXT = 25;
 const BYTEA = 17;
 const UNKNOWN = 705;
@@ -29,14 +29,14 @@ const UNKNOWN = 705;
 /** URL parameters that version 3 would send to the server. */
 const SINCE_VERSION_4 = /^(channel_binding|query_timeout|host|port|user|password|dbname)$/;
 
-/** How a {@link PostgresClient} connects. */
+/** Options of {@link PostgresClient}. */
 export interface PostgresClientOptions extends ServerSettings {
   readonly url: string;
   /** Whether to prepare the statements that are marked for it. @defaultValue false */
   readonly prepares?: boolean;
 }
 
-/** @param call - the public function, for the message */
+/** @param call - the name of the public function, for the error message */
 export async function loadPostgres(call: string): Promise<Postgres> {
   try {
     return (await import('postgres')).default;
@@ -45,7 +45,10 @@ export async function loadPostgres(call: string): Promise<Postgres> {
   }
 }
 
-/** Connections to the primary among the hosts of a url. They are replaced when their server is silent or becomes a standby. */
+/**
+ * Connections to whichever host in the URL is the primary. They are replaced if the server stops responding or becomes
+ * a standby.
+ */
 export class PostgresClient {
   /** Whether a statement was answered since a connection was last closed. */
   isConnected = false;
@@ -61,7 +64,7 @@ export class PostgresClient {
   #sql: postgres.Sql;
   #arrayTypes: Promise<postgres.Sql['options']> | undefined;
   #replacements = 0;
-  /** How often the server has said that it answers a commit which no standby has confirmed. */
+  /** How many commits the server has acknowledged without confirmation from a standby. */
   #unconfirmed = 0;
   #isOpen = true;
 
@@ -70,7 +73,7 @@ export class PostgresClient {
     this.#options = options;
     this.#max = max;
     this.#target = readUrlTls(options.url, options.tls);
-    // Only a client shows the version. This one is never used, so it never connects.
+    // The version can be detected only on a client. This client is never used, so it never connects.
     if (isPostgres3(postgres({ max: 1 })))
       this.#pool3 = new Postgres3Pool(max, (onclose) =>
         this.#connect({ max: 1, max_lifetime: null, idle_timeout: 0, onclose }),
@@ -88,9 +91,9 @@ export class PostgresClient {
     };
     const answer = this.#preparer.query(unsafe, text, typed(sql, values));
     const unwatch = onAbort(signal, () => {
-      const isQueued = (query as { readonly state?: unknown }).state === null; // it has no connection yet
+      const isQueued = (query as { readonly state?: unknown }).state === null; // the query has no connection yet
       if (isQueued) void query.cancel();
-      if (isQuorateError(signal.reason, 'timeout')) this.#replace(sql); // it may be cut off without notice
+      if (isQuorateError(signal.reason, 'timeout')) this.#replace(sql); // the connection may have been dropped silently
     });
     try {
       return await this.#answerTo(sql, answer);
@@ -100,9 +103,9 @@ export class PostgresClient {
   }
 
   /**
-   * Takes a connection for several statements.
+   * Reserves a connection for several statements.
    *
-   * @param infersTypes - whether the server finds the types of strings too, as users' statements expect
+   * @param infersTypes - whether the server also infers the types of string values, as user statements expect
    */
   async reserve(infersTypes = false): Promise<SqlConnection> {
     if (this.#pool3 !== undefined) return this.#reserveFrom(this.#pool3, infersTypes);
@@ -120,7 +123,7 @@ export class PostgresClient {
     };
   }
 
-  /** Listens on one further connection, until the connections are replaced. */
+  /** Listens on a separate connection, until the connections are replaced. */
   readonly listen: Listen = (...given) => listenerOf(this.#sql)!(...given);
 
   async close(): Promise<void> {
@@ -147,7 +150,10 @@ export class PostgresClient {
     };
   }
 
-  /** Once, and not with each connection: version 3 has an unhandled rejection if a connection ends during that query. */
+  /**
+   * Fetches the array types once instead of per connection: version 3 has an unhandled rejection if a connection closes
+   * during that query.
+   */
   #fetchArrayTypes(): Promise<postgres.Sql['options']> {
     const fetch = async (sql: postgres.Sql): Promise<postgres.Sql['options']> => {
       try {
@@ -171,7 +177,7 @@ export class PostgresClient {
       if (this.#unconfirmed === unconfirmed) return rows;
       throw unconfirmedError();
     } catch (error) {
-      if (isReadOnly(error)) this.#replace(sql); // the url may lead to a new primary by now
+      if (isReadOnly(error)) this.#replace(sql); // the URL may point to a new primary by now
       throw error;
     }
   }
@@ -182,7 +188,7 @@ export class PostgresClient {
     const isOld = this.#pool3 !== undefined;
     const isRemoved = (name: string): boolean => isForeignParameter(name) || (isOld && SINCE_VERSION_4.test(name));
     const { before, hosts, after } = splitHosts(withoutParameters(url, isRemoved));
-    hosts.push(...hosts.splice(0, this.#replacements % hosts.length)); // a silent host must not be the first each time
+    hosts.push(...hosts.splice(0, this.#replacements % hosts.length)); // rotate, so that a dead host is not always first
     const list = hosts.join() || (isOld && parametersOf(url).has('host') ? 'localhost' : '');
     return this.#postgres(`${before}${list}${after}`, {
       max: this.#max,
@@ -199,7 +205,9 @@ export class PostgresClient {
     });
   }
 
-  /** Opens a new connection, unless another call has done so. Calls on the old one may still end. */
+  /**
+   * Replaces the driver's client, unless another call has already done so. Calls on the old client may still finish.
+   */
   #replace(old: postgres.Sql): void {
     if (this.#sql !== old || !this.#isOpen) return;
     this.#replacements++;
@@ -210,7 +218,7 @@ export class PostgresClient {
   }
 }
 
-/** What version 4 reads from the URL by itself. */
+/** Extracts the options that version 4 reads from the URL but version 3 does not. */
 function optionsOfVersion3({ url, ssl }: SecuredUrl): object {
   const { host, port, user, password, dbname } = Object.fromEntries(parametersOf(url));
   const { hosts } = splitHosts(url);
@@ -226,10 +234,10 @@ function optionsOfVersion3({ url, ssl }: SecuredUrl): object {
   };
 }
 
-/** The server infers the types of other values, such as numbers. */
+/** Gives string and byte values explicit types. The server infers the types of other values, such as numbers. */
 function typed(sql: postgres.Sql, values: readonly unknown[], infersAll = false): never[] {
   return values.map((value) => {
-    // As `pg` does. Left to this driver, a string of JSON would be encoded twice.
+    // Send these untyped, as `pg` does. Otherwise this driver would encode a JSON string twice.
     if (infersAll && ['string', 'number', 'bigint'].includes(typeof value)) return sql.typed(String(value), UNKNOWN);
     if (typeof value === 'string') return sql.typed(value, TEXT);
     return isBytes(value) ? sql.typed(value, BYTEA) : value;

@@ -3,11 +3,11 @@ import { isQuorateError, QuorateError, type Outcome } from '../../base/core/erro
 import { causesOf, reasonOf } from '../../base/core/reason.js';
 import { UnconfirmedError } from '../client/errors.js';
 
-/** What an error of PostgreSQL, or of what connects to it, means for its caller. */
+/** Maps errors from PostgreSQL, its driver or a pooler to an error code, an outcome and a remedy. */
 interface Kind {
   /** Codes of PostgreSQL (SQLSTATE) or of its driver. */
   readonly codes: RegExp;
-  /** What its message must say, where the code stands for several things. */
+  /** A pattern that the message must match, if the code alone is ambiguous. */
   readonly words?: RegExp;
   readonly code: string;
   readonly outcome: Outcome;
@@ -22,7 +22,7 @@ const NO_IDENTITY: Kind = {
   remedy: 'as the owner of the table store, run ALTER TABLE on it with REPLICA IDENTITY FULL',
 };
 
-/** Poolers have one code for all that they refuse. */
+/** Poolers use the same code for all of their errors. */
 const POOLER = /^08P01/;
 
 const POOLER_LOGIN: Kind = {
@@ -66,7 +66,7 @@ const KINDS: readonly Kind[] = [
     remedy: 'check that the url leads to PostgreSQL and to the right database',
   },
   {
-    codes: /^22/, // only keys can be beyond what a database takes
+    codes: /^22/, // only keys can contain data that the database rejects
     code: 'invalid-key',
     outcome: 'failed',
     remedy: 'use a database with the encoding UTF8, or other keys',
@@ -88,7 +88,7 @@ const KINDS: readonly Kind[] = [
 const NOT_SENT: Omit<Kind, 'codes'> = { code: 'unavailable', outcome: 'failed', remedy: 'try again later' };
 const UNKNOWN: Omit<Kind, 'codes'> = { code: 'unavailable', outcome: 'unknown', remedy: 'read before you write again' };
 
-/** The code of an error of PostgreSQL or of Node.js, also inside the error of an ORM; `''` when it has none. */
+/** The code of a PostgreSQL or Node.js error, even if an ORM has wrapped it; `''` if there is none. */
 function codeOf(error: unknown): string {
   const codes = [error, ...causesOf(error)].map((cause) => (Object(cause) as { readonly code?: unknown }).code);
   return codes.find((code) => typeof code === 'string') ?? '';
@@ -96,19 +96,19 @@ function codeOf(error: unknown): string {
 
 const MAX_NAME_RACES = 5;
 
-/** Whether the server gave up a statement because of others at the same time: it can be sent again. */
+/** Whether a statement failed because of a concurrent statement, and can be retried. */
 export function isCollision(error: unknown, failures = 1): boolean {
-  // A name that stays taken was not created by a process that started at the same time.
+  // A name conflict that persists is not a race with another starting process.
   if (/^(42P06|42P07|42710)$/.test(codeOf(error))) return failures <= MAX_NAME_RACES;
   return /^(40001|40P01|23505)$/.test(codeOf(error));
 }
 
-/** Whether a standby has answered, or a primary that takes no writes. */
+/** Whether the error comes from a standby or a read-only primary. */
 export function isReadOnly(error: unknown): boolean {
   return codeOf(error) === '25006';
 }
 
-/** Whether the tables are missing, or lack their upgrade. */
+/** Whether the tables are missing or need a migration. */
 export function isUnprepared(error: unknown): boolean {
   return /^(3F000|42P01|42883)$/.test(codeOf(error)) || isOfKind(error, NO_IDENTITY);
 }
@@ -129,7 +129,7 @@ export function postgresError(cause: unknown): QuorateError {
 
 export const isRefusedByPooler = (error: unknown): boolean => isOfKind(error, POOLER_LOGIN);
 
-/** Whether a notice says that the server answers a commit which no standby has confirmed. */
+/** Whether a notice reports that the server acknowledged a commit without confirmation from a standby. */
 export const isUnconfirmedNotice = ({ routine }: { readonly routine?: unknown }): boolean =>
   routine === 'SyncRepWaitForLSN';
 

@@ -4,7 +4,11 @@ import { InvalidOptionError } from '../../base/core/errors.js';
 const OF_PRISMA =
   /^(schema|connection_limit|pool_timeout|socket_timeout|pgbouncer|statement_cache_size|max_(idle_)?connection_lifetime)=/;
 
-/** An application's url as drivers take it, and its `?schema=`, unless that is the usual `public`. @throws InvalidOptionError */
+/**
+ * Removes Prisma's parameters from a URL, and returns its `?schema=` unless that is `public`.
+ *
+ * @throws InvalidOptionError
+ */
 export function readPostgresUrl(given: string): { readonly url: string; readonly schema: string | undefined } {
   const [, address, query = ''] = /^([^?]*)(?:\?(.*))?$/s.exec(given)!;
   const parameters = query.split('&');
@@ -24,10 +28,13 @@ export function splitHosts(url: string): { before: string; hosts: string[]; afte
 const OF_OTHER_CLIENTS =
   /^(keepalives_\w+|fallback_application_name|load_balance_hosts|ssl(sni|compression)|ssl_m(in|ax)_protocol_version)$/;
 
-/** The parameters without `_` or `.` that mean something. Any other single word is a provider's tag, such as `supa`. */
+/**
+ * The meaningful single-word parameters (no `_` or `.`). Any other single word is a hosting provider's tag, such as
+ * `supa`.
+ */
 const KNOWN_WORDS = [
-  /^(options|database|replication|role|timezone|(date|interval)style|jit|geqo|seed|xml\w+)$/i, // to the server
-  /^(host|port|user|password|dbname|max|min|debug|infer|scheduler)$/, // to the driver
+  /^(options|database|replication|role|timezone|(date|interval)style|jit|geqo|seed|xml\w+)$/i, // server parameters
+  /^(host|port|user|password|dbname|max|min|debug|infer|scheduler)$/, // driver parameters
   /ssl|tls|schema|^prefix$/i, // the server refuses these, which is safer than ignoring them
 ];
 

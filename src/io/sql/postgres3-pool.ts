@@ -1,7 +1,7 @@
 import type postgres from 'postgres';
 import { Slots } from './slots.js';
 
-/** A client of the package `postgres` that one caller holds. */
+/** A `postgres` client that one caller uses at a time. */
 export interface HeldClient {
   readonly sql: postgres.Sql;
   /** Set once its connection has closed. The client would reconnect, outside of the caller's transaction. */
@@ -10,7 +10,7 @@ export interface HeldClient {
 
 /**
  * A pool of clients with one connection each, for version 3 of `postgres`. That version's `reserve()` can hang, and a
- * statement on a reserved connection that has closed ends the process.
+ * statement on a reserved connection that has closed crashes the process.
  */
 export class Postgres3Pool {
   readonly #open: (onclose: () => void) => postgres.Sql;
@@ -55,7 +55,7 @@ export class Postgres3Pool {
     const client: HeldClient = { sql: this.#open(() => void this.#end(client)), isLost: false };
     this.#all.add(client);
     try {
-      await client.sql.unsafe('SELECT 1'); // it connects on first use
+      await client.sql.unsafe('SELECT 1'); // the client connects on first use
       return client;
     } catch (error) {
       await this.#end(client);

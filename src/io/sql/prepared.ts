@@ -1,7 +1,7 @@
 import { crc32 } from '../../base/core/crc32.js';
 import { encoder } from '../../base/core/utf8.js';
 
-/** The SQLSTATEs for a prepared statement that is missing, or exists already. Nothing has run then. */
+/** The SQLSTATEs for a prepared statement that is missing, or exists already. In both cases nothing was executed. */
 const OF_OTHER_SESSION: readonly unknown[] = ['26000', '42P05'];
 
 const MARK = ' /* prepared */';
@@ -9,10 +9,10 @@ const MARK = ' /* prepared */';
 /** Each prepared statement takes memory on the server until its connection ends. Further ones run unprepared. */
 const MAX_PREPARED = 100;
 
-/** The names of the statements that each client of `pg` has prepared, by their texts. */
+/** For each `pg` client, the names of its prepared statements, keyed by statement text. */
 const namesOfClients = /* @__PURE__ */ new WeakMap<PgClient, Map<string, string>>();
 
-/** The pools of `pg` whose connections do not keep their sessions, as behind PgBouncer. */
+/** The `pg` pools whose connections do not stay on one server session, as behind PgBouncer. */
 const unprepared = /* @__PURE__ */ new WeakSet<object>();
 
 interface PgClient {
@@ -28,12 +28,15 @@ export const prepared = (text: string): string => text + MARK;
 /** Undoes {@link prepared}. */
 export const unmarked = (text: string): string => (isMarked(text) ? text.slice(0, -MARK.length) : text);
 
-/** Whether {@link prepared} has marked it. A JavaScript caller may pass its driver's query object instead of a string. */
+/**
+ * Whether {@link prepared} has marked the statement. A JavaScript caller may pass its driver's query object instead of
+ * a string.
+ */
 export const isMarked = (text: unknown): boolean => typeof text === 'string' && text.endsWith(MARK);
 
 /** Runs a statement on a client of `pg`, under a name if {@link prepared} has marked it. */
 export function queryPg(pool: object, client: PgClient, text: string, values: unknown[]): Promise<unknown> {
-  const takesNames = 'connectionParameters' in client; // a user's own pool may take only texts
+  const takesNames = 'connectionParameters' in client; // a custom pool may accept only strings
   const name = isMarked(text) && takesNames && !unprepared.has(pool) ? nameOf(client, text) : undefined;
   if (name === undefined) return client.query(text, values);
   return client.query({ name, text }, values).catch((error: unknown) => {
@@ -55,16 +58,20 @@ function nameOf(client: PgClient, text: string): string | undefined {
 /** The method `unsafe` of a connection of the package `postgres`. */
 export type Unsafe<Result> = (text: string, values: never[], options?: { prepare: boolean }) => PromiseLike<Result>;
 
-/** A result of that package. `state` stands for its connection, and has the process id that was announced at login. */
+/** A query result from `postgres`. `state` identifies the connection, and holds the process id announced at login. */
 type PostgresResult = readonly { readonly pid?: unknown }[] & { readonly state?: { readonly pid?: unknown } };
 
 /**
- * Prepares marked statements on one pool of the package `postgres`, unless it leads to a pooler. That driver hides a lost
- * statement by preparing it again and again, so a pooler is recognized in advance: it announces a process id of its own.
+ * Prepares marked statements on a `postgres` pool, unless the pool connects to a pooler. The driver hides a lost
+ * statement by preparing it repeatedly, so a pooler is detected in advance: the process id that it announces is not the
+ * backend's.
  */
 export class Preparer {
   #isDirect: boolean | undefined;
-  /** What was prepared since the newest connection appeared. The driver does not say which connection it lends. */
+  /**
+   * The statements prepared since the newest connection appeared. The driver does not expose which connection it will
+   * use.
+   */
   readonly #texts = new Set<string>();
   readonly #connections = new WeakSet<object>();
 
@@ -88,7 +95,10 @@ export class Preparer {
   }
 }
 
-/** A connection of the package `postgres` for the user's statements, which it would prepare even behind a pooler. */
+/**
+ * Wraps a `postgres` connection so that user statements are not prepared, which the driver would do even behind a
+ * pooler.
+ */
 export function withoutPreparing<Connection extends object>(connection: Connection): Connection {
   return new Proxy(connection, {
     apply(target, self, given) {

@@ -10,10 +10,10 @@ export type Query = (text: string, values?: readonly unknown[]) => Promise<reado
  */
 export type DriverQuery = (text: string, values: unknown[]) => unknown;
 
-/** What a driver has reported about a statement, beside its rows. */
+/** The metadata that a driver reports for a statement, in addition to its rows. */
 interface Summary {
   readonly changed?: number | undefined;
-  /** What PostgreSQL says that it did. */
+  /** The PostgreSQL command tag. */
   readonly command?: unknown;
   /** Whether MariaDB or MySQL had no transaction open afterwards. */
   readonly hasCommitted?: boolean;
@@ -29,10 +29,10 @@ function withSummary(rows: readonly Row[], value: Summary): readonly Row[] {
 
 const summaryOf = (rows: readonly Row[]): Summary => (rows as { readonly [SUMMARY]?: Summary })[SUMMARY] ?? {};
 
-/** Bits in the status of a connection of MariaDB or MySQL. */
+/** Server status flags of MariaDB and MySQL. */
 const [IN_TRANSACTION, AUTOCOMMIT] = [1, 2];
 
-/** The rows in what a driver resolved with. */
+/** Extracts the rows from any driver's query result. */
 export function rowsOf(result: unknown): readonly Row[] {
   if (!Array.isArray(result)) {
     const { rows, command, rowCount } = Object(result) as Row;
@@ -42,7 +42,7 @@ export function rowsOf(result: unknown): readonly Row[] {
   }
   const [first] = result as readonly unknown[];
   if (Array.isArray(first)) return first as Row[];
-  const isSummary = result.length === 2 && result[1] === undefined; // what mysql2 gives for statements without rows
+  const isSummary = result.length === 2 && result[1] === undefined; // mysql2's result for statements without rows
   return isSummary ? noRows(first) : (result as Row[]);
 }
 
@@ -55,21 +55,21 @@ function noRows(summary: unknown): readonly Row[] {
 }
 
 /**
- * Whether MariaDB or MySQL says that a statement has committed by itself; `false` where the driver does not pass it on.
+ * Whether MariaDB or MySQL reports that a statement was autocommitted; `false` if the driver does not expose this.
  *
- * @param rows - what the statement resolved with
+ * @param rows - the statement's result
  */
 export function hasCommitted(rows: readonly Row[]): boolean {
   return summaryOf(rows).hasCommitted === true;
 }
 
 /**
- * What PostgreSQL says that it did for a statement without rows, such as `ROLLBACK`; `''` where the driver does not pass it on.
+ * The PostgreSQL command tag of a statement without rows, such as `ROLLBACK`; `''` if the driver does not expose it.
  *
- * @param rows - what the statement resolved with
+ * @param rows - the statement's result
  */
 export function commandOf(rows: readonly Row[]): string {
-  const command = summaryOf(rows).command ?? (rows as { readonly command?: unknown }).command; // the package postgres has it on the list
+  const command = summaryOf(rows).command ?? (rows as { readonly command?: unknown }).command; // `postgres` sets it on the array
   return typeof command === 'string' ? command : '';
 }
 
@@ -80,14 +80,15 @@ export function commandOf(rows: readonly Row[]): string {
  * @returns `undefined` if the driver does not report it: for `node:sqlite`, and for RETURNING in SQLite and MariaDB
  */
 export function affectedRows(rows: readonly Row[]): number | undefined {
-  const { count, command } = rows as unknown as Row; // the package postgres has them on the list
+  const { count, command } = rows as unknown as Row; // `postgres` sets these on the array
   return summaryOf(rows).changed ?? (typeof count === 'number' && command !== 'SELECT' ? count : undefined);
 }
 
 /**
- * How many rows the last statement changed in SQLite, MariaDB or MySQL. The database is asked only where the driver does not say it.
+ * How many rows the last statement changed in SQLite, MariaDB or MySQL. Queries the database only if the driver does
+ * not report the count.
  *
- * @param rows - what the statement resolved with
+ * @param rows - the statement's result
  */
 export async function changedRows(
   dialect: 'sqlite' | 'mysql',
@@ -100,7 +101,7 @@ export async function changedRows(
   return Number(row!['changed']);
 }
 
-/** Gives columns the names back that statements of this package use: some pools rename `message_id` to `messageId`. */
+/** Restores snake_case column names, because some pools rename `message_id` to `messageId`. */
 export function withWrittenNames(rows: readonly Row[]): readonly Row[] {
   const isRenamed = Object.keys(rows[0] ?? {}).some((name) => /[A-Z-]/.test(name));
   if (!isRenamed) return rows;

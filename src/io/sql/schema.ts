@@ -1,24 +1,26 @@
 import type { SqlDialect } from './database.js';
 
 /**
- * Types of columns that give back what they got. Names are equal only byte by byte, also with spaces at their end. MySQL would convert a
- * text to the character set of the connection.
+ * Column types that round-trip exactly. Names compare byte by byte, including trailing spaces. MySQL gets binary types,
+ * because it would convert text to the connection's character set.
  */
 export function exactTypes(dialect: SqlDialect, maxNameBytes = 512): { readonly name: string; readonly text: string } {
   if (dialect === 'mysql') return { name: `varbinary(${maxNameBytes})`, text: 'longblob' };
   return { name: dialect === 'postgres' ? 'text COLLATE "C"' : 'text', text: 'text' };
 }
 
-/** What a table is made of. */
+/** The definition of a table. */
 export interface TableShape {
   readonly columns: string;
-  /** MySQL calls them `by_` and their name, and has all rows in them. */
+  /** In MySQL, index names get the prefix `by_`, and the partial-index condition `only` is ignored. */
   readonly indexes?: readonly (readonly [name: string, columns: string, only?: string | undefined])[];
-  /** Whether its rows come and go all the time. */
+  /** Whether rows are inserted and deleted at a high rate. */
   readonly isBusy?: boolean;
 }
 
-/** Queries pass over the dead rows of PostgreSQL until they are vacuumed, by default only at a fifth of the table. */
+/**
+ * PostgreSQL queries scan dead rows until autovacuum runs, which by default waits until a fifth of the table is dead.
+ */
 const VACUUM = ' WITH (autovacuum_vacuum_scale_factor = 0.02)';
 
 /** The statements that create a table with its indexes. */

@@ -3,16 +3,18 @@ import type { DriverQuery, Row } from './query.js';
 import { inParts, joined, raw, sql, type Sql, type Value } from './template.js';
 import { MICROS } from './time.js';
 
-/** Values by the names of their columns. */
+/** Values keyed by column name. */
 export type Columns = Readonly<Record<string, Value | undefined>>;
 
-/** Whether to wait for rows that others have locked, or to leave them out. */
+/** Whether to wait for locked rows or to skip them. */
 export type Locking = 'wait' | 'skip';
 
-/** An empty part of a statement. */
+/** An empty SQL fragment. */
 export const NOTHING = raw('');
 
-/** Tables with one prefix by one connection, and all that the dialects write differently. */
+/**
+ * Builds and runs statements on one connection, for tables that share a prefix. Hides the differences between dialects.
+ */
 export class SqlSession<Table extends string> {
   readonly dialect: SqlDialect;
   readonly prefix: string;
@@ -27,7 +29,7 @@ export class SqlSession<Table extends string> {
     this.#query = query;
   }
 
-  /** The tag that runs a statement. */
+  /** A template tag that runs a statement. */
   run(parts: readonly string[], ...values: readonly Value[]): Promise<readonly Row[]> {
     return sql(parts, ...values).run(this.dialect, this.#query);
   }
@@ -37,31 +39,32 @@ export class SqlSession<Table extends string> {
     return raw(`(${MICROS[this.dialect]} ${this.dialect === 'mysql' ? 'DIV' : '/'} 1000)`);
   }
 
-  /** A table. MySQL is told the index: a scan would wait for each row that an open transaction has added. */
+  /** A table reference. MySQL gets an index hint, because a full scan would block on every uncommitted inserted row. */
   table(name: Table, index?: 'PRIMARY' | `by_${string}`): Sql {
     return raw(
       `${this.qualifier}${this.prefix}_${name}${index && this.dialect === 'mysql' ? ` FORCE INDEX (${index})` : ''}`,
     );
   }
 
-  /** The end of a query that locks its rows. SQLite has one writer anyway. */
+  /** The locking clause of a query. Empty for SQLite, which has a single writer. */
   lock(locking: Locking | undefined): Sql {
     if (locking === undefined || this.dialect === 'sqlite') return NOTHING;
     return raw(locking === 'skip' ? 'FOR UPDATE SKIP LOCKED' : 'FOR UPDATE');
   }
 
   /**
-   * The first rows of a query that is in the order of an index. If PostgreSQL expects fewer rows than the limit, as after a bulk add, it reads
-   * and sorts them all. So the inner limit is hidden from its planner, and the outer one keeps it from compiling the statement.
+   * Limits a query that is ordered by an index. If PostgreSQL expects fewer rows than the limit, as after a bulk
+   * insert, it reads and sorts them all. So the inner limit is hidden from the planner, and the outer limit prevents
+   * JIT compilation.
    *
-   * @param hidden - for PostgreSQL, a subquery that gives a lower limit
+   * @param hiddenLimit - for PostgreSQL, a subquery that returns a smaller limit
    */
   first(limit: number, query: Sql, locking?: Locking, hidden = sql`(SELECT ${limit})`): Sql {
     if (this.dialect !== 'postgres') return sql`${query} LIMIT ${limit} ${this.lock(locking)}`;
     return sql`SELECT * FROM (${query} LIMIT ${hidden} ${this.lock(locking)}) found LIMIT ${limit}`;
   }
 
-  /** Runs a query for each part of a list, and joins the rows. */
+  /** Splits a list into batches, runs a query for each batch, and concatenates the rows. */
   async each<Item>(items: readonly Item[], queryOf: (part: readonly Item[]) => Sql): Promise<Row[]> {
     const rows: Row[] = [];
     for (const part of inParts(items)) rows.push(...(await this.run`${queryOf(part)}`));
@@ -79,7 +82,7 @@ export class SqlSession<Table extends string> {
     await this.each(rows, (part) => this.insertion(table, part));
   }
 
-  /** Inserts rows, or sets some columns of those that are there. Names have commas between them. */
+  /** Inserts rows, or updates `columns` in rows that already exist. `key` and `columns` are comma-separated names. */
   async upsert(table: Table, key: string, columns: string, rows: readonly Columns[]): Promise<void> {
     const otherwise =
       this.dialect === 'mysql'
@@ -94,7 +97,10 @@ export class SqlSession<Table extends string> {
     await this.each(keys, (part) => sql`DELETE ${target} ${this.from(table, column, part)} ${condition}`);
   }
 
-  /** Finds rows by the first column of their primary key. For `IN`, MySQL reads a small table whole, and waits for each of its rows. */
+  /**
+   * Finds rows by the first column of their primary key. MySQL gets a join: with `IN` it scans a small table in full
+   * and blocks on every locked row.
+   */
   from(table: Table, column: string, keys: readonly Value[]): Sql {
     if (this.dialect !== 'mysql') return sql`FROM ${this.table(table)} WHERE ${raw(column)} IN (${keys})`;
     const given = joined(

@@ -15,31 +15,35 @@ import { Loan } from './loan.js';
 import { knownPoolOf, type Connect, type KnownPool } from './pools.js';
 import { Slots } from './slots.js';
 
-/** How long a call that was given up may take to finish, before it loses its connection. A late renewal is still of use. */
+/**
+ * The grace period before an aborted call loses its connection. Renewals get longer, since a late renewal is still
+ * useful.
+ */
 const GRACE_MS = 250;
 const RENEWAL_GRACE_MS = 2000;
 
 /** How long a call without a signal may hold a connection. */
 const UNWATCHED_MS = 30_000;
 
-/** How long a renewal waits for the pool, before it also opens a connection beside it. */
+/** How long a renewal waits for the pool before it also opens a connection outside the pool. */
 const STARVED_MS = 100;
 
-/** The limits for ending a statement. After a failover each idle connection of the pool may be silent. */
+/** Limits for killing a statement. After a failover, every idle connection in the pool may be unresponsive. */
 const CONNECT_MS = 5000;
 const SILENT_MS = 1000;
 const MAX_SILENT = 20;
 
-/** The pauses between the checks whether a statement has left the server. */
+/** The backoff between checks that a killed statement has stopped. */
 const CHECKS = { backoffMs: 50, maxBackoffMs: 1000 };
 
 const shares = new WeakMap<KnownPool, { readonly inPool: Share; readonly extra: Share | undefined }>();
 
 /**
- * The database for one call of an engine. The calls of all engines together keep to a share of the pool. When the signal
- * aborts, the call loses its connection, and its statement is ended on the server. A pool of an unknown driver is used as it is.
+ * Returns the database to use for one engine call. All engines together are limited to a share of the pool. When the
+ * signal aborts, the call loses its connection and its statement is killed on the server. A pool from an unknown driver
+ * is used directly.
  *
- * @param signal - marked by `asUpkeep` for a renewal, which load must not starve
+ * @param signal - marked with `markAsMaintenance` for a renewal, which load must not starve
  */
 export function forCall(database: Database, signal?: AbortSignal): Database {
   const pool = knownPoolOf(database);
@@ -61,16 +65,16 @@ export function besideEngines(database: Database, share: number): Database {
   return database.through(() => own.lend(undefined));
 }
 
-/** Resolves when the statements that were given up so far have left the server. */
+/** Resolves when all statements aborted so far have stopped running on the server. */
 export async function untilEnded(database: Database): Promise<void> {
   const pool = knownPoolOf(database);
   const share = pool && shares.get(pool)?.inPool;
   if (share) await Promise.all(share.watches);
 }
 
-/** A limited number of connections. One whose call was given up counts until its statement has left the server. */
+/** A quota of a pool's connections. An aborted call keeps its slot until its statement has stopped on the server. */
 class Share {
-  /** One for each slot that has had a connection, until the slot is free. */
+  /** One promise per acquired connection, which resolves when its slot is freed. */
   readonly watches = new Set<Promise<unknown>>();
   readonly #database: Database;
   readonly #slots: Slots;
@@ -82,7 +86,7 @@ class Share {
     this.#pool = pool;
   }
 
-  /** @param waiting - ends only the wait for the connection */
+  /** @param waitSignal - aborts only the wait for a connection */
   async lend(signal: AbortSignal | undefined, waiting = signal): Promise<Loan> {
     const tag = await this.#slots.take(waiting, isUpkeep(signal));
     const connecting = waiting === undefined ? this.#connectWithin(UNWATCHED_MS) : this.#connectUnless(waiting);
@@ -96,7 +100,7 @@ class Share {
     return loan;
   }
 
-  /** As `lend`, but soon asks another share too, and takes the connection that comes first. */
+  /** Like `acquire`, but also tries `fallback` after a short delay, and uses whichever connection arrives first. */
   lendOr(other: Share, signal: AbortSignal | undefined): Promise<Loan> {
     const served = new AbortController();
     return withAnySignal([signal, served.signal], async (waiting) => {
@@ -106,16 +110,16 @@ class Share {
       const both = [own, other.lend(signal, waiting)];
       const first = await Promise.any(both).catch(() => own);
       served.abort();
-      for (const lending of both) lending.then((loan) => loan === first || loan.release(false)).catch(() => {}); // it was withdrawn
+      for (const lending of both) lending.then((loan) => loan === first || loan.release(false)).catch(() => {}); // the losing attempt was aborted
       return first;
     });
   }
 
-  /** Frees the slot when the loan has ended, by itself or by force. Never rejects. */
+  /** Frees the slot once the connection is released or revoked. Never rejects. */
   async #watch(loan: Loan, tag: string, signal: AbortSignal | undefined): Promise<void> {
     if (await this.#endsInTime(loan, signal)) return this.#slots.free(tag);
     const taking = this.#takeAway(loan, tag, isUpkeep(signal) ? RENEWAL_GRACE_MS : GRACE_MS);
-    // The repeat of a call must not overtake its first attempt, nor get the next silent connection.
+    // A retry must not overtake the first attempt, or pick up the next unresponsive connection.
     const isRepeated = isQuorateError(signal?.reason, 'timeout') && !isUpkeep(signal);
     try {
       let isThere = await (isRepeated ? this.#slots.pauseFor(taking) : taking);
@@ -124,7 +128,7 @@ class Share {
         isThere = await this.#endOnServer(tag);
       }
     } catch {
-      // The server is away, which the calls report, or it hides its sessions.
+      // The server is unavailable, which regular calls report, or it hides its sessions.
     }
     this.#slots.free();
   }
@@ -134,17 +138,17 @@ class Share {
     return (await waitAtMost(this.#limit(UNWATCHED_MS), loan.ended)) ?? (loan.isCreating && loan.ended);
   }
 
-  /** Resolves with whether the statement may still be on the server. */
+  /** Revokes the connection after the grace period. Resolves with whether the statement may still be running. */
   async #takeAway(loan: Loan, tag: string, graceMs: number): Promise<boolean> {
     if (await waitAtMost(this.#limit(graceMs), loan.ended)) return false;
     loan.release(true);
     return this.#endOnServer(tag);
   }
 
-  /** Also closes the silent connections that it meets. */
+  /** Kills the tagged statement, and closes any unresponsive connections found along the way. */
   async #endOnServer(tag: string): Promise<boolean> {
     for (let silent = 0; silent < MAX_SILENT; silent++) {
-      // The application may hold the whole pool, or have ended it.
+      // The application may hold the whole pool, or have closed it.
       const connection = await this.#connectWithin(CONNECT_MS).catch(() =>
         this.#connectWithin(CONNECT_MS, this.#pool.connectExtra),
       );
@@ -166,7 +170,7 @@ class Share {
   #connectUnless(signal: AbortSignal, connect = this.#pool.connect): Promise<SqlConnection> {
     const connecting = connect();
     return unlessAborted(connecting, signal).catch((error: unknown) => {
-      connecting.then((late) => late.release(false)).catch(() => {}); // the caller has its error
+      connecting.then((late) => late.release(false)).catch(() => {}); // the caller already gets an error
       throw error;
     });
   }

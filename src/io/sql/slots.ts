@@ -1,12 +1,14 @@
 import { systemLabel } from '../../base/core/system.js';
 import { deferred, onAbort } from '../../base/waiting/index.js';
 
-/** Limits how many connections are in use. Renewals go first, and from three slots on, the last one is theirs. */
+/**
+ * Limits how many connections are in use. Renewals have priority; with three or more slots, one is reserved for them.
+ */
 export class Slots {
   readonly #size: number;
   readonly #renewals = new Set<() => void>();
   readonly #others = new Set<() => void>();
-  /** Tags are reused, so that the texts of statements repeat. */
+  /** Tags are reused, so that the server sees few distinct statement texts. */
   readonly #freeTags: string[] = [];
   #used = 0;
   #pauses = 0;
@@ -35,7 +37,7 @@ export class Slots {
     return promise;
   }
 
-  /** @param tag - left out if a statement on the server may still have it */
+  /** @param tag - the tag to reuse; omit it if a statement with this tag may still be running */
   free(tag?: string): void {
     if (tag !== undefined) this.#freeTags.push(tag);
     this.#used--;

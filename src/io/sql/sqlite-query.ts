@@ -21,7 +21,9 @@ export interface SqliteHandle {
   };
 }
 
-/** How many statements without rows stay prepared: preparing one takes longer than running it. */
+/**
+ * The cache size for prepared statements that return no rows. Preparing such a statement takes longer than running it.
+ */
 const MAX_PREPARED = 100;
 
 /** Only the errors of libsql have `rawCode`. */
@@ -45,14 +47,14 @@ export function sqliteQuery(handle: SqliteHandle & { exec?(text: string): unknow
     const given = values.map((value) => (typeof value === 'boolean' ? Number(value) : value)) as never[];
     const hasRows = statement.reader !== false;
     const run = (): unknown => (hasRows ? statement.all(...given) : statement.run(...given));
-    prepared.delete(text); // it is kept at the end of the list, and only if it succeeds
+    prepared.delete(text); // LRU order: re-added at the end, and only on success
     try {
       const result = run();
-      if (!hasRows) prepared.set(text, statement); // the columns of a query may change with its tables
+      if (!hasRows) prepared.set(text, statement); // queries are not cached: their columns may change
       if (prepared.size > MAX_PREPARED) prepared.delete(prepared.keys().next().value!);
       return result;
     } catch (error) {
-      // Finishing one of these needs an exclusive lock, so every later read would wait for that.
+      // Finishing these statements needs an exclusive lock, which every later read would have to wait for.
       const needsLock = control === 'commit' || /^\s*(VACUUM|PRAGMA\s+journal_mode)\b/i.test(text);
       if (staysActive(error) && !needsLock) unfinished = run;
       throw error;

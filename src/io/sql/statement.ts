@@ -5,16 +5,17 @@ import type { SqlDialect } from './database.js';
 import { faultOf, fullReasonOf, isForbidden } from './errors.js';
 import { rowsOf, withWrittenNames, type DriverQuery, type Row } from './query.js';
 
-/** A statement with its table and parameters filled in by dialect. */
+/** A function that runs one statement, with placeholders already converted for the dialect. */
 export type Statement = (query: DriverQuery, ...values: readonly unknown[]) => Promise<readonly Row[]>;
 
-/** `$1` is no parameter in quotes, or at the end of a name. */
+/** Also matches quoted text, because `$1` is not a parameter inside quotes or at the end of an identifier. */
 const PARAMETER_OR_QUOTED = /'[^']*'|"[^"]*"|`[^`]*`|(?<![\w$\x80-\uffff])\$(\d+)/g;
 
 /**
  * Prepares a statement whose parameters are written as `$1`, `$2` and so on, in any order and as often as needed.
  *
- * @returns a function that runs it; it rejects with code `missing-table` when the table or a column is not there, and with `no-permission`
+ * @returns a function that runs the statement. It rejects with code `missing-table` if a table or column does not
+ *   exist, or with `no-permission`
  */
 export function statement(dialect: SqlDialect, text: string): Statement {
   const order: number[] = [];
@@ -60,7 +61,7 @@ export function templateQuery(run: (parts: TemplateStringsArray, ...values: neve
   };
 }
 
-/** Says what to do about errors that would come again. */
+/** Adds a remedy to errors caused by a missing permission, table or column. */
 function explained(error: unknown): unknown {
   const reason = fullReasonOf(error);
   const words = reasonOf(causesOf(error).at(-1) ?? error); // without the statement, which an ORM quotes

@@ -8,7 +8,7 @@ import type { LentConnection } from './lent-connection.js';
 import { unmarked } from './prepared.js';
 import type { DriverQuery, Query } from './query.js';
 
-/** The transactions of all databases, by the function that runs their statements. */
+/** Maps each transaction's query function to the transaction, across all databases. */
 const transactions = new WeakMap<DriverQuery, Statements>();
 
 /** Calls `listener` once the transaction of a query has committed; never for transactions that a `Database` did not begin. */
@@ -16,38 +16,38 @@ export function afterCommit(query: DriverQuery, listener: () => void): void {
   transactions.get(query)?.listeners.add(listener);
 }
 
-/** The transaction whose work got a query. */
+/** Returns the transaction that a query function belongs to. */
 export const statementsOf = (query: DriverQuery): Statements | undefined => transactions.get(query);
 
 const DIVIDED =
   'a statement of the work has ended its transaction; leave out BEGIN, COMMIT and ROLLBACK, and in MariaDB and MySQL ' +
   'run statements that commit, such as CREATE, TRUNCATE and LOCK TABLES, by database.connection()';
 
-/** What PostgreSQL answers to all statements after one has failed. */
+/** The SQLSTATE with which PostgreSQL rejects all statements in a failed transaction. */
 const IN_FAILED_TRANSACTION = '25P02';
 
 /**
- * The statements of one transaction. They run one after another, so that none is on its way when the server ends the
- * transaction: it would commit by itself.
+ * Runs a transaction's statements one at a time. If a statement were in flight when the server aborts the transaction,
+ * it would be autocommitted.
  */
 export class Statements {
-  /** To be called when it has committed. */
+  /** Listeners to call after the commit. */
   readonly listeners = new Set<() => void>();
-  /** Whether the work itself has ended a transaction, so that a part of it may be committed. */
+  /** Whether a user statement has ended the transaction early, so that part of the work may already be committed. */
   isDivided = false;
   readonly dialect: SqlDialect;
   readonly #connection: LentConnection;
   readonly #bounds: TransactionBounds;
   readonly #warnOnce: WarnOnce;
-  /** In the order in which they run. */
+  /** The running and queued statements, in execution order. */
   readonly #running = new Set<Promise<unknown>>();
   #last: Promise<unknown> = Promise.resolve();
-  /** Once it is divided, it is `closed` until the next part begins, or `locked` if a begin would release tables. */
+  /** After a split: `closed` until the next part begins, or `locked` if BEGIN would release table locks. */
   #state: 'open' | 'closed' | 'locked' = 'open';
   /** The last error of a statement, and whether it has ended the transaction. */
   #failure: { readonly error: unknown; readonly isFinal: boolean } | null = null;
   #isOver = false;
-  /** Whether others have the connection, so that a statement may have failed unseen. */
+  /** Whether the driver connection was exposed, as to an ORM, so that a statement may have failed unnoticed. */
   #isLent = false;
 
   constructor(connection: LentConnection, dialect: SqlDialect, bounds: TransactionBounds, warnOnce: WarnOnce) {
@@ -63,7 +63,7 @@ export class Statements {
     return this.#send(text, () => this.#connection.query(unmarked(text), given));
   };
 
-  /** Whether a statement has failed, also if the work has caught its error. */
+  /** Whether a statement has failed, even if the user's code caught the error. */
   get hasFailed(): boolean {
     return this.#failure !== null;
   }
@@ -74,12 +74,12 @@ export class Statements {
     return this.#connection.driver;
   }
 
-  /** Has the connection closed afterwards, instead of used again. */
+  /** Marks the connection to be closed on release instead of reused. */
   discardConnection(): void {
     this.#connection.isBroken = true;
   }
 
-  /** Runs a statement in its turn. `call` gives it to the driver. */
+  /** Queues a statement that `call` sends directly through the driver. */
   sendByDriver(text: string, call: () => unknown): Promise<unknown> {
     return this.#send(text, () => this.#connection.call(call));
   }
@@ -125,7 +125,7 @@ export class Statements {
       }
       result = await call();
     } catch (error) {
-      await this.#afterFailure(text, error).catch(() => this.fail(error)); // what is not known to be open has ended
+      await this.#afterFailure(text, error).catch(() => this.fail(error)); // if in doubt, assume that the transaction has ended
       throw error;
     }
     if (this.#state !== 'open' || mayEnd(this.dialect, text)) {
@@ -144,7 +144,7 @@ export class Statements {
   }
 
   async #afterFailure(text: string, error: unknown): Promise<void> {
-    if (isQuorateError(error, 'database-unavailable')) return this.fail(error); // some drivers would connect again
+    if (isQuorateError(error, 'database-unavailable')) return this.fail(error); // some drivers would silently reconnect
     if (this.#state !== 'open' || hasCode(error, IN_FAILED_TRANSACTION)) return;
     const dialect = this.dialect;
     this.#failure = { error, isFinal: false };
@@ -163,9 +163,10 @@ export class Statements {
   }
 
   /**
-   * Takes no more statements, and waits for those that were not awaited.
+   * Stops accepting statements, and waits for any that the caller did not await.
    *
-   * @throws the error of a statement that ended the transaction, though its caller went on: COMMIT would succeed as if all were fine
+   * @throws the error that aborted the transaction, even if the caller caught it; otherwise COMMIT would appear to
+   *   succeed
    */
   async end(): Promise<void> {
     this.#isOver = true;

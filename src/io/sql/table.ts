@@ -8,11 +8,11 @@ import { statement } from './statement.js';
 
 /** The types of columns, which databases name differently. */
 export interface ColumnTypes {
-  /** Names and ids of at most 128 characters, which are equal only byte by byte. */
+  /** The type for names and ids of up to 128 characters, compared byte by byte. */
   readonly name: string;
   /** Text of any length. */
   readonly text: string;
-  /** A primary key that counts up. */
+  /** An auto-incrementing primary key. */
   readonly serial: string;
 }
 
@@ -26,23 +26,24 @@ export const columnTypes: Readonly<Record<SqlDialect, ColumnTypes>> = {
   sqlite: { name: 'text', text: 'text', serial: 'integer PRIMARY KEY AUTOINCREMENT' },
 };
 
-/** When a row was added. In PostgreSQL a mere `timestamp` would depend on the time zone of the session. */
+/** The type of the `created` column. In PostgreSQL a plain `timestamp` would depend on the session's time zone. */
 const CREATED: Readonly<Record<SqlDialect, string>> = {
   postgres: 'timestamptz',
   mysql: 'timestamp',
   sqlite: 'timestamp',
 };
 
-/** Whether a row was added so many milliseconds ago or earlier, by the clock of the database. */
+/** A condition that a row is at least `$1` milliseconds old, by the database's clock. */
 const IS_OLD: Readonly<Record<SqlDialect, string>> = {
   postgres: "created <= CURRENT_TIMESTAMP - $1 * interval '1 millisecond'",
-  // The first half finds rows by the index, in local time: that comes twice when clocks are set back.
+  // The first comparison uses the index, but in local time, which repeats when clocks are set back. The second is
+  // exact.
   mysql:
     'created <= FROM_UNIXTIME(UNIX_TIMESTAMP() - $1 / 1000) AND UNIX_TIMESTAMP(created) <= UNIX_TIMESTAMP() - $1 / 1000',
   sqlite: "created <= datetime('now', -($1 / 1000.0) || ' seconds')",
 };
 
-/** Checks the name of a table, which may stand behind that of a schema. @throws InvalidOptionError */
+/** Validates a table name, which may be schema-qualified. @throws InvalidOptionError */
 export function checkTable(option: string, table: string): string {
   if (typeof table === 'string' && /^([a-z_]\w{0,62}\.)?[a-z_]\w{0,46}$/i.test(table)) return table;
   const allowed =
@@ -50,10 +51,14 @@ export function checkTable(option: string, table: string): string {
   throw new InvalidOptionError(option, table, allowed);
 }
 
-/** Longest name or id that a column takes, in characters. */
+/** The maximum length of a stored name or id, in characters. */
 export const MAX_NAME_LENGTH = 128;
 
-/** Checks a name or an id that a row is found by. MySQL ignores spaces at the end. @throws InvalidOptionError */
+/**
+ * Validates a name or id used as a key. Trailing spaces are rejected because MySQL ignores them.
+ *
+ * @throws InvalidOptionError
+ */
 export function checkName(option: string, name: string): string {
   const isName = typeof name === 'string' && name !== '' && name.length <= MAX_NAME_LENGTH && !name.endsWith(' ');
   if (isName && storable(name) === name) return name;
@@ -73,7 +78,7 @@ export function limitOf(call: string, options: { readonly limit?: number }): num
   return checkNumber('limit', limit, { min: 1 });
 }
 
-/** Checks that a database is one of this package, and not the pool or the handle of a driver. @throws InvalidOptionError */
+/** Checks that the value is a `Database`, not a driver's pool or handle. @throws InvalidOptionError */
 export function checkDatabase(database: Database): Database {
   const { dialect } = Object(database) as Partial<Database>;
   if (dialect !== undefined && Object.hasOwn(columnTypes, dialect)) return database;
@@ -81,29 +86,32 @@ export function checkDatabase(database: Database): Database {
   throw new InvalidOptionError('the database', database, allowed);
 }
 
-/** Calls that begin within this many milliseconds share one check of the format. Later ones do not: it may hang. */
+/**
+ * Calls that start within this many milliseconds share one format check. Later calls start their own, in case it hangs.
+ */
 const SHARED_CHECK_MS = 100;
 
-/** A schema as `qualifierIn` writes it. An app passes the one that it has found. */
+/** Matches a schema prefix from `qualifierIn`. An app passes table names with the schema that it has resolved. */
 const QUALIFIER = /^(["`])[\p{L}\w-]+\1\.(?=\w+$)/u;
 
-/** The name of a table, with the schema that the URL of an app gives its pool. */
+/** Qualifies a table name with the schema from the app's URL, if there is one. */
 export function inAppSchema(database: Database, name: string): string {
   return checkDatabase(database).qualifier && !name.includes('.') ? database.qualifier + name : name;
 }
 
-/** A table of this package in a database of the user's. */
+/** One of quorate's tables in the user's database. */
 export class SqlTable {
   readonly database: Database;
   readonly name: string;
-  /** The statements that create it, for your own migrations. */
+  /** The statements that create the table, for your own migrations. */
   readonly schema: readonly string[];
   #isChecked = false;
   #check: { readonly done: Promise<void>; readonly sharedUntil: number } | null = null;
 
   /**
-   * @param columns - gives the definitions of the columns and keys
-   * @param indexed - the column that has an index, or `null`. The column `created`, by which `clean` finds old rows, is added when it is that one
+   * @param columns - returns the column and key definitions
+   * @param indexed - the column to index, or `null`. For `'created'`, that column is also added; `clean` uses it to
+   *   find old rows
    */
   constructor(
     database: Database,
@@ -126,14 +134,19 @@ export class SqlTable {
       this.schema = [...this.schema, `CREATE INDEX IF NOT EXISTS ${index} ON ${name} (${indexed})`];
   }
 
-  /** Creates it unless it is there. @param schema - its statements, and those of the tables and indexes that belong to it */
+  /**
+   * Creates the table if it is missing.
+   *
+   * @param schema - the statements for this table and its related tables and indexes
+   */
   async create(schema = this.schema): Promise<void> {
     await prepareLocated(this.database, schema, true);
     this.#isChecked = true;
   }
 
   /**
-   * Checks its format once, for users who never call `create`. It takes a connection, so do not call it in a transaction.
+   * Checks the table's format once, for users who never call `create`. It takes a connection, so do not call it in a
+   * transaction.
    *
    * @throws QuorateError with code `unknown-format`
    */
@@ -151,7 +164,7 @@ export class SqlTable {
   /**
    * Deletes rows that are older than `olderThanMs`, at most `limit` of them.
    *
-   * @param condition - which of them, in SQL
+   * @param condition - an additional SQL filter
    * @returns how many were deleted
    */
   async clean(olderThanMs: number, limit: number, condition = 'TRUE'): Promise<number> {
@@ -167,26 +180,25 @@ export class SqlTable {
       });
     }
     const row = dialect === 'postgres' ? 'ctid' : 'rowid';
-    // An array: IN might run the inner query again for each row, and delete more.
+    // Use an array in PostgreSQL: IN might rerun the subquery for each row, and delete more than `limit`.
     const isOld = `${row} ${dialect === 'postgres' ? '= ANY(ARRAY(' : 'IN (('}SELECT ${row} FROM ${this.name} WHERE ${old} LIMIT ${limit}))`;
     const remove = statement(dialect, `DELETE FROM ${this.name} WHERE ${isOld} RETURNING 1 AS deleted`);
     return (await this.database.connection((query) => remove(query, olderThanMs))).length;
   }
 }
 
-/** Longest text that says why something failed, in characters. */
+/** The maximum length of a stored failure reason, in characters. */
 const MAX_REASON_LENGTH = 1000;
 
-/**
- * A text as each database stores it. PostgreSQL refuses the character NUL, and no database keeps half of a character that takes two units of
- * UTF-16.
- */
+/** Replaces characters that cannot be stored: PostgreSQL rejects NUL, and no database keeps a lone UTF-16 surrogate. */
 function storable(text: string): string {
-  if (/^[\x01-\x7f]*$/.test(text)) return text; // several times as fast
+  if (/^[\x01-\x7f]*$/.test(text)) return text; // fast path for ASCII
   return text.replaceAll('\0', '\ufffd').replace(/\p{Surrogate}/gu, '\ufffd');
 }
 
-/** Why something failed, to be stored: errors may quote any bytes, or the whole answer of a server. */
+/**
+ * Truncates and sanitizes a failure reason for storage. Errors may quote arbitrary bytes, or a whole server response.
+ */
 export function storableReason(reason: string): string {
   return storable(reason.slice(0, MAX_REASON_LENGTH));
 }

@@ -3,13 +3,16 @@ import type { SqlDialect } from './database.js';
 import type { DriverQuery, Row } from './query.js';
 import { statement } from './statement.js';
 
-/** In a statement, a text becomes a parameter, a number is written out, and a list gets commas. */
+/** A value in a SQL template. Strings become parameters, numbers are inlined, and arrays are joined with commas. */
 export type Value = string | number | null | Sql | readonly Value[];
 
-/** What MySQL takes as it is, whatever the character set of the connection and `sql_mode`. Other texts are sent as bytes. */
+/**
+ * Strings that are safe in MySQL under any connection character set and `sql_mode`. Other strings are sent as hex
+ * literals.
+ */
 const PLAIN = /^[ -~]+$/;
 
-/** A statement, or a part of one. */
+/** A SQL statement or fragment. */
 export class Sql {
   readonly #parts: readonly string[];
   readonly #values: readonly Value[];
@@ -19,7 +22,7 @@ export class Sql {
     this.#values = values;
   }
 
-  /** Runs it. @throws QuorateError with code `missing-table` or `no-permission`; what the driver throws */
+  /** Runs the statement. @throws QuorateError with code `missing-table` or `no-permission`; what the driver throws */
   run(dialect: SqlDialect, query: DriverQuery): Promise<readonly Row[]> {
     const parameters: string[] = [];
     const write = (value: Value): string => {
@@ -34,18 +37,21 @@ export class Sql {
   }
 }
 
-/** The tag of statements. */
+/** The template tag that builds a {@link Sql} fragment. */
 export const sql = (parts: readonly string[], ...values: readonly Value[]): Sql => new Sql(parts, values);
 
-/** Words of our own, such as the name of a column. */
+/** Trusted SQL text that is inserted without escaping, such as a column name. */
 export const raw = (text: string): Sql => new Sql([text], []);
 
-/** Parts with words between them. */
+/** Joins fragments with a separator. */
 export function joined(parts: readonly Sql[], between: string): Sql {
   return new Sql(['', ...parts.map((_, at) => (at === parts.length - 1 ? '' : between))], parts);
 }
 
-/** SQLite joins at most 500 queries, and MariaDB plans a list of 1,000 values as a join. */
+/**
+ * Splits items into batches: SQLite allows at most 500 queries in a UNION, and MariaDB plans a list of 1,000 values as
+ * a join.
+ */
 export function inParts<Item>(items: readonly Item[]): (readonly Item[])[] {
   const size = 400;
   return Array.from({ length: Math.ceil(items.length / size) }, (_, at) => items.slice(at * size, (at + 1) * size));
@@ -65,13 +71,13 @@ function hexOf(text: string): string {
   return decoder.decode(digits);
 }
 
-/** The text in a column. MySQL gives bytes. */
+/** Reads a text column, which MySQL returns as bytes. */
 export function textOf(value: unknown): string {
   return typeof value === 'string' ? value : decoder.decode(value as Uint8Array);
 }
 
-/** The same for a column that may be NULL. */
+/** Reads a nullable text column. */
 export const textOrNull = (value: unknown): string | null => (value === null ? null : textOf(value));
 
-/** The number in a column that may be NULL. Drivers give large ones as text. */
+/** Reads a nullable numeric column. Drivers return large numbers as strings. */
 export const numberOrNull = (value: unknown): number | null => (value === null ? null : Number(value));

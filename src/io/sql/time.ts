@@ -1,6 +1,6 @@
 import type { SqlDialect } from './database.js';
 
-/** Microseconds since the Unix epoch. The same in a whole statement. */
+/** An expression for the current time in microseconds since the Unix epoch. It is constant within a statement. */
 export const MICROS: Readonly<Record<SqlDialect, string>> = {
   postgres: "(date_part('epoch', statement_timestamp()) * 1000000)::bigint",
   mysql: "TIMESTAMPDIFF(MICROSECOND, '1970-01-01', UTC_TIMESTAMP(6))",

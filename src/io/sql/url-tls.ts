@@ -2,7 +2,7 @@ import { QuorateError } from '../../base/core/errors.js';
 import { reasonOf } from '../../base/core/reason.js';
 import type { EngineTls } from '../client/tls.js';
 
-/** TLS options as all three drivers take them. */
+/** TLS options in the form that all three drivers accept. */
 interface Ssl extends EngineTls {
   readonly rejectUnauthorized: boolean;
   /** For `mysql2`, which ignores `checkServerIdentity`. */
@@ -10,16 +10,19 @@ interface Ssl extends EngineTls {
   readonly checkServerIdentity?: () => undefined;
 }
 
-/** A URL without its TLS parameters, and what they ask for. */
+/** A URL without its TLS parameters, and the TLS settings that those parameters specified. */
 export interface SecuredUrl {
   readonly url: string;
-  /** A string uses TLS if the server has it. `undefined` leaves the choice to the driver and its environment. */
+  /**
+   * `'prefer'` and `'allow'` use TLS if the server supports it. `undefined` leaves the choice to the driver and its
+   * environment.
+   */
   readonly ssl: Ssl | 'prefer' | 'allow' | false | undefined;
 }
 
 type Parameters = Readonly<Record<string, string | undefined>>;
 
-/** The parameters of libpq, MySQL, Prisma, JDBC and quorate, as {@link plain} writes them. */
+/** The TLS parameters of libpq, MySQL, Prisma, JDBC and quorate, after {@link normalize}. */
 const OF_TLS = /^(ssl(mode|accept|rootcert|ca|cert|key)?|(use|require)ssl|uselibpqcompat|tls|(ca|cert|key)file)$/;
 
 const OFF = /^(disabled?|false|0)$/;
@@ -63,7 +66,7 @@ export function readUrlTls(given: string, tls: EngineTls | null): SecuredUrl {
   if (OPTIONAL.test(mode) && Object.keys(files).length === 0) return { url, ssl: mode === 'allow' ? mode : 'prefer' };
   const hasCa = files.ca !== undefined;
   const rejectUnauthorized = ENCRYPTED.test(mode) ? hasCa : !/^(no|skip)verify$/.test(mode);
-  // Anyone can get a certificate from a public authority, so only a private one makes the name unnecessary.
+  // Anyone can get a certificate from a public CA, so the host name check is skipped only with a private CA.
   const verifyIdentity = rejectUnauthorized && !(hasCa && (mode === 'verifyca' || ENCRYPTED.test(mode)));
   const anyName = { checkServerIdentity: () => undefined };
   return { url, ssl: { ...files, rejectUnauthorized, verifyIdentity, ...(!verifyIdentity && anyName) } };
@@ -91,13 +94,16 @@ function modeOf(all: Parameters, isPostgres: boolean): string | undefined {
   return isRequired && /^(disable|false|allow|prefer)$/.test(inherited) ? 'require' : postgresMode(inherited, all);
 }
 
-/** The package `postgres` verifies with any mode that it does not know, even `no-verify`, unless it has only a client certificate. */
+/**
+ * Mirrors the `postgres` package, which verifies in any unknown mode, even `no-verify`, unless only a client
+ * certificate is set.
+ */
 function postgresMode(mode: string, { sslrootcert, sslcert }: Parameters): string {
   if (/^(disable|false|allow|prefer|require|true|verify.?full)$/.test(mode)) return plain(mode);
   return sslcert && !sslrootcert ? 'require' : 'verifyca';
 }
 
-/** What to write in a PostgreSQL URL if connecting failed because of TLS. It works with both drivers. */
+/** Suggests a fix for the PostgreSQL URL if connecting failed because of TLS. The fix works with both drivers. */
 export function tlsRemedyFor(error: unknown): string | undefined {
   const reason = reasonOf(error);
   const replace = 'replace the TLS parameters of the URL with';
@@ -108,7 +114,7 @@ export function tlsRemedyFor(error: unknown): string | undefined {
 }
 
 function filesOf({ cafile, certfile, keyfile, sslrootcert, sslca, sslcert, sslkey, sslaccept }: Parameters): EngineTls {
-  const isOfPrisma = sslaccept !== undefined && sslkey === undefined; // its sslcert is the certificate authority
+  const isOfPrisma = sslaccept !== undefined && sslkey === undefined; // in Prisma, sslcert is the certificate authority
   const paths = {
     ca: cafile ?? sslrootcert ?? sslca ?? (isOfPrisma ? sslcert : undefined),
     cert: certfile ?? (isOfPrisma ? undefined : sslcert),

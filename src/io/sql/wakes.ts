@@ -7,27 +7,27 @@ import type { Listen } from './listen.js';
 import { forCall } from './share.js';
 import { sql } from './template.js';
 
-/** How engines in other processes are reached. */
+/** The LISTEN/NOTIFY channel that reaches engines in other processes. */
 interface Channel {
   readonly name: string;
-  /** `undefined` if the driver cannot. */
+  /** `undefined` if the driver does not support LISTEN. */
   readonly listen: Listen | undefined;
   readonly send: (messages: readonly string[]) => Promise<unknown>;
 }
 
-/** The channel on which the engines of some tables wake each other. */
+/** The name of the channel on which engines with the same table prefix wake each other. */
 export const channelOf = (prefix: string): string => prefix.toLowerCase().slice(-63);
 
 /** How often watchers are woken while the channel is not known to work. */
 const POLL_MS = 250;
-/** The time between two tests of the channel. */
+/** The interval between probes of the channel. */
 const TEST_MS = 5000;
-/** The pause after a send, in which further messages are joined. */
+/** The delay after a send, during which further messages are batched. */
 const SEND_MS = 20;
 
 /**
- * Wakes the watchers of this process at once, and those of others by a channel. A channel can fail in silence, as behind a pooler, so it
- * counts only while a message to itself comes back.
+ * Wakes watchers in this process directly, and in other processes through LISTEN/NOTIFY. The channel can fail silently,
+ * as behind a pooler, so it is trusted only while probe messages come back. Otherwise watchers are woken periodically.
  */
 export class Wakes {
   readonly #clock: Clock;
@@ -35,12 +35,12 @@ export class Wakes {
   readonly #watchers = new Set<{ readonly message: string; readonly wake: () => void }>();
   readonly #unsent = new Set<string>();
   #sending: Promise<void> | undefined;
-  /** Aborts when the last watcher has gone. */
+  /** Aborted when the last watcher is removed. */
   #watching = new AbortController();
   readonly #closed = new AbortController();
   #isHeard = false;
 
-  /** @param prefix - of the tables */
+  /** @param prefix - the table name prefix */
   constructor({ database, listen }: Connections, prefix: string) {
     const name = channelOf(prefix);
     const send = (messages: readonly string[]): Promise<unknown> =>
@@ -69,12 +69,14 @@ export class Wakes {
     return () => void (this.#watchers.delete(watcher) && this.#watchers.size === 0 && this.#watching.abort());
   }
 
-  /** Wakes the watchers of a message in this process, or all. */
+  /** Wakes this process's watchers of `message`, or all of its watchers if `message` is omitted. */
   wake(message?: string): void {
     for (const watcher of [...this.#watchers]) if (watcher.message === (message ?? watcher.message)) tell(watcher.wake);
   }
 
-  /** Wakes them in all processes. Commits that notify wait for each other, so this follows the commit. */
+  /**
+   * Wakes watchers in all processes. Call this after the commit, because commits that include a NOTIFY are serialized.
+   */
   announce(...messages: readonly string[]): void {
     for (const message of messages) this.wake(message);
     if (this.#channel === undefined) return;
@@ -82,7 +84,7 @@ export class Wakes {
     this.#sending ??= this.#send(this.#channel);
   }
 
-  /** Ends all watches, and resolves when what was announced is sent. */
+  /** Cancels all watches, and resolves when pending announcements have been sent. */
   async close(): Promise<void> {
     this.#watchers.clear();
     this.#watching.abort();
@@ -94,7 +96,7 @@ export class Wakes {
     while (this.#unsent.size > 0) {
       const messages = [...this.#unsent];
       this.#unsent.clear();
-      await channel.send(messages).catch(() => {}); // watchers also poll, and report a database that is away
+      await channel.send(messages).catch(() => {}); // watchers also poll, and report an unavailable database
       await pauseInBackground(this.#clock, SEND_MS, this.#closed.signal);
     }
     this.#sending = undefined;
@@ -110,14 +112,14 @@ export class Wakes {
 
   async #listenForever(listen: Listen, name: string, signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
-      await this.#listen(listen, name, signal).catch(() => {}); // as for a send
+      await this.#listen(listen, name, signal).catch(() => {}); // watchers also poll, and report errors
       if (signal.aborted) return;
       this.#isHeard = false;
       await pauseInBackground(this.#clock, 4 * POLL_MS, signal);
     }
   }
 
-  /** Listens until the connection ends or fails a test. */
+  /** Listens until the connection closes or a probe fails. */
   async #listen(listen: Listen, name: string, signal: AbortSignal): Promise<void> {
     const [test, pause] = [`test ${systemLabel()}`, new WakeablePause(this.#clock)];
     let [hasPassed, hasEnded] = [true, false];

@@ -6,20 +6,19 @@ import { checkSignal } from '../../base/waiting/index.js';
 
 const GROUP_NAME = /^[\x20-\x7e]{1,64}$/;
 
-/** How much `read` of a journal returns when the caller does not say. */
+/** The default `maxBytes` of a journal's `read`. */
 const DEFAULT_READ_BYTES = 1024 * 1024;
 
-/** What must be known of a group to tell whether an append leaves a gap. */
+/** The per-group state needed to detect an append that would leave a gap. */
 export interface AppendState {
-  /** The highest index that the next entry may have; Infinity when any will do. */
+  /** The highest index that the next entry may have; Infinity if any index is allowed. */
   readonly next: number;
-  /** Scratch space of {@link checkRecords}: what `next` becomes when all records of the call are taken. */
+  /** Scratch space for {@link checkRecords}: the value of `next` if all records of the call are accepted. */
   proposedNext: number;
 }
 
 /**
- * Checks the records of one append before any of them is taken. Afterwards `proposedNext` of each group concerned says
- * what `next` becomes.
+ * Validates all records of an append before any is accepted. Leaves each affected group's new `next` in `proposedNext`.
  *
  * @throws InvalidOptionError naming what is wrong
  */

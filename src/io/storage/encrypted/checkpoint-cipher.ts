@@ -8,7 +8,7 @@ import { KEY_ID_BYTES, SALT_BYTES, type Keyring } from './keyring.js';
 
 const PURPOSE = 'quorate journal checkpoint';
 const HEAD_BYTES = SEALED.length + KEY_ID_BYTES + SALT_BYTES;
-/** What is encrypted together, and so read together. */
+/** The plaintext size of a frame, the unit of encryption and therefore of reading. */
 const FRAME_BYTES = 64 * 1024;
 const SEALED_FRAME_BYTES = FRAME_BYTES + TAG_BYTES;
 
@@ -17,14 +17,14 @@ interface Frame {
   readonly isLast: boolean;
 }
 
-/** How a checkpoint is read: a piece from an offset on. */
+/** Reads a chunk of a checkpoint, starting at an offset. */
 export type ReadPiece = (offset: number, maxBytes: number) => Promise<CheckpointPiece | null>;
 
 /**
- * Encrypts checkpoints in frames, each under its number and whether it is the last one: none can be left out, moved or cut
- * off. The group is authenticated, too.
+ * Encrypts checkpoints in frames. Each nonce holds the frame number and a last-frame flag, so frames cannot be dropped,
+ * reordered or truncated unnoticed. The group name is authenticated too.
  *
- * `SEALED`, the name of the key, salt; then for each 64 KiB ciphertext and tag.
+ * Layout: `SEALED`, key id, salt; then ciphertext and tag for each 64 KiB.
  */
 export class CheckpointCipher {
   readonly #keys: Keyring;
@@ -58,7 +58,7 @@ export class CheckpointCipher {
     }
   }
 
-  /** A piece of a checkpoint of which `read` gives what is stored. */
+  /** Returns a decrypted chunk of a checkpoint. `read` supplies the stored bytes. */
   async piece(group: string, read: ReadPiece, offset: number, maxBytes: number): Promise<CheckpointPiece | null> {
     const start = await read(0, HEAD_BYTES);
     if (start === null) return null;
@@ -74,7 +74,7 @@ export class CheckpointCipher {
     for (let number = first; number === first || number * FRAME_BYTES < to; number++) {
       const begin = HEAD_BYTES + number * SEALED_FRAME_BYTES;
       const frame = await readAll(read, begin, Math.min(SEALED_FRAME_BYTES, sealedSize - begin), sequence);
-      if (frame === null) return this.piece(group, read, offset, maxBytes); // a newer one took its place
+      if (frame === null) return this.piece(group, read, offset, maxBytes); // the checkpoint was replaced
       opened.push(this.#openFrame(group, head, { frame, isLast: number === frames - 1 }, number));
     }
     const skipped = first * FRAME_BYTES;
@@ -109,7 +109,7 @@ function nonceOf(number: number, isLast: boolean): Buffer {
   return nonce;
 }
 
-/** So many bytes of one checkpoint; null when another one took its place. */
+/** Reads exactly `bytes` bytes of a checkpoint. Returns null if a newer checkpoint has replaced it. */
 async function readAll(read: ReadPiece, offset: number, bytes: number, sequence: number): Promise<Uint8Array | null> {
   const parts: Uint8Array[] = [];
   for (let have = 0; have < bytes;) {
@@ -123,7 +123,7 @@ async function readAll(read: ReadPiece, offset: number, bytes: number, sequence:
   return parts.length === 1 ? parts[0]! : joinBytes(parts);
 }
 
-/** The bytes in frames of one length; the last one, which is always there, may be shorter. */
+/** Splits a stream into frames of `length` bytes. Always yields a final frame, which may be shorter or empty. */
 async function* framesOf(chunks: AsyncIterable<Uint8Array>, length: number): AsyncGenerator<Frame, void, void> {
   let held: Uint8Array[] = [];
   let have = 0;
@@ -141,14 +141,14 @@ async function* framesOf(chunks: AsyncIterable<Uint8Array>, length: number): Asy
   yield { frame: joinBytes(held), isLast: true };
 }
 
-/** What a checkpoint begins with, to tell its key. */
+/** Reads a checkpoint's header, which identifies its key. */
 export async function headOf(chunks: AsyncIterable<Uint8Array>): Promise<Uint8Array> {
   const { head, rest } = await split(chunks);
   for await (const _ of rest) break;
   return head;
 }
 
-/** The first bytes, and what comes behind. */
+/** Splits a stream into the header and the remaining chunks. */
 async function split(
   chunks: AsyncIterable<Uint8Array>,
 ): Promise<{ head: Uint8Array; rest: AsyncIterable<Uint8Array> }> {

@@ -4,13 +4,13 @@ import { CheckpointCipher } from './checkpoint-cipher.js';
 import { Keyring, type EncryptionOptions } from './keyring.js';
 import { RecordCipher } from './record-cipher.js';
 
-/** What encrypts and decrypts with one set of keys. */
+/** The record and checkpoint ciphers for one set of keys. */
 export class Ciphers {
   readonly records: RecordCipher;
   readonly checkpoints: CheckpointCipher;
   readonly newestKeyId: string;
 
-  /** @param call - the public call that got the options */
+  /** @param call - the name of the public function, for error messages */
   constructor(call: string, options: EncryptionOptions) {
     const keys = new Keyring(checkOptionKeys(call, options, 'keys acceptPlain'));
     this.records = new RecordCipher(keys);
@@ -18,7 +18,7 @@ export class Ciphers {
     this.newestKeyId = keys.newestId;
   }
 
-  /** What a journal replays, decrypted. */
+  /** Decrypts the items of a journal replay. */
   async *open(items: AsyncIterable<ReplayItem>): AsyncGenerator<ReplayItem, void, void> {
     for await (const item of items) {
       if (item.type === 'record') yield { type: 'record', record: this.records.open(item.record) };

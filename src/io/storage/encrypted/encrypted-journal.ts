@@ -92,7 +92,7 @@ export class EncryptedJournal implements Journal {
   async read(group: string, from: number, to: number, options: ReadOptions = {}): Promise<JournalRecord[]> {
     const { maxBytes, signal } = checkRead(group, from, to, options);
     const found: JournalRecord[] = [];
-    // What is stored is longer than what it says, so one read gives fewer records than fit.
+    // Ciphertext is longer than plaintext, so a single read returns fewer records than fit into `maxBytes`.
     for (let next = from, left = maxBytes; left >= 0 && (next <= to || found.length === 0);) {
       const stored = await this.#journal.read(group, next, to, { maxBytes: left, signal });
       for (const record of stored.map((sealed) => this.#ciphers.records.open(sealed))) {

@@ -2,14 +2,14 @@ import { QuorateError } from '../../../base/core/errors.js';
 import { isSealed, SEALED } from '../../../base/core/sealed.js';
 import { KEY_ID_BYTES, SALT_BYTES, type Keyring } from './keyring.js';
 
-/** Of AES-GCM. */
+/** The size of an AES-GCM nonce. */
 export const NONCE_BYTES = 12;
-/** Of AES-GCM. */
+/** The size of an AES-GCM authentication tag. */
 export const TAG_BYTES = 16;
 
 /**
- * Whether bytes are encrypted; false only where plain ones are accepted. Bytes that look encrypted count as encrypted
- * even if their key is unknown, or a wrong key would give ciphertext as data.
+ * Whether data is encrypted. Returns false only if plaintext is accepted. Data that looks encrypted counts as encrypted
+ * even if its key is unknown; otherwise a wrong key would return ciphertext as data.
  *
  * @param fitsLayout - whether the length and the fields after the salt are those of encrypted data
  * @throws QuorateError with code `journal-plain`
@@ -25,19 +25,22 @@ export function needsKey(data: Uint8Array, keys: Keyring, what: string, fitsLayo
   throw new QuorateError('journal-plain', `The ${what} is not encrypted: ${remedy}`);
 }
 
-/** Tells a key id and salt from text or small numbers. Fewer than one in a million random heads fail this test. */
+/**
+ * Distinguishes a key id and salt from text or small numbers. Fewer than one in a million random headers fail this
+ * test.
+ */
 function looksRandom(head: Uint8Array): boolean {
   const isText = /^[ -~]*$/.test(String.fromCharCode(...head));
   return !isText && new Set(head).size > head.length / 2;
 }
 
-/** The name of the key that bytes need, or `plain`. */
+/** The id of the key that encrypted the data, or `plain`. */
 export function keyNameIn(data: Uint8Array): string {
   if (!isSealed(data)) return 'plain';
   return Buffer.from(data.subarray(SEALED.length, SEALED.length + KEY_ID_BYTES)).toString('hex');
 }
 
-/** The error for bytes that do not open. */
+/** The error for data that fails to decrypt. */
 export function damaged(what: string, cause?: unknown): QuorateError {
   const message = `The ${what} cannot be decrypted with its key: it was changed, or swapped with other data. Treat the journal as damaged`;
   return new QuorateError('journal-damaged', message, { cause });

@@ -3,19 +3,19 @@ import { checkBytes, copyBytes } from '../../../base/core/bytes.js';
 import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
 import { checkBoolean, checkList, checkOptions } from '../../../base/core/options.js';
 
-/** Of a key: that of AES-256. */
+/** The size of an AES-256 key. */
 export const KEY_BYTES = 32;
-/** Of the name of a key in what it encrypted. */
+/** The size of the key id stored with encrypted data. */
 export const KEY_ID_BYTES = 4;
-/** Of what makes the keys of two openings differ, so that neither needs to know how far the other one had counted. */
+/** The size of the salt. Each open of the journal derives a new key from it, so the nonce counter can restart at 0. */
 export const SALT_BYTES = 12;
 
-/** How many derived keys are remembered: more than the openings between two checkpoints. */
+/** The cache size for derived keys. It exceeds the expected number of restarts between two checkpoints. */
 const MAX_DERIVED = 64;
 
-/** A key of one purpose, made from a key of the user's and a salt. */
+/** A single-purpose key, derived from a user's key and a salt. */
 export interface DerivedKey {
-  /** The name of the user's key, and the salt: what must be stored to derive it again. */
+  /** The id of the user's key, followed by the salt. Stored so that the key can be derived again. */
   readonly head: Uint8Array;
   readonly key: Buffer;
 }
@@ -101,7 +101,7 @@ export class Keyring {
   }
 }
 
-/** Bytes as a text, one character each. */
+/** Converts bytes to a string with one character per byte. */
 function latin1(bytes: Uint8Array): string {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('latin1');
 }

@@ -8,7 +8,7 @@ import { KEY_ID_BYTES, SALT_BYTES, type DerivedKey, type Keyring } from './keyri
 const PURPOSE = 'quorate journal record';
 const HEAD = SEALED.length;
 const COUNTER = HEAD + KEY_ID_BYTES + SALT_BYTES;
-/** At a million records a second it lasts nine years. */
+/** The size of the nonce counter. At a million records per second it lasts nine years. */
 const COUNTER_BYTES = 6;
 const BODY = COUNTER + COUNTER_BYTES;
 
@@ -16,10 +16,10 @@ const BODY = COUNTER + COUNTER_BYTES;
 const RECORD_OVERHEAD = BODY + TAG_BYTES;
 
 /**
- * Encrypts records one by one, each with a number of its own under a key of this opening. The group and the index are
- * authenticated, too: a record that is put in the place of another one does not open.
+ * Encrypts each record with a unique counter as its nonce, under a key derived for this instance. The group and index
+ * are authenticated too, so a record moved to another index fails to decrypt.
  *
- * `SEALED`, the name of the key, salt, number, ciphertext, tag.
+ * Layout: `SEALED`, key id, salt, counter, ciphertext, tag.
  */
 export class RecordCipher {
   readonly #keys: Keyring;
@@ -36,14 +36,17 @@ export class RecordCipher {
     return this.#seal(record, this.#own, this.#sealed++);
   }
 
-  /** Sets numbers aside for {@link sealReserved}, here or in other processes. Each may encrypt one record only. */
+  /**
+   * Reserves counter values for {@link sealReserved}, in this or another process. Each value may encrypt only one
+   * record.
+   */
   reserve(count: number): { readonly head: Uint8Array; readonly first: number } {
     const first = this.#sealed;
     this.#sealed += count;
     return { head: this.#own.head, first };
   }
 
-  /** Gives the same bytes in each process that has the key. */
+  /** Encrypts with a reserved counter value. Every process that has the key produces the same bytes. */
   sealReserved(record: JournalRecord, head: Uint8Array, number: number): JournalRecord {
     return this.#seal(record, { head, key: this.#keys.find(PURPOSE, head) }, number);
   }
@@ -66,7 +69,7 @@ export class RecordCipher {
   open(record: JournalRecord): JournalRecord {
     const { group, index, data } = record;
     const what = `record ${index} of group ${group}`;
-    // The counter begins with two zeros for the first four billion records of each opening.
+    // The counter starts with two zero bytes for the first four billion records after the journal is opened.
     const fitsLayout = data.length >= RECORD_OVERHEAD && data[COUNTER] === 0 && data[COUNTER + 1] === 0;
     if (!needsKey(data, this.#keys, what, fitsLayout)) return record;
     if (data.length < RECORD_OVERHEAD) throw damaged(what);

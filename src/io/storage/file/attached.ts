@@ -15,7 +15,7 @@ export interface SourceFile extends Pick<OpenFile, 'read'> {
   readonly bytes: number;
 }
 
-/** The files of records that lie beside a frozen journal. */
+/** Opens the record files stored next to a frozen journal. */
 export async function attachedTo({ layer, directory }: Store): Promise<SourceFile[]> {
   const fileOf = async (name: string): Promise<SourceFile> => {
     const file = await layer.open(join(directory, name), 'read');
@@ -25,7 +25,7 @@ export async function attachedTo({ layer, directory }: Store): Promise<SourceFil
 }
 
 /**
- * Verifies the records of the last snapshot. The journal itself has all later ones. Returns `false` if there is no
+ * Verifies the records of the last snapshot. Later records are in the journal itself. Returns `false` if there is no
  * manifest to verify them by.
  *
  * @throws JournalError with code `journal-missing-file` or `journal-corrupt`
@@ -46,7 +46,7 @@ export async function verifyAttached(directory: string, attached: readonly Sourc
   return manifest !== undefined;
 }
 
-/** The newest one may be incomplete. Then the one before it is still there. */
+/** Reads the newest valid manifest. If the newest file is incomplete, the previous manifest still exists. */
 async function readManifest(
   directory: string,
   found: ReadonlyMap<string, SourceFile>,

@@ -41,7 +41,7 @@ export function backupFileJournal(directory: string, target: string): Promise<Jo
   return backUp(directory, target, nodeFileLayer);
 }
 
-/** As {@link backupFileJournal}, through any layer to the file system. */
+/** Like {@link backupFileJournal}, but with a custom file layer. */
 export async function backUp(directory: string, target: string, layer: FileLayer): Promise<JournalReport> {
   const to = checkDirectory('target', target);
   return withFrozenJournal(checkDirectory('directory', directory), async (store, files) => {
@@ -53,14 +53,14 @@ export async function backUp(directory: string, target: string, layer: FileLayer
   });
 }
 
-/** Makes a valid backup of what is left of a journal or a backup whose end is missing, or whose records are damaged. */
+/** Salvages a truncated or damaged journal or backup into a valid backup. */
 export async function backUpTruncated(directory: string, target: string): Promise<JournalReport> {
   const to = checkDirectory('target', target);
   return withFrozenJournal(
     checkDirectory('directory', directory),
     async (store, frozen) => {
       const { metadata, files } = await sourceOf(store);
-      const manifests = manifestsIn(frozen.names); // without them, the records are taken as they are
+      const manifests = manifestsIn(frozen.names); // without manifests, record files are not verified
       const source = { metadata, files: files.filter(({ name }) => !manifests.includes(name)) };
       return writeBackup(source, (await report(store, frozen)).groups, to, nodeFileLayer);
     },
@@ -68,13 +68,13 @@ export async function backUpTruncated(directory: string, target: string): Promis
   );
 }
 
-/** What a backup is copied from: a journal as it is at one moment, here or on another machine. */
+/** The source of a backup: a point-in-time view of a local or remote journal. */
 export interface BackupSource {
   readonly metadata: Metadata;
   readonly files: readonly SourceFile[];
 }
 
-/** The files that count of a journal whose segments are verified. */
+/** Collects the files to back up from a journal whose segments have been verified. */
 export async function sourceOf(store: Store): Promise<BackupSource> {
   const fileOf = (path: string, file: OpenFile, bytes: number): SourceFile => ({
     name: basename(path),
@@ -90,7 +90,7 @@ export async function sourceOf(store: Store): Promise<BackupSource> {
   return { metadata: store.finalMetadata(), files: [...files, ...(await attachedTo(store))] };
 }
 
-/** Copies the files that are attached to a backup into the directory of a journal that is founded on it. */
+/** Copies a backup's attached files into the directory of a journal that is bootstrapped from the backup. */
 export function copyAttached(backup: string, to: string, layer: FileLayer): Promise<void> {
   return withFrozenJournal(checkDirectory('directory', backup), async (store) => {
     const files = await attachedTo(store);
@@ -153,7 +153,7 @@ export async function openJournalBackup(directory: string): Promise<JournalBacku
   return { cluster, node, takenAt, close, replay: () => replay(store), [Symbol.asyncDispose]: close };
 }
 
-/** Makes sure of an empty directory; resolves to whether it is new. */
+/** Creates a directory, or checks that it is empty. Resolves to whether it was created. */
 async function makeEmpty(directory: string): Promise<boolean> {
   try {
     const created = await nodeFileLayer.makeDirectory(directory);

@@ -9,28 +9,28 @@ import { encodeSegmentHeader, Segment, segmentPath, ZEROS_BYTES } from './segmen
 import type { Store } from './store.js';
 
 /**
- * Up to this size a batch takes more records, a larger one excepted. Whoever waits behind much hears with each batch that the
- * disk works, also a slow one; and a fast one has enough to do for each sync.
+ * The size limit of a batch, unless a single record is larger. Small enough that a slow disk shows regular progress,
+ * and large enough to keep a fast disk busy between syncs.
  */
 const MAX_BATCH_BYTES = 2 * 1024 * 1024;
 
-/** From 0.1 ms, which good disks take, to 8 s; those from 1 ms on are those of etcd. */
+/** Histogram buckets from 0.1 ms (a good disk) to 8 s. From 1 ms up they match etcd's buckets. */
 const SYNC_LIMITS_SECONDS = doubling(0.000125, 17);
 
 /**
- * Group commit: what is appended while a write is under way is gathered in one batch, which the next write and fsync
- * make durable together. One batch fills while another is written; there are more when the disk is far behind.
+ * Group commit: records appended during a write are collected in a batch, which the next write and fsync make durable
+ * together. One batch fills while another is written; more queue up if the disk falls behind.
  */
 export class BatchWriter {
   readonly #store: Store;
   readonly #limits: FileJournalLimits;
-  /** Those that are not durable, in their order: the first one may be under way, the last one is filled. */
+  /** The batches that are not durable yet, oldest first. The first may be in flight; the last is being filled. */
   readonly #batches: Batch[] = [];
-  /** A batch that was written, to be filled again. */
+  /** A written batch, kept for reuse. */
   #spare: Batch | undefined;
-  /** The batch that the disk has. */
+  /** The batch that is being written. */
   #underWay: Batch | undefined;
-  /** Resolves when nothing is left to write; undefined while nothing is. */
+  /** Resolves when nothing is left to write; undefined while the writer is idle. */
   #running: Promise<void> | undefined;
   /** How long the disk took to write batches and make them durable. */
   readonly syncSeconds = new Histogram(SYNC_LIMITS_SECONDS);
@@ -46,12 +46,12 @@ export class BatchWriter {
     return this.#batches.reduce((sum, batch) => sum + batch.length, 0);
   }
 
-  /** Position behind the last record that was taken. */
+  /** The position after the last accepted record. */
   get end(): number {
     return this.#filling.end;
   }
 
-  /** Takes records in this order; resolves when they are durable. Throws when they are refused: then none was taken. */
+  /** Queues records in order, and resolves when they are durable. If it throws, no record was accepted. */
   append(records: readonly JournalRecord[]): Promise<void> {
     checkRecords(records, (group) => this.#store.group(group));
     this.#reserve(records);
@@ -61,22 +61,22 @@ export class BatchWriter {
     return this.#filling.finished.promise;
   }
 
-  /** Resolves when everything before a position that was taken is durable. */
+  /** Resolves when all accepted records before `position` are durable. */
   async drained(position: number): Promise<void> {
     if (position > this.#store.end) await this.#batches.findLast(({ start }) => start < position)?.finished.promise;
   }
 
-  /** Resolves when no write is under way; the journal takes nothing more by then. Never rejects. */
+  /** Resolves when no write is in flight. Call it once the journal has stopped accepting records. Never rejects. */
   async idle(): Promise<void> {
     await this.#running;
   }
 
-  /** The journal has ended: rejects all that wait. A write that the disk has already may still arrive. */
+  /** Rejects all pending appends after the journal has stopped. A write in flight may still reach the disk. */
   abandon(): void {
     const { failure, refusal } = this.#store;
     for (const batch of this.#batches) {
       const mayBeStored = batch === this.#underWay || batch.continues;
-      if (batch.length > 0) batch.finish(mayBeStored ? failure : refusal); // nobody waits for an empty one
+      if (batch.length > 0) batch.finish(mayBeStored ? failure : refusal); // an empty batch has no waiters
     }
   }
 
@@ -91,7 +91,7 @@ export class BatchWriter {
     this.#batches.push(batch);
   }
 
-  /** Counts records among what their groups have waiting, each by itself: one that is busy takes no room from another. */
+  /** Charges records to their groups' queue quotas. Quotas are separate, so that a busy group cannot starve another. */
   #reserve(records: readonly JournalRecord[]): void {
     const { maxQueuedBytes } = this.#limits;
     let count = 0;
@@ -106,8 +106,8 @@ export class BatchWriter {
   }
 
   /**
-   * Refuses records, and whatever their groups bring behind them before the caller can have heard of it: smaller records that
-   * still have room would follow on what is not there.
+   * Rejects records, and any further appends to their groups until the caller can see the error. Otherwise a smaller
+   * record that still fits would be stored after a gap.
    */
   #refuse(records: readonly JournalRecord[], error: Error): Error {
     const groups = records.map((record) => this.#store.group(record.group));
@@ -170,18 +170,21 @@ export class BatchWriter {
     return active;
   }
 
-  /** Zeros never reach beyond `segmentBytes`, so that none are left between the frames of two segments. */
+  /** Zero padding never extends beyond `segmentBytes`, so no zeros are left between the frames of two segments. */
   #write(segment: Segment, batch: Batch): Promise<void> {
     const offset = segment.offsetOf(batch.start);
     const end = offset + batch.length;
     const room = this.#limits.segmentBytes - end;
-    const bringsZeros = end > segment.size && batch.length <= ZEROS_BYTES && room > 0; // where another like it fits
+    const bringsZeros = end > segment.size && batch.length <= ZEROS_BYTES && room > 0; // only if a similar batch would fit
     const bytes = bringsZeros ? batch.withZeros(Math.min(ZEROS_BYTES, room)) : batch.bytes;
     segment.size = Math.max(segment.size, offset + bytes.length);
     return segment.file.write(bytes, offset);
   }
 
-  /** All before the batch is durable already: a segment therefore proves that the one before it is whole. */
+  /**
+   * Everything before the batch is already durable, so a segment's existence proves that the previous segment is
+   * complete.
+   */
   async #beginSegment(path: string, batch: Batch): Promise<Segment> {
     const { layer, directory, metadata, segments } = this.#store;
     const file = await layer.open(path, 'create', true);
@@ -200,7 +203,7 @@ export class BatchWriter {
   }
 }
 
-/** Why a group has no room for its records of one call. */
+/** The error for an append that exceeds a group's queue quota. */
 function refusal(records: readonly JournalRecord[], group: string, maxQueuedBytes: number): Error {
   const own = records.filter((record) => record.group === group);
   const bytes = own.reduce((sum, record) => sum + frameSize(record), 0);

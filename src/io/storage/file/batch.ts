@@ -7,27 +7,27 @@ import type { Segment } from './segment.js';
 const INITIAL_BYTES = 64 * 1024;
 const LARGEST_KEPT_BYTES = 4 * 1024 * 1024;
 
-/** What must be known of a record to find it once it is durable. */
+/** The data needed to index a record once it is durable. */
 interface Frame {
   readonly group: GroupState;
   readonly index: number;
   readonly size: number;
 }
 
-/** The frames that one write and one fsync make durable, in a buffer that is used again. */
+/** The frames that one write and one fsync make durable, in a reusable buffer. */
 export class Batch {
-  /** Bytes of frames. */
+  /** The total size of the frames, in bytes. */
   length = 0;
   /** Position of the first frame. */
   start = 0;
-  /** Whether its first records were appended together with the last ones of the batch before. */
+  /** Whether this batch continues an append that began in the previous batch. */
   continues = false;
   #buffer = Buffer.allocUnsafeSlow(INITIAL_BYTES);
   #frames: Frame[] = [];
-  /** Resolves when the batch is durable; all appends that joined it share it. Made anew by {@link Batch.reset}. */
+  /** Resolves when the batch is durable; all appends that joined it share it. Replaced by {@link Batch.reset}. */
   finished = deferred();
 
-  /** Position behind the last frame. */
+  /** The position after the last frame. */
   get end(): number {
     return this.start + this.length;
   }
@@ -37,7 +37,7 @@ export class Batch {
     return this.#buffer.subarray(0, this.length);
   }
 
-  /** The frames and zeros behind them. Valid until the next {@link Batch.reset}. */
+  /** The frames, followed by `count` zero bytes. Valid until the next {@link Batch.reset}. */
   withZeros(count: number): Buffer {
     this.#reserve(this.length + count);
     return this.#buffer.fill(0, this.length, this.length + count).subarray(0, this.length + count);
@@ -50,11 +50,11 @@ export class Batch {
     this.length = 0;
     this.#frames = [];
     this.finished = deferred();
-    this.finished.promise.catch(() => undefined); // those who appended over several batches wait for the last one only
+    this.finished.promise.catch(() => undefined); // an append that spans batches awaits only the last
     if (this.#buffer.length > LARGEST_KEPT_BYTES) this.#buffer = Buffer.allocUnsafeSlow(INITIAL_BYTES);
   }
 
-  /** Adds a record that was checked. */
+  /** Adds a record that has already been validated. */
   add(record: JournalRecord, group: GroupState, salt: number): void {
     this.#reserve(this.length + frameSize(record));
     const place = { position: this.end, batchStart: this.start, salt };
@@ -63,7 +63,7 @@ export class Batch {
     this.#frames.push({ group, index: record.index, size });
   }
 
-  /** Makes the frames visible: they are durable, in `segment`. */
+  /** Makes the frames visible to readers, once they are durable in `segment`. */
   place(segment: Segment): void {
     let position = this.start;
     for (const { group, index, size } of this.#frames) {
@@ -75,7 +75,7 @@ export class Batch {
     segment.end = position;
   }
 
-  /** Tells all who wait; nothing is queued here any more. */
+  /** Settles all appends that wait for this batch, and marks it empty. */
   finish(error?: Error): void {
     this.length = 0;
     if (error === undefined) this.finished.resolve();
