@@ -56,7 +56,7 @@ export interface CausalBroadcastEvents {
 export class CausalBroadcast extends Emitter<CausalBroadcastEvents> {
   readonly #driver: ChannelDriver<BroadcastMessage, BroadcastCommand, BroadcastOutput, never, BroadcastState>;
   readonly #report: Report;
-  /** The number of the last own value that was reported as too large. */
+  /** The sequence number of the last local value that was reported as too large. */
   #lastTooLarge = 0;
 
   /**
@@ -72,14 +72,15 @@ export class CausalBroadcast extends Emitter<CausalBroadcastEvents> {
       throw new InvalidOptionError('transport', transport, 'a transport');
     const time = checkClock(clock ?? systemClock);
     const ids = checkMembers(members);
-    // In microseconds, so that an earlier run has used lower numbers unless it sent a million values a second.
+    // The run number is the time in microseconds, so it exceeds all numbers used before a restart, unless the process
+    // sent a million values a second.
     const state = initialState(transport.id, Math.max(0, Math.floor(time.wall() * 1000)));
     this.#driver = new ChannelDriver({
       machine: new CausalBroadcastMachine(options, state),
       clock: time,
       channel: transport.channel(channelName),
       parse: parseMessage,
-      store: async () => {}, // it writes nothing
+      store: async () => {}, // the machine persists nothing
       deliver: (output) => this.#deliver(output),
       dropped: (to, message, reason) => {
         if (reason === 'too-large' && message.type === 'value' && message.sender === transport.id)

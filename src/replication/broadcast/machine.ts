@@ -5,13 +5,18 @@ import { checkNumber, checkOptions } from '../../base/core/options.js';
 import type { BroadcastMessage, BroadcastMissing, BroadcastSeen, BroadcastValue } from './messages.js';
 import type { BroadcastCommand, BroadcastOutput, BroadcastState } from './state.js';
 
-/** How many values are sent again at once. Who lacks more asks again. */
+/** The maximum number of values resent per request. A member that lacks more asks again. */
 const MAX_RESENT = 100;
 
-/** Of how many former members the last number is remembered, so that their old values are not delivered again when they return. */
+/**
+ * How many former members keep their last sequence number, so that their old values are not redelivered if they rejoin.
+ */
 const MAX_FORMER = 1000;
 
-/** No run has a greater number, so that there is room for its values: a microsecond in the year 2112. */
+/**
+ * The highest run number: a time in the year 2112, in microseconds. It leaves enough safe integers for sequence
+ * numbers.
+ */
 const LAST_RUN = 2 ** 52;
 
 /** Options of a {@link CausalBroadcastMachine}. */
@@ -92,7 +97,7 @@ export class CausalBroadcastMachine extends BaseMachine<
     this.#arm(now);
   }
 
-  /** The next exchange comes while anybody lacks anything. */
+  /** Schedules the next exchange if any member is missing a value. */
   #arm(now: number): void {
     const { peers, timers } = this.state();
     if (timers.exchange !== Infinity) return;
@@ -117,7 +122,7 @@ export class CausalBroadcastMachine extends BaseMachine<
       this.#tellSeen(peer, true);
     }
     this.#forgetKept();
-    this.#deliver(); // what waited for those that are gone
+    this.#deliver(); // values that were waiting for the removed members
   }
 
   #remove(peer: NodeId): void {
@@ -138,7 +143,8 @@ export class CausalBroadcastMachine extends BaseMachine<
   #hear(from: NodeId, { seen, run, knows, first, asks }: BroadcastSeen, now: number): void {
     const state = this.state();
     const peer = state.peers[from]!;
-    // From before its restart, or from after it with a clock that was set back: then it learns that here.
+    // Either the message predates the peer's restart, or the peer restarted with its clock set back, which this reply
+    // reveals to it.
     if (run < (peer.run ?? 0)) return this.#tellSeen(from, false);
     const isRestarted = peer.run !== null && run > peer.run;
     if (isRestarted) Object.assign(peer, { known: {}, first: state.seen[state.id]! + 1 });
@@ -156,8 +162,9 @@ export class CausalBroadcastMachine extends BaseMachine<
   }
 
   /**
-   * A member knows a number that this run has not reached: it is of an earlier run, and the clock was set back since. Others take nothing
-   * from this run until its numbers are beyond that. Returns whether it was so: then all are told.
+   * Starts a new run above `number` if a peer knows a number that this run has not reached, and notifies all peers.
+   * That happens after a restart with the clock set back; peers would ignore lower numbers. Returns whether the run
+   * changed.
    */
   #outrun(number: number): boolean {
     const state = this.state();
@@ -193,7 +200,7 @@ export class CausalBroadcastMachine extends BaseMachine<
     this.output({ type: 'resumed', sender });
   }
 
-  /** A sender names the first of its values that is meant for this member. */
+  /** Handles a sender's handshake: `first` is its first value that is meant for this member. */
   #takeOffer(sender: NodeId, first: number): void {
     const { peers, seen } = this.state();
     const peer = peers[sender]!;
@@ -225,17 +232,17 @@ export class CausalBroadcastMachine extends BaseMachine<
     const at = waiting.findLastIndex((other) => other.number <= number) + 1;
     if (waiting[at - 1]?.number === number) return;
     waiting.splice(at, 0, message);
-    if (waiting.length > this.#options.maxKept) waiting.pop(); // it is asked for when its turn comes
+    if (waiting.length > this.#options.maxKept) waiting.pop(); // requested again when it is next in order
   }
 
-  /** Delivers everything whose turn has come. */
+  /** Delivers all buffered values whose causal dependencies are met. */
   #deliver(): void {
     const { peers, seen, early } = this.state();
     for (let isDone = false; !isDone;) {
       isDone = true;
       for (const sender in early) {
         const waiting = early[sender]!;
-        while (waiting.length > 0 && waiting[0]!.number <= (seen[sender] ?? 0)) waiting.shift(); // passed over
+        while (waiting.length > 0 && waiting[0]!.number <= (seen[sender] ?? 0)) waiting.shift(); // already skipped
         while (waiting.length > 0 && this.#isNext(waiting[0]!)) {
           const message = waiting.shift()!;
           seen[sender] = message.number;
@@ -261,7 +268,7 @@ export class CausalBroadcastMachine extends BaseMachine<
     if (kept.length > this.#options.maxKept) kept.shift();
   }
 
-  /** Lets go of the values that all members have. */
+  /** Drops the retained values that all members have received. */
   #forgetKept(): void {
     const { peers, kept } = this.state();
     for (const sender in kept) {
@@ -281,11 +288,11 @@ export class CausalBroadcastMachine extends BaseMachine<
     for (const message of missing.slice(0, MAX_RESENT)) this.send(to, message);
   }
 
-  /** Whether a member may lack something that this one has, as far as it said. */
+  /** Whether a peer may lack a value that this member has, according to the peer's last report. */
   #isBehind(peer: NodeId): boolean {
     const { peers, seen } = this.state();
     const { known, run } = peers[peer]!;
-    if (run === null || seen[peer] === undefined) return true; // they do not know each other yet
+    if (run === null || seen[peer] === undefined) return true; // no handshake yet
     for (const sender in seen) {
       const isOther = sender !== peer && (peers[sender] !== undefined || sender === this.state().id);
       if (isOther && seen[sender]! > (known[sender] ?? 0)) return true;
@@ -293,7 +300,10 @@ export class CausalBroadcastMachine extends BaseMachine<
     return false;
   }
 
-  /** How many values of a sender are missing before the next one that is here, or the last one that anybody spoke of. */
+  /**
+   * How many values of a sender are missing: up to the next buffered value, or else up to the highest number that any
+   * member reported.
+   */
   #missing(sender: NodeId): number {
     const { peers, seen, early } = this.state();
     const last = seen[sender];
@@ -307,7 +317,7 @@ export class CausalBroadcastMachine extends BaseMachine<
     return newest - last;
   }
 
-  /** Asks one member after the other for what is missing of a sender, and gives it up in the end. */
+  /** Requests a sender's missing values from each member in turn, and reports them as lost after `giveUpAfterMs`. */
   #askForMissing(sender: NodeId, now: number): void {
     const { peers, seen, gaps } = this.state();
     const count = this.#missing(sender);

@@ -52,15 +52,15 @@ export type QueryHandler = (value: unknown, from: NodeId) => unknown;
 interface Open {
   readonly answers: Map<NodeId, unknown>;
   readonly missing: Set<NodeId>;
-  /** Nobody waits for more. */
+  /** The caller has stopped waiting for answers. */
   isOver: boolean;
   readonly done: () => void;
 }
 
-/** How many rounds of gossip a query may take, times the decimal logarithm of the size of the group: as serf. */
+/** A query may take this many gossip rounds times log10 of the group size, as in Serf. */
 const QUERY_ROUNDS = 16;
 
-/** What programs tell and ask all members: values in place of bytes, and which answer belongs to which question. */
+/** Application broadcasts and queries: encodes and decodes their values, and matches answers to queries. */
 export class Broadcasts {
   readonly #machine: Pick<MembershipMachine, 'size' | 'self' | 'takesEvent' | 'members'>;
   readonly #command: (command: MembershipCommand) => void;
@@ -68,10 +68,10 @@ export class Broadcasts {
   readonly #gossipIntervalMs: number;
   readonly #codec = messagePackCodec();
   readonly #handlers = new Map<string, QueryHandler>();
-  /** Those that have no time yet, in order. */
+  /** Queries that have not been assigned a logical time yet, in order. */
   readonly #asking: Open[] = [];
   readonly #open = new Map<number, Open>();
-  /** Own events that have not reached the queue of the machine yet. */
+  /** The number of local events that have not reached the machine's queue yet. */
   #unqueued = 0;
 
   constructor(
@@ -86,7 +86,10 @@ export class Broadcasts {
     this.#gossipIntervalMs = gossipIntervalMs;
   }
 
-  /** @throws InvalidOptionError when it is too large, OverloadedError when too much waits, QuorateError with code `not-encodable` */
+  /**
+   * @throws InvalidOptionError if the event is too large, OverloadedError if the queue is full, QuorateError with code
+   *   `not-encodable`
+   */
   broadcast(name: string, value: unknown, relays: number | null = null): void {
     if (typeof name !== 'string' || name === '') throw new InvalidOptionError('name', name, 'a non-empty string');
     const body = this.#codec.encode(value);
@@ -123,12 +126,16 @@ export class Broadcasts {
     return { answers: open.answers, missing: [...missing] };
   }
 
-  /** Answers queries of that name from now on. */
+  /** Registers the handler for queries with this name. */
   answer(name: string, handler: QueryHandler): void {
     this.#handlers.set(name, checkFunction('handler', handler, 'a function that answers queries'));
   }
 
-  /** An event has come: what it says; `null` for a query, which is answered. @throws MalformedError, and what a handler throws */
+  /**
+   * Decodes a received broadcast, or answers a query and returns `null`.
+   *
+   * @throws MalformedError, or the handler's error
+   */
   async receive(event: GroupEvent, isOwn: boolean): Promise<Broadcast | null> {
     const { name, origin: from, relays, time } = event;
     if (isOwn) this.#unqueued--;
@@ -144,7 +151,7 @@ export class Broadcasts {
     return null;
   }
 
-  /** An answer has come. One that cannot be read is none. */
+  /** Records an answer to a query. Ignores an answer that cannot be decoded. */
   receiveAnswer(time: number, by: NodeId, body: Uint8Array): void {
     const open = this.#open.get(time);
     if (open === undefined || open.answers.has(by)) return;
@@ -157,7 +164,7 @@ export class Broadcasts {
     if (open.missing.size === 0) open.done();
   }
 
-  /** Nothing more comes: queries end with what they have. */
+  /** Resolves all pending queries with the answers received so far. */
   close(): void {
     for (const { done } of [...this.#asking, ...this.#open.values()]) done();
   }

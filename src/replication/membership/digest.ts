@@ -1,20 +1,20 @@
 import { hashAscii } from '../../base/hashing/ascii.js';
 import type { Member } from './member.js';
 
-/** A part has about so many members: those that differ bring few others along. */
+/** The target bucket size. Small, so that few other members are sent along with a member that differs. */
 const MEMBERS_A_PART = 2;
 const LEAST_PARTS = 16;
 const MAX_PARTS = 2048;
 export const BYTES_A_PART = 4;
-/** For so many more members a full list of parts makes room. */
+/** How many slots are added when the array of bucket indexes is full. */
 const SPARE_PLACES = 1024;
 
-/** Its lowest bits say in which part a member is. */
+/** Hashes a member's name. The lowest bits select its bucket. */
 export function nameHashOf(member: Member): number {
   return hashAscii(member.name, '', 0);
 }
 
-/** How many parts a digest of so many members has, if there is room for it: a power of two; 0 when there is none. */
+/** The number of buckets for a digest of `members` within `maxBytes`: a power of two, or 0 if no digest fits. */
 export function partsFor(members: number, maxBytes: number): number {
   let parts = LEAST_PARTS;
   if (parts * BYTES_A_PART > maxBytes) return 0;
@@ -22,11 +22,13 @@ export function partsFor(members: number, maxBytes: number): number {
   return parts;
 }
 
-/** The hashes of a list of members by parts of their names: a part is equal where the same is known of the same members. */
+/**
+ * A digest of a member list, bucketed by name. Two lists have the same hash in a bucket if they agree on its members.
+ */
 export class Digest {
-  /** With the most parts. Fewer are folded from them. */
+  /** One hash per bucket, at the maximum bucket count. Smaller digests are folded from these. */
   readonly #hashes = new Int32Array(MAX_PARTS);
-  /** The part of each member, in the order of the list, so that a comparison does not hash all names again. */
+  /** The bucket of each member, in the order of the list, so that a comparison does not hash all names again. */
   #parts: Uint16Array;
 
   constructor(members: readonly Member[]) {
@@ -44,19 +46,19 @@ export class Digest {
     this.#parts[place] = this.toggle(member);
   }
 
-  /** Two members change places in the list. */
+  /** Mirrors a swap of two members in the list. */
   swap(a: number, b: number): void {
     const part = this.partAt(a);
     this.#parts[a] = this.partAt(b);
     this.#parts[b] = part;
   }
 
-  /** The part of the member at a place of the list. */
+  /** The bucket of the member at `index`. */
   partAt(place: number): number {
     return this.#parts[place]!;
   }
 
-  /** Adds the hash of a member, or removes one that was added. Returns its part. */
+  /** XORs a member's hash into its bucket, which adds or removes the member. Returns the bucket. */
   toggle(member: Member): number {
     const nameHash = nameHashOf(member);
     const part = nameHash & (MAX_PARTS - 1);
@@ -64,7 +66,7 @@ export class Digest {
     return part;
   }
 
-  /** As it is sent. Its time does not depend on how many members there are. */
+  /** Encodes the digest for sending. The cost does not depend on the number of members. */
   bytes(parts: number): Uint8Array {
     const bytes = new Uint8Array(parts * BYTES_A_PART);
     const view = new DataView(bytes.buffer);
@@ -77,13 +79,16 @@ export class Digest {
   }
 }
 
-/** Whether a value from outside is a digest. */
+/** Whether untrusted bytes have a valid length for a digest. */
 export function isDigest({ length }: Uint8Array): boolean {
   const parts = length / BYTES_A_PART;
   return parts >= LEAST_PARTS && parts <= MAX_PARTS && Number.isInteger(Math.log2(parts));
 }
 
-/** Tells of a part or the hash of a name whether two digests of equal length differ there; `null` when they are equal. */
+/**
+ * Compares two digests of equal length. Returns `null` if they are equal, or else a function that tests whether they
+ * differ at a bucket or name hash.
+ */
 export function differenceOf(a: Uint8Array, b: Uint8Array): ((part: number) => boolean) | null {
   const parts = a.length / BYTES_A_PART;
   const first = new DataView(a.buffer, a.byteOffset, a.length);

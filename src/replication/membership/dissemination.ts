@@ -16,19 +16,21 @@ import type { MembershipState } from './state.js';
 
 const NONE: readonly never[] = Object.freeze([]);
 
-/** How many events wait to be passed on at most: what 1000 members can carry in some seconds. */
+/** The capacity of the event queue: about as many events as 1000 members can spread in a few seconds. */
 export const MAX_EVENTS = 1024;
 
 /** For how many rounds a leaving member relays departures, so that it ends within a shutdown's grace period. */
 const MAX_RELAY_ROUNDS = 20;
 
-/** Passes news on: with each message that is sent anyway, and to some members now and then while there is any. */
+/**
+ * Spreads member updates and events: piggybacked on other messages, and in periodic gossip rounds while any are queued.
+ */
 export class Dissemination {
   readonly #group: Group;
   readonly #updates: GossipQueue<MemberUpdate>;
   readonly #events: GossipQueue<GroupEvent>;
   #gossipAt: number;
-  /** In every second message events come first, so that neither kind of news keeps the other from travelling. */
+  /** Events get priority in every second message, so that neither updates nor events starve. */
   #eventsFirst: boolean;
   #relayRounds: number;
 
@@ -41,17 +43,20 @@ export class Dissemination {
     this.#relayRounds = state.relayRounds ?? 0;
   }
 
-  /** When news is sent next; `Infinity` while there is none. */
+  /** The time of the next gossip round; `Infinity` while nothing is queued. */
   get gossipAt(): number {
     return this.#gossipAt;
   }
 
-  /** How many things are to be passed on. */
+  /** The lengths of the two queues. */
   get waiting(): { readonly updates: number; readonly events: number } {
     return { updates: this.#updates.size, events: this.#events.size };
   }
 
-  /** Whether another event may follow those that are on their way here. A burst displaces only what was sent. */
+  /**
+   * Whether the queue has capacity for another event after `incoming` others. A burst evicts only events that were
+   * already sent.
+   */
   takesEvent(coming: number): boolean {
     const { size } = this.#events;
     if (size + coming < MAX_EVENTS) return true;
@@ -67,31 +72,34 @@ export class Dissemination {
     };
   }
 
-  /** Passes on what is new of a member, in place of what was. */
+  /** Queues an update, replacing any queued update about the same member. */
   pass(update: MemberUpdate, now: number): void {
     if (!this.#isPassed(update.member.name, update.member.state)) return;
     this.#updates.add(update.member.name, update, updateBytes(update));
     this.#arm(now);
   }
 
-  /** Passes on the first news of a member that was not known. */
+  /** Queues the first update about a previously unknown member. */
   passFirst(update: MemberUpdate, now: number): void {
     if (!this.#isPassed(update.member.name, update.member.state)) return;
     this.#updates.addNew(update.member.name, update, updateBytes(update));
     this.#arm(now);
   }
 
-  /** One that was drawn at random knows the same members: news of them has got around. It may not know who is suspected. */
+  /**
+   * Drops updates that were already sent. Called when a random peer has the same member list, so they have spread.
+   * Keeps suspicions, which the peer may still lack.
+   */
   spread(): void {
     this.#updates.retain(({ member }, sent) => sent === 0 || member.state === 'suspect');
   }
 
-  /** Says no more of a member. */
+  /** Drops the queued update about a member. */
   drop(name: NodeId): void {
     this.#updates.delete(name);
   }
 
-  /** Passes on an event. Of too many the one that was sent most often makes room. */
+  /** Queues an event. If the queue is full, evicts the event that was sent most often. */
   passEvent(event: GroupEvent, now: number): void {
     if (!this.#isPassed(event.origin)) return;
     if (this.#events.size >= MAX_EVENTS) this.#events.shed();
@@ -99,7 +107,7 @@ export class Dissemination {
     this.#arm(now);
   }
 
-  /** This member leaves: it sends only its own news and departures, and leaves the rest to others. */
+  /** Called when this member leaves: from now on it gossips only departures and its own updates and events. */
   finish(now: number): void {
     this.#relayRounds = 0;
     this.#updates.retain(({ member }) => this.#isPassed(member.name, member.state));
@@ -108,20 +116,23 @@ export class Dissemination {
   }
 
   /**
-   * Whether news of a member, or from it, is passed on. A leaving member also relays departures: when most members
-   * leave at once, their messages reach mostly each other.
+   * Whether to gossip an update about a member, or an event from it. A leaving member also relays departures: when most
+   * members leave at once, their messages reach mostly each other.
    */
   #isPassed(name: NodeId, state?: Member['state']): boolean {
     if (this.#group.standing !== 'leaving' || name === this.#group.self.name) return true;
     return state === 'left' && this.#relayRounds < MAX_RELAY_ROUNDS;
   }
 
-  /** Sends news with the next turn, and not only when it is due. */
+  /** Makes the next gossip round due immediately. */
   hurry(now: number): void {
     this.#gossipAt = now;
   }
 
-  /** News for a member. What others think of it comes first, if it has to answer that. */
+  /**
+   * Takes the updates and events to piggyback on a message. An accusation against the receiver goes first, so that it
+   * can refute it.
+   */
   for(to: NodeId): Piggyback {
     const known = this.#group.members.accusation(to);
     const isAccused = known !== undefined;
@@ -136,7 +147,7 @@ export class Dissemination {
     return { updates, events };
   }
 
-  /** Sends news to some members. Returns whether none is left. */
+  /** Gossips to random members. Returns `true` if no further round is needed. */
   gossip(now: number): boolean {
     const { members, random, options } = this.#group;
     const receivers = members.some(options.gossipFanout, random);
@@ -152,7 +163,7 @@ export class Dissemination {
     return isDone;
   }
 
-  /** Sends nothing more. */
+  /** Cancels the next gossip round. */
   stop(): void {
     this.#gossipAt = Infinity;
   }
@@ -166,7 +177,7 @@ export class Dissemination {
     this.#gossipAt = now + this.#group.options.gossipIntervalMs * nextRandom(this.#group.random);
   }
 
-  /** How often the same news is sent. */
+  /** How many times each item is sent. */
   #retransmits(): number {
     return this.#group.options.retransmitMultiplier * Math.ceil(Math.log10(this.#group.size + 1));
   }

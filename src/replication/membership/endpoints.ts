@@ -19,10 +19,10 @@ export interface MemberEndpointsOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
-/** The events after which a member may be healthy, or not. */
+/** The events that can change a member's health. */
 const VERDICTS = ['joined', 'recovered', 'failed', 'left', 'restarted'] as const;
 
-/** The events after which the living members, or their metadata, may differ. */
+/** The events that can change the set of live members or their metadata. */
 export const CHANGES = [...VERDICTS, 'updated', 'announced'] as const;
 
 /**

@@ -6,16 +6,18 @@ import { isLiving, type Member } from './member.js';
 import { MESSAGE_BYTES, updateBytes, type Sync } from './messages.js';
 import type { MembershipState } from './state.js';
 
-/** What a message with all that is known takes at most, so that no step is long. */
+/** The maximum size of a sync message, so that no step takes long. */
 const SYNC_BYTES = 65_536;
-/** From that size of the group on all is compared less often. */
+/** Above this group size, full syncs become less frequent. */
 const SYNC_THRESHOLD = 32;
-/** The first time, and after a difference, all is compared after that part of the interval. */
+/** The fraction of the sync interval to wait before the first sync, and after a sync that found a difference. */
 const SOON_SHARE = 0.2;
-/** With more news waiting than about a second of gossip carries, two members that agree may both lack the same. */
+/** About one second of gossip. With more updates queued, two members that agree may both be out of date. */
 const MUCH_NEWS = 128;
 
-/** Compares all that is known with one other member now and then, and tries those that are not there. */
+/**
+ * Anti-entropy: periodically syncs the member list with a random member, and retries failed members and missing seeds.
+ */
 export class Exchange {
   readonly #group: Group;
   #seeds: readonly NodeId[];
@@ -41,7 +43,7 @@ export class Exchange {
   }
 
   start(now: number): void {
-    this.#syncAt = this.#soon(now); // of those that join at once none finds all
+    this.#syncAt = this.#soon(now); // members that join at the same time get incomplete lists
     this.#healAt = this.#joining ? now : this.#nextHeal(now);
   }
 
@@ -49,7 +51,10 @@ export class Exchange {
     this.#syncAt = this.#healAt = Infinity;
   }
 
-  /** A newer process has the name of this one: asks now and then whether that one still lives. */
+  /**
+   * Called when a newer process has taken this member's name. Only checks periodically whether that process is still
+   * alive.
+   */
   wait(now: number): void {
     this.#syncAt = Infinity;
     this.#healAt = this.#nextHeal(now);
@@ -74,7 +79,7 @@ export class Exchange {
     else this.#tryOne();
   }
 
-  /** Asks another member for what it knows, and tells it what this one does by hashes. Its own record says where it is. */
+  /** Requests a sync. Sends a digest of the local list, and this member's record, which has its address. */
   ask(to: NodeId): void {
     const { self, members, size } = this.#group;
     const parts = partsFor(size, this.#room - updateBytes({ member: self, accuser: null }));
@@ -82,7 +87,7 @@ export class Exchange {
     else this.#send(to, true, [self], this.#digest(parts));
   }
 
-  /** Answers with what a digest of the other one lacks, or has otherwise; with all when it sent none. */
+  /** Answers a sync request with the members whose buckets differ, or with all members if it had no digest. */
   answer(to: NodeId, theirs: Uint8Array | undefined): void {
     const { members, size } = this.#group;
     if (theirs === undefined) return this.#send(to, false, [...this.#self, ...members.members()]);
@@ -98,27 +103,27 @@ export class Exchange {
   }
 
   /**
-   * Another member has answered, and may lack something, too. Returns whether both know the same now.
+   * Handles a sync response, and sends back any members that still differ. Returns whether both lists now agree.
    *
-   * @param news - how many updates this member has to pass on
+   * @param queuedUpdates - how many updates this member has yet to gossip
    */
   answered(from: NodeId, { members, digest }: Sync, news: number, now: number): boolean {
     this.#joining = false;
     if (digest === undefined) return false;
     const differing = this.#group.members.differing(digest, this.#digestLike(digest));
-    // Where two differ others do.
+    // If these two members differed, others probably do too.
     if (differing !== null || members.length > 1 || news > MUCH_NEWS)
       this.#syncAt = Math.min(this.#syncAt, this.#soon(now));
     if (differing !== null && differing.length > 0) this.#send(from, false, differing);
     return differing === null;
   }
 
-  /** This member, as long as no newer one has its name. */
+  /** This member's record; empty if a newer process has taken its name. */
   get #self(): readonly Member[] {
     return this.#group.standing === 'displaced' ? [] : [this.#group.self];
   }
 
-  /** How many bytes of a message are for members and digests. */
+  /** The bytes available in a message for members and the digest. */
   get #room(): number {
     return Math.min(SYNC_BYTES, this.#group.options.maxMessageBytes) - MESSAGE_BYTES;
   }
@@ -127,12 +132,12 @@ export class Exchange {
     return this.#group.members.digest(this.#self[0] ?? null, parts);
   }
 
-  /** With as many parts as another one. */
+  /** The local digest, with the same number of buckets as `theirs`. */
   #digestLike(theirs: Uint8Array): Uint8Array {
     return this.#digest(theirs.length / BYTES_A_PART);
   }
 
-  /** Sends what is known of members, in as many messages as it takes. The last one has the digest. */
+  /** Sends member records, split over as many messages as needed. The last message has the digest. */
   #send(to: NodeId, ask: boolean, members: readonly Member[], digest?: Uint8Array): void {
     const { time } = this.#group;
     const room = this.#room;
@@ -159,7 +164,7 @@ export class Exchange {
     for (const { name } of members.some(1, random)) this.ask(name);
   }
 
-  /** A few of the seeds, from a random one on. */
+  /** Requests a sync from up to `gossipFanout` seeds, starting at a random index. */
   #trySeeds(): void {
     const missing = this.#missingSeeds();
     const names = missing.length > 0 ? missing : this.#seeds;
@@ -168,7 +173,10 @@ export class Exchange {
     for (const name of some) this.ask(name);
   }
 
-  /** One of all who are gone, now and then: all members together try as often, however many there are. */
+  /**
+   * May contact one failed member or missing seed. The probability keeps the group's total retry rate independent of
+   * its size.
+   */
   #tryOne(): void {
     const { members, random } = this.#group;
     const failed = Array.from(members.goneMembers()).filter(({ state }) => state === 'failed');

@@ -9,7 +9,7 @@ export interface GossipItem<Value> {
   readonly sent: number;
 }
 
-/** An item in its queue, between those that were sent equally often. */
+/** A node in the linked list of items with the same send count. */
 interface Entry<Value> {
   readonly key: string;
   value: Value;
@@ -19,21 +19,21 @@ interface Entry<Value> {
   after: Entry<Value> | null;
 }
 
-/** Entries that were sent equally often, in order. */
+/** A linked list of the entries with the same send count. */
 interface Level<Value> {
   first: Entry<Value> | null;
   last: Entry<Value> | null;
 }
 
 /**
- * What is to be passed on, each thing a few times: what was sent least often goes first. Newer news of a member takes the place of
- * older. Amortized constant time for each item that is added or sent.
+ * A queue that sends each item a limited number of times, least-sent first. A new item replaces an older item with the
+ * same key. Adding and sending take amortized constant time per item.
  */
 export class GossipQueue<Value> {
-  /** By how often they were sent. */
+  /** The lists of entries, indexed by send count. */
   readonly #levels: Level<Value>[] = [];
   #size = 0;
-  /** Made when a key is looked for, and kept up to date from then on. While members only join, none is. */
+  /** An index that is built on the first lookup, and maintained from then on. Joins alone need no lookup. */
   #byKey: Map<string, Entry<Value>> | null = null;
 
   constructor(items: readonly GossipItem<Value>[] = []) {
@@ -71,16 +71,16 @@ export class GossipQueue<Value> {
     if (entry !== undefined) this.#remove(entry);
   }
 
-  /** Forgets all others. */
+  /** Removes the items for which `isKept` returns `false`. */
   retain(isKept: (value: Value, sent: number) => boolean): void {
-    this.#byKey = null; // most entries go: to add the few that stay is faster than to delete the others
+    this.#byKey = null; // most entries are removed, so rebuilding the index is faster than deleting from it
     for (const { first } of this.#levels) {
       for (let entry = first; entry !== null; entry = entry.after)
         if (!isKept(entry.value, entry.sent)) this.#remove(entry);
     }
   }
 
-  /** Forgets what was sent most often, the oldest first. */
+  /** Evicts the oldest of the most-sent items. */
   shed(): void {
     for (let sent = this.#levels.length - 1; sent >= 0; sent--) {
       const { first } = this.#levels[sent]!;
@@ -89,8 +89,8 @@ export class GossipQueue<Value> {
   }
 
   /**
-   * Adds what fits into that many bytes to a list, and returns how many are left. Items are forgotten when they were sent as often as
-   * the limit says.
+   * Appends as many items to `into` as fit in `bytes`, and returns the bytes left. Removes items that have been sent
+   * `limit` times.
    */
   take(into: Value[], bytes: number, limit: number): number {
     if (this.#size === 0) return bytes;
@@ -99,7 +99,7 @@ export class GossipQueue<Value> {
     for (const level of this.#levels) {
       const { first } = level;
       let last: Entry<Value> | null = null;
-      // One that does not fit waits for the next message, with all behind it.
+      // An entry that does not fit waits for the next message, and so does the rest of its level.
       for (let entry = first; entry !== null && entry.bytes <= left; entry = entry.after) {
         left -= entry.bytes;
         into.push(entry.value);
@@ -110,12 +110,12 @@ export class GossipQueue<Value> {
       this.#cut(level, first, last);
       if (last.sent < limit) chains.push({ first, last });
     }
-    // They move to their next level only now, so that none is taken twice.
+    // Move the entries to their next level only now, so that none is taken twice.
     for (const { first, last } of chains) this.#append(first, last);
     return left;
   }
 
-  /** All, those that were sent least often first. */
+  /** All items, least-sent first. */
   state(): GossipItem<Value>[] {
     const items: GossipItem<Value>[] = [];
     for (const { first } of this.#levels) {
@@ -166,7 +166,7 @@ export class GossipQueue<Value> {
     this.#cut(this.#levels[entry.sent]!, entry, entry);
   }
 
-  /** Takes a chain of entries out of their level, by its first and its last one. */
+  /** Unlinks a chain of entries from their level, given its first and last entry. */
   #cut(level: Level<Value>, { before }: Entry<Value>, { after }: Entry<Value>): void {
     if (before === null) level.first = after;
     else before.after = after;

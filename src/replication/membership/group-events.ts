@@ -19,23 +19,23 @@ export interface ForgottenEvents {
   readonly time: number;
 }
 
-/** How many events are remembered, so that none is told twice: more than travel at a time. */
+/** How many events are remembered for deduplication: more than are in flight at any time. */
 const MAX_SEEN = 1024;
 /** For how many runs {@link ForgottenEvents} are kept. */
 const MAX_RUNS = 1024;
 
-/** What programs tell all members, each once, and the answers. */
+/** Delivers each broadcast or query once, and routes the answers to queries. */
 export class GroupEvents {
   readonly #group: Group;
   readonly #news: Dissemination;
-  /** By their keys, in the order in which they came. */
+  /** Delivered events by key, in order of arrival. */
   readonly #seen = new LinkedMap<string, SeenEvent>();
   /**
-   * For each run, since the logical clock of a member that was restarted, or cut off, is behind those of the others until it hears from
-   * them. The run that told nothing for longest comes first.
+   * The time of the last evicted event of each run, least recently updated first. Tracked per run, because the logical
+   * clock of a restarted or partitioned member lags until it hears from the others.
    */
   readonly #forgotten = new LinkedMap<string, ForgottenEvents>();
-  /** The time of the last one of all other runs. */
+  /** The time of the last evicted event for runs that are not in `#forgotten`. */
   #forgottenTime: number;
 
   constructor(group: Group, news: Dissemination, state: MembershipState) {
@@ -51,14 +51,14 @@ export class GroupEvents {
     return { seen, forgottenRuns, forgottenTime: this.#forgottenTime };
   }
 
-  /** Tells all members something, this one too. */
+  /** Sends an event to all members, including this member. */
   tell(told: Pick<GroupEvent, 'name' | 'body' | 'relays'>, now: number): void {
     const { name: origin, run } = this.#group.self;
     const { name, body, relays } = told;
     this.learn({ name, body, relays, origin, run, time: this.#group.time + 1 }, now, true);
   }
 
-  /** Takes in an event, and passes it on if it is new. */
+  /** Delivers and gossips an event, unless it is a duplicate. */
   learn(event: GroupEvent, now: number, isOwn = false): void {
     const key = eventKey(event);
     const forgotten = this.#forgotten.get(event.run)?.time ?? this.#forgottenTime;
@@ -70,7 +70,7 @@ export class GroupEvents {
     this.#group.output({ type: 'event', event, isOwn });
   }
 
-  /** Answers a question: directly, and through as many others as it says. */
+  /** Answers a query directly, and through `relays` other members. */
   answer({ origin: to, run, time, relays }: Omit<GroupEvent, 'name' | 'body'>, body: Uint8Array): void {
     const { self, members, random } = this.#group;
     const answer: Answer = { type: 'answer', to, by: self.name, time, body, run };
@@ -79,7 +79,7 @@ export class GroupEvents {
     for (const { name } of members.some(relays ?? 0, random, to)) this.#group.send(name, answer);
   }
 
-  /** Takes an answer, or passes it on to the one that it is for. */
+  /** Delivers an answer that is addressed to this member, or relays it to its addressee. */
   receive(answer: Answer): void {
     const { to, by, time, body, run } = answer;
     const { self } = this.#group;

@@ -71,7 +71,7 @@ export class MembershipMachine implements Machine<
   }
 
   take(): Effects<MembershipMessage, MembershipOutput, never> {
-    // Decided when all has been taken in that had arrived.
+    // Timers fire only here, after all received messages have been processed.
     if (this.#isStarted && this.wakeAt <= this.#now) this.#expire(this.#now);
     const { messages, outputs } = this.#group.take();
     return messages.length + outputs.length === 0 ? NOTHING : { writes: NOTHING.writes, messages, outputs };
@@ -143,7 +143,7 @@ export class MembershipMachine implements Machine<
     return { ...this.#group.counters };
   }
 
-  /** Time has passed. */
+  /** Advances the clock. Starts the machine on the first call, and detects process pauses. */
   #begin(now: number): void {
     const late = now - this.wakeAt;
     this.#now = now;
@@ -153,14 +153,14 @@ export class MembershipMachine implements Machine<
     }
     const { options, counters, members, standing } = this.#group;
     if (late <= options.probeIntervalMs || standing !== 'member') return;
-    // This process stood still: what it did not hear meanwhile says nothing of others.
+    // This process was paused, so silence during that time is no evidence that other members failed.
     counters.pauses++;
     this.#probing.slow(1);
     this.#probing.start(now + options.probeIntervalMs);
     members.excuse(late);
   }
 
-  /** Takes part from now on. Members that start together do not go on in step. */
+  /** Starts probing and syncing, with jitter so that members that start together do not run in lockstep. */
   #start(now: number): void {
     this.#probing.start(now + this.#group.options.probeIntervalMs * (0.01 + nextRandom(this.#group.random)));
     this.#exchange.start(now);
@@ -242,12 +242,12 @@ export class MembershipMachine implements Machine<
       case 'pingRequest':
         return this.#probing.help(from, message, now);
       case 'gossip':
-        // One that speaks and counts as failed here does not know it yet.
+        // The sender may not know that it was declared failed. Notify it, so that it can refute that.
         if (this.member(from)?.state === 'failed') this.#group.send(from, { type: 'gossip', ...this.#news.for(from) });
     }
   }
 
-  /** Takes in news of a member: one that is known, this one, or a new one. */
+  /** Applies an update about a known member, this member, or a new member. */
   #learn(update: MemberUpdate, from: NodeId, now: number): void {
     const { member } = update;
     const known = this.member(member.name);
@@ -259,7 +259,10 @@ export class MembershipMachine implements Machine<
     else this.#beliefs.meet(update, now);
   }
 
-  /** Takes in what another member knows. Those that it lost count as suspected here: after a cut each side has lost the other. */
+  /**
+   * Merges a peer's member list. Its failed members are only suspected here: after a partition, each side considers the
+   * other failed.
+   */
   #compare(from: NodeId, sync: Sync, now: number): void {
     const { members, time, ask, digest } = sync;
     this.#group.time = Math.max(this.#group.time, time);
@@ -274,7 +277,7 @@ export class MembershipMachine implements Machine<
     this.#group.output({ type: 'synced', peer: from });
   }
 
-  /** What is due. */
+  /** Runs the timers that are due. */
   #expire(now: number): void {
     this.#probing.expire(now);
     this.#beliefs.expire(now);

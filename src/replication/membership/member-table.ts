@@ -16,17 +16,17 @@ export interface KnownMember {
   readonly goneAt: number;
 }
 
-/** One that is suspected. */
+/** A suspected member. */
 interface Suspect {
   readonly update: MemberUpdate;
   readonly suspicion: Suspicion;
-  /** When it has failed, unless it answers. */
+  /** When the member is declared failed, unless it refutes the suspicion. */
   readonly deadline: number;
-  /** Something else is thought of it by now. */
+  /** The suspicion was cleared or replaced, so this deadline is stale. */
   isOver: boolean;
 }
 
-/** One that has failed or left. */
+/** A member that has failed or left. */
 interface Gone {
   update: MemberUpdate;
   readonly goneAt: number;
@@ -36,25 +36,26 @@ interface Gone {
 const MAX_STALE = 64;
 
 /**
- * All other members. Constant time for each call, but for deadlines, which take O(log n).
+ * All other members. Operations take constant time, except those on deadlines, which take O(log n).
  *
- * The living stand in one list. Those before the cursor were probed in this round; the next one is drawn from those behind it. So each
- * round has a new random order at no cost, and new members are probed in the round in which they join.
+ * Live members are in one array. Members before the cursor were probed in this round; the next target is drawn from the
+ * rest. So each round is shuffled at no cost, and new members are probed in the round in which they join.
  *
- * One that is well takes its record and three numbers, so that simulations of 10,000 members have room for 100 million.
+ * A healthy member costs its record and three numbers, so a simulation of 10,000 members can hold its 100 million
+ * entries.
  */
 export class MemberTable {
   readonly #living: Member[] = [];
-  /** Where each of the living stands. Not a `Map`, which is slower to find a name that was just decoded. */
+  /** The index of each member in `#living`. Not a `Map`, which is slower to look up a freshly decoded string. */
   readonly #places = Object.create(null) as Record<NodeId, number>;
   #cursor: number;
   readonly #suspects = new Map<NodeId, Suspect>();
   readonly #gone = new LinkedMap<NodeId, Gone>();
   readonly #deadlines = new EventQueue<Suspect>();
-  /** Of the living; kept up to date once it was asked for. */
+  /** The digest of the live members. Built on first use, then updated incrementally. */
   #digest: Digest | null = null;
 
-  /** @param timers - when those that are suspected have failed, under their names behind `suspect ` */
+  /** @param timers - the deadlines of suspected members, under the key `suspect <name>` */
   constructor(members: readonly KnownMember[], cursor: number, timers: Readonly<Record<string, number>>) {
     for (const { update, suspicion, goneAt } of members) {
       const { name } = update.member;
@@ -89,7 +90,7 @@ export class MemberTable {
     return this.accusation(name) ?? (member && { member, accuser: null });
   }
 
-  /** What is said of a member that is suspected or gone. */
+  /** The latest update about a member that is suspected, has failed or has left. */
   accusation(name: NodeId): MemberUpdate | undefined {
     return (this.#suspects.get(name) ?? this.#gone.get(name))?.update;
   }
@@ -98,18 +99,18 @@ export class MemberTable {
     return this.#suspects.get(name)?.suspicion ?? null;
   }
 
-  /** All, in the order of their state: a copy of this table has the same. */
+  /** All members, in the same order as in `state()`, so that a restored table iterates identically. */
   *members(): Generator<Member, void> {
     yield* this.goneMembers();
     yield* this.#living;
   }
 
-  /** Those that failed or left, in the order in which they did. */
+  /** The members that failed or left, oldest first. */
   *goneMembers(): Generator<Member, void> {
     for (const { update } of this.#gone.values()) yield update.member;
   }
 
-  /** What is known of those that live, this member among them, in so many parts. O(n) the first time. */
+  /** The digest of the live members and `self`. O(n) on the first call. */
   digest(self: Member | null, parts: number): Uint8Array {
     const digest = (this.#digest ??= new Digest(this.#living));
     if (self === null) return digest.bytes(parts);
@@ -119,7 +120,7 @@ export class MemberTable {
     return bytes;
   }
 
-  /** All whose parts of two digests differ; `null` when the digests are equal. */
+  /** The members in the buckets where two digests differ; `null` if the digests are equal. */
   differing(a: Uint8Array, b: Uint8Array): Member[] | null {
     const differs = differenceOf(a, b);
     if (differs === null) return null;
@@ -128,21 +129,21 @@ export class MemberTable {
     return gone.concat(this.#living.filter((_, place) => differs(digest.partAt(place))));
   }
 
-  /** This process stood still for so long: those that are suspected have as much time more to answer. */
+  /** Extends all suspicion deadlines by `ms`, the time for which this process was paused. */
   excuse(ms: number): void {
     for (const { update, suspicion } of Array.from(this.#suspects.values())) {
       this.#suspect(suspectOf(update, { ...suspicion, since: suspicion.since + ms }));
     }
   }
 
-  /** When the next suspected member has failed. */
+  /** The earliest suspicion deadline. */
   get nextDeadline(): number {
     const queue = this.#deadlines;
     while (queue.next?.isOver === true) queue.take();
     return queue.nextAt;
   }
 
-  /** The suspected members that had all their time, in the order in which it ended. They are suspected no more. */
+  /** Clears the expired suspicions, and returns their members in deadline order. */
   due(now: number): Member[] {
     const due: Suspect[] = [];
     while (this.nextDeadline <= now) {
@@ -150,24 +151,24 @@ export class MemberTable {
       due.push(suspect);
       this.#clear(suspect.update.member.name);
     }
-    // Copies of this table may have others of equal time in another order.
+    // Break ties by name: a restored table may queue equal deadlines in another order.
     due.sort((a, b) => a.deadline - b.deadline || (a.update.member.name < b.update.member.name ? -1 : 1));
     return due.map(({ update }) => update.member);
   }
 
-  /** The one that failed or left first. */
+  /** The member that failed or left longest ago. */
   get oldestGone(): { readonly name: NodeId; readonly goneAt: number } | null {
     const { first } = this.#gone;
     return first === undefined ? null : { name: first.update.member.name, goneAt: first.goneAt };
   }
 
-  /** Adds a living member that is not known. */
+  /** Adds a live member that is not in the table yet. */
   add(update: MemberUpdate, suspicion: Suspicion | null): void {
     if (suspicion !== null) this.#suspect(suspectOf(update, suspicion));
     this.#enter(update.member);
   }
 
-  /** Puts what is known of a member in place of what was. */
+  /** Replaces a member's record and suspicion. */
   set(update: MemberUpdate, suspicion: Suspicion | null, now: number): void {
     const { member } = update;
     const { name } = member;
@@ -198,7 +199,7 @@ export class MemberTable {
     this.#gone.delete(name);
   }
 
-  /** The next member to probe; `undefined` when nobody else lives. */
+  /** The next member to probe; `undefined` if no other member is alive. */
   next(random: RandomState): Member | undefined {
     const { length } = this.#living;
     if (length === 0) return undefined;
@@ -208,13 +209,13 @@ export class MemberTable {
     return this.#living[this.#cursor++];
   }
 
-  /** Some of the living, drawn at random: as many as asked for, if there are as many besides the one that is left out. */
+  /** Picks up to `count` distinct live members at random, excluding `without`. */
   some(count: number, random: RandomState, without: NodeId | null = null): Member[] {
     const { length } = this.#living;
     const found: Member[] = [];
     const left = without === null ? undefined : this.#places[without];
     const most = Math.min(count, length - (left === undefined ? 0 : 1));
-    // Few of many are drawn until they differ; of few, those that follow one that is drawn.
+    // Draw at random first. After too many duplicates, as in a small group, scan from the last index.
     for (let place = 0, tries = 0; found.length < most; tries++) {
       place = tries < 2 * count ? Math.floor(nextRandom(random) * length) : (place + 1) % length;
       const member = this.#living[place]!;
@@ -260,7 +261,7 @@ export class MemberTable {
 
   #leave(name: NodeId, place: number): void {
     this.#digest?.toggle(this.#living[place]!);
-    // The last one that was probed takes its place, so that those before the cursor stay those that were.
+    // Fill the slot with the last probed member, so that exactly the probed members stay before the cursor.
     let last = place;
     if (place < this.#cursor) this.#swap(place, (last = --this.#cursor));
     this.#swap(last, this.#living.length - 1);

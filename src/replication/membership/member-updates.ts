@@ -7,10 +7,10 @@ import { hasStart, isLiving, sameDetails, supersedes, withState, type Member } f
 import type { MemberUpdate } from './messages.js';
 import { suspicionOf, suspicionTimes, type Suspicion } from './suspicion.js';
 
-/** How many members at most tell a former address of a name that it has another one. */
+/** About how many members notify the old address when a name moves to a new address. */
 const NOTICES = 8;
 
-/** What this member believes of others: what it hears, what it finds out, and what time brings. */
+/** Maintains the records of other members, from gossip, failed probes and timeouts. */
 export class Beliefs {
   readonly #group: Group;
   readonly #news: Dissemination;
@@ -20,7 +20,7 @@ export class Beliefs {
     this.#news = news;
   }
 
-  /** When the next suspected member has failed, or one is forgotten. */
+  /** When the next suspicion expires, or the next departed member is forgotten. */
   get wakeAt(): number {
     const { members, options } = this.#group;
     return Math.min(members.nextDeadline, (members.oldestGone?.goneAt ?? Infinity) + options.forgetAfterMs);
@@ -31,17 +31,17 @@ export class Beliefs {
     return member !== undefined && isLiving(member);
   }
 
-  /** Takes in news of a member that is not known. */
+  /** Applies an update about an unknown member. */
   meet(update: MemberUpdate, now: number): void {
-    // Others may remember those who are gone for longer: they would never be forgotten.
+    // Ignore departed members. Otherwise peers that remember them for longer would keep adding them back.
     if (isLiving(update.member)) this.#welcome(update, now);
   }
 
-  /** Updates a known member by the news of another one. */
+  /** Applies an update about a known member. */
   revise(update: MemberUpdate, known: Member, from: NodeId, now: number): void {
     const { member, accuser } = update;
     if (member.state === known.state && member.incarnation === known.incarnation && member.run === known.run) {
-      // Most news has been heard before.
+      // Fast path: most updates are duplicates.
       if (accuser !== null) this.#confirm(known, accuser, now);
     } else if (supersedes(member, known)) {
       this.#replace(update, known, now);
@@ -52,7 +52,7 @@ export class Beliefs {
     }
   }
 
-  /** Tells a process what others think of its name, which it does not know. */
+  /** Sends the current record of a name to a process that reported an outdated record of itself. */
   #correct({ name, run, address }: Member, known: Member): void {
     const message = { type: 'gossip', updates: [this.#group.members.update(name)!], events: [] } as const;
     this.#group.send(name, message);
@@ -60,7 +60,7 @@ export class Beliefs {
       this.#group.output({ type: 'namesake', name, address, message });
   }
 
-  /** This member suspects another one, in the run that it knows. */
+  /** Suspects a member after a failed probe, unless it has restarted since. */
   accuse(name: NodeId, run: string, now: number): void {
     const member = this.#group.members.get(name);
     if (member?.run !== run || !isLiving(member)) return;
@@ -72,7 +72,7 @@ export class Beliefs {
     this.#group.output({ type: 'suspected', member: suspect });
   }
 
-  /** Those that are suspected and had all their time have failed. Those who are gone for long are forgotten. */
+  /** Declares members failed whose suspicion has expired, and forgets departed members after `forgetAfterMs`. */
   expire(now: number): void {
     const { members, options } = this.#group;
     if (members.nextDeadline <= now) {
@@ -103,7 +103,7 @@ export class Beliefs {
     if (member.state === 'suspect') this.#group.output({ type: 'suspected', member });
   }
 
-  /** Those who are gone leave their place to those who come. */
+  /** Evicts the oldest departed member if the table is full. Returns whether a slot is free. */
   #makeRoom(): boolean {
     const { members, options } = this.#group;
     if (members.size + 1 < options.maxMembers) return true;
@@ -123,7 +123,7 @@ export class Beliefs {
   #replace(update: MemberUpdate, known: Member, now: number): void {
     const { member } = update;
     const { members, random } = this.#group;
-    // A process whose name another one has taken learns it at its own address, if it lives.
+    // If the previous holder of the name is still running, notify it at its old address.
     const hasMoved = member.run !== known.run && known.state === 'alive' && member.address !== known.address;
     if (hasMoved && nextRandom(random) * members.living < NOTICES)
       this.#group.send(known.name, { type: 'gossip', updates: [update], events: [] });
@@ -131,7 +131,7 @@ export class Beliefs {
     for (const type of changesOf(known, member)) this.#group.output({ type, member });
   }
 
-  /** Another member suspects the same on its own. */
+  /** Records an independent confirmation of a suspicion. */
   #confirm(member: Member, accuser: NodeId, now: number): void {
     const suspicion = this.#group.members.suspicion(member.name);
     if (suspicion === null || suspicion.accusers.length > suspicion.confirmations) return;
@@ -141,23 +141,23 @@ export class Beliefs {
     this.#news.pass(update, now);
   }
 
-  /** Keeps an update, and passes it on. */
+  /** Stores an update and gossips it. */
   #put(update: MemberUpdate, now: number): void {
     this.#group.members.set(update, this.#suspicionBy(update, now), now);
     this.#news.pass(update, now);
   }
 
-  /** The suspicion that begins with an update, if one does. */
+  /** The new suspicion for a `suspect` update; `null` for other updates. */
   #suspicionBy({ member, accuser }: MemberUpdate, now: number): Suspicion | null {
     const { size, options } = this.#group;
     return member.state === 'suspect' ? suspicionOf(suspicionTimes(size, options), now, [accuser!]) : null;
   }
 }
 
-/** What is to be told of a member, which was `before` and is `now`. */
+/** The events to emit when a member's record changes. */
 function changesOf(before: Member, now: Member): MemberChange['type'][] {
   const change = changeOfState(before, now);
-  // News of a run that was suspected, or is now, may say more than that.
+  // One update can change both the state and the address or metadata.
   const isSameRun = before.run === now.run && before.state !== 'left' && isLiving(now);
   const isUpdated = isSameRun && !sameDetails(before, now);
   if (change === null) return isUpdated ? ['updated'] : [];

@@ -31,20 +31,20 @@ export interface Member {
 export const MAX_METADATA_ENTRIES = 32;
 /** The maximum size of a member's metadata: all names and values together, in bytes of UTF-8. */
 export const MAX_METADATA_BYTES = 512;
-/** Nobody refutes that often: a higher one is a mistake, and would leave no room to answer it. */
+/** No member refutes this often. A higher incarnation is invalid, and could leave no number to refute it with. */
 export const MAX_INCARNATION = 2 ** 40;
 
 const RANKS: Readonly<Record<MemberState, number>> = { alive: 0, suspect: 1, failed: 2, left: 3 };
 
-/** Whether a member takes part, as far as is known. */
+/** Whether a member is alive or suspected. */
 export function isLiving(member: Pick<Member, 'state'>): boolean {
   return member.state === 'alive' || member.state === 'suspect';
 }
 
 /**
- * Whether what is said of a member replaces what is known of it. A total order, so that all end up with the same, whatever the order
- * in which they hear it: the newer run, then the higher incarnation, then the worse state. Only the member can answer with a
- * higher incarnation, so one that lives can always refute.
+ * Whether a received record replaces the known record. The newer run wins, then the higher incarnation, then the worse
+ * state. This is a total order, so members converge in whatever order updates arrive. Only the member itself raises its
+ * incarnation, so a live member can always refute.
  */
 export function supersedes(said: Member, known: Member): boolean {
   if (said.run !== known.run) return isNewerRun(said.run, known.run);
@@ -73,7 +73,7 @@ export function withState({ name, run, address, incarnation, metadata }: Member,
   return Object.freeze({ name, run, address, state, incarnation, metadata });
 }
 
-/** Whether a run began after another one of the same name, by their clocks. Of two that began at once the order of texts decides. */
+/** Whether `run` started after `other`, each by its own clock. Ties are broken by comparing the strings. */
 export function isNewerRun(run: string, other: string): boolean {
   const startedAt = startOf(run);
   const before = startOf(other);
@@ -81,7 +81,9 @@ export function isNewerRun(run: string, other: string): boolean {
   return startedAt === before ? run > other : startedAt > before;
 }
 
-/** No run starts later, so that another one can always be dated behind it. In the year 2250 or so. */
+/**
+ * The latest valid start time, around the year 2250. It leaves enough safe integers to date a successor after any run.
+ */
 const LAST_START_US = 2 ** 53 - 2 ** 47;
 
 /** When a run began, in microseconds by its own clock; `null` when it is not a gpid, or has an impossible start. */
@@ -104,12 +106,12 @@ const USUAL_RUN = /* @__PURE__ */ new RegExp(
   `^${BYTE}\\.${BYTE}\\.${BYTE}\\.${BYTE}:${PORT}:${START}:${NUMBER}(?:-${NUMBER})?$`,
 );
 
-/** Whether {@link startOf} finds a start in a run. */
+/** Whether {@link startOf} would return a start time for this run. */
 export function hasStart(run: string): boolean {
   return USUAL_RUN.test(run) || startOf(run) !== null;
 }
 
-/** Whether a value from outside is metadata within the limits. */
+/** Whether an untrusted value is metadata within the limits. */
 export function isMetadata(value: unknown): value is MemberMetadata {
   if (typeof value !== 'object' || value === null || !isPlain(value)) return false;
   let entries = 0;
@@ -122,7 +124,7 @@ export function isMetadata(value: unknown): value is MemberMetadata {
   return bytes <= MAX_METADATA_BYTES;
 }
 
-/** A copy that nobody changes. @throws InvalidOptionError */
+/** Validates metadata and returns a frozen copy. @throws InvalidOptionError */
 export function checkMetadata(metadata: MemberMetadata): MemberMetadata {
   checkRecord('metadata', metadata, 'a plain object of strings');
   if (isMetadata(metadata)) return Object.freeze({ ...metadata });
@@ -133,7 +135,7 @@ export function checkMetadata(metadata: MemberMetadata): MemberMetadata {
   throw new InvalidOptionError('metadata', metadata, `a plain object of strings with at most ${limits}`);
 }
 
-/** How many bytes a text takes as UTF-8, at most: half of a pair counts as if it were alone. */
+/** An upper bound on the UTF-8 size of a string: each half of a surrogate pair counts as 3 bytes. */
 export function utf8Length(text: string): number {
   let bytes = text.length;
   for (let i = 0; i < text.length; i++) {

@@ -127,14 +127,14 @@ export class Membership extends Emitter<MembershipEvents> {
   readonly #driver: Driver<MembershipMessage, MembershipCommand, MembershipOutput, never, MembershipState>;
   readonly #broadcasts: Broadcasts;
   readonly #stopListening: () => void;
-  /** Members whose address the transport is to be told. */
+  /** Members whose address change has not been passed to the transport yet. */
   #moved: Member[] = [];
   readonly #joining = new Set<Deferred<true>>();
   #leaving: Deferred | null = null;
   readonly #report: Report;
   readonly #warnOnce: WarnOnce;
   readonly #hasOnError: boolean;
-  /** The process that had the name of this one at the last conflict. */
+  /** The process that held this member's name in the last conflict. */
   #holder: Member | null = null;
   #metadata: OwnMetadata;
   #malformed = 0;
@@ -178,7 +178,7 @@ export class Membership extends Emitter<MembershipEvents> {
       machine: this.#machine,
       clock: this.#clock,
       send: (to, message) => this.#send(to, message),
-      store: async () => {}, // it writes nothing
+      store: async () => {}, // the machine persists nothing
       deliver: (output) => this.#deliver(output),
       failed: (error) => this.#fail(error),
     });
@@ -210,17 +210,17 @@ export class Membership extends Emitter<MembershipEvents> {
     await this.#answer(names, timeoutMs, signal);
   }
 
-  /** Aborts with a {@link ClosedError} when it is closed or has failed. @internal */
+  /** Aborts with a {@link ClosedError} when the membership is closed or has failed. @internal */
   get ended(): AbortSignal {
     return this.#ended.signal;
   }
 
-  /** Whether `leave` was called, and `join` not since. @internal */
+  /** Whether `leave` was called, with no `join` after it. @internal */
   get hasLeft(): boolean {
     return this.#hasLeft;
   }
 
-  /** How many members are alive or suspected, with this one. O(1). @internal */
+  /** How many members are alive or suspected, including this one. O(1). @internal */
   get living(): number {
     return this.#machine.size;
   }
@@ -266,7 +266,7 @@ export class Membership extends Emitter<MembershipEvents> {
     return shown;
   }
 
-  /** Gives a command that may change the record of this member. Resolves when the machine has taken it in. */
+  /** Submits a command that may change this member's record. Resolves once the machine has processed it. */
   #announce(command: MembershipCommand): Promise<void> {
     const before = this.#machine.self;
     this.#command(command);
@@ -342,7 +342,7 @@ export class Membership extends Emitter<MembershipEvents> {
     await this.close();
   }
 
-  /** Waits for the answer of a seed. */
+  /** Waits until a seed answers. */
   async #answer(names: readonly NodeId[], timeoutMs: number, signal: AbortSignal | undefined): Promise<void> {
     const answer = deferred<true>();
     this.#joining.add(answer);
@@ -452,13 +452,13 @@ export class Membership extends Emitter<MembershipEvents> {
     tell(() => this.emit('error', error) || this.unheard(error));
   }
 
-  /** Takes an `error` to which the program does not listen. @internal */
+  /** Handles an `error` event that has no listener. @internal */
   unheard(error: unknown): void {
     if (error === this.#failed && !this.#hasOnError) throw error;
     this.#report(error);
   }
 
-  /** Tells the transport where members are: of all that change in one turn at once, since it looks at all that it knows. */
+  /** Updates a member's address in the transport. Batched per microtask, because each update scans all addresses. */
   #move(member: Member): void {
     if (this.#moved.push(member) > 1) return;
     queueMicrotask(() => {

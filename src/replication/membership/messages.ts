@@ -103,10 +103,10 @@ export interface Answer {
   readonly run?: string;
 }
 
-/** No gpid is longer. */
+/** The maximum length of a gpid. */
 const MAX_RUN_LENGTH = 96;
 const MAX_ADDRESS_LENGTH = 300;
-/** How many updates a message may have: what is sent here never has as many. */
+/** The maximum number of updates in a received message. This implementation always sends fewer. */
 const MAX_UPDATES = 4096;
 
 const STATES: readonly MemberState[] = ['alive', 'suspect', 'failed', 'left'];
@@ -114,14 +114,14 @@ const TYPES: readonly MembershipMessage['type'][] = ['ping', 'ack', 'nack', 'pin
 
 /** How many bytes the name and the body of an event may have together. */
 export const MAX_EVENT_BYTES = 512;
-/** Logical time never gets there: a later one is a mistake, and would leave no room for those that follow. */
+/** Logical time never gets this high. A later time is invalid, and could leave no numbers for later events. */
 const MAX_TIME = 2 ** 48;
 /** How many relays an answer may have. */
 export const MAX_RELAYS = 8;
 /** How many numbers a coordinate may have. */
 const MAX_COORDINATE = 16;
 
-/** What a message without updates takes, with the names of its fields' places and a run: an upper bound, in bytes. */
+/** An upper bound on the size of a message without updates, including its framing and a run, in bytes. */
 export const MESSAGE_BYTES = 256;
 
 /** How many bytes an update takes in a message, at most. */
@@ -138,7 +138,7 @@ export function eventBytes({ name, body, origin, run }: GroupEvent): number {
   return 32 + utf8Length(name) + body.length + origin.length + run.length;
 }
 
-/** Tells events apart. */
+/** A unique key for an event. */
 export function eventKey({ run, time }: Pick<GroupEvent, 'run' | 'time'>): string {
   return `${time} ${run}`;
 }
@@ -258,7 +258,7 @@ function parseUpdate(value: unknown): MemberUpdate | undefined {
   const member = parseMember(value[0]);
   if (member === undefined) return undefined;
   const accuser = value[1] as unknown;
-  // Somebody suspects, and nobody suspects himself: a member that were to refute that would do so for ever.
+  // A suspicion needs an accuser other than the suspect, which would otherwise refute it forever.
   if (member.state === 'suspect') return isNodeId(accuser) && accuser !== member.name ? { member, accuser } : undefined;
   return { member, accuser: null };
 }

@@ -119,7 +119,7 @@ export interface MembershipMachineOptions extends MembershipProtocolOptions {
   readonly seed: number;
 }
 
-/** {@link MembershipMachineOptions}, checked and complete. */
+/** {@link MembershipMachineOptions}, validated and with defaults applied. */
 export interface ResolvedOptions extends Required<Omit<MembershipMachineOptions, 'gpid' | 'preset'>> {
   readonly run: string;
 }
@@ -161,7 +161,7 @@ const DEFAULTS = {
   maxMembers: 65_536,
 } as const;
 
-/** What a message needs at least: with the longest event, or a member with all its metadata. */
+/** The smallest allowed size limit. A message must fit the largest event, or a member with full metadata. */
 const LEAST_MESSAGE_BYTES = 900;
 
 /**

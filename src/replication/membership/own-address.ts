@@ -2,7 +2,7 @@ import { formatAddress, parseAddress } from '../../base/core/address.js';
 import type { Transport } from '../../base/core/transport.js';
 import { parseGpid, parseOption, type Gpid } from '../../base/id/gpid.js';
 
-/** Where others reach the transport, as far as that is known. */
+/** The address to advertise: the transport's listen address, with a wildcard host replaced by the gpid's IP address. */
 export function addressOf(transport: Transport, gpid: Gpid | string): string | null {
   const { address } = transport.status();
   if (address === null || !/^(0\.0\.0\.0|\[::\]):\d+$/.test(address)) return address;

@@ -1,9 +1,9 @@
 import { InvalidOptionError } from '../../base/core/errors.js';
 import { checkMetadata, MAX_METADATA_BYTES, MAX_METADATA_ENTRIES, utf8Length, type MemberMetadata } from './member.js';
 
-/** The metadata of this member: what `setMetadata` was given, and what `setMetadataEntry` was. Immutable. */
+/** This member's metadata: the base set by `setMetadata`, plus the entries set by `setMetadataEntry`. Immutable. */
 export class OwnMetadata {
-  /** Both together. Entries come last, in the order in which they were last set. */
+  /** The merged metadata. Entries come last, in the order in which they were last set. */
   readonly all: MemberMetadata;
   readonly #whole: MemberMetadata;
   readonly #entries: MemberMetadata;
@@ -14,7 +14,11 @@ export class OwnMetadata {
     this.#entries = entries;
   }
 
-  /** Copies of entries are not kept: they would outlast the entry. @throws InvalidOptionError */
+  /**
+   * Replaces the base. Drops values that duplicate an entry, since they would remain after its removal.
+   *
+   * @throws InvalidOptionError
+   */
   with(metadata: MemberMetadata): OwnMetadata {
     const given = Object.entries(checkMetadata(metadata));
     const whole = Object.fromEntries(given.filter(([name, value]) => this.#entries[name] !== value));
@@ -36,7 +40,7 @@ export class OwnMetadata {
 const bytesOf = (metadata: MemberMetadata): number => utf8Length(Object.entries(metadata).flat().join(''));
 const entriesOf = (metadata: MemberMetadata): number => Object.keys(metadata).length;
 
-/** @param kept - the part of all that the call does not set @throws InvalidOptionError */
+/** @param unchanged - the part of `all` that the call does not set @throws InvalidOptionError */
 function requireRoom(all: MemberMetadata, kept: MemberMetadata, remark = ''): void {
   for (const [unit, sizeOf, limit] of [
     ['bytes', bytesOf, MAX_METADATA_BYTES],

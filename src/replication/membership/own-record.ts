@@ -4,17 +4,17 @@ import type { Dissemination } from './dissemination.js';
 import type { Group } from './group.js';
 import { contradicts, isLiving, isNewerRun, MAX_INCARNATION, startOf, supersedes, type Member } from './member.js';
 
-/** What {@link OwnRecord} needs of its machine. */
+/** The callbacks from {@link OwnRecord} to its machine. */
 export interface OwnRecordHost {
-  /** This member takes part again. */
+  /** Resumes participation in the group. */
   start(now: number): void;
-  /** This member takes part no more until the other one with its name is gone. */
+  /** Suspends participation until the other process with this name is gone. */
   pause(now: number): void;
-  /** Others suspect this member: it seems to be slow. */
+  /** Called when this member refutes a suspicion, which suggests that it is slow. */
   refuted(): void;
 }
 
-/** What this member says of itself, and answers to what others say of it. */
+/** Publishes this member's record, and responds to gossip about this member. */
 export class OwnRecord {
   readonly #group: Group;
   readonly #news: Dissemination;
@@ -26,29 +26,29 @@ export class OwnRecord {
     this.#host = host;
   }
 
-  /** Says something new. */
+  /** Updates this member's record and gossips it. */
   say(news: Partial<Member>, now: number): void {
     this.#news.pass({ member: this.#group.renew(news), accuser: null }, now);
   }
 
-  /** Tells a member that knows another run of this name which one runs now. */
+  /** Sends this member's current record to a peer that has an outdated record. */
   introduce(to: NodeId): void {
     this.#group.send(to, { type: 'gossip', updates: [{ member: this.#group.self, accuser: null }], events: [] });
   }
 
-  /** Answers news of this member. */
+  /** Handles a received record with this member's name. */
   learn(said: Member, from: NodeId, now: number): void {
     const { self, standing } = this.#group;
     if (said.run === self.run) {
       if (standing !== 'member') return;
       if (supersedes(said, self) || contradicts(said, self)) this.#refute(said, now);
-      else if (said.state !== 'alive') this.introduce(from); // it has not heard the answer to that
+      else if (said.state !== 'alive') this.introduce(from); // the sender missed the refutation
     } else if (!isNewerRun(said.run, self.run)) {
       if (standing === 'member') this.introduce(from);
     } else if (!isLiving(said) || (said.address !== null && said.address === self.address)) {
       this.#succeed(said, now); // two processes cannot have one address, so the other one is gone
     } else if (standing === 'member') {
-      // A member that leaves has given up its name, and must go on until it has departed.
+      // A leaving member is not displaced: it has given up its name, and must keep running until it has departed.
       this.#group.standing = 'displaced';
       this.#host.pause(now);
       this.#group.output({ type: 'conflict', member: said });
@@ -59,13 +59,16 @@ export class OwnRecord {
     const { incarnation } = said;
     this.#group.counters.refuted++;
     this.#host.refuted();
-    if (incarnation >= MAX_INCARNATION) return this.#succeed(said, now); // nothing higher is believed
+    if (incarnation >= MAX_INCARNATION) return this.#succeed(said, now); // peers reject higher incarnations
     this.#group.self = { ...this.#group.self, incarnation };
     this.say({ state: 'alive' }, now);
     this.#news.hurry(now);
   }
 
-  /** An earlier run has a later start, because the clock was set back. This one is dated behind it. */
+  /**
+   * Dates this run after another run of the same name, for example a predecessor that seems newer because the clock was
+   * set back.
+   */
   #succeed({ run }: Member, now: number): void {
     if (this.#group.standing === 'displaced') {
       this.#group.standing = 'member';

@@ -1,25 +1,25 @@
-/** How many dimensions space has: more make estimates hardly better (Ledlie, Gardner & Seltzer 2007). */
+/** The dimensions of the Euclidean space. More barely improve the estimates (Ledlie, Gardner & Seltzer 2007). */
 export const DIMENSIONS = 8;
 
-/** Behind the place in space: the height, the adjustment and the error. */
+/** Indexes of the fields that follow the Euclidean position in a coordinate. */
 export const [HEIGHT, ADJUSTMENT, ERROR] = [DIMENSIONS, DIMENSIONS + 1, DIMENSIONS + 2] as const;
 
-/** The least height, in milliseconds: one of zero would never grow again. */
+/** The minimum height, in milliseconds. A height of zero would never grow again. */
 export const MIN_HEIGHT_MS = 0.01;
 
-/** The largest error: that of a position of which nothing is known. */
+/** The maximum error, which is also the error of a new position. */
 export const MAX_ERROR = 1.5;
 
-/** No number of a coordinate is larger, in milliseconds: nothing on earth is so far away. */
+/** The limit for each component of a coordinate, in milliseconds. No real network latency is this high. */
 export const MAX_MS = 20_000;
 
 /**
- * Where a process is on a map of delays: 8 numbers of a place in space, the height above it, which stands for the delay of its own line,
- * an adjustment, all in milliseconds, and how wrong it may be (0 to 1.5). Estimates come from `distance`.
+ * A Vivaldi network coordinate: a position in 8 dimensions, a height (the latency of the access link) and an
+ * adjustment, all in milliseconds, then an error estimate (0 to 1.5). `distance` estimates round-trip times from it.
  */
 export type Coordinate = readonly number[];
 
-/** Whether a value from outside is a coordinate that can be reckoned with. */
+/** Whether an untrusted value is a valid coordinate. */
 export function isCoordinate(value: unknown): value is Coordinate {
   if (!Array.isArray(value) || value.length !== ERROR + 1) return false;
   if (!value.every((number) => typeof number === 'number' && number >= -MAX_MS && number <= MAX_MS)) return false;
@@ -27,14 +27,14 @@ export function isCoordinate(value: unknown): value is Coordinate {
   return height >= MIN_HEIGHT_MS && error >= 0 && error <= MAX_ERROR;
 }
 
-/** The distance in space, without heights. */
+/** The Euclidean distance, ignoring heights. */
 export function spaceBetween(a: Coordinate, b: Coordinate): number {
   let sum = 0;
   for (let i = 0; i < DIMENSIONS; i++) sum += (a[i]! - b[i]!) ** 2;
   return Math.sqrt(sum);
 }
 
-/** The distance without adjustments, which are reckoned from it. */
+/** The distance without the adjustments, which are computed from it. */
 export function rawDistance(a: Coordinate, b: Coordinate): number {
   return spaceBetween(a, b) + a[HEIGHT]! + b[HEIGHT]!;
 }

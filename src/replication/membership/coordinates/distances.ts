@@ -7,10 +7,10 @@ import type { Membership } from '../membership.js';
 import { distance, type Coordinate } from './coordinate.js';
 import { NetworkPosition } from './position.js';
 
-/** Of how many members the place is remembered: the last ones that answered. Some megabytes. */
+/** How many coordinates are cached, for the members that answered most recently. They take a few megabytes. */
 const MAX_KNOWN = 16_384;
 
-/** Where a member said to be last. */
+/** The coordinate that a member last reported. */
 interface Place {
   readonly name: NodeId;
   readonly coordinate: Coordinate;

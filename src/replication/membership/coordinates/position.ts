@@ -14,27 +14,29 @@ import {
   type Coordinate,
 } from './coordinate.js';
 
-/** How much one measurement changes the error and the place at most: as serf, and the paper on Vivaldi. */
+/** The maximum weight of one measurement in the error and in the position, as in Serf and the Vivaldi paper. */
 const ERROR_SHARE = 0.25;
 const PLACE_SHARE = 0.25;
 
-/** Over how many measurements the adjustment is the mean of what the map gets wrong. */
+/** The number of recent residuals that are averaged into the adjustment. */
 const WINDOW = 20;
 
-/** Of so many round trips to one peer the median counts, so that a late answer moves nobody. */
+/** The median of this many round trips per peer is used, so that one late answer does not move the position. */
 const FILTERED = 3;
 
-/** How many peers that is remembered for. */
+/** The maximum number of peers whose round trips are remembered. */
 const MAX_PEERS = 1024;
 
-/** A place that far from the origin is pulled back by a millisecond at each measurement: without that the whole map drifts. */
+/**
+ * A position this far from the origin is pulled back by 1 ms per measurement. Without gravity, all coordinates drift.
+ */
 const GRAVITY_MS = 500;
 
-/** Round trips outside are mistakes, or the answer to something else. */
+/** Round-trip times outside this range are measurement errors or mismatched answers. */
 const MIN_ROUND_TRIP_MS = 0.01;
 const MAX_ROUND_TRIP_MS = 10_000;
 
-/** Two places that are closer have no direction between them. */
+/** Positions closer than this count as identical, with no direction between them. */
 const TOUCHING = 1e-6;
 
 /** The last round trips to a peer, in milliseconds. */
@@ -44,10 +46,11 @@ interface RoundTrips {
 }
 
 /**
- * Where this process is on a map of delays, by Vivaldi (Dabek, Cox, Kaashoek & Morris 2004) with heights, adjustments (Lee et al. 2010),
- * a filter and gravity (Ledlie, Gardner & Seltzer 2007). Springs whose lengths are round-trip times push and pull it to its place.
+ * The network coordinate of this process, by Vivaldi (Dabek, Cox, Kaashoek & Morris 2004) with heights, adjustments
+ * (Lee et al. 2010), a latency filter and gravity (Ledlie, Gardner & Seltzer 2007). Each measurement acts on the
+ * position like a spring whose rest length is the round-trip time.
  *
- * Plain reckoning: no clock and no network. A measurement takes about a microsecond.
+ * Uses no clock and no network. A measurement takes about a microsecond.
  */
 export class NetworkPosition {
   readonly #random: () => number;
@@ -56,7 +59,7 @@ export class NetworkPosition {
   readonly #roundTrips = new LinkedMap<NodeId, RoundTrips>();
   #measurements = 0;
 
-  /** @param random - uniform in [0, 1): decides where to go from a place that others are at, too */
+  /** @param random - uniform in [0, 1); picks a direction when a peer has the same position */
   constructor(random: () => number) {
     this.#random = random;
     this.#numbers = Array<number>(ERROR + 1).fill(0);
@@ -64,16 +67,16 @@ export class NetworkPosition {
     this.#numbers[ERROR] = MAX_ERROR;
   }
 
-  /** Where it is now: to be told to others with each answer. */
+  /** A copy of the current coordinate, to send with each answer to a ping. */
   get coordinate(): Coordinate {
     return [...this.#numbers];
   }
 
   /**
-   * A peer answered.
+   * Updates the position from a measured round trip.
    *
-   * @param coordinate - where it said to be, from outside
-   * @returns whether the measurement counted: `false` for what cannot be true
+   * @param coordinate - the coordinate that the peer reported; untrusted
+   * @returns `false` if the measurement was implausible and was ignored
    */
   measured(peer: NodeId, roundTripMs: number, coordinate: unknown): boolean {
     if (!isCoordinate(coordinate) || !(roundTripMs >= 0 && roundTripMs <= MAX_ROUND_TRIP_MS)) return false;
@@ -92,7 +95,7 @@ export class NetworkPosition {
     return [...last].sort((a, b) => a - b)[last.length >> 1]!;
   }
 
-  /** The surer the other one is of its place, compared with this one, the more it counts. */
+  /** The Vivaldi update. The lower the peer's error relative to the local error, the more the measurement weighs. */
   #move(other: Coordinate, roundTripMs: number): void {
     const numbers = this.#numbers;
     const apart = rawDistance(numbers, other);
@@ -104,7 +107,7 @@ export class NetworkPosition {
     this.#push(other, PLACE_SHARE * weight * (roundTripMs - apart));
   }
 
-  /** Goes so many milliseconds away from another place, or towards it. */
+  /** Moves `ms` away from another position, or towards it if `ms` is negative. */
   #push(from: Coordinate, ms: number): void {
     const numbers = this.#numbers;
     const space = spaceBetween(numbers, from);
@@ -118,7 +121,7 @@ export class NetworkPosition {
     }
   }
 
-  /** What the map gets wrong on average is shared between the two ends. */
+  /** Sets the adjustment to half the mean residual, since both ends of a round trip add their adjustment. */
   #adjust(other: Coordinate, roundTripMs: number): void {
     this.#wrong[this.#measurements++ % WINDOW] = roundTripMs - rawDistance(this.#numbers, other);
     this.#numbers[ADJUSTMENT] = this.#wrong.reduce((sum, each) => sum + each, 0) / (2 * WINDOW);
@@ -132,7 +135,7 @@ export class NetworkPosition {
     for (let i = 0; i < DIMENSIONS; i++) numbers[i]! *= keep;
   }
 
-  /** Whatever others claim, what this one says can be believed. */
+  /** Keeps the local coordinate valid, whatever peers report. */
   #keepWithin(): void {
     const numbers = this.#numbers;
     for (let i = 0; i < ERROR; i++) numbers[i] = Math.min(MAX_MS, Math.max(-MAX_MS, numbers[i]!));

@@ -8,7 +8,7 @@ import type { Secret } from '../../../io/transport/stream/prover.js';
 import { QUERY_KEYS, type QueryOptions } from '../broadcasts.js';
 import type { Membership } from '../membership.js';
 
-/** The queries by which members change their keys. */
+/** The names of the key rotation queries. */
 const ADD = 'quorate/key/add';
 const USE = 'quorate/key/use';
 const REMOVE = 'quorate/key/remove';
@@ -26,7 +26,7 @@ export interface KeyRotation {
   readonly missing: readonly NodeId[];
 }
 
-/** Lets other members change the keys of this one. */
+/** Answers the key rotation queries by updating this member's keyring. */
 export function followKeys(membership: Membership, keyring: Keyring): void {
   const change = (name: string, act: (value: unknown) => void): void =>
     membership.answer(name, (value) => {
@@ -34,7 +34,7 @@ export function followKeys(membership: Membership, keyring: Keyring): void {
         act(value);
         return true;
       } catch (error) {
-        if (isQuorateError(error)) return false; // a key that is no key, or is not there
+        if (isQuorateError(error)) return false; // an invalid or unknown key
         throw error;
       }
     });
@@ -46,8 +46,8 @@ export function followKeys(membership: Membership, keyring: Keyring): void {
 }
 
 /**
- * Has the whole group change its key: each step begins when all members that live have confirmed the one before, so that nobody is shut
- * out. Stops at the first step that a member does not confirm.
+ * Rotates the key of the whole group. Each step starts only after all live members have confirmed the previous step, so
+ * no member is locked out. Stops at the first step that a member does not confirm.
  */
 export async function rotateKey(
   membership: Membership,
@@ -71,7 +71,7 @@ export async function rotateKey(
   return { id, isDone: true, missing: [] };
 }
 
-/** What is wrong when a member without keys is to change them. */
+/** The error for a key rotation on a member that has no secret. */
 export function noKeys(): QuorateError {
   return new QuorateError(
     'no-secret',

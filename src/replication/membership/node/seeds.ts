@@ -19,23 +19,23 @@ import type { Membership } from '../membership.js';
 import { isLiving } from '../member.js';
 
 /**
- * How long all members of a group together rest before they look whether another process is at the address of a seed
- * that is gone: at first, at most for a member that is alone, and at most for others.
+ * The backoff before checking whether a new process is at a lost seed's address: the initial value, the maximum for a
+ * lone member, and the maximum otherwise. Each member multiplies it by the group size.
  */
 const FIRST_REST_MS = 500;
 const LONGEST_REST_ALONE_MS = 2000;
 const LONGEST_REST_MS = 20_000;
 
-/** How long one that looks so waits for an answer, and one that could not join waits before it tries again. */
+/** The timeout for probing a seed's address, and the delay before a failed join is retried. */
 const LOOK_MS = 1000;
 
 /** How many addresses of one DNS name are asked at a time. */
 const MOST_RECORDS = 32;
 
-/** How long seeds have to answer: those that start at the same time are up by then. */
+/** How long to wait for seeds by default: long enough for seeds that start together with this member. */
 export const READY_MS = 10_000;
 
-/** What is known of who is at an address. */
+/** The result of probing a seed's address. */
 type Finding = 'nothing' | 'this process' | 'a member' | QuorateError;
 
 /** A configured address. A DNS name has `resolve`, and may stand for many members. */
@@ -50,7 +50,7 @@ interface Identified {
   readonly address: string;
 }
 
-/** Where {@link Seeds} get time and chance. */
+/** The clock and random source of {@link Seeds}. */
 interface Platform {
   readonly clock: Clock;
   readonly random: () => number;
@@ -64,8 +64,8 @@ export function checkSeeds(seeds: readonly string[]): readonly string[] {
 }
 
 /**
- * Finds out who is at the addresses of seeds, and joins them. Goes on for as long as the member is there: when another process is where a
- * seed was, that one is joined.
+ * Identifies the processes at the seed addresses, and joins them. Runs until the member closes, so a new process at a
+ * seed's address is joined too.
  */
 export class Seeds {
   readonly #membership: Membership;
@@ -73,7 +73,7 @@ export class Seeds {
   readonly #platform: Platform;
   readonly #findings = new Map<string, Finding>();
   readonly #waiting = new Set<Deferred<true>>();
-  /** Whether `ready` was called: its caller hears of seeds that do not answer. */
+  /** Whether `ready` was called. If so, its caller reports seeds that do not answer. */
   #isAsked = false;
 
   constructor(
@@ -149,7 +149,7 @@ export class Seeds {
     if (name !== null) await this.#keep(seed, name);
   }
 
-  /** Joins the seed again whenever the member that was there is gone, or its DNS name has gained unknown members. */
+  /** Rejoins a seed whenever its member is gone, or its DNS name has gained unknown members. */
   async #keep(seed: Seed, first: NodeId): Promise<void> {
     const signal = this.#membership.ended;
     let name = first;
@@ -166,14 +166,14 @@ export class Seeds {
     }
   }
 
-  /** The larger the group, the longer, so that a seed that is back is not asked by all at once. */
+  /** The backoff grows with the group, so that a returning seed is not probed by all members at once. */
   #restMs(looks: number): number {
     const { living } = this.#membership;
     const maxBackoffMs = living === 1 ? LONGEST_REST_ALONE_MS : LONGEST_REST_MS;
     return living * backOffMs({ backoffMs: FIRST_REST_MS, maxBackoffMs }, looks, this.#platform.random);
   }
 
-  /** Waits for so long, or until a member goes and the rest is over by that. */
+  /** Sleeps for `ms`. Wakes early if `shouldWake` returns `true` after a member fails or leaves. */
   async #rest(ms: number, isOver = (): boolean => false): Promise<void> {
     const rest = new WakeablePause(this.#platform.clock);
     const look = (): void => void (isOver() && rest.wake());
@@ -188,14 +188,17 @@ export class Seeds {
     return name !== this.#transport.id && member !== undefined && isLiving(member);
   }
 
-  /** Who was joined at the address; `null` when nobody answers. One that has joined nobody yet goes on asking. */
+  /**
+   * Joins the process at a seed's address and returns its name, or `null` on failure. Until a plain address has
+   * answered once, probing it has no timeout.
+   */
   async #join({ address, resolve }: Seed): Promise<NodeId | null> {
     const finding = this.#findings.get(address);
     try {
       const found = resolve
         ? await this.#search(await resolve(), finding === 'a member')
         : await this.#identify(address, finding === 'nothing' ? Infinity : LOOK_MS);
-      if (found === undefined || this.#membership.hasLeft) return null; // to join would bring it back
+      if (found === undefined || this.#membership.hasLeft) return null; // joining would undo the leave
       const { name } = found;
       if (name !== this.#transport.id) {
         await this.#membership.join({ [name]: found.address }, { signal: this.#membership.ended });
@@ -203,7 +206,7 @@ export class Seeds {
       } else if (finding !== 'a member') this.#found(address, 'this process');
       return name;
     } catch (error) {
-      // Any other error means that it was closed, or that the seed is away and is tried again.
+      // Any other error means that the member was closed, or that the seed is unavailable and will be retried.
       if (isQuorateError(error, 'same-id')) this.#found(address, error);
       return null;
     }
