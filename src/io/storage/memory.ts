@@ -19,16 +19,16 @@ interface MemoryCheckpoint {
   readonly carry: readonly JournalRecord[];
 }
 
-/** A record and its place among all that were ever appended. */
+/** A record and its position in the journal's append order. */
 interface Stored {
   readonly position: number;
   readonly record: JournalRecord;
 }
 
 interface MemoryGroup {
-  /** The entries that count, with contiguous indexes. */
+  /** The live log entries, with contiguous indexes. */
   entries: Stored[];
-  /** The records with index 0 that count. */
+  /** The live records with index 0. */
   loose: Stored[];
   next: number;
   proposedNext: number;
@@ -46,7 +46,7 @@ export class MemoryStore {
   /** @internal */
   readonly groups = new Map<string, MemoryGroup>();
 
-  /** All records that count, in the order of their appends. @internal */
+  /** All live records, in append order. @internal */
   get records(): JournalRecord[] {
     return recordsOf(this.groups.values());
   }

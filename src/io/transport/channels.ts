@@ -6,14 +6,14 @@ import type { ChannelOptions } from '../../base/core/transport.js';
 import type { Counters } from './counters.js';
 import { isChannelName, MAX_CHANNEL_NAME_LENGTH, type Port } from './port.js';
 
-/** How many channels of a transport may have a listener: far above what programs need, and a bound on what they leak. */
+/** The limit on channels with a listener. Far more than programs need; it only bounds leaks. */
 const MAX_LISTENING = 65_536;
 
-/** How many others are remembered, so that the same name gives the same channel. */
+/** How many channels without a listener are cached, so that the same name returns the same channel. */
 const MAX_IDLE = 255;
 
 /**
- * The channels of a transport by name. One that nobody listens to may be forgotten: whoever still has it goes on sending, and may
+ * A transport's channels by name. A channel without a listener may be evicted, but its holder can still send on it and
  * listen again.
  */
 export class Channels<Channel extends Port> {
@@ -22,7 +22,7 @@ export class Channels<Channel extends Port> {
   readonly #listening = new Map<string, Channel>();
   readonly #idle = new LinkedMap<string, Channel>();
 
-  /** @param refused - counts messages that nobody listens to */
+  /** @param refused - counts messages for channels without a listener */
   constructor(refused: Counters, make: (name: string) => Channel) {
     this.#refused = refused;
     this.#make = make;
@@ -49,7 +49,7 @@ export class Channels<Channel extends Port> {
   /**
    * Registers a channel that gets a listener.
    *
-   * @throws QuorateError with code `channel-in-use` when somebody listens to that name already, `too-many-channels`
+   * @throws QuorateError with code `channel-in-use` if that name already has a listener, or `too-many-channels`
    */
   attach(channel: Channel): void {
     const { name } = channel;
@@ -68,13 +68,13 @@ export class Channels<Channel extends Port> {
     this.#listening.set(name, channel);
   }
 
-  /** Its listener stopped. */
+  /** Unregisters a channel whose listener has stopped. */
   detach(channel: Channel): void {
     this.#listening.delete(channel.name);
     this.#rest(channel);
   }
 
-  /** The channel that a message is for; `null`, after counting why, when nobody listens to it. */
+  /** Returns the channel for an incoming message. If it has no listener, counts the reason and returns `null`. */
   listening(name: string): Channel | null {
     const channel = this.#listening.get(name);
     if (channel !== undefined) return channel;
@@ -82,7 +82,7 @@ export class Channels<Channel extends Port> {
     return null;
   }
 
-  /** Tells all listeners that a peer came or went. */
+  /** Notifies all listeners that a peer has connected or disconnected. */
   notify(id: NodeId, up: boolean): void {
     for (const channel of this.#listening.values()) channel.notify(id, up);
   }

@@ -6,7 +6,7 @@ import { Port, type PortHost } from './port.js';
 /** The codecs of a transport. */
 export interface Codecs {
   readonly codec: Codec;
-  /** Those of single channels, by name. */
+  /** Per-channel codecs, by channel name. */
   readonly codecs: Readonly<Record<string, Codec>>;
 }
 
@@ -26,14 +26,14 @@ export class CodecPort extends Port {
     return this.#own ?? this.#general;
   }
 
-  /** Takes a codec for this channel, unless it has one of its own. */
+  /** Sets this channel's codec, unless it already has its own. */
   suggest(codec: Codec | undefined): void {
     this.#own ??= codec ?? null;
   }
 
   /**
-   * Does not take a codec, and warns if that matters. For transports whose released versions do not take it either: they could not
-   * read what it writes.
+   * Ignores a suggested codec, and warns if that matters. For transports whose released versions also ignore it, and so
+   * could not decode its output.
    */
   decline(codec: Codec | undefined, options: LogOptions): void {
     if (this.#hasWarned || this.#own !== null || (codec ?? this.#general) === this.#general) return;

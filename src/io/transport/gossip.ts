@@ -6,7 +6,7 @@ import { GossipNode, type GossipTransport } from './gossip/transport.js';
 import { listen } from './tcp/address.js';
 import { bindSocket } from './udp/socket.js';
 
-/** How many free ports are tried before one is free for datagrams, too. */
+/** How many ephemeral TCP ports to try when looking for one that is also free for UDP. */
 const TRIES = 20;
 
 /**

@@ -8,10 +8,10 @@ import type { FileLayer, OpenFile } from './file-layer.js';
 import { checkFormat } from './format.js';
 import { SharedFile } from './shared-file.js';
 
-/** The data of a checkpoint is checked in blocks of this size, so that any piece can be read and verified alone. */
+/** Checkpoint data is checksummed in blocks of this size, so that any chunk can be read and verified on its own. */
 const BLOCK_BYTES = 64 * 1024;
 
-/** So much is read or written at a time: a call for each block would take longer than all else that is done with it. */
+/** The size of one read or write. With one system call per block, the calls would dominate the cost. */
 const BATCH_BYTES = 4 * BLOCK_BYTES;
 
 const MAGIC = 0x50434a51;
@@ -20,19 +20,19 @@ const NAME = /^checkpoint-(\d{10})-([a-z0-9_%-]+)$/;
 
 const nextTurn = (): Promise<void> => new Promise((resolve) => soon(systemClock, resolve));
 
-/** What a checkpoint file says besides its data. */
+/** The metadata in a checkpoint file's footer. */
 export interface CheckpointFacts {
   readonly group: string;
   /** 1 for the first checkpoint of the group. */
   readonly sequence: number;
-  /** Bytes of data. */
+  /** The size of the data, in bytes. */
   readonly size: number;
-  /** Records of the group before this position are gone, except the entries `first` to `last`. */
+  /** The checkpoint supersedes the group's records before this position, except the entries `first` to `last`. */
   readonly boundary: number;
   readonly first: number;
   /** `first - 1` when no entry was kept. */
   readonly last: number;
-  /** The highest index that the next entry might have; null when any would do. */
+  /** The highest index allowed for the next entry; null if any index is allowed. */
   readonly next: number | null;
   /** The data of the carried records. */
   readonly carry: readonly Uint8Array[];
@@ -40,15 +40,15 @@ export interface CheckpointFacts {
   readonly blocks: readonly number[];
 }
 
-/** The facts as they are in the file. From format 2 on they say which one it is. */
+/** The footer as stored in the file. From format 2 on, it includes the format number. */
 interface StoredFacts extends Omit<CheckpointFacts, 'carry'> {
   readonly format?: number;
   readonly carry: readonly string[];
 }
 
 /**
- * A checkpoint on the disk: its data, then the facts as JSON (carried records in base64), then a trailer of the length
- * of the JSON, its CRC-32 and `QJCP`.
+ * A checkpoint on disk. Layout: the data, a JSON footer (carried records in base64), then a trailer with the footer's
+ * length, its CRC-32 and `QJCP`.
  */
 export class CheckpointFile extends SharedFile {
   readonly facts: CheckpointFacts;
@@ -58,7 +58,7 @@ export class CheckpointFile extends SharedFile {
     this.facts = facts;
   }
 
-  /** What a replay begins with: the checkpoint, and the records that it carries. */
+  /** Yields the first items of a replay: the checkpoint, then its carried records. */
   *items(signal: AbortSignal | undefined): Generator<ReplayItem> {
     const { group, carry } = this.facts;
     signal?.throwIfAborted();
@@ -66,7 +66,7 @@ export class CheckpointFile extends SharedFile {
     for (const data of carry) yield { type: 'record', record: { group, index: 0, data } };
   }
 
-  /** A verified piece of the data. */
+  /** Reads and verifies a chunk of the data. */
   async piece(offset: number, maxBytes: number): Promise<CheckpointPiece> {
     const { sequence, size } = this.facts;
     const start = Math.min(offset, size);
@@ -84,7 +84,7 @@ export class CheckpointFile extends SharedFile {
     return { sequence, offset: start, size, data: new Uint8Array(bytes.buffer, start - blocksStart, end - start) };
   }
 
-  /** All data, verified: a block for each turn of the event loop, so that work on them stalls nothing else. */
+  /** Yields all data, verified, one block per event loop turn, so that processing it does not block other work. */
   async *chunks(signal?: AbortSignal): AsyncIterable<Uint8Array> {
     this.retain();
     let next = this.piece(0, BATCH_BYTES);
@@ -92,7 +92,7 @@ export class CheckpointFile extends SharedFile {
       for (let offset = 0; offset < this.facts.size; offset += BATCH_BYTES) {
         const { data } = await next;
         if (offset + BATCH_BYTES < this.facts.size) next = this.piece(offset + BATCH_BYTES, BATCH_BYTES);
-        next.catch(() => undefined); // told when its turn comes
+        next.catch(() => undefined); // the error surfaces when `next` is awaited
         for (let at = 0; at < data.length; at += BLOCK_BYTES) {
           signal?.throwIfAborted();
           yield data.subarray(at, at + BLOCK_BYTES);
@@ -113,14 +113,14 @@ export class CheckpointDataWriter {
   readonly #file: OpenFile;
   readonly #batch = Buffer.allocUnsafeSlow(BATCH_BYTES);
   #filled = 0;
-  /** Bytes in the file. */
+  /** The bytes written to the file so far. */
   #written = 0;
 
   constructor(file: OpenFile) {
     this.#file = file;
   }
 
-  /** Appends a chunk of any size. The event loop has a turn for each block. */
+  /** Appends a chunk of any size. Yields to the event loop after each block. */
   async write(chunk: Uint8Array): Promise<void> {
     for (let at = 0; at < chunk.length;) {
       const part = chunk.subarray(at, at + BLOCK_BYTES - (this.#filled % BLOCK_BYTES));
@@ -133,7 +133,7 @@ export class CheckpointDataWriter {
     }
   }
 
-  /** Writes what is left and what makes it a checkpoint; the caller syncs. */
+  /** Writes the remaining data and the footer. The caller must sync the file. */
   async finish(facts: Omit<CheckpointFacts, 'size' | 'blocks'>, format: number): Promise<CheckpointFacts> {
     const rest = this.#filled % BLOCK_BYTES;
     if (rest > 0) this.#blocks.push(crc32(this.#batch.subarray(this.#filled - rest, this.#filled)));
@@ -150,19 +150,23 @@ export class CheckpointDataWriter {
   }
 }
 
-/** The path of a checkpoint. The group's name is escaped so that no file system confuses two of them. */
+/** The path of a checkpoint. The group's name is escaped so that distinct names stay distinct on any file system. */
 export function checkpointPath(directory: string, group: string, sequence: number): string {
   const escaped = group.replace(/[^a-z0-9_-]/g, (character) => `%${character.charCodeAt(0).toString(16)}`);
   return join(directory, `checkpoint-${String(sequence).padStart(10, '0')}-${escaped}`);
 }
 
-/** The group (escaped) and sequence in the name of a checkpoint; undefined when it is not the name of one. */
+/**
+ * Parses a checkpoint file name into the escaped group name and the sequence number. Returns undefined for other files.
+ */
 export function parseCheckpointName(name: string): { readonly group: string; readonly sequence: number } | undefined {
   const match = NAME.exec(name);
   return match === null ? undefined : { sequence: Number(match[1]), group: match[2]! };
 }
 
-/** Opens a checkpoint and reads its facts, which must be those of its name; its data is verified when it is read. */
+/**
+ * Opens a checkpoint and reads its footer, which must match the file name. The data is verified later, when it is read.
+ */
 export async function openCheckpoint(layer: FileLayer, path: string): Promise<CheckpointFile> {
   const file = await layer.open(path, 'read');
   try {
@@ -192,7 +196,7 @@ async function readFooter(file: OpenFile, path: string): Promise<CheckpointFacts
   if (trailerStart < 0) throw corruption(path, 0, 'the checkpoint is too short');
   await file.read(trailer, trailerStart);
   const jsonStart = trailerStart - trailer.readUInt32LE(0);
-  // Of no bytes the checksum is 0, so a trailer of zeros would fit them.
+  // Reject an empty footer: its checksum is 0, so a zeroed length and checksum would match it.
   if (trailer.readUInt32LE(8) !== MAGIC || jsonStart < 0 || jsonStart === trailerStart) {
     throw corruption(path, trailerStart, 'the checkpoint has no valid end');
   }

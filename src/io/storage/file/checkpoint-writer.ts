@@ -10,14 +10,14 @@ import { METADATA_NAME, TEMPORARY_SUFFIX, writeMetadata } from './metadata.js';
 import { askForCheckpoints, reclaim } from './reclaim.js';
 import type { Store } from './store.js';
 
-/** What a checkpoint is to say, as far as it is known at the call. */
+/** The checkpoint metadata that is fixed at the time of the call. */
 interface Plan {
   readonly group: GroupState;
   readonly options: CheckpointOptions;
   readonly sequence: number;
-  /** Position behind the last record that had been appended. */
+  /** The position after the last record appended before the call. */
   readonly boundary: number;
-  /** The highest index that the next entry may have, as far as the entries before the boundary tell. */
+  /** The highest index allowed for the next entry, based on the entries before the boundary. */
   readonly next: number;
 }
 
@@ -26,11 +26,11 @@ export class CheckpointWriter {
   readonly #store: Store;
   readonly #batches: BatchWriter;
   readonly #running = new Set<Promise<void>>();
-  /** One for each running checkpoint: what it waits for its source with. */
+  /** One per running checkpoint. Lets `stop` interrupt the wait for the next chunk. */
   readonly #sources = new Set<Interruptible>();
-  /** Why no checkpoint may wait for its source any more. */
+  /** The reason passed to `stop`. Once set, checkpoints no longer wait for chunks. */
   #stopped: Error | undefined;
-  /** Freeing space rewrites the metadata and rearranges the list of segments: one at a time. */
+  /** Serializes space reclamation, which rewrites the metadata and modifies the segment list. */
   #reclaiming: Promise<void> = Promise.resolve();
 
   constructor(store: Store, batches: BatchWriter) {
@@ -38,7 +38,7 @@ export class CheckpointWriter {
     this.#batches = batches;
   }
 
-  /** Carries out `checkpoint` of a journal for arguments that were checked. */
+  /** Implements the journal's `checkpoint`. The arguments must already be validated. */
   write(group: GroupState, chunks: AsyncIterable<Uint8Array>, options: CheckpointOptions): Promise<void> {
     const plan: Plan = {
       group,
@@ -52,7 +52,7 @@ export class CheckpointWriter {
     return running;
   }
 
-  /** Ends what still waits for its source, and resolves when no checkpoint is under way. */
+  /** Aborts checkpoints that are waiting for chunks, and resolves when no checkpoint is in progress. */
   async stop(reason: Error): Promise<void> {
     this.#stopped = reason;
     for (const source of this.#sources) source.end(reason);
@@ -69,7 +69,7 @@ export class CheckpointWriter {
       const checkpoint = new CheckpointFile(path, facts, file);
       old = await store.change(() => this.#commit(plan.group, checkpoint, plan.options.keepFrom), path);
     } catch (error) {
-      // Nothing has changed unless the journal is poisoned; then opening it anew tells.
+      // Nothing has changed, unless the journal is poisoned. In that case, reopening it reveals the outcome.
       await Promise.allSettled([file.close(), store.layer.remove(path + TEMPORARY_SUFFIX)]);
       throw error;
     }
@@ -77,11 +77,11 @@ export class CheckpointWriter {
     askForCheckpoints(store, plan.group);
   }
 
-  /** Writes and syncs all of the file but its final name. */
+  /** Writes and syncs the whole file under its temporary name. */
   async #fill(file: OpenFile, plan: Plan, chunks: AsyncIterable<Uint8Array>): Promise<CheckpointFacts> {
     const data = new CheckpointDataWriter(file);
     await this.#copy(chunks, data);
-    // What was appended before the call is spoken of as durable from now on.
+    // The footer describes all earlier appends as durable, so wait for them.
     await this.#batches.drained(plan.boundary);
     return this.#store.change(async () => {
       const facts = await data.finish(factsOf(plan), this.#store.metadata.format);
@@ -90,7 +90,7 @@ export class CheckpointWriter {
     });
   }
 
-  /** Takes the chunks as `for await` does: a list will do, too. */
+  /** Writes the chunks. Like `for await`, also accepts a synchronous iterable. */
   async #copy(chunks: AsyncIterable<Uint8Array> | Iterable<Uint8Array>, data: CheckpointDataWriter): Promise<void> {
     const iterator = Symbol.asyncIterator in chunks ? chunks[Symbol.asyncIterator]() : chunks[Symbol.iterator]();
     const source = new Interruptible();
@@ -104,7 +104,7 @@ export class CheckpointWriter {
         await this.#store.change(() => data.write(chunk));
       }
     } catch (error) {
-      // Not awaited: a source that hangs does not answer this either.
+      // Not awaited: if the source hangs, `return()` would hang too.
       void Promise.resolve(iterator.return?.()).catch(() => undefined);
       throw error;
     } finally {
@@ -112,7 +112,7 @@ export class CheckpointWriter {
     }
   }
 
-  /** Makes the checkpoint the one that counts; returns the one that it supersedes. */
+  /** Makes the checkpoint current, and returns the checkpoint that it supersedes. */
   async #commit(group: GroupState, checkpoint: CheckpointFile, keepFrom: number): Promise<CheckpointFile | undefined> {
     const { layer, directory } = this.#store;
     await layer.rename(checkpoint.path + TEMPORARY_SUFFIX, checkpoint.path);
@@ -141,7 +141,7 @@ export class CheckpointWriter {
   }
 }
 
-/** The entries that are kept are those from `keepFrom` on that were appended before the call and are still there. */
+/** Builds the footer. It keeps the entries from `keepFrom` on that were appended before the call and still exist. */
 function factsOf(plan: Plan): Omit<CheckpointFacts, 'size' | 'blocks'> {
   const { group, options, sequence, boundary } = plan;
   const { entries } = group;

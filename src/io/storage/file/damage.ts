@@ -8,18 +8,17 @@ const WINDOW_BYTES = 1024 * 1024;
 const SECTOR_BYTES = 512;
 
 /**
- * Decides whether the bytes from `range.from` on, where no valid frame is, are what a crash left of the last write, or
- * something else: damage to what was durable, or records of a form that this version does not know. Only the former may be
- * cut off.
+ * Classifies the invalid bytes at `range.from`. Only a torn write, left by a crash, may be truncated. Anything else is
+ * corruption of durable data, or a record format that this version does not know.
  *
- * - A valid frame behind whose batch began later: it was written after everything before its batch was durable, so this
- *   is damage.
- * - Valid frames of the same batch behind: the pages of one write may reach the disk in any order, and a sector that
- *   did not reads as zeros. With such a sector it is a torn write.
- * - No valid frame behind: a torn write when a part of the first frame is not there, unless a header behind it speaks of a
+ * - A valid frame of a later batch follows: corruption, because a batch is written only after all earlier data is
+ *   durable.
+ * - Valid frames of the same batch follow: a torn write if a sector reads as zeros, because the pages of one write may
+ *   reach the disk in any order.
+ * - No valid frame follows: a torn write if part of the first frame is missing, unless a following header refers to a
  *   later batch.
  *
- * Looks at every byte offset, because the length in a damaged frame says nothing. O(rest of the file).
+ * Scans every byte offset, because the length in a damaged frame cannot be trusted. O(rest of the file).
  */
 export async function isTornWrite(segment: Segment, range: ScanRange): Promise<boolean> {
   const from = segment.offsetOf(range.from);
@@ -40,8 +39,8 @@ export async function isTornWrite(segment: Segment, range: ScanRange): Promise<b
 }
 
 /**
- * Whether some of the bytes from `from` to `to` of the last file were never written: the file ends before, a sector reads as
- * zeros, or only zeros follow from one of them on.
+ * Whether part of a byte range in the last file was never written: the file is too short, a sector reads as zeros, or
+ * the file is all zeros from some point in the range.
  */
 export async function lacksPart(segment: Segment, from: number, to: number): Promise<boolean> {
   const size = await segment.file.size();
@@ -61,7 +60,7 @@ async function* validFrames(segment: Segment, range: ScanRange): AsyncIterable<F
   }
 }
 
-/** The first position from `from` on where a frame header claims to be at its place; `end` when none does. */
+/** The first position at or after `from` with a frame header that states that same position; `end` if there is none. */
 async function nextCandidate(segment: Segment, from: number, end: number): Promise<number> {
   const window = Buffer.allocUnsafeSlow(Math.min(WINDOW_BYTES, Math.max(0, end - from)));
   let position = from;
@@ -76,7 +75,7 @@ async function nextCandidate(segment: Segment, from: number, end: number): Promi
   return end;
 }
 
-/** Follows the headers from a position on by what they claim, though their frames are not valid. */
+/** Walks frame headers using their unverified lengths, even though the frames are invalid. */
 async function* claimedFrames(
   segment: Segment,
   { from, end }: ScanRange,
@@ -91,7 +90,9 @@ async function* claimedFrames(
   }
 }
 
-/** Whether a sector that overlaps the bytes from `from` to `to` reads as zeros from `begin` on, where its batch began. */
+/**
+ * Whether a sector that overlaps the range reads as zeros, ignoring bytes before `batchOffset`, where the batch starts.
+ */
 async function lacksSector(segment: Segment, from: number, to: number, begin: number): Promise<boolean> {
   const sector = Buffer.alloc(SECTOR_BYTES);
   for (let start = Math.floor(from / SECTOR_BYTES) * SECTOR_BYTES; start < to; start += SECTOR_BYTES) {
@@ -101,7 +102,7 @@ async function lacksSector(segment: Segment, from: number, to: number, begin: nu
   return false;
 }
 
-/** Whether a file has only zeros from a byte on. */
+/** Whether the file contains only zeros from offset `from` to its end. */
 async function isBlank(segment: Segment, from: number, size: number): Promise<boolean> {
   const window = Buffer.allocUnsafeSlow(Math.min(WINDOW_BYTES, size - from));
   for (let offset = from; offset < size; offset += window.length) {

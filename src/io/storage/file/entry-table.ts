@@ -4,9 +4,9 @@ const MISSING = -1;
 const SMALLEST_CAPACITY = 16;
 
 /**
- * Where the log entries of one group are: twelve bytes an entry. Indexes are contiguous, and positions grow with them,
- * because an entry that replaces another discards all behind it. Records that are no entries have a table of their own,
- * numbered in their order.
+ * Maps a group's log indexes to journal positions, using twelve bytes per entry. Indexes are contiguous and positions
+ * increase with them, because overwriting an entry discards all later entries. Records with index 0 use a separate
+ * table, numbered in append order.
  */
 export class EntryTable {
   #positions = new Float64Array(0);
@@ -15,10 +15,10 @@ export class EntryTable {
   #start = 0;
   #count = 0;
   #first = 1;
-  /** Whether a snapshot still uses the arrays: then filled slots must not be written again. */
+  /** Whether a snapshot shares the arrays, in which case filled slots must not be overwritten. */
   #shared = false;
 
-  /** Index of the first entry; without meaning when there is none. */
+  /** The index of the first entry; meaningless if the table is empty. */
   get first(): number {
     return this.#first;
   }
@@ -34,7 +34,7 @@ export class EntryTable {
     return this.#positions[this.#start + index - this.#first] ?? MISSING;
   }
 
-  /** Size of the frame of an entry that is there. */
+  /** The frame size of an existing entry. */
   sizeOf(index: number): number {
     return this.#sizes[this.#start + index - this.#first] ?? 0;
   }
@@ -44,7 +44,7 @@ export class EntryTable {
     return this.#count === 0 || index <= this.last + 1;
   }
 
-  /** Adds an entry, at most one behind the last; one at or below the last discards that and all behind it. */
+  /** Adds an entry at index `last + 1` or lower. A lower index discards that entry and all later entries. */
   put(index: number, position: number, size: number): void {
     if (this.#count === 0 || index < this.#first) this.reserve(index, index - 1);
     else if (index <= this.last) this.#cut(index - this.#first);
@@ -53,7 +53,7 @@ export class EntryTable {
     this.fill(index, position, size);
   }
 
-  /** Empties the table and makes room for the entries `first` to `last`, which count as missing until filled. */
+  /** Empties the table and allocates slots for the entries `first` to `last`, which count as missing until filled. */
   reserve(first: number, last: number): void {
     this.#first = first;
     this.#start = 0;
@@ -64,7 +64,7 @@ export class EntryTable {
     this.#sizes = new Uint32Array(capacity);
   }
 
-  /** Says where a reserved entry is; the last word counts. */
+  /** Sets the position of a reserved entry. The last call wins. */
   fill(index: number, position: number, size: number): void {
     const slot = this.#start + index - this.#first;
     this.#positions[slot] = position;
@@ -77,7 +77,7 @@ export class EntryTable {
     return slot < 0 ? -1 : this.#first + slot;
   }
 
-  /** Forgets the entries that are below `keepFrom` and were appended before `boundary`. */
+  /** Removes the entries that are below `keepFrom` and were appended before `boundary`. */
   drop(keepFrom: number, boundary: number): void {
     const old = this.countBefore(boundary);
     const dropped = Math.min(old, Math.max(0, keepFrom - this.#first));
@@ -93,13 +93,13 @@ export class EntryTable {
     return countWhile(this.#count, (at) => (this.#positions[this.#start + at] ?? 0) < position);
   }
 
-  /** The total size of the entries from position `from` to before `to`. O(their number). */
+  /** The total size of the entries at positions in [`from`, `to`). O(entries in the range). */
   bytesBetween(from: number, to: number): number {
     const sizes = this.#sizes.subarray(this.#start + this.countBefore(from), this.#start + this.countBefore(to));
     return sizes.reduce((sum, size) => sum + size, 0);
   }
 
-  /** The table as it is now, for reading, whatever happens to this one later. O(1); the next replacement copies the arrays. */
+  /** Returns a read-only, copy-on-write snapshot. O(1); the next overwrite copies the arrays. */
   snapshot(): EntryTable {
     this.#shared = true;
     const copy = new EntryTable();

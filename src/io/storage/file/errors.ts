@@ -62,8 +62,8 @@ export class JournalError extends QuorateError {
 }
 
 /**
- * What to do with a journal that lost something. An older copy is no remedy: what it has forgotten, votes and
- * acknowledged entries, others rely on.
+ * The remedy for a journal that lost data. Restoring an older copy is unsafe: it lacks votes and acknowledged entries
+ * that other members rely on.
  */
 const LOST =
   'Nothing was changed. Keep the directory as it is and check the disk. Do not put an older copy in its place: the ' +
@@ -71,13 +71,16 @@ const LOST =
   'on an empty directory; if the majority is lost, start a new cluster from a backup (quorate journal restore). ' +
   'See docs/guide/disasters/lost-disk.md';
 
-/** The error for damaged bytes. It never offers to throw data away: only an operator knows whether others have it. */
+/**
+ * The error for corrupt data. It never suggests discarding data: only an operator knows whether other members have a
+ * copy.
+ */
 export function corruption(path: string, offset: number, what: string, cause?: unknown): JournalError {
   const message = `${path} is corrupt at byte ${offset}: ${what}. ${LOST}`;
   return new JournalError('journal-corrupt', message, { path, offset, cause });
 }
 
-/** The error for a file that must be there, as the others tell. */
+/** The error for a file that is missing, although other files show that it should exist. */
 export function missingFile(path: string, how: string): JournalError {
   const message = `${path} is missing: ${how}. If it was moved away, put the same file back. ${LOST}`;
   return new JournalError('journal-missing-file', message, { path });

@@ -146,7 +146,7 @@ export class FileJournal implements Journal {
     return this.#store.groups.get(group)?.wantedCheckpoint ?? null;
   }
 
-  /** A verified piece of the current checkpoint; null when there is none. */
+  /** A verified chunk of the current checkpoint; null when there is none. */
   async readCheckpoint(group: string, offset: number, maxBytes: number): Promise<CheckpointPiece | null> {
     this.#refuse();
     checkCheckpointRead(group, offset, maxBytes);
@@ -191,7 +191,7 @@ export class FileJournal implements Journal {
 
   async #release(): Promise<void> {
     await Promise.all([this.#batches.idle(), this.#checkpoints.stop(new ClosedError('The journal'))]);
-    // A full disk must not fail the close. Without the length, the next open is like one after a crash.
+    // A full disk must not fail the close. Without the length, the next open recovers as after a crash.
     await this.#store.recordEnd().catch(() => undefined);
     await this.#store.closeFiles();
     await this.#unlock();

@@ -1,14 +1,14 @@
 import { JournalError } from './errors.js';
 
 /*
- * All files of a journal have one number for their format. `journal.json` has it too, and a journal keeps it: so each server can go
- * back to the version before. See docs/decisions/0012-formats.md.
+ * All files of a journal share one format number, which `journal.json` also stores. An existing journal keeps its
+ * format, so a server can be rolled back to the previous version. See docs/decisions/0012-formats.md.
  */
 
-/** The newest format that this version reads, besides all before it. */
+/** The newest format that this version can read. It also reads all older formats. */
 const NEWEST_FORMAT = 1;
 
-/** The format of new journals: one that the version before reads, too. */
+/** The format of new journals. The previous version must be able to read it. */
 export const FORMAT = 1;
 
 /**
@@ -24,7 +24,7 @@ export function checkFormat(path: string, format: number): void {
   throw new JournalError('journal-mismatch', message, { path });
 }
 
-/** Whether this version knows what files of that format have. */
+/** Whether this version can read the format. */
 export function isKnown(format: number): boolean {
   return format >= 1 && format <= NEWEST_FORMAT;
 }

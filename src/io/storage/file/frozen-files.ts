@@ -8,16 +8,16 @@ import { readFully } from './node-file-layer.js';
 import { isAttached, isOfJournal } from './recovery.js';
 import { ZEROS_BYTES } from './segment.js';
 
-/** Checkpoints are rare, so that a second attempt nearly always succeeds. */
+/** Only a checkpoint forces a retry. Checkpoints are rare, so the second attempt nearly always succeeds. */
 const ATTEMPTS = 20;
 
 const PAGE_BYTES = 4096;
 
-/** What is asked of the system; tests put something between. */
+/** The file system operations that {@link freeze} needs. Tests intercept them. */
 export interface DirectoryAccess {
   list(directory: string): Promise<string[]>;
   open(path: string): Promise<FileHandle>;
-  /** Names a file: another one under the same path has another number. Undefined when there is none. */
+  /** Returns the inode number, which changes if the file is replaced; undefined if the file does not exist. */
   inode(path: string): Promise<number | undefined>;
 }
 
@@ -30,39 +30,40 @@ const system: DirectoryAccess = {
 interface FrozenFile {
   readonly handle: FileHandle;
   readonly size: number;
-  /** The end of the file as it was: a journal in use writes over the zeros there. */
+  /** A copy of the end of the file, because a live journal overwrites the zero padding there. */
   readonly tail: Buffer;
 }
 
 /**
- * The files of a journal as they are at one moment, for reading only: also beside the process that has the journal open.
- * What recovery wants to change is taken note of and not done.
+ * A read-only, point-in-time view of a journal's files. It works while another process has the journal open. Recovery
+ * can run on it: truncations are recorded, and nothing is written.
  */
 export interface FrozenFiles {
-  /** The names of the files of a journal, with the one that says whose it is, and those that are attached. */
+  /** The names of the journal's files, including the metadata file and attached files. */
   readonly names: readonly string[];
   readonly layer: FileLayer;
-  /** Bytes at the end of a file that recovery would cut off: what a crash, or a write under way, left. */
+  /** The ranges that recovery would truncate, left by a crash or by a write in progress. */
   readonly cut: readonly { readonly path: string; readonly offset: number; readonly bytes: number }[];
   close(): Promise<void>;
 }
 
 /**
- * Opens the files of a journal as they are at one moment. A journal in use only grows, into the zeros at its end first,
- * except when a checkpoint replaces files: whoever has all of them open, and then finds each still in its place and no
- * checkpoint besides, holds what a crash at that moment would have left. Open files stay readable when they are removed
- * later.
+ * Opens a point-in-time view of a journal's files. A live journal only appends, first into its zero padding, except
+ * when a checkpoint replaces files. So if, after opening all files, none has been replaced and no new checkpoint has
+ * appeared, the view equals what a crash at that time would have left. Open files stay readable even if they are
+ * removed later.
  *
- * @throws what the system says; JournalError `journal-directory` when this is no journal, `journal-missing-file` when
- *   what it says whose it is is missing, `journal-locked` when it changes all the time
+ * @throws file system errors; JournalError `journal-directory` if the directory holds no journal,
+ *   `journal-missing-file` if the metadata file is missing, `journal-locked` if the journal changes during every
+ *   attempt
  */
 export async function freeze(directory: string, access: DirectoryAccess = system): Promise<FrozenFiles> {
   const files = new Map<string, FileHandle>();
   try {
     for (let attempt = 0; attempt < ATTEMPTS; attempt += 1) {
-      // Attached files stay open, since opening thousands may take longer than from one checkpoint to the next.
+      // Attached files stay open, since opening thousands may take longer than the interval between checkpoints.
       for (const name of files.keys()) if (!isAttached(name)) await release(files, name);
-      // Opened before the listing, so that it cannot refer to a segment that is newer than the list.
+      // Open the metadata before the listing, so that it cannot refer to a segment that is newer than the list.
       await openAll(directory, new Set([METADATA_NAME]), files, access);
       const isWanted = (name: string): boolean => name === BACKUP_NAME || isOfJournal(name) || isAttached(name);
       const names = new Set((await access.list(directory)).filter(isWanted));
@@ -83,7 +84,7 @@ async function release(files: Map<string, FileHandle>, name: string): Promise<vo
   files.delete(name);
 }
 
-/** Adds those that are not open yet. False when one went away meanwhile. */
+/** Opens the files that are not open yet. Returns false if a file has been removed in the meantime. */
 async function openAll(
   directory: string,
   names: ReadonlySet<string>,
@@ -99,7 +100,10 @@ async function openAll(
   }
 }
 
-/** The files with their sizes of this moment; undefined when one was replaced, one of the journal was removed, or a checkpoint came. */
+/**
+ * Captures the files' current sizes. Returns undefined if a file was replaced, a journal file was removed, or a new
+ * checkpoint appeared.
+ */
 async function takeStock(
   directory: string,
   files: Map<string, FileHandle>,
@@ -119,7 +123,7 @@ async function takeStock(
   return frozenFiles(frozen);
 }
 
-/** Page by page from the end, so that nothing is seen without what was written before it. */
+/** Reads pages backwards, so that the copy never includes a write without the writes before it. */
 async function readTail(handle: FileHandle, size: number): Promise<Buffer> {
   const tail = Buffer.alloc(Math.min(size, ZEROS_BYTES));
   const start = size - tail.length;

@@ -1,22 +1,22 @@
 import type { CheckpointFile } from './checkpoint-file.js';
 import { EntryTable } from './entry-table.js';
 
-/** What is kept in memory of one group. */
+/** The in-memory state of one group. */
 export class GroupState {
   readonly name: string;
   /** The durable log entries. */
   readonly entries = new EntryTable();
-  /** The durable records that are no entries and that no checkpoint has superseded, numbered in their order. */
+  /** The durable records with index 0 that no checkpoint has superseded, numbered in append order. */
   readonly loose = new EntryTable();
-  /** The highest index that the next entry may have, appends under way included; Infinity when any will do. */
+  /** The highest index allowed for the next entry, counting appends in flight; Infinity if any index is allowed. */
   next = 1;
-  /** Like {@link GroupState.next} while one call is checked, before any of its records is taken. */
+  /** The tentative value of {@link GroupState.next} while an append is being validated. */
   proposedNext = 1;
-  /** Position of the newest log entry, appends under way included; -1 when this journal object has seen none. */
+  /** The position of the newest log entry, counting appends in flight; -1 if this journal instance has seen none. */
   lastEntryPosition = -1;
   /** Bytes of records that are not durable yet. */
   queuedBytes = 0;
-  /** Why records of this turn were refused for want of room; then those behind them are, too. */
+  /** Set when an append exceeded the queue quota. Later appends in the same turn are rejected with this error too. */
   refusal: Error | undefined;
   checkpoint: CheckpointFile | undefined;
   /** Whether a checkpoint of the group is being written. */
@@ -28,7 +28,7 @@ export class GroupState {
     this.name = name;
   }
 
-  /** Records before this position that are no entries were superseded by the checkpoint. */
+  /** The checkpoint supersedes records with index 0 before this position. */
   get boundary(): number {
     return this.checkpoint?.facts.boundary ?? 0;
   }

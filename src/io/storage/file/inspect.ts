@@ -54,7 +54,7 @@ export async function inspectFileJournal(directory: string): Promise<JournalRepo
   return withFrozenJournal(checkDirectory('directory', directory), reportWithRecords);
 }
 
-/** As {@link report}, and verifies the files of records too. */
+/** Like {@link buildReport}, but also verifies the attached record files. */
 export async function reportWithRecords(store: Store, files: FrozenFiles): Promise<JournalReport> {
   const journal = await report(store, files);
   const attached = await attachedTo(store);
@@ -69,7 +69,7 @@ interface LoadOptions {
   readonly acceptTruncated?: boolean;
 }
 
-/** Opens a journal as it is at one moment, and verifies its segments. The caller closes the files. */
+/** Opens a point-in-time view of a journal, and verifies its segments. The caller closes the files. */
 export async function openFrozenJournal(
   directory: string,
   options?: LoadOptions,
@@ -84,7 +84,7 @@ export async function openFrozenJournal(
   }
 }
 
-/** Runs `use` on a journal as it is at one moment. */
+/** Runs `use` on a point-in-time view of a journal. */
 export async function withFrozenJournal<T>(
   directory: string,
   use: (store: Store, files: FrozenFiles) => Promise<T>,
@@ -98,7 +98,7 @@ export async function withFrozenJournal<T>(
   }
 }
 
-/** Reads and verifies the files of a journal or a backup, as they are. */
+/** Reads and verifies the files of a journal or a backup without changing them. */
 export async function load(
   directory: string,
   { names, layer }: Pick<FrozenFiles, 'names' | 'layer'>,
@@ -111,7 +111,7 @@ export async function load(
   return store;
 }
 
-/** What is in a journal whose segments are verified; its checkpoints are here. */
+/** Summarizes a journal whose segments have been verified, and verifies its checkpoints. */
 export async function report(store: Store, { cut }: Pick<FrozenFiles, 'cut'>): Promise<JournalReport> {
   const others = await countOthers(store);
   const { cluster, node, takenAt = null } = store.metadata;

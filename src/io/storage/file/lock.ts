@@ -13,20 +13,19 @@ const LOCK_NAME = /^(?:lock|claim)-\d+-[0-9a-f]+$/;
 const MAX_SOCKET_PATH_BYTES = 103;
 
 /**
- * Takes a directory for this process alone; resolves to the function that gives it back.
+ * Locks a directory exclusively, and resolves to a function that unlocks it.
  *
- * The lock is a Unix socket in the directory on which its holder listens. The kernel closes it when the holder ends,
- * also by `kill -9`: connecting then fails and the name is known to be stale. Unlike a process id in a file this also
- * works across containers that share a volume (a process id means nothing in another namespace) and for a worker thread
- * that ended while its process lives on. It does not work between kernels: not between machines, and not between containers
- * that each have a kernel of their own.
+ * The lock is a Unix socket in the directory, on which the holder listens. The kernel closes it when the holder exits,
+ * even after `kill -9`, so a failed connect shows that the lock is stale. Unlike a PID file, this works across
+ * containers that share a volume but not a PID namespace, and for a worker thread that exits while its process
+ * continues. It does not work across kernels, whether on separate machines or in containers with their own kernels.
  *
- * Each claimant first shows its own name, then looks for others, so of two at least one sees the other. Two that start
- * at the same moment may both be refused; never are both admitted. The socket gets its visible name by a rename when it
- * already listens: a name that does not answer is therefore stale for ever, and removing it cannot hit a live one.
+ * Each claimant publishes its own socket before it looks for others, so of two claimants at least one sees the other.
+ * Both may be refused, but they never both succeed. A socket is renamed to its published name only once it is
+ * listening, so a published socket that does not answer is permanently stale and safe to remove.
  *
- * @throws JournalError `journal-locked` when held, `journal-permission` when it belongs to another user, `journal-directory` when
- *   no socket can be created there
+ * @throws JournalError `journal-locked` if the lock is held, `journal-permission` if it belongs to another user,
+ *   `journal-directory` if no socket can be created in the directory
  */
 export async function lockDirectory(directory: string): Promise<() => Promise<void>> {
   if (process.platform === 'win32') throw unusableDirectory(directory, 'file journals need a POSIX system');
@@ -51,8 +50,8 @@ export async function lockDirectory(directory: string): Promise<() => Promise<vo
 }
 
 /**
- * Gives the lock its visible name, and lets all users see whether it is stale: who may use the directory is for the directory to
- * say. Another claimant may have taken the first name for a stale one, and removed it.
+ * Renames the socket to its published name, and lets all users probe it; the directory's permissions control access.
+ * Fails if another claimant has removed the unpublished socket as stale.
  */
 async function showClaim(directory: string, name: string): Promise<void> {
   try {
@@ -65,7 +64,7 @@ async function showClaim(directory: string, name: string): Promise<void> {
   }
 }
 
-/** Throws when another name answers; removes those that do not. */
+/** Throws if another lock socket answers. Removes stale sockets. */
 async function refuseWhenHeld(directory: string, handle: FileHandle, own: string): Promise<void> {
   for (const name of await readdir(directory)) {
     if (name === own || !LOCK_NAME.test(name)) continue;
@@ -93,7 +92,7 @@ function held(directory: string, name: string, state: 'there' | 'hidden'): Journ
 function listen(server: Server, path: string, directory: string): Promise<void> {
   return new Promise((resolve, reject) => {
     server.once('error', (error) => void listenFailure(directory, error).then(reject));
-    // `exclusive` keeps a worker of node:cluster from letting its primary process listen in its place.
+    // `exclusive` stops a node:cluster worker from delegating the socket to its primary process.
     server.listen({ path, exclusive: true }, () => {
       server.unref();
       resolve();
@@ -102,8 +101,8 @@ function listen(server: Server, path: string, directory: string): Promise<void> 
 }
 
 /**
- * Why no socket can be made in a directory. A file system without sockets says that it is not permitted, as does a directory that
- * may not be changed.
+ * Explains a failure to create the socket. EPERM can mean that the file system has no sockets or that the directory is
+ * not writable, so a probe tells the two apart.
  */
 export async function listenFailure(directory: string, error: NodeJS.ErrnoException): Promise<Error> {
   if (error.code !== 'EPERM') return openFailure(directory, error);
@@ -115,7 +114,7 @@ export async function listenFailure(directory: string, error: NodeJS.ErrnoExcept
   return isWritable ? unusableDirectory(directory, NO_SOCKETS, error) : openFailure(directory, error);
 }
 
-/** Whether somebody listens. What cannot be told, as with a full backlog, counts as yes. */
+/** Checks whether a process listens on the socket. An inconclusive result, such as a full backlog, counts as yes. */
 function askHolder(path: string): Promise<'there' | 'gone' | 'hidden'> {
   return new Promise((resolve) => {
     const socket = connect(path);
@@ -145,7 +144,7 @@ function isShort(path: string): boolean {
   return Buffer.byteLength(path) <= MAX_SOCKET_PATH_BYTES;
 }
 
-/** The same path when the working directory was removed: then there is no shorter one. */
+/** Makes a path relative to the working directory. Returns it unchanged if the working directory was removed. */
 function fromWorkingDirectory(path: string): string {
   return unlessThrown(() => relative(process.cwd(), path)) ?? path;
 }

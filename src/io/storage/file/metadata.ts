@@ -6,13 +6,13 @@ import { corruption, JournalError } from './errors.js';
 import type { FileLayer } from './file-layer.js';
 import { checkFormat, FORMAT, isKnown } from './format.js';
 
-/** The name of the file that says whose journal it is. */
+/** The name of the metadata file, which identifies the journal's owner. */
 export const METADATA_NAME = 'journal.json';
 
-/** In the place of {@link METADATA_NAME} in a backup, so that no journal can be opened on it. */
+/** Replaces {@link METADATA_NAME} in a backup, so that a backup cannot be opened as a journal. */
 export const BACKUP_NAME = 'backup.json';
 
-/** Files with this ending are unfinished; a crash may leave them, and opening removes them. */
+/** Files with this suffix are unfinished; a crash may leave them, and opening removes them. */
 export const TEMPORARY_SUFFIX = '.temporary';
 
 /** The owner of a journal. */
@@ -21,7 +21,7 @@ export interface JournalIdentity {
   readonly node: string;
 }
 
-/** What the metadata file of a journal says. */
+/** The contents of a journal's metadata file. */
 export interface Metadata extends JournalIdentity {
   readonly format: number;
   /** The seed of every checksum, so that record data cannot be mistaken for frames. */
@@ -40,14 +40,14 @@ export interface Metadata extends JournalIdentity {
   readonly takenAt?: string;
 }
 
-/** What a new journal begins with. */
+/** The initial metadata of a new journal. */
 export function newMetadata({ cluster, node }: JournalIdentity): Metadata {
   return { format: FORMAT, cluster, node, salt: systemSeed(), checkpoints: {} };
 }
 
 /**
- * Puts the metadata in place as a whole. The name becomes durable with the next sync of the directory: recovery begins
- * with one, and until then a loss of power brings the older metadata back, which know less but nothing wrong.
+ * Replaces the metadata file atomically. The rename becomes durable with the next directory sync, which recovery also
+ * performs first. Until then, a power loss restores the older metadata, which is incomplete but still correct.
  */
 export async function writeMetadata(layer: FileLayer, path: string, metadata: Metadata): Promise<void> {
   const file = await layer.open(path + TEMPORARY_SUFFIX, 'create');
@@ -65,9 +65,9 @@ export async function writeMetadata(layer: FileLayer, path: string, metadata: Me
 }
 
 /**
- * The metadata at a path.
+ * Reads and verifies a metadata file.
  *
- * @throws JournalError `journal-corrupt`, or `journal-mismatch` when a newer version wrote them
+ * @throws JournalError `journal-corrupt`, or `journal-mismatch` if a newer version wrote the file
  */
 export async function readMetadata(layer: FileLayer, path: string): Promise<Metadata> {
   const file = await layer.open(path, 'read');
@@ -88,13 +88,13 @@ export async function readMetadata(layer: FileLayer, path: string): Promise<Meta
   }
 }
 
-/** Compares who opens a journal with whose it is. @throws JournalError `journal-mismatch` */
+/** Checks that the journal belongs to the cluster and node that open it. @throws JournalError `journal-mismatch` */
 export function checkOwner(path: string, { cluster, node }: Metadata, given: JournalIdentity): void {
   if (cluster !== given.cluster) throw mismatch(path, 'cluster', cluster, given.cluster);
   if (node !== given.node) throw mismatch(path, 'node', node, given.node);
 }
 
-/** With another salt all records would look like the rest of a torn write, and be cut off. */
+/** Protects the salt: with a corrupt salt, all records would look like a torn write and be truncated. */
 function checksumOf(metadata: Metadata): number {
   return crc32(Buffer.from(JSON.stringify(metadata)));
 }
@@ -102,7 +102,7 @@ function checksumOf(metadata: Metadata): number {
 function isMetadata(value: unknown): value is Metadata & { readonly checksum?: unknown } {
   if (typeof value !== 'object' || value === null) return false;
   const { format, salt, checkpoints } = value as Partial<Metadata>;
-  if (typeof format !== 'number' || !isKnown(format)) return typeof format === 'number'; // of which nothing else is known
+  if (typeof format !== 'number' || !isKnown(format)) return typeof format === 'number'; // unknown formats may have any fields
   return typeof salt === 'number' && typeof checkpoints === 'object' && checkpoints !== null;
 }
 

@@ -12,18 +12,18 @@ const FLAGS: Readonly<Record<OpenMode, number>> = {
 };
 
 /**
- * On Linux a file can be opened so that a write returns when it is durable: one call for a thread instead of two. On
- * macOS that flag does not reach beyond the cache of the disk, and a sync does.
+ * On Linux, O_DSYNC makes each write durable, which needs one thread pool call instead of two. On macOS the flag does
+ * not flush the disk's cache, so an explicit sync is used.
  */
 const SYNC_FLAG = process.platform === 'linux' ? O_DSYNC : 0;
 
-/** Journals hold all values of their users. */
+/** Owner-only permissions, because journals contain all user data. */
 const PRIVATE_FILE = 0o600;
 const PRIVATE_DIRECTORY = 0o700;
 
 /**
- * The file system of the machine, through `node:fs`. What it creates is for its owner alone. POSIX only: Windows cannot sync a
- * directory.
+ * The file system of the machine, through `node:fs`. Creates files and directories with owner-only permissions. POSIX
+ * only: Windows cannot sync a directory.
  */
 export const nodeFileLayer: FileLayer = {
   async makeDirectory(path) {
@@ -68,9 +68,11 @@ class NodeFile implements OpenFile {
   readonly #handle: FileHandle;
   /** Whether a write is durable when it returns. */
   readonly #writesSync: boolean;
-  /** Whether something may not be durable yet; at first what an earlier process has written and not synced. */
+  /**
+   * Whether the file may have unsynced data. Initially true, because an earlier process may not have synced its writes.
+   */
   #dirty = true;
-  /** How many writes are under way. Another file may get the descriptor once this one is closed, so they end first. */
+  /** The number of writes in flight. `close` waits for them, because another file may reuse the descriptor. */
   #writes = 0;
   #onIdle: (() => void) | undefined;
   #closing: Promise<void> | null = null;
@@ -89,7 +91,7 @@ class NodeFile implements OpenFile {
     return writeAll(this.#writeSome, source, position);
   }
 
-  /** By callback: the promises of a `FileHandle` make a small durable write a tenth slower. */
+  /** Uses the callback API: `FileHandle` promises make a small durable write 10% slower. */
   readonly #writeSome: WriteSome = (source, position, done) => {
     if (this.#closing !== null)
       return done(Object.assign(new Error('EBADF: the file is closed'), { code: 'EBADF' }), 0);
@@ -109,7 +111,8 @@ class NodeFile implements OpenFile {
     return (await this.#handle.stat()).size;
   }
 
-  // Synchronous: it reads what the kernel has in memory, in a few microseconds, and a thread would cost fifty for each commit.
+  // Uses synchronous calls: they read kernel memory in a few microseconds, while the thread pool would add 50 to each
+  // commit.
   async isLinked(): Promise<boolean> {
     const { fd } = this.#handle;
     return hasItsName(fd) || fstatSync(fd).nlink > 0;
@@ -133,8 +136,8 @@ class NodeFile implements OpenFile {
 }
 
 /**
- * Whether Linux says that an open file was not removed. `fstat` says so too, but it reads the time of the last change: from 6.13 on, the
- * next write then stores a new one, and takes a tenth longer.
+ * Checks through /proc that an open file has not been deleted. `fstat` would work too, but it reads the change time;
+ * since Linux 6.13 the next write must then store a new timestamp, which makes it 10% slower.
  */
 function hasItsName(fd: number): boolean {
   try {

@@ -67,7 +67,7 @@ async function identify(options: CheckedFileJournalOptions, names: readonly stri
     return metadata;
   }
   if (names.length > 0) throw missingFile(path, 'this file names the cluster and node of the journal');
-  // The directory may be new, here or in a process that died before this line.
+  // The directory may have just been created, by this process or by one that crashed before this sync.
   await layer.syncDirectory(dirname(directory), 'journal-parent');
   const metadata = newMetadata(options);
   await writeMetadata(layer, path, metadata);

@@ -56,13 +56,13 @@ const KEYS = 'directory cluster node segmentBytes maxQueuedBytes closeTimeoutMs 
 /** Options with all defaults filled in. */
 export type CheckedFileJournalOptions = Required<FileJournalOptions>;
 
-/** Those that an open journal needs. */
+/** The options that a journal still needs once it is open. */
 export type FileJournalLimits = Pick<
   CheckedFileJournalOptions,
   'segmentBytes' | 'maxQueuedBytes' | 'closeTimeoutMs' | 'clock'
 >;
 
-/** The path of a directory, as an absolute one. @throws InvalidOptionError; JournalError `journal-directory` */
+/** Validates a directory path and makes it absolute. @throws InvalidOptionError; JournalError `journal-directory` */
 export function checkDirectory(name: string, value: unknown): string {
   if (typeof value !== 'string' || value === '' || value.includes('\0')) {
     throw new InvalidOptionError(name, value, 'the path of a directory');

@@ -7,23 +7,25 @@ import type { Segment } from './segment.js';
 import { retainAll } from './shared-file.js';
 import type { Store } from './store.js';
 
-/** Records at most this far from each other are read at once: reading a little too much is cheaper than a second read. */
+/**
+ * Records at most this far from each other are read together: reading a little too much is cheaper than a second read.
+ */
 const LARGEST_GAP_BYTES = 16 * 1024;
 
-/** How much is read at the same time, a larger record excepted. */
+/** The limit on bytes being read concurrently, unless a single record is larger. */
 const WINDOW_BYTES = 64 * 1024;
 
-/** How many reads are under way at the same time: waiting for them one by one costs more than the reads. */
+/** The limit on concurrent reads. Awaiting reads one by one costs more than the reads themselves. */
 const WINDOW_RUNS = 64;
 
-/** Where a record is. */
+/** The location of a record in the journal. */
 export interface Place {
   readonly position: number;
-  /** Of its frame, in bytes. */
+  /** The size of the record's frame, in bytes. */
   readonly size: number;
 }
 
-/** Records of one segment that one read brings. */
+/** Nearby records in one segment that are fetched with a single read. */
 interface Run {
   readonly segment: Segment;
   readonly places: Place[];
@@ -32,9 +34,9 @@ interface Run {
 }
 
 /**
- * Reads records in the order of their places. Those of each list may share memory.
+ * Reads the records at the given locations, in batches. The records of a batch may share memory.
  *
- * @param places - in the order of their positions
+ * @param locations - sorted by position
  */
 export async function* readPlaces(
   segments: readonly Segment[],
@@ -48,7 +50,7 @@ export async function* readPlaces(
   }
 }
 
-/** Gathers records that lie near each other. */
+/** Groups nearby records into runs. */
 function* runsOf(segments: readonly Segment[], places: Iterable<Place>): Generator<Run> {
   let run: Run | undefined;
   for (const place of places) {
@@ -87,7 +89,7 @@ function* windowsOf(runs: Iterable<Run>): Generator<readonly Run[]> {
 async function readRun({ segment, places, start, end }: Run, salt: number): Promise<JournalRecord[]> {
   const buffer = Buffer.allocUnsafeSlow(end - start);
   const read = await segment.read(buffer, segment.offsetOf(start));
-  // Whoever keeps the records must not keep much of what lay between them.
+  // Copy records out of a sparse buffer, so that holding them does not retain the gaps.
   const isSparse = buffer.length > 2 * places.reduce((sum, { size }) => sum + size, 0);
   return places.map(({ position, size }) => {
     const offset = position - start;
@@ -123,7 +125,7 @@ export async function readEntries(store: Store, group: GroupState, range: EntryR
   return records.flat();
 }
 
-/** Where the entries are: as many as fit, one at least. */
+/** The locations of as many entries as fit into `maxBytes`, but at least one. */
 function placesOf({ entries, name }: GroupState, range: EntryRange): Place[] {
   const places: Place[] = [];
   const to = Math.min(range.to, entries.last);

@@ -10,18 +10,18 @@ const SPARSE_SHARE = 1 / 4;
 const MIN_PINNED_SEGMENTS = 4;
 
 /**
- * Frees the segments that hold nothing which any group needs: a run of neighbours becomes one stub. The last segment
- * stays, because frames are added to it.
+ * Frees the segments that no group needs, by replacing each run of adjacent segments with one stub. The last segment is
+ * kept, because it is still being appended to.
  *
- * Only what is durable counts: an entry under way has not yet replaced anything.
+ * Only durable records count: an entry in flight has not replaced anything yet.
  */
 export async function reclaim(store: Store): Promise<void> {
   for (const run of unneededRuns(store)) await replaceByStub(store, run);
 }
 
 /**
- * After a checkpoint of one group, asks each other group for one if that would free more bytes than it writes.
- * Otherwise each small write of a quiet group would keep a whole segment of a busy group on the disk.
+ * After a checkpoint of one group, requests a checkpoint from each other group where that would free more bytes than it
+ * writes. Otherwise each small write of a quiet group would keep a whole segment of a busy group on the disk.
  */
 export function askForCheckpoints(store: Store, done: GroupState): void {
   done.wantedCheckpoint = null;
@@ -62,7 +62,9 @@ function isNeeded(groups: Iterable<GroupState>, segment: Segment): boolean {
   return false;
 }
 
-/** The rename puts the stub in the place of the first; only when that is durable may the others go. */
+/**
+ * The rename replaces the first segment with the stub. The other segments are removed only once that rename is durable.
+ */
 async function replaceByStub(store: Store, run: readonly Segment[]): Promise<void> {
   const { layer, directory } = store;
   const [first, last] = [run[0]!, run.at(-1)!];

@@ -15,18 +15,18 @@ import { crc32 } from './crc32.js';
  * | 29- | group name, then data |
  *
  * The position makes a frame recognisable wherever a search starts; the salt keeps data that looks like a frame from
- * being taken for one. A batch is written only when all before it is durable, so a valid frame proves that everything
- * before its batch once was.
+ * being mistaken for one. A batch is written only after all earlier data is durable, so a valid frame proves that
+ * everything before its batch had reached the disk.
  */
 export const FRAME_HEADER_BYTES = 29;
 
 /** The longest group name, in characters. */
 const MAX_GROUP_LENGTH = 64;
 
-/** The largest data of one record: what a frame's length field and one write can be trusted with. */
+/** The maximum data size of a record, which safely fits both the frame's length field and a single write. */
 export const MAX_DATA_BYTES = 0x3fff_ffff;
 
-/** What the header of a valid frame says. */
+/** The decoded header of a valid frame. */
 export interface Frame {
   readonly position: number;
   /** Position of the first frame of the batch it was written with. */
@@ -47,7 +47,7 @@ const headerBuffer = /* @__PURE__ */ new ArrayBuffer(FRAME_HEADER_BYTES);
 const headerBytes = /* @__PURE__ */ new Uint8Array(headerBuffer);
 const headerView = /* @__PURE__ */ new DataView(headerBuffer);
 
-/** Writes a frame at `offset` of `target`, which must have room; returns its size. */
+/** Writes a frame at `offset` of `target`, which must be large enough; returns its size. */
 export function encodeFrame(
   target: Buffer,
   offset: number,
@@ -69,7 +69,9 @@ export function encodeFrame(
   return size;
 }
 
-/** The size that a frame header claims, or 0 when no frame begins so. Needs {@link FRAME_HEADER_BYTES} at `offset`. */
+/**
+ * The size that a frame header claims, or 0 if the header is implausible. Needs {@link FRAME_HEADER_BYTES} at `offset`.
+ */
 export function claimedSize(source: Buffer, offset: number, position: number): number {
   const groupLength = source[offset + 28] ?? 0;
   const plausible =
@@ -77,12 +79,12 @@ export function claimedSize(source: Buffer, offset: number, position: number): n
   return plausible ? FRAME_HEADER_BYTES + groupLength + source.readUInt32LE(offset + 4) : 0;
 }
 
-/** How far before itself the batch of a frame begins, as its header claims. */
+/** The distance back to the start of the frame's batch, according to its unverified header. */
 export function claimedDistance(header: Buffer): number {
   return header.readUInt32LE(8);
 }
 
-/** The frame of `size` bytes at `offset` when its checksum holds, otherwise undefined. */
+/** Decodes the frame of `size` bytes at `offset`. Returns undefined if its checksum does not match. */
 export function decodeFrame(
   source: Buffer,
   offset: number,

@@ -22,13 +22,13 @@ export class RecordScanner {
   readonly #end: number;
   readonly #salt: number;
   #memory = Buffer.alloc(0);
-  /** The part of the memory that was read. */
+  /** The part of the buffer that holds data. */
   #window = this.#memory;
   /** Where in the window the next frame begins. */
   #at = 0;
   #position: number;
   #wanted = 0;
-  /** How many bytes the last fill tried to get for the frame that is next; 0 when a frame was taken since. */
+  /** How many bytes the last fill requested for the next frame; 0 if a frame has been returned since. */
   #tried = 0;
 
   constructor(segment: Segment, range: ScanRange) {
@@ -38,12 +38,12 @@ export class RecordScanner {
     this.#salt = range.salt;
   }
 
-  /** Position of the frame that {@link RecordScanner.next} looks at next: after `bad`, that of the bad frame. */
+  /** The position of the next frame. After {@link RecordScanner.next} returns `bad`, the position of the bad frame. */
   get position(): number {
     return this.#position;
   }
 
-  /** The next frame; `more`: call {@link RecordScanner.fill} first; `end`; `bad`: no valid frame is here. */
+  /** Returns the next frame, `more` (call {@link RecordScanner.fill} first), `end`, or `bad` (no valid frame here). */
   next(): Frame | 'more' | 'end' | 'bad' {
     if (this.#position === this.#end) return 'end';
     const available = this.#window.length - this.#at;
@@ -59,13 +59,13 @@ export class RecordScanner {
     return frame;
   }
 
-  /** The record of the frame that {@link RecordScanner.next} returned last, with data of its own. */
+  /** The record of the frame that {@link RecordScanner.next} returned last, with a copy of its data. */
   record(frame: Frame): JournalRecord {
     const { group, index, data } = recordOf(frame, this.#window, this.#at - frame.size);
     return { group, index, data: data.slice() };
   }
 
-  /** Reads on, so that the frame that the window cut off fits. */
+  /** Refills the window from the current position, growing it if the next frame needs more space. */
   async fill(): Promise<void> {
     const size = Math.min(Math.max(WINDOW_BYTES, this.#wanted), this.#end - this.#position);
     if (this.#memory.length < size) this.#memory = Buffer.allocUnsafeSlow(size);
@@ -76,7 +76,7 @@ export class RecordScanner {
   }
 
   #need(size: number): 'more' | 'bad' {
-    // The second condition: a file that is shorter than it was would otherwise be read again for ever.
+    // The second condition prevents an endless loop if the file has shrunk.
     if (this.#position + size > this.#end || this.#tried >= size) return 'bad';
     this.#wanted = size;
     return 'more';

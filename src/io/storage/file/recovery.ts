@@ -19,13 +19,12 @@ import type { Store } from './store.js';
 const COPY_BYTES = 1024 * 1024;
 
 /**
- * Rebuilds what is kept in memory from the files of a journal, and cuts off what a crash left of its last write. When it
- * throws, no file has changed.
- * The files `unfinished` are removed.
+ * Rebuilds the in-memory state from a journal's files, truncates a torn last write, and removes the `unfinished` files.
+ * If it throws, no file has changed.
  *
- * What is read here may be in the caches of the system only, when a process died before its fsync. It is about to be
- * taken for durable, so it is made durable first: the directory before anything that it supersedes is removed, the last
- * batch before anybody sees it.
+ * If a process crashed before its fsync, the data read here may exist only in the page cache. It is about to be treated
+ * as durable, so it is synced first: the directory before superseded files are removed, and the last batch before any
+ * caller reads it.
  */
 export async function recover(
   store: Store,
@@ -45,17 +44,20 @@ export async function recover(
   if (last?.stub === false) await settleTail(last, batchStart, store.metadata.format);
 }
 
-/** Everything else in the directory is left alone. */
+/** Whether a file belongs to the journal. Other files in the directory are left alone. */
 export function isOfJournal(name: string): boolean {
   return name === METADATA_NAME || segmentBase(name) !== undefined || parseCheckpointName(name) !== undefined;
 }
 
-/** Whether a file is one that checkpoints refer to: the records of streams. The journal leaves it alone, and backups take it along. */
+/**
+ * Whether a file holds stream records that checkpoints refer to. The journal ignores such files, but backups include
+ * them.
+ */
 export function isAttached(name: string): boolean {
   return name.endsWith('.records');
 }
 
-/** The newest checkpoint of each group counts; returns the names of the others, which were about to be removed. */
+/** Loads the newest checkpoint of each group. Returns the file names of superseded checkpoints, for removal. */
 async function loadCheckpoints(store: Store, names: readonly string[]): Promise<string[]> {
   const newest = new Map<string, { readonly name: string; readonly sequence: number }>();
   const superseded: string[] = [];
@@ -80,7 +82,7 @@ async function loadCheckpoints(store: Store, names: readonly string[]): Promise<
   return superseded;
 }
 
-/** The metadata know which checkpoints there were; a newer one in the place of one of these is as good. */
+/** Checks that each checkpoint listed in the metadata, or a newer one, still exists. */
 function requireCheckpoints(store: Store, newest: ReadonlyMap<string, { readonly sequence: number }>): void {
   for (const [group, sequence] of Object.entries(store.metadata.checkpoints)) {
     const path = checkpointPath(store.directory, group, sequence);
@@ -90,7 +92,9 @@ function requireCheckpoints(store: Store, newest: ReadonlyMap<string, { readonly
   }
 }
 
-/** Opens the segments, which must join without gaps; returns the names of those for which a stub stands already. */
+/**
+ * Opens the segments, which must be contiguous. Returns the file names of segments that a stub has already replaced.
+ */
 async function loadSegments(store: Store, names: readonly string[]): Promise<string[]> {
   const superseded: string[] = [];
   const bases = names.map(segmentBase).filter((base) => base !== undefined);
@@ -111,7 +115,9 @@ async function loadSegments(store: Store, names: readonly string[]): Promise<str
   return superseded;
 }
 
-/** Either the segment before ends too early or too late, or one is missing between the two. */
+/**
+ * The error for segments that are not contiguous: the previous segment has the wrong length, or a segment is missing.
+ */
 async function brokenChain(store: Store, previous: Segment | undefined, path: string, base: number): Promise<Error> {
   const expected = previous?.end ?? 0;
   const missing = missingFile(segmentPath(store.directory, expected), `the next segment there is ${basename(path)}`);
@@ -145,7 +151,9 @@ async function openSegment(store: Store, base: number, isLast: boolean): Promise
   }
 }
 
-/** A last segment may have a torn header: it is written with the first batch, which is torn then, too. */
+/**
+ * The last segment may have a torn header. The header is written with the first batch, so that batch is discarded too.
+ */
 async function dropTornHeader(store: Store, segment: Segment, isLast: boolean): Promise<void> {
   const range = { from: segment.base, end: segment.end, salt: store.salt };
   const isTorn = isLast && (await lacksPart(segment, 0, SEGMENT_HEADER_BYTES)) && (await isTornWrite(segment, range));
@@ -153,7 +161,7 @@ async function dropTornHeader(store: Store, segment: Segment, isLast: boolean): 
   segment.end = segment.base;
 }
 
-/** Returns where the last batch begins. */
+/** Indexes a segment's frames, and returns the start position of its last batch. */
 async function loadFrames(store: Store, segment: Segment, isLast: boolean): Promise<number> {
   const scanner = new RecordScanner(segment, { from: segment.base, end: segment.end, salt: store.salt });
   let batchStart = segment.base;
@@ -172,10 +180,10 @@ async function loadFrames(store: Store, segment: Segment, isLast: boolean): Prom
 }
 
 /**
- * Frames arrive in the order of their appends, but stubs leave holes, and so does a checkpoint that does not keep what
- * was replaced while it was written. What is not there was dead: dropped by a checkpoint, or replaced by an entry at or
- * below it. So an entry that lacks its predecessor is dead as well, and among those before the boundary of a checkpoint
- * the last one of each kept index is the living one.
+ * Indexes a frame. Frames arrive in append order, but with holes: from stubs, and from entries that were overwritten
+ * while a checkpoint was being written. Every missing entry was dead, either dropped by a checkpoint or overwritten by
+ * an entry at the same or a lower index. So an entry without its predecessor is dead too. Before a checkpoint's
+ * boundary, the last frame for each kept index is the live one.
  */
 function placeFrame(store: Store, segment: Segment, frame: Frame): void {
   const { index, position, size } = frame;
@@ -203,9 +211,9 @@ async function dropTornTail(store: Store, segment: Segment, position: number, is
 }
 
 /**
- * Cuts off what is behind the last batch, and writes that batch again before the sync: after a failed fsync a system may take
- * pages for clean that never reached the disk, and a sync alone would then do nothing. Only the last batch can be concerned;
- * the next one would not have been written.
+ * Truncates the file after the last batch, then rewrites and syncs that batch. After a failed fsync the OS may mark
+ * pages clean that never reached the disk, so a sync alone would do nothing. Only the last batch can be affected, since
+ * nothing is written after a failure.
  */
 async function settleTail(segment: Segment, batchStart: number, format: number): Promise<void> {
   const end = segment.offsetOf(segment.end);
@@ -222,7 +230,7 @@ async function settleTail(segment: Segment, batchStart: number, format: number):
   await segment.file.sync('recovered-tail');
 }
 
-/** A crash cannot lose records that were there at a clean close. */
+/** Checks that the journal is at least as long as at its last clean close. A crash cannot lose those records. */
 async function checkEnd({ metadata, segments, directory, end }: Store): Promise<void> {
   const { minEnd = 0, takenAt } = metadata;
   if (end >= minEnd) return;

@@ -94,7 +94,7 @@ type Once = Pick<RegularBackupsOptions, 'directory' | 'target' | 'check'> & { re
 async function backUpOnce({ directory, target, keep, check }: Once, wall: number): Promise<JournalReport> {
   const last = timeOf((await backupsIn(target)).at(-1) ?? '');
   await removeInterrupted(target);
-  // Their names tell which are the newest, also after the clock was set back.
+  // Backups are ordered by name, so keep names increasing even if the clock was set back.
   const path = join(target, nameOf(Number.isNaN(last) ? wall : Math.max(wall, last + 1)));
   const report = await backupFileJournal(directory, path);
   if (check !== undefined) await tryOut(path, check);
@@ -129,7 +129,10 @@ async function namesIn(target: string): Promise<string[]> {
   return (await readdir(target)).filter((name) => !Number.isNaN(timeOf(name))).sort();
 }
 
-/** Before a backup, not after it: they may have filled the disk. One that cannot be read stays. */
+/**
+ * Removes interrupted backups before a new one starts, since they may have filled the disk. Skips unreadable
+ * directories.
+ */
 async function removeInterrupted(target: string): Promise<void> {
   for (const name of await namesIn(target)) {
     const files = await readdir(join(target, name)).catch(() => null);
@@ -137,7 +140,10 @@ async function removeInterrupted(target: string): Promise<void> {
   }
 }
 
-/** Removes all but the newest. A backup with verified records gives way only to another such backup. */
+/**
+ * Keeps the newest `keep` backups. An older backup with verified records is removed only if the new backup has them
+ * too.
+ */
 async function removeOld(target: string, keep: number, { records }: JournalReport): Promise<void> {
   const oldest = (await backupsIn(target)).slice(-keep)[0]!;
   const names = (await namesIn(target)).filter((name) => name < oldest);
@@ -148,12 +154,12 @@ async function removeOld(target: string, keep: number, { records }: JournalRepor
   }
 }
 
-/** A time as a name that sorts as the time does, and that file systems take. */
+/** Formats a time as a valid file name that sorts chronologically. */
 function nameOf(ms: number): string {
   return new Date(ms).toISOString().replaceAll(':', '-');
 }
 
-/** `NaN` for what is no such name. */
+/** Parses a backup's name into its time. Returns `NaN` for other names. */
 function timeOf(name: string): number {
   const match = /^(\d{4}-\d\d-\d\dT\d\d)-(\d\d)-(\d\d\.\d{3}Z)$/.exec(name);
   return match === null ? NaN : Date.parse(`${match[1]}:${match[2]}:${match[3]}`);

@@ -8,7 +8,7 @@ import { RecordScanner } from './record-scanner.js';
 import { retainAll } from './shared-file.js';
 import type { Store } from './store.js';
 
-/** What a replay needs to know of a group, as of its begin. */
+/** A snapshot of a group's state at the start of a replay. */
 type GroupView = Pick<GroupState, 'boundary' | 'entries' | 'checkpoint'>;
 
 /** Options of {@link replay}. */
@@ -62,7 +62,7 @@ function isAlive(frame: Frame, group: GroupView | undefined): boolean {
     : frame.position === group.entries.positionOf(frame.index);
 }
 
-/** As `replay`, for one group: reads the records of that group only, by the places that the journal has in memory. */
+/** Like `replay`, but reads only one group's records, using the in-memory index. */
 export async function* replayGroup(
   store: Store,
   name: string,
@@ -87,7 +87,7 @@ export async function* replayGroup(
   }
 }
 
-/** Where the records of two tables are, in the order of their appends. */
+/** Merges the record locations of both tables in append order. */
 function* inOrder(entries: EntryTable, loose: EntryTable): Generator<Place> {
   let [entry, other] = [entries.first, loose.first];
   while (entry <= entries.last || other <= loose.last) {

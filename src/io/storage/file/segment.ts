@@ -5,33 +5,33 @@ import { checkFormat } from './format.js';
 import { SharedFile } from './shared-file.js';
 
 /**
- * A segment file begins with this header, little-endian: `QJSG`, format, position of the first frame (the base)
- * as a float64, and for a stub the position behind the frames it stands for, otherwise -1; then CRC-32 of all before.
+ * A segment file begins with this header, little-endian: `QJSG`, the format, the position of the first frame (the base)
+ * as a float64, the end position for a stub or else -1, and a CRC-32 of the preceding bytes.
  *
- * Positions count the bytes of all frames ever written, so the segments of a journal join without gaps from position 0.
- * Frames that nobody needs any more are replaced by a stub, a header without frames: the chain stays whole, and a file
- * that somebody removed by hand is noticed.
+ * Positions count the bytes of all frames ever written, so a journal's segments are contiguous from position 0. Frames
+ * that are no longer needed are replaced by a stub, a header without frames. That keeps the chain complete, so a file
+ * that was removed by hand is detected.
  */
 export const SEGMENT_HEADER_BYTES = 28;
 
 /**
- * How many zeros may be behind the frames of the last segment. They are written ahead: a write that lengthens a file costs
- * the file system a write of its own, and one over zeros does not.
+ * How many zero bytes are preallocated after the last segment's frames. Extending a file costs the file system an extra
+ * write, while overwriting zeros does not.
  */
 export const ZEROS_BYTES = 64 * 1024;
 
 const MAGIC = 0x47534a51;
 const NAME = /^segment-(\d{16})$/;
 
-/** A file of frames that follow each other, or a stub in the place of some that are gone. */
+/** A file of consecutive frames, or a stub that replaces removed frames. */
 export class Segment extends SharedFile {
   /** Position of the first frame. */
   readonly base: number;
-  /** Position behind the last durable frame. */
+  /** The position after the last durable frame. */
   end: number;
-  /** Whether it is a header only, standing for frames that were removed. */
+  /** Whether the file is only a header that stands in for removed frames. */
   readonly stub: boolean;
-  /** How far this journal has written the file, zeros behind the frames included; 0 when it has not. */
+  /** How far this journal instance has written the file, including zero padding; 0 if it has not written to it. */
   size = 0;
 
   constructor(path: string, range: Pick<Segment, 'base' | 'end' | 'stub'>, file: OpenFile) {
@@ -41,17 +41,17 @@ export class Segment extends SharedFile {
     this.stub = range.stub;
   }
 
-  /** The size of the file as far as it is in use. */
+  /** The size of the file, excluding zero padding. */
   get fileBytes(): number {
     return this.stub ? SEGMENT_HEADER_BYTES : this.offsetOf(this.end);
   }
 
-  /** Cuts off the zeros behind the frames. A crash leaves them, and recovery does the same. */
+  /** Truncates the zero padding. After a crash, recovery does this instead. */
   async trim(): Promise<void> {
     if (this.size > this.fileBytes) await this.file.truncate(this.fileBytes);
   }
 
-  /** The byte in the file at which a position lies. */
+  /** Converts a journal position to a file offset. */
   offsetOf(position: number): number {
     return SEGMENT_HEADER_BYTES + position - this.base;
   }
@@ -80,7 +80,7 @@ export function encodeSegmentHeader(format: number, base: number, stubEnd = -1):
 }
 
 /**
- * Where a stub ends, -1 for a segment with frames, undefined when this is not a header with this base.
+ * Returns a stub's end position, -1 for a regular segment, or undefined if the header is invalid or has another base.
  *
  * @throws JournalError `journal-mismatch` when a later version wrote it
  */

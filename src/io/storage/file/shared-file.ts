@@ -2,8 +2,8 @@ import { readFailure } from './errors.js';
 import type { OpenFile } from './file-layer.js';
 
 /**
- * An open file that is closed when its last user released it. A reader that began before a file was removed so goes on
- * reading it: POSIX keeps the content of a removed file while it is open.
+ * A reference-counted open file. A reader can continue after the file is deleted, because POSIX keeps a deleted file's
+ * contents while it is open.
  */
 export class SharedFile {
   readonly path: string;
@@ -24,19 +24,19 @@ export class SharedFile {
     }
   }
 
-  /** Announces one more user. Whoever made the object is the first. */
+  /** Adds a reference. The creator holds the first reference. */
   retain(): void {
     this.#users += 1;
   }
 
-  /** One user less. Each user releases once. */
+  /** Drops a reference, and closes the file if it was the last. Call it once per reference. */
   async release(): Promise<void> {
     this.#users -= 1;
     if (this.#users === 0) await this.file.close();
   }
 }
 
-/** Keeps files open until the function that it returns is called, once. */
+/** Keeps files open until the returned function is called. Call that function only once. */
 export function retainAll(files: readonly SharedFile[]): () => Promise<void> {
   for (const file of files) file.retain();
   return async () => void (await Promise.all(files.map((file) => file.release())));

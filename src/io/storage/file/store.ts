@@ -7,13 +7,13 @@ import type { Segment } from './segment.js';
 import type { SharedFile } from './shared-file.js';
 import { neverBegun, writeFailure } from './system-failure.js';
 
-/** What the parts of an open file journal share. */
+/** The state shared by the components of an open file journal. */
 export class Store {
   readonly layer: FileLayer;
   readonly directory: string;
-  /** Whose journal it is, and what else the file of that name says. */
+  /** The contents of the metadata file, including the journal's owner. */
   readonly metadata: Metadata;
-  /** In order, without gaps. Frames are added to the last one unless that is a stub. */
+  /** The segments, in order and contiguous. Frames are added to the last one unless that is a stub. */
   readonly segments: Segment[] = [];
   readonly groups = new Map<string, GroupState>();
   #failure: JournalError | undefined;
@@ -24,12 +24,12 @@ export class Store {
     this.metadata = metadata;
   }
 
-  /** Begins every checksum. */
+  /** The seed of every checksum. */
   get salt(): number {
     return this.metadata.salt;
   }
 
-  /** The error that poisoned the journal, when one did. */
+  /** The error that poisoned the journal, if any. */
   get failure(): JournalError | undefined {
     return this.#failure;
   }
@@ -39,12 +39,12 @@ export class Store {
     return this.#failure && neverBegun(this.#failure);
   }
 
-  /** Position behind the last durable frame. */
+  /** The position after the last durable frame. */
   get end(): number {
     return this.segments.at(-1)?.end ?? 0;
   }
 
-  /** The state of a group, made when there is none. */
+  /** Returns a group's state, creating it if necessary. */
   group(name: string): GroupState {
     const known = this.groups.get(name);
     if (known !== undefined) return known;
@@ -80,13 +80,13 @@ export class Store {
     if (salt === this.salt) await writeMetadata(this.layer, path, this.finalMetadata());
   }
 
-  /** Poisons the journal; the first failure stays. @param path - what was being changed */
+  /** Poisons the journal. Only the first failure is kept. @param path - the file that was being changed */
   fail(cause: unknown, path = this.directory): JournalError {
     this.#failure ??= writeFailure(path, cause);
     return this.#failure;
   }
 
-  /** Runs what changes files, `path` above all; a failure poisons the journal. */
+  /** Runs an operation that changes files. A failure poisons the journal, and its error names `path`. */
   async change<T>(operation: () => Promise<T>, path = this.directory): Promise<T> {
     if (this.#failure !== undefined) throw this.#failure;
     try {
@@ -96,7 +96,7 @@ export class Store {
     }
   }
 
-  /** Cuts off the preallocated zeros and closes all files. Ignores errors, since all records are durable. */
+  /** Truncates the preallocated zeros and closes all files. Ignores errors, since all records are durable. */
   async closeFiles(): Promise<void> {
     const last = this.segments.at(-1);
     if (this.#failure === undefined) await last?.trim().catch(() => undefined);

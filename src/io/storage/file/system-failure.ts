@@ -3,7 +3,7 @@ import { isQuorateError } from '../../../base/core/errors.js';
 import { reasonOf } from '../../../base/core/reason.js';
 import { JournalError, unusableDirectory, type JournalErrorCode } from './errors.js';
 
-/** What the code of a system's error means for a journal. */
+/** The journal error code, reason and remedy for a system error code. */
 interface Explanation {
   readonly code: JournalErrorCode;
   readonly reason: string;
@@ -40,10 +40,10 @@ const EXPLANATIONS: Readonly<Record<string, Explanation>> = {
   },
 };
 
-/** Why a directory cannot be used whose file system has no Unix sockets. */
+/** The reason given when the directory's file system does not support Unix sockets. */
 export const NO_SOCKETS = 'it allows no sockets, which the lock needs; choose a local file system';
 
-/** What a directory that cannot even be opened is told by, besides {@link EXPLANATIONS}. */
+/** Reasons why a directory cannot be opened, for system error codes that {@link EXPLANATIONS} does not cover. */
 const DIRECTORY_REASONS: Readonly<Record<string, string>> = {
   ENOENT: 'the path does not exist; create the parent directory, or mount the volume',
   ENOTDIR: 'a part of the path is not a directory; choose another path',
@@ -67,8 +67,8 @@ const UNEXPLAINED: Explanation = {
 };
 
 /**
- * The error that ends an open journal: which of its writes reached the disk is unknown. A {@link JournalError} passes
- * through.
+ * The error that poisons an open journal. It is unknown which pending writes reached the disk. A {@link JournalError}
+ * passes through.
  *
  * @param path - the file or directory that was being changed
  */
@@ -82,7 +82,7 @@ export function writeFailure(path: string, cause: unknown): JournalError {
   return new JournalError(explained.code, message, { path, cause, outcome: 'unknown' });
 }
 
-/** The error for a call of which nothing reached the disk, since `failure` had ended the journal before. */
+/** The error for a call that stored nothing, because the journal had already failed. */
 export function neverBegun({ code, message, path, cause }: JournalError): JournalError {
   return new JournalError(code, `Nothing of this call was stored: the journal had already failed. ${message}`, {
     path,
@@ -90,7 +90,7 @@ export function neverBegun({ code, message, path, cause }: JournalError): Journa
   });
 }
 
-/** The error for what the system says while a journal is being opened. A `QuorateError` passes through. */
+/** Wraps a system error that occurs while a journal is being opened. A `QuorateError` passes through. */
 export function openFailure(directory: string, cause: unknown): Error {
   if (isQuorateError(cause)) return cause;
   const explained = EXPLANATIONS[codeOf(cause)];
@@ -103,9 +103,9 @@ export function openFailure(directory: string, cause: unknown): Error {
 }
 
 /**
- * The error for what the system says while a backup is written or restored, of which nothing is kept. Other errors pass through.
+ * Wraps a system error from writing or restoring a backup, after which nothing is kept. Other errors pass through.
  *
- * @param what - what could not be made
+ * @param what - the subject of the message, such as `The backup`
  */
 export function copyFailure(what: string, directory: string, error: unknown): Error {
   const cause = error instanceof JournalError && error.code !== 'journal-read' ? error.cause : error;
@@ -117,7 +117,7 @@ export function copyFailure(what: string, directory: string, error: unknown): Er
   return new JournalError(code, message, { path: directory, cause });
 }
 
-/** The error of a `close` that the disk does not let finish. */
+/** The error for a `close` that timed out waiting for the disk. */
 export function stalled(path: string, timeoutMs: number): JournalError {
   const message =
     `The disk under ${path} has not answered for ${timeoutMs} ms while the journal was closing. Whether pending writes ` +
@@ -126,7 +126,7 @@ export function stalled(path: string, timeoutMs: number): JournalError {
   return new JournalError('journal-stalled', message, { path, outcome: 'unknown' });
 }
 
-/** The name of a system's error. Node has none for some, `EDQUOT` among them, and gives their number only. */
+/** The name of a system error. For some, such as `EDQUOT`, Node.js reports only the number. */
 function codeOf(cause: unknown): string {
   const { code, errno } = Object(cause) as { readonly code?: unknown; readonly errno?: unknown };
   if (typeof code !== 'string') return '';

@@ -1,4 +1,6 @@
-/** Writes `source` at a position of a file, and tells how many bytes it wrote: perhaps fewer. `error` is `null` for none. */
+/**
+ * Writes `source` at a file position. Calls `done` with an error or `null`, and the bytes written, which may be fewer.
+ */
 export type WriteSome = (
   source: Uint8Array,
   position: number,
@@ -6,10 +8,10 @@ export type WriteSome = (
 ) => void;
 
 /**
- * Writes all of `source` at `position`. A system may write fewer bytes than it was asked to, at a limit or when the disk
- * is nearly full; the next call then goes on or says why it cannot.
+ * Writes all of `source` at `position`. The OS may do a short write, at a size limit or on a nearly full disk; the next
+ * call then continues or reports the error.
  *
- * @throws the error of `write`; an error with code `EIO` when it writes nothing and does not say why
+ * @throws the error of `write`; an error with code `EIO` if `write` writes nothing and reports no error
  */
 export function writeAll(write: WriteSome, source: Uint8Array, position: number): Promise<void> {
   return new Promise((resolve, reject) => {

@@ -5,7 +5,7 @@ import { isPromise } from '../../../base/core/returned.js';
 import type { PeerProblem } from '../../../base/core/transport.js';
 import { bytesIn, isFormat, type Packet } from './packet.js';
 
-/** How long a problem stays while other packets pass: longer than the pauses between elections. */
+/** How long a problem stays visible while other packets get through. Longer than the interval between elections. */
 export const RECENT_MS = 3000;
 
 /** How long a problem is remembered if nothing shows that it is over. */
@@ -16,7 +16,7 @@ const CODES = { malformed: 'malformed', 'too-large': 'too-large', cluster: 'conn
 
 export type DropKind = keyof typeof CODES;
 
-/** Remembers why incoming packets were dropped lately, and reports the first of each series. */
+/** Tracks why incoming packets were recently dropped, and reports the first drop of each series. */
 export class DroppedPackets {
   readonly #report: Report;
   readonly #last = new Map<DropKind, { problem: PeerProblem; at: number; accepted: number }>();
@@ -81,7 +81,7 @@ export function oversized({ from, to, body }: Packet, maxBytes: number): PeerPro
   return { reason: 'refused', message, remedy: 'give all nodes the same maxMessageBytes' };
 }
 
-/** The sender is in another cluster than `own`. */
+/** The sender belongs to a cluster other than `localCluster`. */
 export function foreign({ from, to, cluster = null }: Packet, own: string | null): PeerProblem {
   const message = `${to} of ${describe(own)} drops packets from ${from} of ${describe(cluster)}`;
   const remedy =

@@ -74,7 +74,7 @@ export interface CustomTransportOptions extends ReportOptions {
 
 const KEYS = 'id cluster send address addresses close maxMessageBytes maxQueuedBytes codec codecs onError log';
 
-/** {@link CustomTransportOptions}, checked and complete. */
+/** Validated {@link CustomTransportOptions}, with defaults filled in. */
 export interface CheckedOptions
   extends
     Codecs,

@@ -2,7 +2,7 @@ import { ByteReader, ByteWriter } from '../../../base/codec/bytes.js';
 import { isNodeId, type NodeId } from '../../../base/core/node-id.js';
 import { MAX_CLUSTER_BYTES } from '../cluster-name.js';
 
-/** A message with all that its receiver must know. */
+/** An encoded message with its routing fields. */
 export interface Packet {
   /** The name of the sender's cluster, if it has one. */
   readonly cluster?: string | null;
@@ -17,7 +17,10 @@ export interface Packet {
 /** The first byte of a packet without a cluster name. */
 const UNNAMED = 1;
 
-/** The first byte of a packet with one. Version 0.2 drops these: it cannot check the name, so it must not read them. */
+/**
+ * The first byte of a packet with a cluster name. Version 0.2 drops these: it cannot check the name, so it must not
+ * read them.
+ */
 const NAMED = 2;
 
 const writer = /* @__PURE__ */ new ByteWriter();
@@ -37,7 +40,7 @@ export function isFormat(byte: number): boolean {
   return byte === UNNAMED || byte === NAMED;
 }
 
-/** The bytes of a buffer or a view, also one of another realm; `null` for any other value. */
+/** The bytes of a buffer or a view, even from another realm; `null` for any other value. */
 export function bytesIn(value: unknown): Uint8Array | null {
   if (value instanceof Uint8Array) return value;
   if (ArrayBuffer.isView(value)) return new Uint8Array(value.buffer, value.byteOffset, value.byteLength);

@@ -3,29 +3,35 @@ import type { PeerProblem } from '../../../base/core/transport.js';
 import { RECENT_MS, REMEMBERED_MS } from './dropped-packets.js';
 import type { SendFailure } from './send-failure.js';
 
-/** A refusal of a smaller message sets no limit: half of it would leave a log no room for entries. */
+/** A 413 for a smaller message sets no limit, because half of that size would be too small for log entries. */
 const LEAST_REFUSED_BYTES = 10_000;
 
-/** A single 413 may be temporary, or come from one gateway of several. So many in a row show a limit. */
+/**
+ * How many consecutive 413s establish a limit. A single 413 may be temporary, or come from only one of several
+ * gateways.
+ */
 const REFUSALS_FOR_LIMIT = 3;
 
-/** The size of a message that failed, and the time. */
+/** The message size and time of a failed send. */
 interface Failed {
   readonly bytes: number;
   readonly at: number;
 }
 
-/** The counters of a peer, and what the results of `send` say about the way to it. */
+/** A peer's counters, and its reachability and size limit as inferred from the results of `send`. */
 export class Peer {
   readonly id: NodeId;
   readonly counts = { sent: 0, received: 0, dropped: 0, queuedBytes: 0 };
-  /** The address in its last packet. */
+  /** The reply address in the peer's last packet. */
   replyTo = '';
-  /** Whether the last packet for it failed. */
+  /** Whether the last send to the peer failed. */
   isDown = false;
   /** The last failure of a series, with the smallest size in that series. */
   #failure: (Failed & { readonly problem: PeerProblem; readonly isReported: boolean }) | null = null;
-  /** The smallest message that was refused for its size, a size that is likely to pass, and the refusals in a row. */
+  /**
+   * The inferred size limit: the smallest size refused, a size likely to be accepted, and the count of consecutive
+   * refusals.
+   */
   #limit: (Failed & { readonly advisedBytes: number; readonly refusals: number }) | null = null;
   #largestSent = 0;
 
@@ -33,13 +39,16 @@ export class Peer {
     this.id = id;
   }
 
-  /** Stays for a while if only smaller packets have passed since, so that heartbeats do not hide a size limit. */
+  /**
+   * The current problem. It lingers if only smaller packets have succeeded since, so that heartbeats do not hide a size
+   * limit.
+   */
   get problem(): PeerProblem | undefined {
     if (this.#failure === null) return undefined;
     return this.isDown || performance.now() - this.#failure.at < RECENT_MS ? this.#failure.problem : undefined;
   }
 
-  /** The size to which protocols should cut their batches. */
+  /** The size to which protocols should limit their batches. */
   get advisedBytes(): number {
     return this.#limit?.advisedBytes ?? Infinity;
   }

@@ -9,7 +9,7 @@ import type { PeerProblem } from '../../../base/core/transport.js';
 export interface SendFailure {
   readonly error: unknown;
   readonly problem: PeerProblem;
-  /** Whether a healthy program meets it too, as when the peer is down. */
+  /** Whether the failure also occurs in normal operation, as when the peer is down. */
   readonly isExpected: boolean;
   readonly isTooLarge: boolean;
 }
@@ -47,7 +47,7 @@ export function failureOfError(error: unknown): SendFailure {
 export function failureOfResult(result: unknown, to: NodeId, packetBytes: number): SendFailure | null {
   const status = statusIn(result);
   if (!(typeof status === 'number' && status >= 300 && status < 600)) return null;
-  release(result as HttpResponse).catch(() => {}); // it fails if `send` has read the body
+  release(result as HttpResponse).catch(() => {}); // rejects if `send` has already read the body
   const isTooLarge = status === TOO_LARGE;
   const isExpected = TEMPORARY.includes(status);
   const message = `a packet of ${packetBytes} bytes for ${to} was refused with HTTP status ${status}`;
@@ -62,7 +62,7 @@ export function failureOfResult(result: unknown, to: NodeId, packetBytes: number
   };
 }
 
-/** An unread body holds its connection. */
+/** Discards the response body, because an unread body keeps its connection busy. */
 async function release(response: HttpResponse): Promise<void> {
   await (response.body?.cancel?.() ?? response.body?.dump?.() ?? response.resume?.());
 }

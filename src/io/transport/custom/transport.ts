@@ -36,7 +36,7 @@ export interface CustomTransport extends Transport {
 /** How many peers are remembered. Packets can name any number of senders. */
 const MOST_PEERS = 4096;
 
-/** The least that a queued packet counts for, since each holds a pending call of `send`. */
+/** The minimum size charged for a queued packet, since each holds a pending `send` call. */
 const LEAST_BYTES = 4096;
 
 /** The channels of one node, and its peers. */
@@ -47,7 +47,7 @@ export class CustomNode implements CustomTransport, PortHost {
   readonly #refused = new Counters();
   readonly #dropped: DroppedPackets;
   readonly #addresses: Map<NodeId, string>;
-  /** The one that was used last comes last. */
+  /** Known peers in LRU order, least recently used first. */
   readonly #peers = new LinkedMap<NodeId, Peer>();
   #closing: Promise<void> | null = null;
 
@@ -138,9 +138,9 @@ export class CustomNode implements CustomTransport, PortHost {
     return this.close();
   }
 
-  // For the ports of channels.
+  // The PortHost methods, which channels call.
 
-  /** There are no connections, so listeners hear of no peers. */
+  /** Always empty: this transport has no connections, so listeners get no peer events. */
   connectedPeers(): Iterable<NodeId> {
     return [];
   }
@@ -177,7 +177,7 @@ export class CustomNode implements CustomTransport, PortHost {
     const queuedBytes = Math.max(packetBytes, LEAST_BYTES);
     peer.counts.sent++;
     peer.counts.queuedBytes += queuedBytes;
-    await Promise.resolve(); // it may deliver at once, and no listener may be called within `send`
+    await Promise.resolve(); // delivery may be synchronous, but listeners must not run inside `send`
     let failure: SendFailure | null;
     try {
       failure = failureOfResult(await this.#options.send(packet, { id: peer.id, address }), peer.id, packetBytes);

@@ -1,7 +1,7 @@
 import type { Keys } from './keyring.js';
 import { Sealer } from './seal.js';
 
-/** The first byte of each datagram and of each frame. That of `quorate/transport/udp` is 1. */
+/** The first byte of each datagram and frame. `quorate/transport/udp` uses 1. */
 const VERSION = 2;
 
 /** Version and flags. */

@@ -3,7 +3,7 @@ import { InvalidOptionError, OverloadedError } from '../../../base/core/errors.j
 import { bareSecret, checkSecret, checkSecrets } from '../secrets.js';
 import type { Secret } from '../stream/prover.js';
 
-/** How many keys may be accepted at once: the present one, the next one, and some that old members may still use. */
+/** How many keys may be accepted at once: the current key, the next key, and some that old members may still use. */
 const MAX_KEYS = 8;
 
 /** The length of an id in bytes. */
@@ -63,7 +63,7 @@ export class Keys implements Keyring {
   #keys: Key[];
 
   /**
-   * @param secrets - the first one encrypts
+   * @param secrets - the first secret is used for encryption
    * @throws InvalidOptionError
    */
   constructor(secrets: Secret | readonly Secret[]) {

@@ -56,7 +56,7 @@ export interface GossipTransportOptions extends Omit<UdpTransportOptions, 'secre
 /** The keys of {@link GossipTransportOptions}. */
 const GOSSIP_KEYS = `${DATAGRAM_KEYS} maxMessageBytes maxConnections idleTimeoutMs handshakeTimeoutMs` as const;
 
-/** {@link GossipTransportOptions}, checked and complete. */
+/** Validated {@link GossipTransportOptions}, with defaults filled in. */
 export interface CheckedGossipOptions extends Omit<CheckedOptions, 'secrets'> {
   readonly keyring: Keys | null;
   readonly maxMessageBytes: number;
@@ -88,7 +88,10 @@ export function checkGossipOptions(options: GossipTransportOptions): CheckedGoss
   };
 }
 
-/** Version, flags, kind, names and seal: what travels besides a message, to the receiver with the longest id. */
+/**
+ * The worst-case overhead of a message in bytes: version, flags, kind, names (with the longest receiver id) and
+ * encryption.
+ */
 export function largestOverhead(cluster: string, from: NodeId, channel: string, isSealed: boolean): number {
   const to = 'x'.repeat(MAX_NODE_ID_LENGTH);
   return 3 + namesBytes({ cluster, from, to, channel }) + (isSealed ? SEAL_BYTES : 0);
