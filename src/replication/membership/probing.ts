@@ -39,27 +39,27 @@ export interface ProbingState {
   readonly relayed: readonly RelayedPing[];
 }
 
-/** How many pings for others may wait for an answer. */
+/** The maximum number of relayed pings in flight. */
 const MAX_RELAYED = 1024;
-/** A helper says that it had no answer after this part of the timeout, so that its word comes in time. */
+/** A helper sends its nack after this fraction of the probe timeout, so that the nack arrives in time. */
 const NACK_SHARE = 0.8;
 
-/** Pings one member after the other, and helps others to do so. */
+/** The SWIM failure detector: pings each member in turn, and relays indirect pings for other members. */
 export class Probing {
   readonly #group: Group;
   readonly #news: Dissemination;
   readonly #accuse: (name: NodeId, run: string, now: number) => void;
   #sequence: number;
   #slowness: number;
-  /** When the next member is probed, and the present probe has failed. */
+  /** When the current probe fails and the next probe starts. */
   #nextAt: number;
-  /** When helpers are asked; `Infinity` when they were, or there is no probe. */
+  /** When to request indirect pings; `Infinity` if they were requested already, or no probe is in flight. */
   #helpAt: number;
   #probe: Probe | null;
-  /** The first one is due first: all wait for the same time. */
+  /** In deadline order, since all relayed pings have the same timeout. */
   readonly #relayed = new LinkedMap<number, RelayedPing>();
 
-  /** @param accuse - this run of a member did not answer */
+  /** @param accuse - called when a probed member did not answer */
   constructor(
     group: Group,
     news: Dissemination,
@@ -86,7 +86,7 @@ export class Probing {
     return { probe: this.#nextAt, help: this.#helpAt };
   }
 
-  /** How slow this member seems to be itself: 0 when all goes well. */
+  /** Lifeguard's local health score: how slow this member appears to be; 0 when healthy. */
   get slowness(): number {
     return this.#slowness;
   }
@@ -100,19 +100,19 @@ export class Probing {
     };
   }
 
-  /** Probes from then on; never with `Infinity`. */
+  /** Cancels the current probe and schedules the next. `Infinity` stops probing. */
   start(at: number): void {
     this.#probe = null;
     this.#helpAt = Infinity;
     this.#nextAt = at;
   }
 
-  /** Something shows that this member itself is slow, or that it is not. */
+  /** Raises or lowers the slowness, within its limits. */
   slow(by: number): void {
     this.#slowness = Math.min(Math.max(0, this.#slowness + by), this.#group.options.maxStretch - 1);
   }
 
-  /** What is due: when all that has arrived was taken in. */
+  /** Runs the timers that are due. Call it after all received messages have been processed. */
   expire(now: number): void {
     for (let ping = this.#relayed.first; ping !== undefined && ping.nackAt <= now; ping = this.#relayed.first) {
       this.#relayed.delete(ping.sequence);
@@ -126,7 +126,7 @@ export class Probing {
     }
   }
 
-  /** Somebody answers a ping. */
+  /** Handles the ack of a probe or of a relayed ping. */
   ack(from: NodeId, { sequence, coordinate }: Ack, now: number): void {
     const relayed = this.#relayed.get(sequence);
     if (relayed?.target === from) {
@@ -143,14 +143,14 @@ export class Probing {
     this.slow(-1);
   }
 
-  /** A helper had no answer. */
+  /** Records that a helper got no answer from the target. */
   nack(from: NodeId, sequence: number): void {
     const probe = this.#probe;
     if (probe?.sequence !== sequence || !probe.helpers.includes(from) || probe.nacks >= probe.helpers.length) return;
     this.#probe = { ...probe, nacks: probe.nacks + 1 };
   }
 
-  /** Pings a member for another one. */
+  /** Pings a target on behalf of another member. */
   help(from: NodeId, { sequence: theirs, target, run }: PingRequest, now: number): void {
     if (this.#relayed.size >= MAX_RELAYED) return;
     const sequence = ++this.#sequence;
@@ -164,11 +164,11 @@ export class Probing {
     this.#group.send(to, { type: 'ping', sequence, run, updates, events });
   }
 
-  /** The probe had all its time. */
+  /** Suspects the target if the current probe is still unanswered. */
   #judge(now: number): void {
     const probe = this.#probe;
     if (probe === null) return;
-    // Helpers that say nothing at all show that this member does not hear, rather than that the target does not speak.
+    // Missing nacks suggest that the problem is at this member, not at the target.
     this.slow(probe.helpers.length === 0 ? 1 : probe.helpers.length - probe.nacks);
     this.#probe = null;
     this.#accuse(probe.target, probe.run, now);

@@ -3,8 +3,8 @@ import type { NodeId } from '../../base/core/node-id.js';
 import type { Channel, Transport } from '../../base/core/transport.js';
 
 /**
- * Sends one datagram to a process that is not where the transport has its id. Does nothing on transports without datagrams: another
- * address would end their connection with that id.
+ * Sends one datagram to `address` instead of the transport's address for `id`. Does nothing on transports without
+ * datagrams, where changing the address would close the connection to `id`.
  */
 export function sendAt(transport: Transport, channel: Channel, id: NodeId, address: string, message: unknown): void {
   if (channel.supports.maxDatagramBytes === undefined) return;
@@ -12,7 +12,7 @@ export function sendAt(transport: Transport, channel: Channel, id: NodeId, addre
   try {
     transport.setAddress(id, address);
   } catch (error) {
-    if (isQuorateError(error, 'invalid-option')) return; // the address comes from outside
+    if (isQuorateError(error, 'invalid-option')) return; // the address is untrusted
     throw error;
   }
   channel.send(id, message);

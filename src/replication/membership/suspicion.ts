@@ -18,7 +18,7 @@ export interface Suspicion extends SuspicionTimes {
   readonly accusers: readonly NodeId[];
 }
 
-/** The times for a group of that size. The logarithm counts only from ten members on. */
+/** The suspicion timeouts for a group of `size` members. They grow logarithmically above ten members. */
 export function suspicionTimes(
   size: number,
   options: {
@@ -31,14 +31,14 @@ export function suspicionTimes(
   const { probeIntervalMs, suspicionMultiplier, maxSuspicionFactor, suspicionConfirmations: wanted } = options;
   const scale = Math.floor(Math.max(1, Math.log10(Math.max(1, size))) * 1000) / 1000;
   const minMs = suspicionMultiplier * scale * probeIntervalMs;
-  // A small group cannot bring as many: then nobody waits for them.
+  // If the group is too small to provide that many confirmations, expect none.
   const confirmations = size - 2 < wanted ? 0 : wanted;
   return { minMs, maxMs: confirmations === 0 ? minMs : maxSuspicionFactor * minMs, confirmations };
 }
 
 /**
- * How long a suspicion lasts in all, in whole milliseconds: from `maxMs` down to `minMs`, by the logarithm of how many others
- * confirmed it.
+ * The total suspicion timeout, in whole milliseconds. It falls from `maxMs` to `minMs` with the logarithm of the number
+ * of confirmations.
  */
 export function suspicionMs({ minMs, maxMs, confirmations }: SuspicionTimes, confirmed: number): number {
   if (confirmations === 0) return minMs;
@@ -46,12 +46,12 @@ export function suspicionMs({ minMs, maxMs, confirmations }: SuspicionTimes, con
   return Math.max(minMs, Math.floor(maxMs - share * (maxMs - minMs)));
 }
 
-/** A suspicion with these times. Field by field, which is faster than a spread. */
+/** Creates a suspicion. Copying field by field is faster than a spread. */
 export function suspicionOf(times: SuspicionTimes, since: number, accusers: readonly NodeId[]): Suspicion {
   return { minMs: times.minMs, maxMs: times.maxMs, confirmations: times.confirmations, since, accusers };
 }
 
-/** When a suspected member has failed, unless it answers. */
+/** When a suspected member is declared failed, unless it refutes the suspicion. */
 export function deadlineOf(suspicion: Suspicion): number {
   return suspicion.since + suspicionMs(suspicion, suspicion.accusers.length - 1);
 }

@@ -7,13 +7,17 @@ import type { NodeId } from '../../base/core/node-id.js';
 import type { Delta, DeltaEntry } from './store.js';
 
 /*
- * The bytes of a delta, and of a whole state: the version; the context; and for each actor that has entries, in order, its id, how many
- * there are, and the entries by ascending number. An entry has the distance to the number before it, how many keys of the path before it
- * are also its own, the other keys, and the value. Equal deltas have equal bytes.
+ * The format of a delta or a full state: the version, the causal context, then a section per actor in id order. A
+ * section has the actor's id, its entry count, and its entries by ascending event number. An entry has the difference
+ * from the previous number, the length of the prefix shared with the previous path, the remaining keys, and the value.
+ * Equal deltas have equal bytes.
  */
 const VERSION = 1;
 
-/** How deep maps may be nested, with the field and the element. Bounds what a few bytes can make of a path that repeats. */
+/**
+ * The maximum path length, including the field and the element. It limits how far a few bytes of shared prefixes can
+ * expand.
+ */
 export const MAX_DEPTH = 16;
 
 const SHORT_TEXT = 1;
@@ -23,7 +27,7 @@ const NUMBER = 4;
 
 const writer = /* @__PURE__ */ new ByteWriter();
 
-/** The bytes of a delta, whose entries are in order. @param mark - written as a first actor without entries */
+/** Encodes a delta whose entries are sorted. @param mark - written as a first actor without entries */
 export function encodeDelta({ context, entries }: Delta, mark?: string): Uint8Array {
   writer.begin();
   writer.byte(VERSION);
@@ -78,9 +82,9 @@ function isLatin(text: string): boolean {
 }
 
 /**
- * The delta of bytes from outside. What it takes in memory is in proportion to the bytes.
+ * Decodes untrusted bytes. Memory use is proportional to their length.
  *
- * @throws MalformedError when they are none, or were written by a later version
+ * @throws MalformedError if they are not a delta, or were written by a later version
  */
 export function decodeDelta(bytes: Uint8Array): Delta {
   const reader = new ByteReader(checkBytes('bytes', bytes));

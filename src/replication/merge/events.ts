@@ -1,10 +1,10 @@
 import { addDots, emptyContext, type CausalContext } from '../../base/clock/context.js';
 import type { NodeId } from '../../base/core/node-id.js';
 
-/** First and last number of each run of events of one actor, ascending. */
+/** One actor's events as inclusive ranges, ascending and flattened: `[first, last, first, last, ...]`. */
 type Runs = readonly number[];
 
-/** The runs of a set of events: the actor, and the first and the last number. */
+/** Yields each range of consecutive events as `[actor, first, last]`. */
 export function* runsOf(context: CausalContext): Generator<[NodeId, number, number], void, undefined> {
   for (const actor of actorsOf(context)) {
     const runs = runsOfActor(context, actor);
@@ -12,7 +12,7 @@ export function* runsOf(context: CausalContext): Generator<[NodeId, number, numb
   }
 }
 
-/** The events of a set that another one lacks. O(runs). */
+/** The events of `context` that are not in `other`. O(ranges). */
 export function without(context: CausalContext, other: CausalContext): CausalContext {
   const rest = emptyContext();
   for (const actor of actorsOf(context)) {

@@ -33,7 +33,7 @@ export interface MergeStateOptions {
   readonly maxValueBytes?: number;
 }
 
-/** How many characters of an actor tell the runs of a replica apart: 41 bits. */
+/** The length of the random suffix that distinguishes the runs of a replica: 41 bits. */
 const RUN_LENGTH = 8;
 
 /**
@@ -127,7 +127,7 @@ function registerClock(clock: Clock, wentBack: (ms: number) => void): () => Hybr
 
 const KIND = 'a kind of value, such as counter()';
 
-/** The id of the replica that an actor is a run of. */
+/** Extracts the replica id from an actor id. */
 export function replicaOf(actor: NodeId): NodeId {
   return actor.slice(0, -RUN_LENGTH - 1);
 }

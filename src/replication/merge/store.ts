@@ -14,7 +14,7 @@ import { warnOnce as warnProcessOnce, type WarnOnce } from '../../base/core/repo
 import { common, isEmpty, runsOf, without } from './events.js';
 import { retiredRuns, RETIREMENTS } from './retired.js';
 
-/** Names a value: the keys that lead to it, from the outermost one. */
+/** The keys that lead to a value, outermost first. */
 export type Path = readonly Key[];
 
 /** A stored value as one replica wrote it, with the dot of that write: the actor and its sequence number. */
@@ -22,39 +22,43 @@ export interface Entry {
   readonly actor: NodeId;
   readonly count: number;
   readonly value: Uint8Array;
+  /** The tree node that holds the entry. */
   readonly place: Place;
 }
 
-/** Where values stand: a node of the tree of all paths. Places without anything below them go. */
+/** A node in the tree of paths. A node with no entries and no children is removed. */
 export interface Place {
   readonly key: Key;
   readonly parent: Place | null;
-  /** Most places have children or entries, and most of those one entry: what they do not need takes no memory. */
+  /** `null` in a leaf, to save memory: most nodes have either children or a single entry. */
   children: Map<Key, Place> | null;
   /** In order of arrival. Changed in place, so copy it to remove entries in a loop. */
   entries: readonly Entry[];
 }
 
-/** What a replica tells another one: events, and of these the entries that are still there. A whole state has the same form. */
+/**
+ * A set of events, and those of their entries that still exist. Replicas exchange deltas; a full state has the same
+ * form.
+ */
 export interface Delta {
   readonly context: CausalContext;
   readonly entries: readonly DeltaEntry[];
 }
 
-/** An {@link Entry} on its way. */
+/** An {@link Entry} in a delta, with a path instead of a tree node. */
 export interface DeltaEntry extends Pick<Entry, 'actor' | 'count' | 'value'> {
   readonly path: Path;
 }
 
-/** Told of each entry that comes and goes. */
+/** Notified whenever an entry is added or removed. */
 export interface StoreListener {
   added(entry: Entry): void;
   removed(entry: Entry): void;
-  /** There is something for {@link MergeStore.takeDelta}. */
+  /** Called on the first local change after {@link MergeStore.takeDelta}. */
   written(): void;
 }
 
-/** A part of what there is to say, and the events that are left. */
+/** A size-limited delta, and the events that did not fit. */
 export interface Piece {
   readonly delta: Delta;
   readonly rest: CausalContext;
@@ -65,35 +69,37 @@ const ENDED_RUNS: Path = [0, 'ended'];
 
 const NO_ENTRIES: readonly Entry[] = [];
 
-/** At most what a run of events takes in bytes, without its actor. */
+/** An upper bound on the encoded size of an event range, without its actor. */
 const RUN_BYTES = 16;
 
 /** How many names of forgotten runs are kept: less than a megabyte. */
 export const MAX_FORGOTTEN = 10_000;
 
 /**
- * Entries and the events that this replica has seen (a causal context). An entry of another replica whose event was seen and that is not
- * here was removed: so there are no tombstones, and nothing that was removed comes back. Knows nothing of counters, sets and registers:
- * these are what their entries mean.
+ * A dot store: entries, and the events that this replica has seen (a causal context). If an event was seen but has no
+ * entry, its entry was removed. So no tombstones are needed, and removed entries never come back. Counters, sets and
+ * registers are built on top, by interpreting the entries.
  */
 export class MergeStore {
   #context: CausalContext = emptyContext();
-  /** Events that were seen, and that retirements list: the context leaves them out. */
+  /** Seen events that are listed in retirements. They are not in the context. */
   #retired: CausalContext = emptyContext();
   readonly #root: Place = { key: '', parent: null, children: null, entries: NO_ENTRIES };
   readonly #byActor = new Map<NodeId, Map<number, Entry>>();
-  /** What was written here since the last {@link MergeStore.takeDelta}. */
+  /** The local changes since the last {@link MergeStore.takeDelta}. */
   #news = { context: emptyContext(), entries: new Set<Entry>() };
-  /** Runs that were forgotten since this object was made: sessions may still name them. */
+  /** Runs that were forgotten since this object was created: sessions may still name them. */
   readonly forgotten = new Set<NodeId>();
-  /** Under which name each removal counts as an event, so that sessions can wait for it; `null` when it does not. */
+  /**
+   * The actor that records an event for each removal, so that sessions can wait for removals; `null` to record none.
+   */
   remover: NodeId | null = null;
-  /** A replica replaces it with one that writes to its `log`. */
+  /** Emits warnings. A replica replaces it with a function that writes to its `log`. */
   warnOnce: WarnOnce = warnProcessOnce;
   #size = 0;
   #listener: StoreListener | null = null;
 
-  /** The events that this replica has seen, without those that are being forgotten. Others do not change it. */
+  /** The events that this replica has seen, except retired events. Callers must not modify it. */
   get context(): CausalContext {
     return this.#context;
   }
@@ -103,12 +109,12 @@ export class MergeStore {
     return this.#size - this.retirements.length - (this.find(ENDED_RUNS)?.entries.length ?? 0);
   }
 
-  /** The runs that are being forgotten: entries of {@link retiredRuns}. */
+  /** The retirements in progress. Decode them with {@link retiredRuns}. */
   get retirements(): readonly Entry[] {
     return this.#root.entries;
   }
 
-  /** Whether events of a run were seen that are not forgotten yet. */
+  /** Whether this replica has seen events of a run, and has not forgotten them. */
   isKnown(actor: NodeId): boolean {
     return newestCount(this.#context, actor) > 0 || newestCount(this.#retired, actor) > 0;
   }
@@ -135,13 +141,13 @@ export class MergeStore {
     return this.retirements.length === 0 ? lacking : without(lacking, this.#retired);
   }
 
-  /** Tells a listener of all entries that are here, and from now on of each change. There is one at most. */
+  /** Sets the only listener, and calls its `added` for all existing entries. */
   listen(listener: StoreListener): void {
     this.#listener = listener;
     for (const entry of entriesBelow(this.#root)) listener.added(entry);
   }
 
-  /** The place of a path; undefined when nothing is there or below. */
+  /** The node at a path; `undefined` if there are no entries at or below it. */
   find(path: Path): Place | undefined {
     let place: Place | undefined = this.#root;
     for (let i = 0; i < path.length && place !== undefined; i++) place = place.children?.get(path[i]!);
@@ -153,7 +159,7 @@ export class MergeStore {
     return this.#byActor.get(actor)?.get(count);
   }
 
-  /** Writes a value, in place of entries that this replica has seen. Returns the number of the write. */
+  /** Writes a value and removes the `replaced` entries. Returns the sequence number of the write. */
   write(actor: NodeId, path: Path, value: Uint8Array, replaced: readonly Entry[]): number {
     const count = newestCount(this.#context, actor) + 1;
     for (const entry of replaced.slice()) this.#remove(entry);
@@ -165,7 +171,7 @@ export class MergeStore {
 
   // Compatibility: a custom `MergeType` can reach the next three methods. Replicas no longer call them.
 
-  /** Whether anything is left that a run wrote, apart from the `ignored` entries. */
+  /** Whether a run has any entries left, apart from the `ignored` entries. */
   hasEntriesOf(actor: NodeId, ignored?: WeakSet<Entry>): boolean {
     for (const entry of this.#byActor.get(actor)?.values() ?? []) if (!ignored?.has(entry)) return true;
     return false;
@@ -183,7 +189,7 @@ export class MergeStore {
     this.#updateRetired();
   }
 
-  /** Notes that so many retirements have begun or ended. */
+  /** Raises the retirement count to `count`. */
   countRetirements(count: number): void {
     const first = newestCount(this.#context, RETIREMENTS) + 1;
     if (first > count) return;
@@ -191,13 +197,13 @@ export class MergeStore {
     this.#note(RETIREMENTS, first, count);
   }
 
-  /** Removes an entry, here and, by the next delta, elsewhere. */
+  /** Removes an entry. The next delta carries the removal to other replicas. */
   remove(entry: Entry): void {
     this.#remove(entry);
     if (this.remover !== null) this.addEvent(this.remover);
   }
 
-  /** The next event of an actor, which leaves no entry. */
+  /** Records an actor's next event, without an entry. */
   addEvent(actor: NodeId): void {
     const count = newestCount(this.#context, actor) + 1;
     addDots(this.#context, actor, count);
@@ -215,7 +221,7 @@ export class MergeStore {
     if (isFirst) this.#listener?.written();
   }
 
-  /** What was written here since the last call; `null` when nothing was. */
+  /** Returns the local changes since the last call; `null` if there are none. */
   takeDelta(): Delta | null {
     const { context, entries } = this.#news;
     if (isEmpty(context)) return null;
@@ -223,15 +229,12 @@ export class MergeStore {
     return { context, entries: inOrder(Array.from(entries, toDeltaEntry)) };
   }
 
-  /**
-   * Takes in what another replica told. Returns whether anything changed. Takes time that grows with the delta: with its entries, and with
-   * its events or the entries here, whichever are fewer.
-   */
+  /** Merges a delta, and returns whether anything changed. O(delta entries + min(delta events, stored entries)). */
   merge({ context, entries }: Delta): boolean {
     const before = this.retirements.slice();
     const kept = new Set<Entry>();
     const added: DeltaEntry[] = [];
-    // Only these can have entries here, and each look into a large table is slow.
+    // Only seen events can have local entries. Check this first, because lookups in a large map are slow.
     const seen = common(context, this.#context);
     let changes = 0;
     for (const entry of entries) {
@@ -263,7 +266,7 @@ export class MergeStore {
     return hasDot(this.#context, actor, count) || hasDot(this.#retired, actor, count);
   }
 
-  /** Drops what is left here of retired runs: it was removed elsewhere. */
+  /** Recomputes the retired events, and drops their remaining entries, which other replicas have removed. */
   #updateRetired(): void {
     const before = this.#retired.vector;
     this.#retired = { vector: { ...retiredRuns(this.retirements) }, beyond: {} };
@@ -272,18 +275,18 @@ export class MergeStore {
     for (const run in before) if (!(run in this.#retired.vector)) this.forget(run);
   }
 
-  /** Notes that all replicas have forgotten a run. At the limit the oldest note goes. */
+  /** Records that all replicas have forgotten a run. Evicts the oldest such run at the limit. */
   forget(run: NodeId): void {
     this.forgotten.add(run);
     if (this.forgotten.size > MAX_FORGOTTEN) this.forgotten.delete(this.forgotten.values().next().value!);
   }
 
-  /** What there is to say of some events: those that were seen here, and the entries that are left of them. */
+  /** The delta for a set of seen events: the events and their remaining entries. */
   deltaOf(context: CausalContext): Delta {
     return { context, entries: inOrder(Array.from(this.#entriesOf(context), toDeltaEntry)) };
   }
 
-  /** Of events that were seen here, those that have no entry. O(entries). */
+  /** Filters seen events down to those that have no entry. O(entries). */
   removedOf(context: CausalContext): CausalContext {
     const there = emptyContext();
     for (const [actor, first, last] of runsOf(context)) {
@@ -292,7 +295,9 @@ export class MergeStore {
     return without(context, there);
   }
 
-  /** What there is to say of some events now, for {@link MergeStore.pieceOf} later. It shares the entries, and serves for nothing else. */
+  /**
+   * Takes a snapshot of some events. It shares entries with this store, and supports only {@link MergeStore.pieceOf}.
+   */
   snapshotOf(context: CausalContext): MergeStore {
     const snapshot = new MergeStore();
     snapshot.#context = common(context, this.#context);
@@ -301,7 +306,8 @@ export class MergeStore {
   }
 
   /**
-   * As much of {@link MergeStore.deltaOf} as fits into so many bytes, but at least one entry. Events that were not seen here are left out.
+   * As much of {@link MergeStore.deltaOf} as fits into `maxBytes`, but at least one entry. Events that were not seen
+   * here are left out.
    */
   pieceOf(context: CausalContext, maxBytes: number): Piece {
     const seen = common(context, this.#context);
@@ -327,7 +333,10 @@ export class MergeStore {
     return { delta: { context: said, entries: inOrder(entries) }, rest: without(seen, said) };
   }
 
-  /** The entries of a run of events, by number. Whoever stops early has paid for those before only, unless few of many are left. */
+  /**
+   * Yields the entries of an event range in order. Lazy, unless the range is sparse, in which case they are sorted
+   * first.
+   */
   *#ascending(actor: NodeId, first: number, last: number): Generator<Entry, void, undefined> {
     const entries = this.#byActor.get(actor);
     if (entries === undefined) return;
@@ -342,7 +351,7 @@ export class MergeStore {
     }
   }
 
-  /** The entries of some events that are here. */
+  /** Yields the stored entries of the given events. */
   *#entriesOf(context: CausalContext): Generator<Entry, void, undefined> {
     for (const [actor, first, last] of runsOf(context)) {
       const entries = this.#byActor.get(actor);
@@ -403,20 +412,23 @@ export class MergeStore {
   }
 }
 
-/** Who knows how many retirements there were has everything else: see {@link neededRetirements}. */
+/**
+ * Sorts the retirement counter last, so that a peer that has it also has all other events. See
+ * {@link neededRetirements}.
+ */
 function retirementsLast<Run extends readonly [NodeId, ...unknown[]]>(runs: Iterable<Run>): Run[] {
   const isCount = ([actor]: Run): number => Number(actor === RETIREMENTS);
   return Array.from(runs).sort((a, b) => isCount(a) - isCount(b));
 }
 
-/** The keys that lead to a place. */
+/** The keys that lead to a node. */
 export function pathOf(place: Place): Key[] {
   const path: Key[] = [];
   for (let at = place; at.parent !== null; at = at.parent) path.push(at.key);
   return path.reverse();
 }
 
-/** All entries at a place and below it. */
+/** All entries in a node's subtree. */
 export function* entriesBelow(place: Place): Generator<Entry, void, undefined> {
   yield* place.entries;
   for (const child of place.children?.values() ?? []) yield* entriesBelow(child);
@@ -426,21 +438,21 @@ function toDeltaEntry({ actor, count, value, place }: Entry): DeltaEntry {
   return { actor, count, value, path: pathOf(place) };
 }
 
-/** At most what an entry takes in bytes. */
+/** An upper bound on the encoded size of an entry. */
 function bytesOf({ path, value }: DeltaEntry): number {
   let bytes = 32 + value.length;
   for (const key of path) bytes += typeof key === 'string' ? 5 + 3 * key.length : 9;
   return bytes;
 }
 
-/** By actor and number: equal states have equal bytes. */
+/** Sorts by actor and sequence number, so that equal states encode to equal bytes. */
 function inOrder(entries: DeltaEntry[]): DeltaEntry[] {
   return entries.sort((a, b) => (a.actor === b.actor ? a.count - b.count : a.actor < b.actor ? -1 : 1));
 }
 
 /**
- * Two entries of one dot differ when two replicas used one actor, as copies of a program's memory do. One of them wins everywhere: the one
- * whose value, then whose path, is the greater text.
+ * Two entries with the same dot differ if two replicas used the same actor, as clones of a process do. All replicas
+ * pick the same winner: the greater value, then the greater path.
  */
 function isStronger(entry: DeltaEntry, known: Entry, warnOnce: WarnOnce): boolean {
   const difference = compareBytes(entry.value, known.value);

@@ -9,16 +9,16 @@ import type { Slot, Timetable } from './collections/timetable.js';
 import type { StateCall } from './command.js';
 import type { CommandContext } from './context.js';
 
-/** A call whose time has come. */
+/** A scheduled call that is due. */
 export interface DueCall extends StateCall {
   readonly id: string;
-  /** Puts it back into its schedule, for so many milliseconds. */
+  /** Reschedules the call to run after `ms`. */
   readonly postpone: (ms: number) => void;
 }
 
-/** What an {@link Agenda} needs of its state. */
+/** The parts of the state that a {@link StateScheduler} uses. */
 export interface AgendaOptions {
-  /** A collection of a kind of the library, which is made if it is not there. */
+  /** Returns a built-in collection, and creates it if needed. */
   readonly collection: (name: string, kind: string) => Collection;
   readonly timetable: Timetable;
   readonly context: CommandContext;
@@ -26,13 +26,13 @@ export interface AgendaOptions {
 }
 
 /**
- * What happens at a later time: entries expire, and scheduled commands run. All of it stands in collections of the state, so it is taken
- * back, replicated and restored like the user's data.
+ * Tracks entry expiries and scheduled commands. Both are stored in collections of the state, so they are rolled back,
+ * replicated and restored like user data.
  */
 export class Agenda {
-  /** Whether the log can hold what an agenda does: one of calls cannot. */
+  /** Whether the log format supports expiries and schedules. A log of calls does not. */
   isAvailable = false;
-  /** Set during a migration, which changes the shape of entries, and not how long they live. */
+  /** Set during a migration, so that rewriting an entry keeps its expiry. */
   keepsExpiries = false;
   readonly #options: AgendaOptions;
   readonly #places: Timetable;
@@ -46,7 +46,7 @@ export class Agenda {
     this.#places = options.timetable;
   }
 
-  /** What is next; `undefined` when nothing waits. */
+  /** The earliest expiry or scheduled call; `undefined` if there is none. */
   get next(): Slot | undefined {
     return this.#places.firstKey;
   }
@@ -56,7 +56,7 @@ export class Agenda {
     return this.#places.firstCall;
   }
 
-  /** How many entries and calls wait. */
+  /** The number of pending expiries and scheduled calls. */
   get size(): number {
     return this.#places.size;
   }

@@ -3,8 +3,9 @@ import { allocateBytes, copyBytes } from '../../base/core/bytes.js';
 import { stamped } from './calls/stamp.js';
 
 /*
- * An entry of the log may be a batch of commands, each with its stamp, behind its length in four bytes: to replicate and store an entry costs
- * more than to apply a command. The first byte stands where a single command has the format of its stamp.
+ * A log entry may be a batch of stamped commands, each prefixed with a 4-byte length. Batching pays because replicating
+ * and storing an entry costs more than applying a command. This marker is the first byte, where a single command has
+ * its stamp format.
  */
 const BATCH = 2;
 const LENGTH_BYTES = 4;
@@ -12,7 +13,7 @@ const NO_COMMAND = /* @__PURE__ */ new Uint8Array(0);
 
 const writer = /* @__PURE__ */ new ByteWriter();
 
-/** Stamped commands as one entry. */
+/** Encodes stamped commands as one entry. */
 export function encodeBatch(commands: readonly Uint8Array[]): Uint8Array {
   writer.begin();
   writer.byte(BATCH);
@@ -20,7 +21,7 @@ export function encodeBatch(commands: readonly Uint8Array[]): Uint8Array {
   return copyBytes(writer.written());
 }
 
-/** The batch of a client as an entry: each of its commands gets a stamp, and is copied once. */
+/** Turns a client's batch into an entry. Stamps each command, and copies it only once. */
 export function stampedBatch(batch: Uint8Array, timeMs: number): Uint8Array {
   const stamp = stamped(NO_COMMAND, timeMs);
   const commands = commandsIn(batch);
@@ -42,7 +43,7 @@ export function isBatch(entry: Uint8Array): boolean {
   return entry[0] === BATCH;
 }
 
-/** The commands of a batch, which alias it; for any other entry that one alone. Never throws. */
+/** Splits a batch into views of its commands. Any other entry is returned as a single command. Never throws. */
 export function commandsIn(entry: Uint8Array): readonly Uint8Array[] {
   if (!isBatch(entry)) return [entry];
   const reader = new ByteReader(entry);
@@ -51,6 +52,6 @@ export function commandsIn(entry: Uint8Array): readonly Uint8Array[] {
     for (reader.byte(); reader.left > 0;) commands.push(reader.block());
     return commands;
   } catch {
-    return [entry]; // no member made it
+    return [entry]; // malformed, so no member encoded it
   }
 }

@@ -1,29 +1,30 @@
 import { isQuorateError } from '../../base/core/errors.js';
 import type { CallOptions } from '../../io/requests/call-options.js';
 
-/** Larger commands get an entry of their own: what an entry costs is little beside them. */
+/** Larger commands are not batched, since the overhead of an entry is small in comparison. */
 const LARGEST_BYTES = 4096;
 
-/** A batch takes no more commands from this size on, so that it fits into the messages of all members. */
+/** A batch is flushed at this size, so that it fits every member's message limit. */
 const FULL_BYTES = 16_384;
 
-/** A command that waits for the others of its batch. */
+/** A command that waits for its batch to be flushed. */
 interface Call<Answer> {
   readonly command: Uint8Array;
   readonly resolve: (answer: Answer | Promise<Answer>) => void;
 }
 
-/** What a {@link Batcher} is made with. */
+/** Options of a {@link Batcher}. */
 export interface BatcherOptions<Answer> {
   /** Proposes one command. */
   readonly propose: (command: Uint8Array, options?: CallOptions) => Promise<Answer>;
-  /** Proposes several together. */
+  /** Proposes several commands as one batch. */
   readonly proposeBatch: (commands: readonly Uint8Array[]) => Promise<readonly (Answer | Promise<Answer>)[]>;
 }
 
 /**
- * Proposes commands that come together as one batch: a client as one request, a leader as one entry of the log. It waits for no others: they would
- * miss the next message to the followers, and one more of those costs more than many entries.
+ * Batches the commands proposed before the next microtask: into one request on a client, or one log entry on a leader.
+ * It waits no longer, because the batch could miss the next message to the followers, and an extra message costs more
+ * than many entries.
  */
 export class Batcher<Answer> {
   readonly #options: BatcherOptions<Answer>;
@@ -34,7 +35,7 @@ export class Batcher<Answer> {
     this.#options = options;
   }
 
-  /** Proposes a command, behind those that came before it. One with options goes alone. */
+  /** Proposes a command, preserving order. A command with options is not batched. */
   propose(command: Uint8Array, options?: CallOptions): Promise<Answer> {
     if (options !== undefined || command.length > LARGEST_BYTES) {
       this.#flush();
@@ -63,7 +64,7 @@ export class Batcher<Answer> {
       const answers = await proposeBatch(calls.map(({ command }) => command));
       for (let i = 0; i < calls.length; i++) calls[i]!.resolve(answers[i]!);
     } catch (error) {
-      // One of them may be the reason why nothing of the batch has happened: the others must not suffer for it.
+      // A single command may have caused the batch to fail, so retry each command separately.
       const mayGoOn = isQuorateError(error) && error.outcome === 'failed';
       for (const { command, resolve } of calls) resolve(mayGoOn ? propose(command) : Promise.reject(error));
     }

@@ -3,13 +3,16 @@ import { MessageReader, MessageWriter, MIN_MESSAGE_BYTES, type Range } from './m
 import type { RangeHash, RangeSum } from './page.js';
 import type { RangeSet } from './range-set.js';
 
-/** Into how many parts a range is divided whose entries differ. */
+/** The number of parts into which a differing range is split. */
 const PARTS = 16;
 
-/** Up to this many entries are listed instead. */
+/** A range with at most this many entries is listed instead of split. */
 const MAX_LISTED = 32;
 
-/** How many messages a comparison has at most. Two sets that do not change need about log16 of their size, and one for each full answer. */
+/**
+ * The maximum number of messages in a comparison. Two unchanging sets need about log16 of their size, plus one for each
+ * answer that hits a size limit.
+ */
 const MAX_ROUNDS = 1000;
 
 /** Options of {@link beginComparison} and {@link answerComparison}. */
@@ -69,7 +72,7 @@ export function answerComparison(
   return { keys, reply: reader.round < MAX_ROUNDS ? reply : null };
 }
 
-/** One message in the making. What does not fit into it is summed up at its end, so that the other side asks for it again. */
+/** Builds one message. Ranges that do not fit are summarized at its end, so that the peer compares them again. */
 class Comparison {
   readonly #set: RangeSet;
   readonly #writer: MessageWriter;
@@ -88,7 +91,7 @@ class Comparison {
     return { keys: this.#keys, reply: this.#writer.finish() };
   }
 
-  /** Answers what the other side says of a range. Returns false when nothing more fits. */
+  /** Answers the peer's statement about a range. Returns `false` if the message is full. */
   answer(range: Range & { readonly from: string }): boolean {
     const { from, to } = range;
     if (this.#keys.length === this.#maxKeys) return this.#close();
@@ -110,7 +113,7 @@ class Comparison {
     }
   }
 
-  /** Says what there is in a range: a list if it is short, else the sums of its parts. */
+  /** Describes a range: as a list of hashes if it is short, or else as the sums of its parts. */
   describe(from: string, to: string | null): boolean {
     const { count } = this.#set.sum(from, to);
     if (count > 0 && count <= MAX_LISTED) {
@@ -140,8 +143,8 @@ class Comparison {
   }
 
   /**
-   * Collects the keys of those entries in a range that the other side lacks. Looks at all of them, and returns before which key it has
-   * them all.
+   * Collects up to `maxKeys` keys that the peer lacks. Always calls `isLacking` for every entry. Returns the first key
+   * that did not fit, or `to`.
    */
   #collect(from: string, to: string | null, isLacking: (entry: RangeHash) => boolean): string | null {
     let end = to;
@@ -155,7 +158,7 @@ class Comparison {
     return end;
   }
 
-  /** Says what this side lacks of a range, which is done up to `end`. */
+  /** Finishes a range up to `end`, and requests the hashes that this side lacks. */
   #settle(to: string | null, end: string | null, hashes: readonly RangeHash[]): boolean {
     const isSaid = this.#say(hashes.length === 0 ? { type: 'settled', to: end } : { type: 'lacking', to: end, hashes });
     return isSaid && (end === to || this.#close());
@@ -172,7 +175,7 @@ class Comparison {
   }
 }
 
-/** 53 bits of a hash as a number, to look for it among some dozen others. */
+/** Reduces a hash to a 53-bit number, which is enough to identify it among a few dozen. */
 function idOf({ high, low }: RangeHash): number {
   return high * 2 ** 21 + (low >>> 11);
 }

@@ -4,17 +4,17 @@ import { MalformedError } from '../../../base/core/errors.js';
 import type { RangeHash, RangeSum } from './page.js';
 import { MAX_KEY_LENGTH } from './range-set.js';
 
-/** The first byte. Later versions write another one when they change the form. */
+/** The format version: the first byte of a message. */
 const FORMAT = 1;
 
-/** What a side says of its entries in a range. */
+/** A replica's description of its entries in a range. */
 export type Statement =
-  /** Nothing: they need no answer. */
+  /** The range needs no answer. */
   | { readonly type: 'settled' }
   | ({ readonly type: 'sum' } & RangeSum)
-  /** These are all of them. */
+  /** The hashes of all the sender's entries in the range. */
   | { readonly type: 'list'; readonly hashes: readonly RangeHash[] }
-  /** It lacks these of the other side. */
+  /** The hashes of the receiver's entries that the sender lacks. */
   | { readonly type: 'lacking'; readonly hashes: readonly RangeHash[] };
 
 /**
@@ -27,18 +27,18 @@ const TYPES = ['settled', 'sum', 'list', 'lacking'] as const;
 const HASH_BYTES = 8;
 const MAX_END_BYTES = 2 * MAX_COUNT_BYTES + 2 * MAX_KEY_LENGTH;
 
-/** Room for what closes a message: a settled range, and the sum of all that follows. */
+/** Bytes reserved for the end of a message: a settled range, and the sum of all remaining entries. */
 const CLOSING_BYTES = 2 * (MAX_END_BYTES + 1) + MAX_COUNT_BYTES + HASH_BYTES;
 
-/** The least that a message must be allowed to have: room for one range with two long keys and a list, and for what closes it. */
+/** The smallest allowed size limit. It fits one range with two long keys and a list, plus `CLOSING_BYTES`. */
 export const MIN_MESSAGE_BYTES = 8192;
 
-/** Puts ranges together until a message is full. */
+/** Encodes ranges into a message until it is full. */
 export class MessageWriter {
   readonly #pieces: Uint8Array[] = [];
   #maxBytes: number;
   #length: number;
-  /** Where the last range ended that was written. */
+  /** The end of the last encoded range. Settled ranges are encoded only when another range follows. */
   #written: string | null = '';
   #end: string | null = '';
 
@@ -50,12 +50,12 @@ export class MessageWriter {
     this.#maxBytes = maxBytes - CLOSING_BYTES;
   }
 
-  /** Where the last range ended; `null` when it was the last one of all. */
+  /** The end of the last added range; `null` if it has no upper bound. */
   get end(): string | null {
     return this.#end;
   }
 
-  /** Adds a range, and returns whether there was room for it. */
+  /** Adds a range. Returns `false` if it does not fit. */
   add(range: Range): boolean {
     if (range.type !== 'settled') {
       const settled =
@@ -71,7 +71,7 @@ export class MessageWriter {
     return true;
   }
 
-  /** Ends the message with the sum of all entries behind the last range. There is always room for it. */
+  /** Ends the message with the sum of all entries after the last range. Space for this is reserved. */
   close(sum: RangeSum): void {
     this.#maxBytes = Infinity;
     this.add({ type: 'sum', to: null, ...sum });
@@ -101,7 +101,7 @@ function encodeRange(range: Range, from: string | null): Uint8Array {
   return bytes.subarray(0, at);
 }
 
-/** Writes a text with a byte for each character, or two where they do not fit. Returns the place behind it. */
+/** Writes a string with one byte per character, or two if any character needs them. Returns the end offset. */
 function writeText(bytes: Uint8Array, start: number, text: string): number {
   let isWide = false;
   for (let i = 0; i < text.length; i++) isWide ||= text.charCodeAt(i) > 0xff;
@@ -114,7 +114,7 @@ function writeText(bytes: Uint8Array, start: number, text: string): number {
   return at;
 }
 
-/** Reads the ranges of a message. Throws MalformedError for what is none. */
+/** Reads the ranges of a message. Throws MalformedError if it is invalid. */
 export class MessageReader {
   readonly #bytes: Uint8Array;
   readonly #cursor: Cursor = { at: 1 };

@@ -16,7 +16,7 @@ export interface RangeSum extends RangeHash {
   readonly count: number;
 }
 
-/** Entries that stand together, and the sum of their hashes. */
+/** A block of consecutive entries, and the sum of their hashes. */
 export class Page {
   readonly keys: string[] = [];
   readonly #highs: number[] = [];
@@ -38,14 +38,14 @@ export class Page {
     this.#lows.splice(at, 1);
   }
 
-  /** Gives the entry at a place another hash. */
+  /** Replaces the hash of the entry at index `at`. */
   change(at: number, { high, low }: RangeHash): void {
     this.#add(high - this.#highs[at]!, low - this.#lows[at]!);
     this.#highs[at] = high;
     this.#lows[at] = low;
   }
 
-  /** Takes the entries from a place on out, into a page of their own. */
+  /** Moves the entries from index `at` onwards into a new page. */
   cut(at: number): Page {
     const page = new Page();
     const { high, low } = this.sum(at, this.keys.length);
@@ -54,7 +54,7 @@ export class Page {
     return page;
   }
 
-  /** Adds the entries of the next page behind its own. */
+  /** Appends the entries of the next page. */
   append(page: Page): void {
     this.#take(page.keys, page.#highs, page.#lows, { high: page.#high, low: page.#low });
   }
@@ -71,12 +71,11 @@ export class Page {
     this.#low = (this.#low + low) >>> 0;
   }
 
-  /** The entry at a place. */
   entry(at: number): RangeEntry {
     return { key: this.keys[at]!, high: this.#highs[at]!, low: this.#lows[at]! };
   }
 
-  /** The sum of the entries from a place on, and before another one. That of all takes no time. */
+  /** The sum of the entries from index `from` (inclusive) to `to` (exclusive). O(1) for the whole page. */
   sum(from: number, to: number): RangeSum {
     if (from === 0 && to === this.keys.length) return { count: to, high: this.#high, low: this.#low };
     let [high, low] = [0, 0];
@@ -88,7 +87,7 @@ export class Page {
   }
 }
 
-/** At the end without `splice`, which is much slower. */
+/** Inserts an item. Uses `push` at the end of the array, because `splice` is much slower. */
 function insertInto<Item>(items: Item[], at: number, item: Item): void {
   if (at === items.length) items.push(item);
   else items.splice(at, 0, item);

@@ -5,7 +5,7 @@ import { Page, type RangeEntry, type RangeSum } from './page.js';
 /** How many entries a page has at most. */
 const PAGE_ENTRIES = 256;
 
-/** The longest key, in characters. So a message always has room for the ends of a range. */
+/** The maximum key length, in characters. It ensures that the bounds of a range fit into a message. */
 export const MAX_KEY_LENGTH = 512;
 
 /** A part of a range. Its entries come before the key `to`; if `to` is `null`, the part has no upper bound. */
@@ -13,7 +13,7 @@ export interface RangePart extends RangeSum {
   readonly to: string | null;
 }
 
-/** A place between two entries. */
+/** A position between two entries: a page index, and an index within that page. */
 interface Place {
   readonly page: number;
   readonly at: number;
@@ -28,7 +28,7 @@ interface Place {
  * of an event with its time in a sortable form. An entry takes 24 bytes besides its key.
  */
 export class RangeSet {
-  /** Ascending; none is empty. */
+  /** Sorted by key. No page is empty. */
   readonly #pages: Page[] = [];
   #size = 0;
 
@@ -47,7 +47,7 @@ export class RangeSet {
   set(key: string, version: Key): void {
     if (typeof key !== 'string' || key.length > MAX_KEY_LENGTH)
       throw new InvalidOptionError('key', key, `a string of at most ${MAX_KEY_LENGTH} characters`);
-    // Of both, so that two keys that swap their versions do not go unnoticed.
+    // Hash the key with the version, so that the sum changes when two keys swap versions.
     const entry = { key, high: hashKey32(version, hashKey32(key, 1)), low: hashKey32(version, hashKey32(key, 2)) };
     const { page: number, at } = this.#seek(key);
     const page = (this.#pages[number] ??= new Page());
@@ -112,14 +112,14 @@ export class RangeSet {
     return { count, high: high >>> 0, low: low >>> 0 };
   }
 
-  /** The place so many entries further, in front of one. */
+  /** The position `count` entries further on. An entry must exist there. */
   #after({ page, at }: Place, count: number): Place {
     let left = at + count;
     while (left >= this.#pages[page]!.keys.length) left -= this.#pages[page++]!.keys.length;
     return { page, at: left };
   }
 
-  /** The shortest text that comes after the entry before a place, and not after the one behind it. */
+  /** The shortest separator at a position: a string greater than the previous key, and not greater than the next. */
   #boundAt({ page, at }: Place): string {
     const key = this.#pages[page]!.keys[at]!;
     const before = at > 0 ? this.#pages[page]!.keys[at - 1]! : this.#pages[page - 1]!.keys.at(-1)!;
@@ -128,11 +128,11 @@ export class RangeSet {
     return key.slice(0, same + 1);
   }
 
-  /** Where a key stands, or would stand. */
+  /** The position of a key, or its insertion point. */
   #seek(key: string): Place {
     let [low, high] = [0, this.#pages.length - 1];
     const last = this.#pages.at(-1)?.keys;
-    if (last !== undefined && key > last.at(-1)!) return { page: high, at: last.length }; // keys that only grow
+    if (last !== undefined && key > last.at(-1)!) return { page: high, at: last.length }; // fast path for ascending keys
     while (low < high) {
       const middle = (low + high + 1) >> 1;
       if (key < this.#pages[middle]!.keys[0]!) high = middle - 1;
@@ -148,13 +148,13 @@ export class RangeSet {
     return { page: low, at: from };
   }
 
-  /** Makes two pages of one with too many entries. Keys that only grow leave full ones behind. */
+  /** Splits an overfull page. After an append it splits at the end, so ascending keys leave full pages. */
   #divide(number: number, at: number): void {
     const next = this.#pages[number]!.cut(at === PAGE_ENTRIES ? PAGE_ENTRIES : PAGE_ENTRIES / 2);
     this.#pages.splice(number + 1, 0, next);
   }
 
-  /** Joins a page that has few entries left with the next one, if there is room: nearly empty ones waste memory. */
+  /** Merges a sparse page with a neighbour if both are small enough, to save memory. */
   #join(number: number): void {
     const first = Math.max(0, Math.min(number, this.#pages.length - 2));
     const [left, right] = [this.#pages[first]!, this.#pages[first + 1]];

@@ -8,7 +8,7 @@ import type { MergeMessage, MergeStatement, Part } from './messages.js';
 import type { MergeNode } from './protocol.js';
 import { IncomingTransfers } from './transfers.js';
 
-/** Takes in the changes of peers in their order, and fetches what this replica lacks for that. */
+/** Merges the changes of peers in causal order, and fetches missing dependencies. */
 export class CatchingUp {
   readonly #node: MergeNode;
   readonly #merge: (deltas: readonly Delta[]) => boolean;
@@ -23,14 +23,14 @@ export class CatchingUp {
     this.#incoming = new IncomingTransfers(node.maxIncomingBytes);
   }
 
-  /** A delta has arrived. That of an older program names no causes, and is merged as it comes. */
+  /** Handles a received delta. Older versions send no dependencies, so their deltas are merged immediately. */
   takeDelta(from: NodeId, { delta, rest, after }: MergeStatement & { readonly type: 'delta' }, now: number): void {
     if (after !== undefined) return this.#offer(from, decodeContext(after), delta, now);
     this.#mergeAndRelease([decodeDelta(delta)]);
     this.askOlder(from, rest === null ? emptyContext() : decodeContext(rest), now, true);
   }
 
-  /** A part of a transfer has arrived. */
+  /** Handles a received part of a transfer. */
   takePart(from: NodeId, part: Part & Pick<MergeMessage, 'phase'>, now: number): void {
     const state = this.#node.state;
     const after = decodeContext(part.after);
@@ -42,7 +42,7 @@ export class CatchingUp {
       state.catchingUp = { from, until: now + this.#node.compareEveryMs };
       return this.fetch(from);
     }
-    // It may answer an earlier run of this replica, which had more.
+    // The transfer may be meant for an earlier run of this replica, which had more events.
     const isCaughtUp = part.isLast && isEmpty(this.#node.store.lackingOf(after));
     if (isCaughtUp) this.#mergeAndRelease(deltas.map(decodeDelta));
     this.#node.outputAtOnce({ type: 'compared', peer: from, phase: part.phase, events: after, isCaughtUp });
@@ -50,13 +50,13 @@ export class CatchingUp {
     this.#fetchForEarly(now);
   }
 
-  /** A peer has events that this replica lacks. */
+  /** Schedules a fetch from a peer that has events that this replica lacks. */
   fetchLacking(from: NodeId, lacking: CausalContext, now: number): void {
     this.#early.add(from, lacking, null);
     this.#fetchForEarly(now);
   }
 
-  /** Asks an older program for events that this replica lacks: one peer at a time, unless that one is silent. */
+  /** Requests missing events from a peer on an older version. Asks one peer at a time, until that peer times out. */
   askOlder(from: NodeId, events: CausalContext, now: number, isAnswer: boolean): void {
     const state = this.#node.state;
     const { catchingUp } = state;
@@ -67,24 +67,24 @@ export class CatchingUp {
     if (state.catchingUp !== null) this.#node.say(from, { type: 'ask', events: encodeContext(lacking) });
   }
 
-  /** A round of comparisons is over. */
+  /** Called once per comparison interval. Retries stalled transfers. */
   tick(now: number): void {
     for (const silent of this.#incoming.tick(this.#node.compareEveryMs)) this.fetch(silent);
     this.#fetchForEarly(now);
   }
 
-  /** Drops the deltas that wait. */
+  /** Drops the buffered deltas. */
   clearEarly(): void {
     this.#early.clear();
   }
 
-  /** Drops all that is under way. */
+  /** Drops the buffered deltas and the transfers in flight. */
   clear(): void {
     this.#early.clear();
     this.#incoming.clear();
   }
 
-  /** Merges a delta once this replica has the events that it comes after, and sees to it that they come. */
+  /** Merges a delta if its dependencies are met. Otherwise buffers it and fetches them. */
   #offer(from: NodeId, after: CausalContext, bytes: Uint8Array, now: number): void {
     const delta = decodeDelta(bytes);
     if (isEmpty(this.#node.store.lackingOf(after))) return this.#mergeAndRelease([delta]);
@@ -92,7 +92,7 @@ export class CatchingUp {
     this.#fetchForEarly(now);
   }
 
-  /** From one peer at a time, unless that one is silent. */
+  /** Fetches the dependencies of buffered deltas. Asks one peer at a time, until that peer times out. */
   #fetchForEarly(now: number): void {
     const state = this.#node.state;
     if (state.catchingUp !== null && state.catchingUp.until > now) return;
@@ -103,7 +103,7 @@ export class CatchingUp {
     this.fetch(from);
   }
 
-  /** Asks a peer for all that this replica lacks. The answer also says which of this replica's events the peer has. */
+  /** Asks a peer for all missing events. The answer also shows which of this replica's events the peer has. */
   fetch(from: NodeId): void {
     const next = this.#incoming.nextOf(from);
     this.#node.say(from, { type: 'fetch', context: encodeContext(this.#node.store.context), ...(next && { next }) });

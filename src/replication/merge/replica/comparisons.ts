@@ -11,12 +11,12 @@ import type { OutgoingDeltas } from './outgoing-deltas.js';
 import type { MergeNode } from './protocol.js';
 import { YoungRuns } from './young-runs.js';
 
-/** Above so many events one side is far behind: it catches up first, and what was removed is looked for afterwards. */
+/** If two replicas differ by more events than this, they catch up first, and compare ranges for removals later. */
 const FAR_BEHIND = 1000;
 
-/** Finds what was lost on the way: compares first the events of two replicas, then the ranges of their entries. */
+/** Anti-entropy: finds lost updates by comparing the events of two replicas, then the range hashes of their entries. */
 export class Comparisons {
-  /** Whether a peer has said that it has events of this run. */
+  /** Whether any peer has reported having events of this run. */
   hasShared = false;
   readonly young: YoungRuns;
   readonly #node: MergeNode;
@@ -33,23 +33,23 @@ export class Comparisons {
     this.#limits = { maxBytes: node.maxMessageBytes };
   }
 
-  /** Names the list of members, to compare it with those of others. */
+  /** The member list as a canonical string, for comparison with the lists of peers. */
   get members(): string {
     const { peers, run } = this.#node.state;
     return [...peers, replicaOf(run)].sort().join(' ');
   }
 
-  /** The store has a new entry. */
+  /** Called when an entry is added to the store. */
   added(entry: Entry): void {
     this.#ranges.set(keyOf(entry), entry.value);
   }
 
-  /** An entry has left the store. */
+  /** Called when an entry is removed from the store. */
   removed(entry: Entry): void {
     this.#ranges.delete(keyOf(entry));
   }
 
-  /** Says which events this replica has seen, and begins to compare what is left of them. */
+  /** Sends this replica's causal context to a peer, and starts a range comparison of the entries. */
   begin(peer: NodeId, wantsReply = false): void {
     const context = encodeContext(this.#node.store.context);
     const ranges = beginComparison(this.#ranges, this.#limits);
@@ -65,7 +65,10 @@ export class Comparisons {
     this.#node.say(peer, { type: 'compare', context, ranges, run, members, fetches: true, ...age, ...asking });
   }
 
-  /** Notes what a peer has, and sees to it that each side gets what it lacks. */
+  /**
+   * Handles a `compare` message: records the peer's progress, and starts the exchange of missing events in both
+   * directions.
+   */
   answer(from: NodeId, message: MergeMessage & { readonly type: 'compare' }, now: number): void {
     const { store, state, say, outputAtOnce } = this.#node;
     const { context, ranges, run, members, fetches, question, answers } = message;
@@ -83,12 +86,15 @@ export class Comparisons {
     const news = without(store.context, theirs);
     if (!fetches) this.#catchingUp.askOlder(from, lacking, now, false);
     else if (!isEmpty(lacking)) this.#catchingUp.fetchLacking(from, lacking, now);
-    // A peer that fetches is told only that there is something.
+    // A peer that supports `fetch` gets an empty delta, which prompts it to fetch the events.
     if (!isEmpty(news)) say(from, this.#deltas.messageOf(fetches ? emptyContext() : news, store.context));
     if (sizeOf(lacking) + sizeOf(news) <= FAR_BEHIND) this.answerRanges(from, ranges);
   }
 
-  /** Entries that the other one lacks were removed there, or it will get them with the events that it lacks. */
+  /**
+   * Continues a range comparison, and asks about entries that the peer lacks. It has either removed them, or not
+   * received them yet.
+   */
   answerRanges(from: NodeId, ranges: Uint8Array): void {
     const { keys, reply } = answerComparison(this.#ranges, ranges, this.#limits);
     if (reply !== null) this.#node.say(from, { type: 'ranges', ranges: reply });
@@ -101,7 +107,7 @@ export class Comparisons {
 
 const COUNT_LENGTH = 11;
 
-/** Sorts by actor, then by number. */
+/** A key that sorts by actor, then by event number. */
 function keyOf({ actor, count }: Entry): string {
   return actor + count.toString(36).padStart(COUNT_LENGTH, '0');
 }

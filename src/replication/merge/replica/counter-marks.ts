@@ -32,7 +32,10 @@ export class CounterMarks {
     if (run !== undefined) this.#byRun.get(run)?.delete(entry);
   }
 
-  /** A mark on a share that still counts stays, until the next deletion replaces it. */
+  /**
+   * Removes the marks that are no longer needed. A mark whose run still contributes to the counter stays until the next
+   * deletion replaces it.
+   */
   sweep(): void {
     const store = this.#store;
     const counted = new Map<Place, Set<NodeId>>();

@@ -3,24 +3,24 @@ import type { NodeId } from '../../../base/core/node-id.js';
 import { isEmpty, runsOf } from '../events.js';
 import type { Delta, MergeStore } from '../store.js';
 
-/** How many deltas may wait. What is dropped beyond that comes with a transfer. */
+/** The maximum number of buffered deltas. Dropped deltas are recovered by a transfer. */
 export const MAX_EARLY_DELTAS = 256;
 
-/** How large one may be, encoded: so all are 8 MiB at most. */
+/** The maximum encoded size of a buffered delta, which caps the buffer at 8 MiB. */
 export const MAX_EARLY_BYTES = 32 * 1024;
 
-/** Of how many runs the events may consist that one waits for. */
+/** The maximum number of event ranges in the dependencies of a buffered delta. */
 export const MAX_EARLY_RUNS = 1000;
 
 interface Early {
   readonly from: NodeId;
   readonly after: CausalContext;
-  /** `null`: it is only known that the peer has these events. */
+  /** `null` if the entry only records that the peer has the events in `after`. */
   readonly delta: Delta | null;
   isAskedFor: boolean;
 }
 
-/** Deltas that have arrived before the events that they come after. */
+/** Buffers deltas that arrived before their causal dependencies. */
 export class EarlyDeltas {
   readonly #store: MergeStore;
   #waiting: Early[] = [];
@@ -35,14 +35,14 @@ export class EarlyDeltas {
     if (this.#waiting.push({ from, ...kept, isAskedFor: false }) > MAX_EARLY_DELTAS) this.#waiting.shift();
   }
 
-  /** Enough to know that there is something to fetch. */
+  /** A bounded subset of the missing events, which is enough to trigger a fetch. */
   #someLackingOf(events: CausalContext): CausalContext {
     const some = emptyContext();
     for (const run of Array.from(runsOf(this.#store.lackingOf(events))).slice(0, MAX_EARLY_RUNS)) addDots(some, ...run);
     return some;
   }
 
-  /** Hands on those whose events are there by now, also by what `merge` does with the others. */
+  /** Passes each delta whose dependencies are met to `merge`. Repeats, since a merge can unblock other deltas. */
   release(merge: (delta: Delta) => void): void {
     for (let count = Infinity; this.#waiting.length < count;) {
       count = this.#waiting.length;
@@ -54,7 +54,7 @@ export class EarlyDeltas {
     }
   }
 
-  /** A peer that has events for which a delta waits, and that was not asked for them yet. */
+  /** Returns a peer that has missing dependencies and was not asked for them yet, and marks it as asked. */
   takePeerToAsk(): NodeId | undefined {
     const peer = this.#waiting.findLast(({ isAskedFor }) => !isAskedFor)?.from;
     for (const early of this.#waiting) if (early.from === peer) early.isAskedFor = true;

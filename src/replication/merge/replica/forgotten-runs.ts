@@ -1,24 +1,28 @@
 import type { NodeId } from '../../../base/core/node-id.js';
 import type { MergeStore } from '../store.js';
 
-/** How many unknown runs it looks for at the same time. */
+/** The maximum number of unknown runs, and of missing events, that are tracked at a time. */
 const MAX_ASKED = 1000;
 
-/** How many reports it takes of an older program, which answers no questions: up to three may have been on their way, when a connection begins. */
+/**
+ * How many reports are required from a peer on an older version, which does not echo question numbers. Up to three
+ * stale reports may be in flight when a connection opens.
+ */
 const REPORTS = 4;
 
 /**
- * Tells runs that were forgotten from those that this replica has not heard of yet, for sessions that have seen them. It remembers those that
- * were forgotten since it was opened. Others are forgotten, too, if this replica still does not know them when it has all that its peers had
- * after a session named them. To tell such reports from older ones that arrive late, its comparisons carry the number of a question, and
- * those of the peers the number that they answer.
+ * Decides whether a run named by a session token was forgotten, or is just not known here yet.
+ *
+ * Runs forgotten since this replica opened are remembered. Any other run counts as forgotten if it is still unknown
+ * after this replica has caught up with all peers, as of a time after the session named it. To rule out delayed
+ * reports, comparisons carry a sequence number (a "question"), which peers echo.
  */
 export class ForgottenRuns {
   readonly #store: MergeStore;
   readonly #ask: (question: number) => void;
-  /** By run: the question that asks for it, and how often each peer has reported since. */
+  /** For each unknown run: its question number, and how often each peer has reported since. */
   readonly #asked = new Map<NodeId, { readonly question: number; readonly reports: Map<NodeId, number> }>();
-  /** By event that a session waits for: the question that asks for it. */
+  /** The question number of each event that a session waits for. */
   readonly #awaited = new Map<string, number>();
   /** The latest question that each peer has answered. */
   #answers = new Map<NodeId, number>();
@@ -39,7 +43,7 @@ export class ForgottenRuns {
     return false;
   }
 
-  /** Whether no listed peer had an event that this replica lacks, when asked after a session named it. */
+  /** Whether a missing event is lost: all listed peers have reported since a session named it, and none had it. */
   isLost(run: NodeId, count: number): boolean {
     const event = `${run} ${count}`;
     if (!this.#awaited.has(event)) {
@@ -55,9 +59,9 @@ export class ForgottenRuns {
   }
 
   /**
-   * This replica has all that a peer had. Returns whether it found out that runs were forgotten.
+   * Records that this replica has caught up with a peer. Returns whether any run turned out to be forgotten.
    *
-   * @param answered - the latest question that the peer knew then; `null` from an older program
+   * @param answered - the latest question that the peer had received; `null` from an older version
    */
   reported(peer: NodeId, answered: number | null, peers: readonly NodeId[]): boolean {
     if (this.#answers.has(peer)) this.#answers.set(peer, answered ?? 0);

@@ -30,13 +30,13 @@ export type { MergeCommand, MergeMachineOptions, MergeMachineState, MergeOutput 
 const MAX_FORMER = 10_000;
 
 /**
- * Keeps the values of a replica equal with those of its peers. Each change goes to all of them at once, with the events that it comes after.
- * A replica that lacks some of these, or finds that out when it compares itself with a peer now and then, fetches all that it lacks and
- * merges it in one step. So its values are always just what its events have made of them, and it has the causes of each event: session
- * tokens rely on that.
+ * Keeps the CRDTs of a replica in sync with its peers. Each change is sent to all peers immediately, with its causal
+ * dependencies. A replica that lacks a dependency, or finds a gap in a periodic comparison, fetches all missing events
+ * and merges them in one step. So its values always reflect exactly its events, and it has the dependencies of each
+ * event. Session tokens rely on that.
  *
- * Older programs send changes without their causes, which are merged as they come. What is left over from that is found by comparing the
- * ranges of the entries.
+ * Older versions send changes without dependencies, and these are merged on arrival. Range comparisons find any
+ * differences that this leaves.
  */
 export class MergeMachine extends BaseMachine<MergeMessage, MergeCommand, MergeOutput, Uint8Array, MergeMachineState> {
   readonly #store: MergeStore;
@@ -48,11 +48,14 @@ export class MergeMachine extends BaseMachine<MergeMessage, MergeCommand, MergeO
   readonly #deltas: OutgoingDeltas;
   readonly #catchingUp: CatchingUp;
   readonly #comparisons: Comparisons;
-  /** Members that were unlisted. They are still heard, since discovery drops a process before its last requests end. */
+  /**
+   * Members that were removed from the list. Their messages are still accepted, since discovery drops a process before
+   * its last requests finish.
+   */
   readonly #former = new Set<NodeId>();
-  /** How many retirements were known when what is under way began. */
+  /** The retirement count at the time when the transfers in flight began. */
   #round: number;
-  /** What the program has changed before the first list of peers came; `null` from then on. */
+  /** Local changes made before the first peer list arrived; `null` afterwards. */
   #unsent: CausalContext | null;
 
   constructor(options: MergeMachineOptions, state: MergeMachineState) {
@@ -82,7 +85,7 @@ export class MergeMachine extends BaseMachine<MergeMessage, MergeCommand, MergeO
     return { ...this.#state, values: encodeDelta(this.#store.deltaOf(this.#store.context)) };
   }
 
-  /** An entry came or went. For the listener of the store. */
+  /** Callbacks for the store's listener, which keep the indexes up to date. */
   readonly indexed = {
     added: (entry: Entry): void => this.#comparisons.added(entry),
     removed: (entry: Entry): void => {
@@ -91,7 +94,7 @@ export class MergeMachine extends BaseMachine<MergeMessage, MergeCommand, MergeO
     },
   };
 
-  /** Changes of the program come first: no message may tell of them before they are written. */
+  /** Publishes local changes first, so that no message mentions them before they are persisted. */
   override step(input: Input<MergeMessage, MergeCommand>, now: number): void {
     this.#publish();
     this.#comparisons.young.tick(now);
@@ -126,7 +129,7 @@ export class MergeMachine extends BaseMachine<MergeMessage, MergeCommand, MergeO
     }
   }
 
-  /** Back after a cut: there may be much to tell. */
+  /** Compares with a peer as soon as it reconnects, since both sides may have missed changes. */
   protected override onPeer(id: NodeId, up: boolean): void {
     if (up && this.#state.peers.includes(id)) this.#comparisons.begin(id);
   }
@@ -146,7 +149,7 @@ export class MergeMachine extends BaseMachine<MergeMessage, MergeCommand, MergeO
 
   protected override onMessage(from: NodeId, message: MergeMessage, now: number): void {
     if (!this.#state.peers.includes(from) && !this.#former.has(from)) {
-      // A sign of life, so that new replicas wait to be listed, and do not take themselves for the whole group.
+      // Reply, so that a new replica waits to be listed instead of assuming that it is alone.
       if (message.type === 'compare' && message.phase === 'starting')
         this.#say(from, { type: 'ask', events: encodeContext(emptyContext()) });
       return;
@@ -159,26 +162,29 @@ export class MergeMachine extends BaseMachine<MergeMessage, MergeCommand, MergeO
     }
   }
 
-  /** Whether neither side was away while others forgot runs. One that has nothing from others yet joins in. */
+  /** Whether both sides are up to date with retirements. If this replica is behind, it tries to fast-forward. */
   #isCurrent(from: NodeId, message: MergeMessage): boolean {
     const known = this.#retirements;
     const theirs = this.#retirementsOf(from, message) ?? known;
     this.#state.retirements[from] = theirs;
     if (theirs < neededRetirements(known)) {
-      if (message.type === 'compare') this.#comparisons.begin(from); // so that it learns of it
+      if (message.type === 'compare') this.#comparisons.begin(from); // so that the peer learns that it is behind
       return false;
     }
     return known >= neededRetirements(theirs) || this.#joinIn(from, neededRetirements(theirs));
   }
 
-  /** How many retirements a peer knows. Older programs say it in comparisons only, without knowing. */
+  /** A peer's retirement count. Older versions send it only implicitly, in the context of a comparison. */
   #retirementsOf(from: NodeId, message: MergeMessage): number | undefined {
     if (message.retirements !== undefined) return message.retirements;
     if (message.type === 'compare') return decodeContext(message.context).vector[RETIREMENTS] ?? 0;
     return this.#state.retirements[from];
   }
 
-  /** Begins where the others are, if this replica has nothing from others that they may have forgotten. */
+  /**
+   * Adopts the group's retirement count, unless this replica has events of other runs that the group may have
+   * forgotten.
+   */
   #joinIn(from: NodeId, retirements: number): boolean {
     const { vector, beyond } = this.#store.context;
     const { run, isFresh } = this.#state;
@@ -215,7 +221,7 @@ export class MergeMachine extends BaseMachine<MergeMessage, MergeCommand, MergeO
     }
   }
 
-  /** Tells all peers what the program changed, when that is durable. */
+  /** Persists local changes, and sends them to all peers once they are durable. */
   #publish(): void {
     const delta = this.#store.takeDelta();
     if (delta === null) return;
@@ -233,7 +239,7 @@ export class MergeMachine extends BaseMachine<MergeMessage, MergeCommand, MergeO
       const news = this.#store.lackingOf(delta.context);
       if (this.#store.merge(delta)) isChanged = true;
       this.#deltas.merged(news);
-      // These never had an entry here, but may have one elsewhere.
+      // These events never had an entry here, but may still have an entry at other replicas.
       for (const run of runsOf(this.#store.removedOf(news))) this.#removals.add(...run);
       mergeContext(events, delta.context);
     }
@@ -244,7 +250,7 @@ export class MergeMachine extends BaseMachine<MergeMessage, MergeCommand, MergeO
     return true;
   }
 
-  /** When a retirement begins or ends, what is under way is dropped: it might bring back runs that are forgotten. */
+  /** Ends a change. If a retirement began or ended, drops all data in flight, which could resurrect forgotten runs. */
   #endChange(events: CausalContext): void {
     this.#removals.end(events);
     if (this.#round === this.#retirements) return;

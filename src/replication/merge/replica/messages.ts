@@ -2,9 +2,9 @@ import { isBytes } from '../../../base/core/bytes.js';
 import { isNodeId, type NodeId } from '../../../base/core/node-id.js';
 import { isCount } from '../../../base/core/parsing.js';
 
-/** What replicas of a merged state tell each other. Sets of events and deltas are in their encoded form. */
+/** A message between CRDT replicas. Event sets and deltas are in their encoded form. */
 export type MergeMessage = MergeStatement & {
-  /** How many retirements the sender knows: see `merge/retired.ts`. Older programs do not say it. */
+  /** The sender's retirement count: see `merge/retired.ts`. Older versions omit it. */
   readonly retirements?: number;
   /** See `MergeMachineState.isFresh`. */
   readonly isFresh?: true;
@@ -15,47 +15,47 @@ export type MergeMessage = MergeStatement & {
 export type Phase = 'starting' | 'closing';
 
 export type MergeStatement =
-  /** Changes, and the events that did not fit: the other one asks for those that it lacks. */
+  /** Carries changes. `rest` lists the events that did not fit, so that the receiver can request them. */
   | {
       readonly type: 'delta';
       readonly delta: Uint8Array;
       readonly rest: Uint8Array | null;
-      /** The events that a replica must have before it merges this. Older programs do not say it; others then ignore `rest`. */
+      /** The causal dependencies of the delta. Older versions omit them. If they are present, `rest` is ignored. */
       readonly after?: Uint8Array;
     }
-  /** All events that this replica has seen, and the beginning of a comparison of the entries that are left. */
+  /** Carries the sender's causal context, and the first message of a range comparison of its entries. */
   | {
       readonly type: 'compare';
       readonly context: Uint8Array;
       readonly ranges: Uint8Array;
-      /** The run of the sender, and its list of members. Older programs do not say it. */
+      /** The sender's run and member list. Older versions omit them. */
       readonly run?: NodeId;
       readonly members?: string;
-      /** The sender knows `fetch` and `part`. Older programs do not. */
+      /** The sender supports `fetch` and `part`. Older versions do not. */
       readonly fetches?: true;
       /** Asks for a comparison in return. */
       readonly wantsReply?: true;
-      /** The sender's run is too young to be forgotten. Older programs do not say it. */
+      /** The sender's run is too young to be forgotten. Older versions omit this field. */
       readonly isYoung?: true;
       /** The number of the sender's latest question, and the latest one that it got from the receiver: see `ForgottenRuns`. */
       readonly question?: number;
       readonly answers?: Question;
     }
-  /** More of that comparison. */
+  /** Continues a range comparison. */
   | { readonly type: 'ranges'; readonly ranges: Uint8Array }
-  /** Asks what became of these events. */
+  /** Requests a delta for these events, which shows whether their entries still exist. */
   | { readonly type: 'ask'; readonly events: Uint8Array }
-  /** Asks for all that a replica with these events lacks, or for the next part of that. */
+  /** Requests a transfer of all events outside `context`, or the next part of that transfer. */
   | { readonly type: 'fetch'; readonly context: Uint8Array; readonly next?: PartName }
   | ({ readonly type: 'part' } & Part);
 
 /** The run that asked, and the number of its question. */
 export type Question = readonly [run: NodeId, number: number];
 
-/** Names a part of a transfer: see `transfers.ts`. */
+/** Identifies a part of a transfer: see `transfers.ts`. */
 export interface PartName {
   readonly transfer: string;
-  /** From 0. */
+  /** The zero-based index of the part. */
   readonly number: number;
 }
 
@@ -67,7 +67,7 @@ export interface Part extends PartName {
   readonly after: Uint8Array;
 }
 
-/** The message of a value from outside; undefined when it is none. Its bytes are still to be decoded. */
+/** Parses an untrusted value; `undefined` if it is not a valid message. Binary fields are not decoded yet. */
 export function parseMergeMessage(value: unknown): MergeMessage | undefined {
   if (typeof value !== 'object' || value === null) return undefined;
   const { retirements, isFresh, phase } = value as Record<string, unknown>;

@@ -47,7 +47,7 @@ export interface MergeReplicaOptions<Shape extends MergeShape> extends Pick<Node
   readonly maxIncomingBytes?: number;
 }
 
-/** {@link MergeReplicaOptions}, checked and complete. */
+/** {@link MergeReplicaOptions}, validated and with defaults applied. */
 export interface ResolvedMergeOptions<Shape extends MergeShape> extends ReportOptions {
   readonly shape: Shape;
   readonly transport: Transport;
@@ -62,7 +62,7 @@ export interface ResolvedMergeOptions<Shape extends MergeShape> extends ReportOp
   readonly maxIncomingBytes: number;
 }
 
-/** Little enough that other messages of a connection do not wait for long. */
+/** Small enough not to delay other messages on the same connection for long. */
 const MAX_MESSAGE_BYTES = 1024 * 1024;
 
 const KEYS = 'transport shape members journal group clock random compareEveryMs maxIncomingBytes onError log';
@@ -94,7 +94,7 @@ export function resolveMergeOptions<Shape extends MergeShape>(
   };
 }
 
-/** The others among the members. @throws InvalidOptionError */
+/** Validates the members, and returns all except `self`. @throws InvalidOptionError */
 export function checkPeers(members: MergePeers, self: NodeId): Member[] {
   const entries = checkRecord('members', members, "a record of addresses by id, such as { b: '10.0.0.2:4100' }");
   const peers = entries.map(([id, address]) => ({ id: checkNodeId('members', id), address }));

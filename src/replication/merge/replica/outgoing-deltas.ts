@@ -14,7 +14,7 @@ import { RETIREMENTS } from '../retired.js';
 import type { MergeStatement } from './messages.js';
 import type { MergeNode } from './protocol.js';
 
-/** Sends deltas to peers, each with the events that it comes after. */
+/** Sends deltas to peers, each with its causal dependencies. */
 export class OutgoingDeltas {
   readonly #node: MergeNode;
   /** The number of this run's last published event, and the events that were merged since. */
@@ -28,24 +28,27 @@ export class OutgoingDeltas {
     };
   }
 
-  /** Notes events of other replicas, which the next change comes after. */
+  /** Records merged remote events as dependencies of the next local change. */
   merged(events: CausalContext): void {
     mergeContext(this.#published.causes, events);
   }
 
-  /** Tells all peers of the events that the program has just made. */
+  /** Sends new local events to all peers. */
   publish(events: CausalContext): void {
     const message = this.messageOf(events, this.#takeCauses());
     for (const peer of this.#node.state.peers) this.#node.say(peer, message);
   }
 
-  /** Says what became of events, as far as this replica has seen them. */
+  /** Answers an `ask` with a delta for the requested events that this replica has seen. */
   tell(to: NodeId, events: CausalContext): void {
     const { context } = this.#node.store;
     if (!isEmpty(common(events, context))) this.#node.say(to, this.messageOf(events, context));
   }
 
-  /** If not all fits, the message comes after its own events, so that the peer fetches them. */
+  /**
+   * Builds a delta message. If the events do not all fit, the message depends on the whole local context, so that the
+   * peer fetches them.
+   */
   messageOf(events: CausalContext, causes: CausalContext): MergeStatement {
     const after = encodeContext(causes);
     const { delta, rest } = this.#node.store.pieceOf(events, this.#node.maxMessageBytes - after.length);
@@ -54,7 +57,7 @@ export class OutgoingDeltas {
     return { type: 'delta', delta: encodeDelta(delta), rest: encodeContext(rest), after: all };
   }
 
-  /** What the changes of the program come after: its change before them, and what was merged since. */
+  /** The dependencies of a local change: the previous local change, and the events merged since. */
   #takeCauses(): CausalContext {
     const { context } = this.#node.store;
     const { run } = this.#node.state;

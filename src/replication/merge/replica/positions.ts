@@ -5,7 +5,7 @@ import type { ForgottenRuns } from './forgotten-runs.js';
 
 type Token = Record<string, { epoch: number; index: number; isCovered?: true; isLost?: true }>;
 
-/** Less than half of a cookie, since an answer also names the shards that the session can drop. */
+/** Less than half the size limit of a cookie, since a response also names the shards that the session can drop. */
 const MAX_TOKEN_BYTES = 1500;
 
 /**
@@ -26,7 +26,7 @@ export class Positions {
     this.#writeEvent = writeEvent;
   }
 
-  /** The newest positions, and those of `shards`. @param needed - what a waiting session has seen */
+  /** The newest positions, and those of `shards`. @param needed - the positions that a waiting session has seen */
   of(shards: readonly string[], needed: Readonly<Token>, canWrite: boolean): Token {
     const positions = this.#newest(canWrite);
     const { vector } = this.#store.context;

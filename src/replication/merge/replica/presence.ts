@@ -16,7 +16,7 @@ const HAND_OVER_MS = 3000;
 /** How often a waiting replica asks its peers again. */
 const ASK_EVERY_MS = 250;
 
-/** After how much real time without a tick a clock counts as stopped. */
+/** A clock that does not advance for this much real time counts as stopped. */
 const STOPPED_MS = 50;
 
 /** Decides when a starting replica has the group's values, and when a closing one has handed over its own. */
@@ -31,7 +31,7 @@ export class Presence {
   readonly #away = new Set<NodeId>();
   readonly #waiting = new Set<() => void>();
   #peers: readonly NodeId[] = [];
-  /** Since when `ready` has heard from no peer whose values are still missing. */
+  /** When a peer whose values are still missing last sent a message. */
   #quietSince = 0;
   #askedAt = -Infinity;
   #isReady = false;
@@ -40,7 +40,7 @@ export class Presence {
   #shared = 0;
   /** The latest range of this run's events that changed no value. */
   #housekeeping = { after: 0, upTo: 0 };
-  /** What a peer that stays must confirm; `null` until the replica closes. */
+  /** The events that no remaining peer has confirmed yet; `null` until the replica closes. */
   #unconfirmed: CausalContext | null = null;
 
   constructor(store: MergeStore, run: NodeId, clock: Clock) {
@@ -82,7 +82,7 @@ export class Presence {
     this.#wake();
   }
 
-  /** A peer has these events. @param isCaughtUp - whether this replica has all that the peer had */
+  /** Records that a peer has these events. @param isCaughtUp - whether this replica has all of the peer's events */
   compared(peer: NodeId, phase: Phase | undefined, events: CausalContext, isCaughtUp: boolean): void {
     this.#shared = Math.max(this.#shared, events.vector[this.#run] ?? 0);
     if (this.#unconfirmed !== null && phase !== 'closing') this.#unconfirmed = without(this.#unconfirmed, events);
@@ -91,7 +91,7 @@ export class Presence {
     this.#wake();
   }
 
-  /** Makes writes that change no value, so that their loss is not reported. */
+  /** Runs writes that change no value, so that their loss is not reported. */
   housekeep(write: () => void): void {
     const after = this.#lastChange;
     write();
@@ -105,7 +105,7 @@ export class Presence {
   }
 
   ready(ask: () => void, signal: AbortSignal): Promise<void> {
-    if (this.#clock.now() - this.#askedAt > COLD_START_MS / 2) this.#quietSince = this.#clock.now(); // silence counts only while it asks
+    if (this.#clock.now() - this.#askedAt > COLD_START_MS / 2) this.#quietSince = this.#clock.now(); // silence counts only while peers are being asked
     return this.#until(() => (this.#isReady ||= this.#checkReady() || this.#isColdStart()), ask, signal);
   }
 

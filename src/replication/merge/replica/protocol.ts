@@ -4,34 +4,36 @@ import type { RandomState } from '../../../base/core/random.js';
 import type { MergeStore } from '../store.js';
 import type { MergeStatement, Phase, Question } from './messages.js';
 
-/** What the local host asks of a `MergeMachine`. */
+/** A command from the local host to a `MergeMachine`. */
 export type MergeCommand =
   /** The program changed values. */
   | { readonly type: 'written' }
-  /** Wants to know when all that was changed before is durable. */
+  /** Requests a `flushed` output once all earlier changes are durable. */
   | { readonly type: 'flush' }
-  /** Wants to tell reports that are made from now on from earlier ones. */
+  /** Sets the question number, which distinguishes later peer reports from earlier ones. See `ForgottenRuns`. */
   | { readonly type: 'question'; readonly number: number }
-  /** Asks all peers what they have, to get their values or to hand over its own. */
+  /** Compares with all peers, to get their values or to hand over this replica's values. */
   | { readonly type: 'join' | 'leave' }
   /** A part of the transfer to a peer was too large to send. */
   | { readonly type: 'too-large'; readonly peer: NodeId }
-  /** The other replicas, from now on. */
+  /** Replaces the list of peers. */
   | { readonly type: 'peers'; readonly peers: readonly NodeId[] };
 
-/** What a `MergeMachine` tells its host. */
+/** An output of a `MergeMachine` to its host. */
 export type MergeOutput =
-  /** Others changed values. */
+  /** A peer changed values. */
   | { readonly type: 'changed' }
   /** Answers `flush`. */
   | { readonly type: 'flushed' }
-  /** A peer sent bytes that are none of this protocol. */
+  /** A peer sent bytes that could not be decoded. */
   | { readonly type: 'malformed' }
   /** The transfer from a peer was dropped at `maxIncomingBytes`. */
   | { readonly type: 'dropped'; readonly peer: NodeId }
-  /** This replica has all that a peer had when it knew of a question; `null` from older programs, which do not say it. */
+  /**
+   * This replica has all events that the peer had after it received question `answered`; `null` from older versions.
+   */
   | { readonly type: 'reported'; readonly peer: NodeId; readonly answered: number | null }
-  /** A peer has these events. If `isCaughtUp`, this replica has all that the peer had. */
+  /** A peer has these events. If `isCaughtUp`, this replica has all of the peer's events. */
   | {
       readonly type: 'compared';
       readonly peer: NodeId;
@@ -39,56 +41,61 @@ export type MergeOutput =
       readonly events: CausalContext;
       readonly isCaughtUp: boolean;
     }
-  /** This replica goes on with only its own values, though the others may have had and forgotten them. */
+  /** This replica rejoined with only its own values, which the group may already have deleted and forgotten. */
   | { readonly type: 'rejoined' }
-  /** The others have forgotten what this replica still has: it must begin again without its values. */
+  /** This replica has events that the group has forgotten. It must restart empty. */
   | { readonly type: 'outdated' };
 
-/** What a `MergeMachine` knows besides the values. Plain data. */
+/** The protocol state of a `MergeMachine`. Plain data. */
 export interface MergeMachineState {
-  /** Names this run. */
+  /** The actor id of this run. */
   readonly run: NodeId;
   /** The other replicas. */
   peers: readonly NodeId[];
-  /** Whether none of its values has passed through a version that retires runs. If so, it can join any group. */
+  /**
+   * Whether none of this replica's values has passed through a version that retires runs. If so, it can join any group.
+   */
   isFresh?: boolean;
-  /** How many retirements each peer knew. */
+  /** The retirement count that each peer last reported. */
   retirements: Record<NodeId, number>;
-  /** The number of the latest question of this replica, and that of each peer. */
+  /** This replica's latest question number; `questions` has those of the peers. See `ForgottenRuns`. */
   question: number;
   questions: Record<NodeId, Question>;
   timers: { compare: number };
   random: RandomState;
-  /** What is asked for, by one peer at a time, and until when an answer is awaited. */
+  /** The peer from which missing events are being fetched, and the deadline for its answer. */
   catchingUp: { readonly from: NodeId; readonly until: number } | null;
-  /** The values, encoded, where others ask for the state. A machine that begins with them takes them into its store. */
+  /**
+   * The encoded values; present only in the result of `state()`. A machine created from that state merges them into its
+   * store.
+   */
   values?: Uint8Array;
 }
 
 /** Options of a `MergeMachine`. */
 export interface MergeMachineOptions {
-  /** The values. Nothing but the machine and the views of the program changes them. */
+  /** The values. Only the machine and the application's views modify them. */
   readonly store: MergeStore;
-  /** How often it compares itself with another replica, in milliseconds. */
+  /** The interval between comparisons with a peer, in milliseconds. */
   readonly compareEveryMs: number;
   /** Removes entries that are no longer needed. Called once in each round of comparisons. */
   readonly sweep?: () => void;
   /** How large a message may be, in bytes. */
   readonly maxMessageBytes: number;
-  /** How many bytes of unfinished transfers it keeps, of all peers together. */
+  /** The maximum bytes of unfinished transfers, for all peers together. */
   readonly maxIncomingBytes: number;
 }
 
-/** What the parts of a `MergeMachine` share. */
+/** The context shared by the components of a `MergeMachine`. */
 export interface MergeNode extends MergeMachineOptions {
   readonly state: MergeMachineState;
-  /** Sends a message, once all that was written is durable. */
+  /** Sends a message once all earlier writes are durable. */
   readonly say: (to: NodeId, statement: MergeStatement) => void;
-  /** Tells the host something, without waiting for the disk. */
+  /** Emits an output without waiting for the disk. */
   readonly outputAtOnce: (output: MergeOutput) => void;
 }
 
-/** The state of a machine that knows nobody yet. */
+/** The state of a new machine, with no peers. */
 export function initialMergeState(run: NodeId, random: RandomState): MergeMachineState {
   return {
     run,

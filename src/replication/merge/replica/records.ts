@@ -3,14 +3,15 @@ import { decodeDelta, encodeDelta } from '../delta-codec.js';
 import type { Delta, MergeStore } from '../store.js';
 
 /*
- * Each record of the journal is a delta. The parts of a transfer count only together, and a crash may leave just the first ones: so each has
- * a mark. That is an actor without entries, whose name no run can have, and older programs read past it.
+ * Each journal record is a delta. The parts of a transfer must be replayed atomically, and a crash may leave only the
+ * first few, so each part has a marker. A marker is encoded as an actor with no entries and a name that no run can
+ * have, so older versions skip it.
  */
 const FIRST = '\u0001';
 const NEXT = '\u0002';
 const LAST = '\u0003';
 
-/** Marks the other records of a fresh replica: see `MergeMachineState.isFresh`. */
+/** Marks the single-delta records of a fresh replica: see `MergeMachineState.isFresh`. */
 const FRESH = '\u0004';
 
 /** Encodes deltas that were merged together as journal records, one record for each delta. */
@@ -19,7 +20,10 @@ export function recordsOf(deltas: readonly Delta[], isFresh = false): Uint8Array
   return deltas.map((delta, i) => encodeDelta(delta, i === 0 ? FIRST : i < deltas.length - 1 ? NEXT : LAST));
 }
 
-/** A function that merges records into a store, in the order of the journal. It throws MalformedError for other bytes. */
+/**
+ * Returns a function that merges records into a store, in journal order. It throws MalformedError for an invalid
+ * record.
+ */
 export function replayInto(store: MergeStore): (record: Uint8Array) => void {
   let parts: Delta[] = [];
   return (record) => {
@@ -31,13 +35,13 @@ export function replayInto(store: MergeStore): (record: Uint8Array) => void {
   };
 }
 
-/** Whether a fresh replica wrote a record; `undefined` for a part of a transfer, which does not say. */
+/** Whether a fresh replica wrote a record; `undefined` for a part of a transfer, which does not record that. */
 export function isFreshRecord(record: Uint8Array): boolean | undefined {
   const mark = markOf(record);
   return [FIRST, NEXT, LAST].includes(mark) ? undefined : mark === FRESH;
 }
 
-/** The first actor of a delta. */
+/** The first actor id in a record, which is its marker if it has one. */
 function markOf(record: Uint8Array): string {
   const reader = new ByteReader(record);
   reader.byte();

@@ -4,29 +4,30 @@ import type { NodeId } from '../../../base/core/node-id.js';
 import { common, isEmpty, runsOf, without } from '../events.js';
 import type { MergeStore } from '../store.js';
 
-/** How many runs of removed writes are remembered: some megabytes at most. */
+/** How many ranges of removed writes are remembered: a few megabytes at most. */
 export const MAX_REMOVALS = 10_000;
 
-/** A change counts as one run at least for so many actors in it, since it keeps a number for each. */
+/** A change stores a number per actor, so this many actors count as one range towards the limit. */
 export const ACTORS_PER_RUN = 10;
 
 interface Change {
-  /** The newest event of each actor in it. */
+  /** The newest event of each actor in the change. */
   readonly newest: VersionVector;
-  /** The writes that it removed or replaced. */
+  /** The writes that the change removed or replaced. */
   readonly removed: CausalContext;
+  /** The size of the change, in event ranges. */
   readonly runs: number;
 }
 
 /**
- * What the latest changes of a store have removed, so that a peer which lacks a few of them need not be told of all that was ever removed.
- * It only saves work: what it does not know is found in the store.
+ * A cache of the writes that recent changes removed, so that a peer that is slightly behind need not be sent every
+ * removal ever made. Only an optimization: older removals are computed from the store.
  */
 export class Removals {
   readonly #store: MergeStore;
   readonly #changes = new Set<Change>();
   #runs = 0;
-  /** What events up to these have removed is not known here. */
+  /** Removals made by events up to this version vector are not cached. */
   #floor: Record<NodeId, number> = {};
   #removed = emptyContext();
 
@@ -35,12 +36,12 @@ export class Removals {
     this.clear();
   }
 
-  /** The change under way removes writes. */
+  /** Records writes that the current change removes. */
   add(actor: NodeId, first: number, last = first): void {
     addDots(this.#removed, actor, first, last);
   }
 
-  /** Ends the change, which was about these events. */
+  /** Ends the current change, which consists of `events`. */
   end(events: CausalContext): void {
     const removed = this.#removed;
     if (isEmpty(removed)) return;
@@ -59,7 +60,10 @@ export class Removals {
     this.#floor = newestOf(this.#store.context);
   }
 
-  /** Removed writes, among them all that a peer with these events may still have. O(changes), or O(entries) for one that is far behind. */
+  /**
+   * A superset of the removed writes that a peer with these events may still have. O(changes), or O(entries) if the
+   * peer is far behind.
+   */
   unknownTo(theirs: CausalContext): CausalContext {
     const { vector, beyond } = without(this.#store.context, theirs);
     const behind = Object.keys({ ...vector, ...beyond });
@@ -71,7 +75,7 @@ export class Removals {
     return removed;
   }
 
-  /** A tenth at a time, since a set is slow to find its first element after many were deleted. */
+  /** Evicts a tenth at a time, since a set is slow to find its first element after many were deleted. */
   #dropOldest(): void {
     for (const change of this.#changes) {
       if (this.#runs <= 0.9 * MAX_REMOVALS) return;

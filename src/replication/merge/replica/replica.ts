@@ -123,7 +123,7 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
   #isClosing = false;
   #nextUnsentReportAt = -Infinity;
   #closed: Promise<void> | undefined;
-  /** When each unlisted replica's current run was first heard, or last reported. */
+  /** When each unlisted replica's current run was first seen, or last reported as a problem. */
   readonly #unlisted = new Map<NodeId, { readonly run: NodeId | undefined; readonly since: number }>();
   #malformed = 0;
   #droppedTransfers = 0;
@@ -289,7 +289,7 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
   async #close(): Promise<void> {
     if (this.#marks.hasCounted) this.#housekeep(() => this.#store.end(this.#state.run));
     this.#isClosing = true;
-    const flush = (): Promise<void> => this.flush().catch(() => {}); // it is closed already, or was told as `failed`
+    const flush = (): Promise<void> => this.flush().catch(() => {}); // already closed, or the error was emitted as `failed`
     await flush();
     const hasPeers = this.#peers.length > 0;
     const hasWaited = hasPeers && (await this.#presence.handOver(() => this.#driver.command({ type: 'leave' })));
@@ -323,7 +323,7 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
     return phase === undefined ? message : { ...message, phase };
   }
 
-  /** The first of the changes that are told together. */
+  /** Called for the first local change of each delta. */
   #written(): void {
     if (!this.#isOpen) queueMicrotask(() => this.#report(lateError(this.#options.transport.id))); // not inside a write
     this.#driver.command({ type: 'written' });
@@ -385,7 +385,7 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
       case 'outdated':
         return this.#driver.fail(outdatedError(this.#options.transport.id));
       case 'changed':
-        this.#checkClock?.(); // a write of another replica may have lost against one with a wrong time
+        this.#checkClock?.(); // a remote write may have lost to a local write with a wrong timestamp
         this.#changed();
         tell(() => this.emit('change'));
     }
@@ -395,7 +395,7 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
     for (const listener of this.#listeners) listener();
   }
 
-  /** Makes changes durable, if there is a journal. */
+  /** Returns the function that appends changes to the journal; a no-op without a journal. */
   #journal(): (writes: readonly Uint8Array[]) => Promise<void> {
     const { journal, group } = this.#options;
     const report = this.#reportError;
@@ -411,7 +411,10 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
   }
 }
 
-/** The whole state in pieces, as of when the first one is asked for: what changes meanwhile is in the records behind them. */
+/**
+ * Yields a snapshot of the state in chunks. The snapshot is taken at the first chunk; later changes are in the
+ * following journal records.
+ */
 function* piecesOf(store: MergeStore, state: MergeMachineState): Generator<Uint8Array, void, undefined> {
   const snapshot = store.snapshotOf(store.context);
   for (let rest = snapshot.context; !isEmpty(rest);) {

@@ -7,25 +7,25 @@ import type { Part, PartName } from './messages.js';
 import type { Removals } from './removals.js';
 
 /*
- * A transfer brings a peer all that it lacks as of one moment: new entries, and what was removed. It has as many parts as it takes messages.
- * The peer asks for one after the other, and merges them together when it has the last.
+ * A transfer sends a peer a consistent snapshot of the entries and removals that it lacks, in one part per message. The
+ * peer requests the parts in order, and merges them together once it has the last.
  */
 
-/** After so many rounds of comparisons without a message a transfer is given up, at both ends: ten, and at least 20 seconds. */
+/** Both ends abandon a transfer after this many idle comparison rounds: ten rounds, and at least 20 seconds. */
 function maxIdleRounds(compareEveryMs: number): number {
   return Math.max(10, 20_000 / compareEveryMs);
 }
 
-/** How many places in a transfer are remembered. A peer that asks in order needs three, and late copies of its messages some more. */
+/** How many resume points of a transfer are kept. In-order requests need three; delayed duplicates need a few more. */
 export const MAX_RESTS = 8;
 
 interface Sent {
   readonly name: string;
-  /** The events that the peer must have, and those that it gets. */
+  /** The events that the peer must already have. */
   readonly after: CausalContext;
   readonly news: CausalContext;
   readonly snapshot: MergeStore;
-  /** For the first part and the latest ones: the events of it and of all behind it. */
+  /** The events that remain to be sent, by part number. Kept for the first part and the latest parts. */
   readonly rests: Map<number, CausalContext>;
   idleRounds: number;
 }
@@ -46,7 +46,7 @@ export class OutgoingTransfers {
     this.#maxBytes = maxBytes;
   }
 
-  /** The part that a peer with these events asks for; the first one if it names none, or one that is gone. */
+  /** Builds the part that a peer requested. Falls back to the first part if it names no part, or an evicted part. */
   partFor(peer: NodeId, theirs: CausalContext, asked: PartName | undefined): Part {
     const known = this.#byPeer.get(peer);
     const fits = known !== undefined && isEmpty(without(known.after, theirs)) && !isEmpty(without(known.news, theirs));
@@ -76,13 +76,13 @@ export class OutgoingTransfers {
     return { name, after: common(context, theirs), news, snapshot, rests: new Map([[0, events]]), idleRounds: 0 };
   }
 
-  /** A round of comparisons is over. */
+  /** Called once per comparison round. Drops idle transfers. */
   tick(compareEveryMs: number): void {
     const most = maxIdleRounds(compareEveryMs);
     for (const [peer, sent] of this.#byPeer) if (++sent.idleRounds > most) this.#byPeer.delete(peer);
   }
 
-  /** Gives up the transfer to a peer, so that the next one leaves out what was deleted since. */
+  /** Abandons the transfer to a peer, so that the next transfer omits entries that were deleted since. */
   drop(peer: NodeId): void {
     this.#byPeer.delete(peer);
   }
@@ -92,7 +92,7 @@ export class OutgoingTransfers {
   }
 }
 
-/** What a waiting part takes in memory besides its bytes, about: so empty ones count, too. */
+/** The approximate memory overhead of a buffered part, so that empty parts count towards the limit. */
 export const PART_BYTES = 256;
 
 /** How long a peer is not asked after its transfer was dropped, in milliseconds: the next one is likely to be as large. */
@@ -100,13 +100,13 @@ export const PAUSE_MS = 60_000;
 
 interface Received {
   readonly name: string;
-  /** Encoded, so that the limit is one of memory: decoded entries can take many times as much. */
+  /** Kept encoded, so that the byte limit bounds memory: decoded entries can be many times larger. */
   readonly deltas: Uint8Array[];
   bytes: number;
   idleRounds: number;
 }
 
-/** The transfers from peers: at most one from each, and a limit for the parts of all that wait for their last one. */
+/** The transfers from peers: at most one per peer, with one size limit for all buffered parts. */
 export class IncomingTransfers {
   readonly #maxBytes: number;
   readonly #byPeer = new Map<NodeId, Received>();
@@ -118,8 +118,8 @@ export class IncomingTransfers {
   }
 
   /**
-   * Takes a part in: call `dropIfFull` next. Returns the deltas of all parts so far; `null` for a copy, for one that is not the next, and
-   * during a pause.
+   * Buffers a part; call `dropIfFull` next. Returns the deltas of all parts so far, or `null` for a duplicate, an
+   * out-of-order part or a paused peer.
    *
    * @throws MalformedError
    */
@@ -131,15 +131,18 @@ export class IncomingTransfers {
       this.#byPeer.delete(peer);
       return [...received.deltas, delta];
     }
-    decodeDelta(delta); // a damaged part is asked for again, and does not spoil the others
-    received.deltas.push(new Uint8Array(delta)); // a view would keep its whole message
+    decodeDelta(delta); // validate now, so that a corrupt part is refetched instead of failing the transfer
+    received.deltas.push(new Uint8Array(delta)); // copy: a view would retain the whole message
     received.bytes += delta.length + PART_BYTES;
     received.idleRounds = 0;
     this.#byPeer.set(peer, received);
     return received.deltas;
   }
 
-  /** Beyond the limit, drops the largest transfer, so that a faulty peer does not crowd others out. Returns its peer, whose pause begins. */
+  /**
+   * If the limit is exceeded, drops the largest transfer, so that a faulty peer does not crowd out others. Pauses that
+   * peer and returns it.
+   */
   dropIfFull(): NodeId | undefined {
     const transfers = Array.from(this.#byPeer);
     if (transfers.reduce((sum, [, { bytes }]) => sum + bytes, 0) <= this.#maxBytes) return undefined;
@@ -154,13 +157,13 @@ export class IncomingTransfers {
     return this.#paused.has(peer);
   }
 
-  /** The part that is to come next from a peer, if a transfer has begun. */
+  /** The next part expected from a peer, if a transfer is in progress. */
   nextOf(peer: NodeId): PartName | undefined {
     const received = this.#byPeer.get(peer);
     return received && { transfer: received.name, number: received.deltas.length };
   }
 
-  /** A round of comparisons is over. Returns the peers that have to be asked again. */
+  /** Called once per comparison round. Returns the peers whose transfers have stalled and need a retry. */
   tick(compareEveryMs: number): NodeId[] {
     for (const [peer, rounds] of this.#paused) {
       if (rounds * compareEveryMs >= PAUSE_MS) this.#paused.delete(peer);
@@ -174,7 +177,7 @@ export class IncomingTransfers {
     return silent;
   }
 
-  /** Drops all transfers. Pauses go on. */
+  /** Drops all transfers. Paused peers stay paused. */
   clear(): void {
     this.#byPeer.clear();
   }

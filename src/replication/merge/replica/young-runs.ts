@@ -8,11 +8,11 @@ const YOUTH_MS = 1_800_000;
  * Compatibility: for groups with members of 0.3.0.
  *
  * Runs that began too recently for a group to have listed, removed and forgotten them. New replicas may exchange values
- * before they reach the group, and are not outdated by that. A run calls itself young for half an hour, and
- * believes its peers for that long.
+ * before they reach the group, which must not make them outdated. For its first half hour, a run reports itself as
+ * young and accepts the same claim from peers.
  */
 export class YoungRuns {
-  /** By replica. */
+  /** The young run of each replica, by replica id. */
   readonly #runs: Map<NodeId, NodeId>;
   #until: number | undefined;
 
@@ -26,7 +26,7 @@ export class YoungRuns {
     if (now >= this.#until && this.#runs.size > 0) this.#runs.clear();
   }
 
-  /** A peer says that its run is young. */
+  /** Records that a peer reported its run as young. */
   add(peer: NodeId, run: NodeId): void {
     this.#runs.set(peer, run);
   }

@@ -7,33 +7,37 @@ import type { Entry } from '../store.js';
 import { valueOf, type MergeType, type Site } from './type.js';
 
 /*
- * Each replica has a share: the sum of what it added, and the number of its write with which the sum began (its run). It alone changes its
- * share, each time by a new entry in place of the old one. Who removes a counter has seen the shares of others up to some write, and they
- * may be adding at the same time: so it leaves a mark with what it removed, which is subtracted from later sums of the same run. The
- * replica itself removes the marks when it begins another run; `replica/counter-marks.ts` removes the rest.
+ * Each replica has a share: the sum of its additions, and the number of the write that started the sum (`run`). Only
+ * the owner changes a share, by replacing its entry. A replica that deletes the counter may race with additions by
+ * other owners. So it leaves a mark (a tombstone) with the amount that it removed, which is subtracted from later
+ * totals with the same `run`. An owner removes the marks on its share when it starts a new sum;
+ * `replica/counter-marks.ts` removes the rest.
  *
- * Compatibility: versions up to 0.3.0 take the shares of earlier runs into their own, and list them there. This one only reads such
- * shares: after a long partition, both sides may have taken the same share.
+ * Compatibility: versions up to 0.3.0 absorb the shares of earlier processes, and list them in `taken`. This version
+ * only reads such shares, because after a long partition both sides may have absorbed the same share.
  */
 
-/** An entry of a counter: the share of a replica, or a mark on it. */
+/** A decoded counter entry: a replica's share, or a deletion mark on a share. */
 interface Part {
   readonly entry: Entry;
-  /** Whose share it is, or on whose it is a mark. */
+  /** The actor that owns the share, or the marked share. */
   readonly owner: NodeId;
-  /** The sum of the share; of a mark: that was removed. */
+  /** The sum of a share, or the amount that a mark removed. */
   readonly total: number;
-  /** The write with which the run began; `null` for a mark. */
+  /** The number of the write that started the sum; `null` for a mark. */
   readonly run: number | null;
-  /** The write of the owner that it knows of. */
+  /** The number of the owner's latest write that this entry covers. */
   readonly count: number;
-  /** Shares of others that are in the total. */
+  /** The absorbed shares that are included in `total`. */
   readonly taken: readonly Taken[];
 }
 
 type Share = Part & { readonly run: number };
 
-/** What was left of a share that another one took over. As it is written: its owner, its last write, its sum, and the write that took it. */
+/**
+ * A share that another share absorbed, in stored form: its owner, last write and remaining sum, and the write that
+ * absorbed it.
+ */
 type Taken = readonly [owner: NodeId, count: number, total: number, at: number];
 
 const ROUNDED = 'a merged counter exceeds the safe integers, so its value is rounded; count in larger units';
@@ -100,7 +104,7 @@ export function runsCountedIn(entries: readonly Entry[]): Set<NodeId> {
   return new Set(shares.flatMap(({ owner, taken }) => [owner, ...taken.map(([other]) => other)]));
 }
 
-/** Above so many entries, a counter keeps them decoded. */
+/** A counter with more entries than this caches their decoded form. */
 const MANY_ENTRIES = 32;
 const decoded = /* @__PURE__ */ new WeakMap<Entry, Part | null>();
 
@@ -110,7 +114,7 @@ function parseOnce(entry: Entry): Part | null {
   return part;
 }
 
-/** The entries of a counter. While a replica catches up, there may be several of one owner: then the newest counts. */
+/** The decoded entries of a counter. While a replica catches up, an owner may have several entries; the newest wins. */
 class Parts {
   readonly shares = new Map<NodeId, Share>();
   readonly marks = new Map<NodeId, Part>();
@@ -129,7 +133,7 @@ class Parts {
     return this.#all.filter((part) => part.owner === owner && fits(part)).map(({ entry }) => entry);
   }
 
-  /** What counts of a share. */
+  /** The amount that a share still contributes, after deletions. */
   left(share: Share): number {
     if (this.isRemoved(share)) return 0;
     const mark = this.marks.get(share.owner);
@@ -144,7 +148,7 @@ class Parts {
     return (this.marks.get(owner)?.count ?? 0) >= count;
   }
 
-  /** Whether a share that another one took over was removed at the same time, or counts elsewhere. */
+  /** Whether an absorbed share must be subtracted, because it was deleted concurrently or is counted elsewhere. */
   isLost([owner, count]: Taken, by: Share): boolean {
     return (
       this.shares.has(owner) ||
@@ -186,9 +190,9 @@ function clear(site: Site): void {
     for (const [owner, count, total] of taken) if (store.isKnown(owner)) removed.set(owner, { count, total });
   }
   for (const share of parts.shares.values()) removed.set(share.owner, share);
-  removed.delete(actor); // nobody else adds to this share, so it needs no mark
+  removed.delete(actor); // only this replica adds to its own share, so it needs no mark
   for (const [owner, { count, total }] of removed) {
-    // An older share may come after the mark on a newer one: that mark knows more.
+    // An older share may arrive after the mark on a newer share. Keep that mark, which covers more.
     if (!parts.isRemoved({ owner, count })) site.write([total, owner, count], parts.of(owner));
   }
   for (const entry of parts.of(actor)) store.remove(entry);

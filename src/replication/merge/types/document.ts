@@ -10,7 +10,7 @@ import { plainType, type MergeType, type Site } from './type.js';
  */
 export type MergeUpdates = (updates: Uint8Array[]) => Uint8Array;
 
-/** From so many small updates on, the next one is merged with them. */
+/** Once there are this many small updates, the next update is merged with them. */
 const MAX_UPDATES = 16;
 
 /** A document of another library, such as Yjs or Automerge, stored as its updates. */
@@ -38,10 +38,10 @@ export class MergedDocument {
     else this.#site.writeBytes(merged.update, merged.replaced);
   }
 
-  /** An update as one with the small ones before it, when these are many; `null` when they are not, or when it has no room for them. */
+  /** Merges an update with earlier small updates. Returns `null` if there are too few of them, or they do not fit. */
   #mergedWith(update: Uint8Array): { readonly update: Uint8Array; readonly replaced: readonly Entry[] } | null {
     const { maxValueBytes } = this.#site.replica;
-    // What takes half of a value stays as it is: so a document may have many times the bytes of a value.
+    // Updates above half the value limit are never merged, so a document can be many times larger than that limit.
     const small = this.#site.entries.filter(({ value }) => 2 * value.length <= maxValueBytes);
     if (small.length < MAX_UPDATES) return null;
     let bytes = update.length;

@@ -28,7 +28,10 @@ export class MergedRegister<Value> {
     this.#site.clear();
   }
 
-  /** After the values that it replaces. Those with a time too far ahead are replaced all the same, and do not move this clock. */
+  /**
+   * Returns a timestamp later than the replaced values. A value whose timestamp is too far ahead is still replaced, but
+   * does not advance the clock.
+   */
   #stamp(): HybridTimestamp {
     const { clock } = this.#site.replica;
     const last = newest(this.#site.entries);
@@ -48,7 +51,10 @@ interface Written {
   readonly value: unknown;
 }
 
-/** By time, then by actor. Of one actor only the last write counts, since its clock may have been set back. */
+/**
+ * The winning write: by timestamp, then by actor. Only each actor's last write counts, since its clock may have been
+ * set back.
+ */
 function newest(entries: readonly Entry[]): Written | undefined {
   let last: Written | undefined;
   for (const entry of lastOfEachActor(entries)) {

@@ -7,10 +7,10 @@ import { unlessThrown } from '../../../base/core/returned.js';
 import { MAX_DEPTH } from '../delta-codec.js';
 import { entriesBelow, type Entry, type MergeStore, type Path } from '../store.js';
 
-/** What all values of a merged state share. */
+/** The context shared by all values of a merged state. */
 export interface Replica {
   readonly store: MergeStore;
-  /** Names this run of this replica. */
+  /** The actor id of this run of the replica. */
   readonly actor: NodeId;
   readonly clock: HybridClock;
   /** How large a value may be, encoded, in bytes. */
@@ -46,7 +46,7 @@ export interface MergeType<View> {
 
 const codec = /* @__PURE__ */ messagePackCodec();
 
-/** A place in a replica, there or not. */
+/** A handle to a path in a replica. The path need not have entries. */
 export class Site {
   readonly replica: Replica;
   readonly path: Path;
@@ -56,22 +56,22 @@ export class Site {
     this.path = path;
   }
 
-  /** The entries at this place: of several replicas when they wrote at once. */
+  /** The entries at this path. Concurrent writes leave several. */
   get entries(): readonly Entry[] {
     return this.replica.store.find(this.path)?.entries ?? [];
   }
 
-  /** The keys right below. */
+  /** The keys of the direct children. */
   get keys(): readonly Key[] {
     return Array.from(this.replica.store.find(this.path)?.children?.keys() ?? []);
   }
 
-  /** How many keys are right below. */
+  /** The number of direct children. */
   get size(): number {
     return this.replica.store.find(this.path)?.children?.size ?? 0;
   }
 
-  /** A place below. @throws QuorateError with code `too-deep` */
+  /** Returns the child at `key`. @throws QuorateError with code `too-deep` */
   at(key: Key): Site {
     if (this.path.length === MAX_DEPTH) {
       throw new QuorateError(
@@ -82,12 +82,16 @@ export class Site {
     return new Site(this.replica, [...this.path, key]);
   }
 
-  /** Writes plain data, in place of entries that are there. @throws NotEncodableError; QuorateError with code `too-large` */
+  /**
+   * Writes plain data, and removes the `replaced` entries.
+   *
+   * @throws NotEncodableError; QuorateError with code `too-large`
+   */
   write(value: unknown, replaced: readonly Entry[] = this.entries): number {
     return this.writeBytes(codec.encode(value), replaced);
   }
 
-  /** Writes bytes as they are, which nobody changes later. */
+  /** Writes bytes without copying them. The caller must not modify them afterwards. */
   writeBytes(value: Uint8Array, replaced: readonly Entry[] = this.entries): number {
     const { store, actor, maxValueBytes } = this.replica;
     if (value.length > maxValueBytes) {
@@ -97,7 +101,7 @@ export class Site {
     return store.write(actor, this.path, value, replaced);
   }
 
-  /** Removes all entries at this place and below. */
+  /** Removes all entries at and below this path. */
   clear(): void {
     const { store } = this.replica;
     const place = store.find(this.path);
@@ -115,17 +119,17 @@ export function encodeAfter(numbers: readonly number[], value: unknown): Uint8Ar
   }
 }
 
-/** The plain data of an entry; undefined when a program of another kind wrote it. */
+/** Decodes an entry's value; `undefined` if it is not valid MessagePack. */
 export function valueOf({ value }: Pick<Entry, 'value'>): unknown {
   return unlessThrown(() => codec.decode(value));
 }
 
-/** Whether there is an entry, as most kinds of values have it. */
+/** Whether any entry exists at or below a path. */
 export function hasEntries(site: Site): boolean {
   return site.replica.store.find(site.path) !== undefined;
 }
 
-/** A kind of value that is there while it has entries, and is removed with them, as most are. */
+/** Creates a type with the usual semantics: a value exists while it has entries, and clearing it removes them. */
 export function plainType<View>(view: (site: Site) => View): MergeType<View> {
   return { view, clear: (site) => site.clear(), isThere: hasEntries };
 }
