@@ -9,7 +9,7 @@ import { connectStreams } from 'quorate/stream/node';
 import { connectRedisStreams } from 'quorate/stream/redis';
 import { connectPostgresStreams } from 'quorate/stream/sql';
 import { startNatsWith } from '../../test/support/servers/nats.js';
-import { until } from '../../test/support/servers/until.js';
+import { until } from '../../test/support/until.js';
 import { atEnd, closing, durablePostgres, durableRedis, owned, startMembers } from '../compare/servers.js';
 import { calling, serve } from '../compare/subject.js';
 import { keep } from '../harness.js';
