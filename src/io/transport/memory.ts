@@ -60,7 +60,7 @@ export interface MemoryTransportOptions {
  */
 export class MemoryNetwork {
   readonly #nodes = new Map<NodeId, MemoryNode>();
-  /** Pairs that were cut, each as the smaller id, a space, the larger one; ids hold no spaces. */
+  /** The disconnected pairs, each as two sorted ids joined by a space. Ids contain no spaces. */
   readonly #cut = new Set<string>();
   readonly #core: MemoryNetworkCore;
 

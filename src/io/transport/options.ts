@@ -9,7 +9,7 @@ import { logIn, reporter, type Report, type ReportOptions } from '../../base/cor
 import type { Codecs } from './codec-port.js';
 
 /**
- * Where the peers are, each address checked. That of this node is left out.
+ * Validates the peers' addresses, and leaves out this node's own.
  *
  * @param checkAddress - is given the name of the option, for its error message
  * @throws InvalidOptionError
@@ -28,7 +28,7 @@ export function checkAddresses<Address>(
 }
 
 /**
- * The codec of a transport, and those of single channels.
+ * Validates a transport's default codec and its per-channel codecs.
  *
  * @throws InvalidOptionError
  */
@@ -47,13 +47,13 @@ function checkCodec(option: string, codec: Codec): Codec {
 /**
  * Reports a problem with a peer.
  *
- * @param isExpected - true for what a healthy program meets too, such as a peer that is down or a stranger's bytes
+ * @param isExpected - true for problems that occur in normal operation, such as a peer that is down or stray traffic
  */
 export type ReportProblem<Problem = QuorateError> = (error: Problem, isExpected: boolean) => void;
 
-/** How a transport reports what no caller awaits. */
+/** The callbacks through which a transport reports background errors. */
 export interface Reports<Problem = QuorateError> {
-  /** For failures of this side, such as a socket that cannot accept. */
+  /** Reports local failures, such as a socket that cannot accept connections. */
   readonly report: Report;
   readonly reportProblem: ReportProblem<Problem>;
 }

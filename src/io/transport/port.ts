@@ -4,12 +4,12 @@ import type { Channel, ChannelListener, ChannelSupport, DropReason } from '../..
 
 /** What a {@link Port} needs from the transport that it belongs to. */
 export interface PortHost {
-  /** Knows who listens to what, see `Channels`. */
+  /** The registry of channels that have a listener. See `Channels`. */
   readonly channels: {
     attach(port: Port): void;
     detach(port: Port): void;
   };
-  /** The peers that messages can flow to now. */
+  /** The peers that are currently connected. */
   connectedPeers(): Iterable<NodeId>;
   /** See `Channel.trySend`. */
   trySend(port: Port, to: NodeId, message: unknown): DropReason | null;
@@ -29,13 +29,18 @@ export function isChannelName(value: unknown): value is string {
   return typeof value === 'string' && value.length <= MAX_CHANNEL_NAME_LENGTH && PRINTABLE.test(value);
 }
 
-/** The channel of all transports here. It has at most one listener, which also learns of peers that connected earlier. */
+/**
+ * The `Channel` implementation shared by all built-in transports. It has at most one listener, which also learns of
+ * peers that connected earlier.
+ */
 export class Port implements Channel {
   readonly name: string;
   readonly supports: ChannelSupport;
   readonly #host: PortHost;
   #listener: ChannelListener | null = null;
-  /** Notices wait until a new listener was told of the peers that are connected, so that none comes twice. */
+  /**
+   * Whether the listener has received the initial peers. Peer events are suppressed until then, to avoid duplicates.
+   */
   #introduced = false;
 
   constructor(name: string, supports: ChannelSupport, host: PortHost) {
@@ -84,7 +89,7 @@ export class Port implements Channel {
     if (listener !== null) tell(() => listener.message(from, message));
   }
 
-  /** Tells the listener that a peer came or went. */
+  /** Notifies the listener that a peer has connected or disconnected. */
   notify(id: NodeId, up: boolean): void {
     const listener = this.#listener;
     if (this.#introduced && listener?.peer !== undefined) tell(() => listener.peer!(id, up));

@@ -4,15 +4,15 @@ import { InvalidOptionError } from '../../base/core/errors.js';
 import { warn, type LogOptions } from '../../base/core/report.js';
 import { encoder } from '../../base/core/utf8.js';
 
-/** The shortest secret: 128 bits, beyond what can be tried out, if it is random. */
+/** The minimum secret length. 128 random bits cannot be brute-forced. */
 const MIN_BYTES = 16;
 
 const MARK = Uint8Array.of(0xef, 0xbb, 0xbf);
 const ENDS: readonly Uint8Array[] = [new Uint8Array(0), Uint8Array.of(0x0a), Uint8Array.of(0x0d, 0x0a)];
 
 /**
- * The text of a secret without a byte-order mark before it and the end of a line behind it, which files and variables add; the secret
- * itself when less than 16 bytes would be left.
+ * Strips a leading byte-order mark and trailing line breaks, which files and environment variables often add. Returns
+ * the secret unchanged if fewer than 16 bytes would remain.
  */
 export function bareSecret(secret: Uint8Array): Uint8Array {
   const from = MARK.every((byte, at) => secret[at] === byte) ? MARK.length : 0;
@@ -22,8 +22,8 @@ export function bareSecret(secret: Uint8Array): Uint8Array {
 }
 
 /**
- * What else a secret may be on another node, where a file or a variable holds the same text: with or without a byte-order mark before
- * it and the end of a line behind it. Only forms of at least 16 bytes count.
+ * The other forms that a peer may have read for the same secret: with or without a byte-order mark and a trailing line
+ * break. All are at least 16 bytes long.
  */
 export function otherForms(secret: Uint8Array): Uint8Array<ArrayBuffer>[] {
   const text = bareSecret(secret);
@@ -31,7 +31,7 @@ export function otherForms(secret: Uint8Array): Uint8Array<ArrayBuffer>[] {
   return forms.filter((form) => form.length !== secret.length || form.some((byte, at) => byte !== secret[at]));
 }
 
-/** The bytes of each secret in the option `secret`. @throws InvalidOptionError, which never repeats a secret */
+/** The bytes of each secret in the option `secret`. @throws InvalidOptionError, which never includes a secret */
 export function checkSecrets(option: unknown, max = 4): [Uint8Array<ArrayBuffer>, ...Uint8Array<ArrayBuffer>[]] {
   const list: readonly unknown[] = Array.isArray(option) ? option : [option];
   const [first, ...others] = list.map(checkSecret);
@@ -39,7 +39,7 @@ export function checkSecrets(option: unknown, max = 4): [Uint8Array<ArrayBuffer>
   throw new InvalidOptionError('secret', `a list of ${list.length}`, `one secret, or 1 to ${max} of them`);
 }
 
-/** A copy of the bytes of one secret. @throws InvalidOptionError, which never repeats it */
+/** A copy of the bytes of one secret. @throws InvalidOptionError, which never includes the secret */
 export function checkSecret(secret: unknown): Uint8Array<ArrayBuffer> {
   const bytes = typeof secret === 'string' ? encoder.encode(secret) : secret;
   if (isBytes(bytes) && bytes.length >= MIN_BYTES) return new Uint8Array(bytes);

@@ -46,13 +46,13 @@ export interface LinkOptions extends ReportOptions {
 
 export const LINK_KEYS = 'timeoutMs pollMs clock random onError log';
 
-/** The pauses between the attempts to reach an engine. */
+/** The backoff between attempts to reach an engine. */
 export const BACK_OFF = { backoffMs: 50, maxBackoffMs: 2000 };
 
-/** A request that hangs for this long is made again, with twice the time: the link may be slow. */
+/** The timeout of a first attempt. It doubles after each timeout, in case the network is slow. */
 export const ATTEMPT_MS = 10_000;
 
-/** The longest limit of a background request, whatever `timeoutMs` is. */
+/** The maximum timeout of a background request, regardless of `timeoutMs`. */
 const MAX_ATTEMPT_MS = 320_000;
 
 const OUTAGE_CODES = ['unavailable', 'database-unavailable', 'timeout'] as const;
@@ -65,7 +65,7 @@ export interface Part {
 /** For the engines of a closing app: the time after which pending writes are awaited only while the engine answers. */
 export const flushDeadlines = /* @__PURE__ */ new WeakMap<object, number>();
 
-/** An engine, with the state that its users in one process share: retries, time limits, ids and closing. */
+/** An engine, with the state that its users in one process share: retries, timeouts, ids and closing. */
 export class Link<Engine extends LinkedEngine> {
   readonly engine: Engine;
   readonly clock: Clock;
@@ -84,12 +84,12 @@ export class Link<Engine extends LinkedEngine> {
   readonly #backgroundTimeout: AdaptiveTimeout;
   readonly #outageReports = new WeakMap<object, Report>();
   #ids = 0;
-  /** Kept only while the link closes. */
+  /** When the engine last answered. Tracked only while the link is closing. */
   #answeredAt = -Infinity;
   #closing: Promise<void> | undefined;
 
   /**
-   * @param owner - what a `ClosedError` names
+   * @param owner - the name used in `ClosedError` messages
    * @throws InvalidOptionError
    */
   constructor(owner: string, engine: Engine, options: LinkOptions) {
@@ -112,15 +112,19 @@ export class Link<Engine extends LinkedEngine> {
     return this.#closed.signal;
   }
 
-  /** Where a part with its own `onError` or `log` reports. Its own `log` also takes its failures. @internal */
+  /**
+   * Merges a part's `onError` and `log` with the link's. A part with its own `log` does not inherit `onError`.
+   *
+   * @internal
+   */
   reportingOf(own: ReportOptions): ReportOptions & { readonly clock: Clock } {
     const inherited = own.log === undefined ? this.reporting : own;
     return { clock: this.clock, log: inherited.log, onError: onErrorIn(own) ?? inherited.onError };
   }
 
   /**
-   * Makes a part's reporter for background calls to the engine. An outage fails the calls of all parts, so each log
-   * hears of it once a minute. `onError` gets every failure.
+   * Makes a part's reporter for background calls to the engine. An outage fails the calls of all parts, so it is
+   * reported to each log only once a minute. `onError` gets every failure.
    *
    * @internal
    */
@@ -162,7 +166,7 @@ export class Link<Engine extends LinkedEngine> {
     return this.#closing !== undefined;
   }
 
-  /** One request of background work. It does not keep the process alive. */
+  /** Makes one attempt of a background request, which does not keep the process alive. */
   attempt<Result>(
     signal: AbortSignal,
     request: (signal: AbortSignal) => Promise<Result>,

@@ -3,7 +3,7 @@ import type { Replica } from '../../replication/state/replica.js';
 
 type Operated = ClusterCalls & Pick<Replica, 'node' | 'transport' | 'journal' | 'status' | 'ready' | 'serve'>;
 
-/** What operators get of the member of an embedded engine: not its state, and no way to close it. */
+/** The operator's view of an embedded engine's member. It exposes neither the state nor `close`. */
 export function operated(replica: Operated): Operated {
   const { node, transport, journal } = replica;
   return {

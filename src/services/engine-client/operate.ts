@@ -1,12 +1,12 @@
 import { QuorateError } from '../../base/core/errors.js';
 
-/** How many things are counted at once: workers and consumers need connections too. */
+/** How many counts run concurrently. Kept low, because workers and consumers need connections too. */
 const AT_ONCE = 4;
 
 /** How many names an error lists. */
 const NAMED = 20;
 
-/** Counts each of some queues or groups, a few at a time. */
+/** Calls `count` for each queue or group, a few at a time. */
 export async function inRounds<Item, Counts>(
   items: readonly Item[],
   signal: AbortSignal,
@@ -20,7 +20,7 @@ export async function inRounds<Item, Counts>(
   return all;
 }
 
-/** What an operator gets for a name that an engine does not list. */
+/** The `not-found` error for a name that the engine does not know. Lists the known names. */
 export function notListed(what: string, names: readonly string[], remedy = 'check the name'): QuorateError {
   const known = names.slice(0, NAMED).join(', ') + (names.length > NAMED ? ' and more' : '');
   return new QuorateError('not-found', `${what}; known names: ${known || 'none'}; ${remedy}`);

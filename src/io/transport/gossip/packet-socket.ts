@@ -3,22 +3,22 @@ import type { NodeId } from '../../../base/core/node-id.js';
 import { systemClock } from '../../../base/core/system.js';
 import { FrameParser, LENGTH_BYTES } from '../stream/frame.js';
 
-/** Who uses a {@link PacketSocket}. */
+/** Receives the events of a {@link PacketSocket}. */
 export interface PacketSocketUser {
-  /** Bytes came that were sent in one go. */
+  /** Called with each complete frame. */
   frame(socket: PacketSocket, bytes: Buffer): void;
-  /** The other side announced more than it may send, or nothing. */
+  /** Called when the peer announces a frame that is empty or too large. */
   badLength(socket: PacketSocket): void;
-  /** Nothing more can be sent: it is closed, or is about to be. Told at least once. */
+  /** Called at least once when the socket is closed or closing, and can no longer send. */
   ended(socket: PacketSocket): void;
 }
 
 /**
- * A connection for packets, each behind its length as four bytes, big-endian. It closes when nothing was said for a while. What is
- * on its way then still arrives: each side goes on reading until the other one has ended, too.
+ * A TCP connection that carries packets with a four-byte, big-endian length prefix. It half-closes when idle, so
+ * packets in flight still arrive: each side keeps reading until the other side has closed too.
  */
 export class PacketSocket {
-  /** Who is at the other side; `null` while that is not known. */
+  /** The peer's id; `null` until it is known. */
   peer: NodeId | null = null;
   readonly #socket: Socket;
   readonly #parser: FrameParser;
@@ -26,8 +26,8 @@ export class PacketSocket {
   #canSend = true;
 
   /**
-   * @param socket - with `allowHalfOpen`
-   * @param maxFrameBytes - the largest frame that it accepts at first
+   * @param socket - must have `allowHalfOpen` set
+   * @param maxFrameBytes - the initial limit on incoming frames
    */
   constructor(socket: Socket, maxFrameBytes: number, user: PacketSocketUser) {
     this.#socket = socket;
@@ -46,27 +46,26 @@ export class PacketSocket {
     socket.on('close', () => this.#stop());
   }
 
-  /** Whether it takes packets. */
   get canSend(): boolean {
     return this.#canSend;
   }
 
-  /** Bytes that were handed over and not sent. */
+  /** The bytes queued but not yet sent. */
   get queuedBytes(): number {
     return this.#socket.writableLength;
   }
 
-  /** Accepts frames of that size from now on. */
+  /** Changes the size limit for incoming frames. */
   set maxFrameBytes(bytes: number) {
     this.#parser.maxFrameBytes = bytes;
   }
 
-  /** Ends it when nothing was said for that long, and at the second time whatever the other side does. */
+  /** Half-closes the socket after `idleMs` of inactivity, and destroys it after a second such period. */
   closeAfter(idleMs: number): void {
     this.#socket.setTimeout(idleMs);
   }
 
-  /** @param done - told whether the system took it */
+  /** @param done - called when the OS has accepted the bytes, or with the error */
   send(bytes: Buffer, done: (error?: Error | null) => void): void {
     const length = Buffer.allocUnsafe(LENGTH_BYTES);
     length.writeUInt32BE(bytes.length);
@@ -76,19 +75,19 @@ export class PacketSocket {
     this.#socket.uncork();
   }
 
-  /** Closes it after all that was sent; what the other side has sent still arrives. */
+  /** Half-closes the socket after flushing. Data from the peer still arrives. */
   end(): void {
     if (!this.#canSend) return;
     this.#stop();
     this.#socket.end();
-    this.#socket.setTimeout(this.#socket.timeout ?? 0); // counts from now
+    this.#socket.setTimeout(this.#socket.timeout ?? 0); // restarts the idle timer
   }
 
   destroy(): void {
     this.#socket.destroy();
   }
 
-  /** Resolves when it is closed: at once when the other side reads, else after `graceMs`. */
+  /** Closes gracefully, and destroys the socket if the peer has not closed within `graceMs`. */
   async close(graceMs: number): Promise<void> {
     if (this.#socket.closed) return;
     this.end();

@@ -2,21 +2,21 @@ import { isNodeId } from '../../../base/core/node-id.js';
 import { isChannelName } from '../port.js';
 import { namesBytes, readAddressed, writeAddressed, type Addressed, type Names } from '../udp/datagram.js';
 
-/** What a packet is for. `question`: who receives this? `greeting` is the first packet on a connection. */
+/** The packet type. A `question` asks for the receiver's node id. A `greeting` is the first packet on a connection. */
 export type PacketKind = 'message' | 'greeting' | 'question' | 'answer';
 
 const KINDS: readonly PacketKind[] = ['message', 'greeting', 'question', 'answer'];
 
-/** What a packet says besides its body. Only messages have a channel, and only questions have no receiver. */
+/** A packet's header. Only messages have a channel, and only questions have no receiver. */
 export interface PacketHeader extends Names {
   readonly kind: PacketKind;
 }
 
-/** A packet taken apart. */
+/** A parsed packet. */
 export type Packet = PacketHeader & Addressed;
 
 /**
- * Puts a packet together, the same for datagrams and connections:
+ * Encodes a packet. The format is the same for datagrams and connections:
  *
  * | bytes | what |
  * |---|---|

@@ -10,22 +10,22 @@ const NONCE_BYTES = 8;
 /** Pads a question to the size of any answer, so that a forged sender address cannot amplify traffic. */
 const FILL_BYTES = 128;
 
-/** The waits before a question is asked again. */
+/** The backoff before a question is resent. */
 const BACK_OFF = { backoffMs: 100, maxBackoffMs: 1000 };
 
-/** Questions to addresses: who is there? */
+/** Finds out which node is at an address, by sending `question` packets and matching the answers. */
 export class Questions {
   readonly #own: NodeId;
   readonly #ask: (to: Endpoint, body: Uint8Array) => void;
   readonly #open = new Map<string, Deferred<NodeId>>();
 
-  /** @param ask - sends a question with that body */
+  /** @param send - sends a question with the given body */
   constructor(own: NodeId, ask: (to: Endpoint, body: Uint8Array) => void) {
     this.#own = own;
     this.#ask = ask;
   }
 
-  /** Asks until there is an answer, or the signal aborts. */
+  /** Resolves to the id of the node at `target`. Retries until an answer arrives or the signal aborts. */
   async who(target: Target, signal: AbortSignal | undefined): Promise<NodeId> {
     const nonce = randomBytes(NONCE_BYTES);
     const key = nonce.toString('hex');
@@ -47,7 +47,7 @@ export class Questions {
     }
   }
 
-  /** The body of the answer to a question; `null` when this node asked itself, which it knows now. */
+  /** Returns the body of the answer. If this node sent the question itself, resolves it locally and returns `null`. */
   answer(question: Uint8Array): Uint8Array | null {
     const nonce = question.slice(0, NONCE_BYTES);
     const own = this.#open.get(keyOf(nonce));

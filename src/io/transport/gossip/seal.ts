@@ -7,12 +7,12 @@ const NONCE_BYTES = 12;
 const TAG_BYTES = 16;
 const HEADER_BYTES = KEY_ID_BYTES + SALT_BYTES + COUNTER_BYTES;
 
-/** How much longer bytes are when they are sealed. */
+/** The size overhead of encryption, in bytes. */
 export const SEAL_BYTES = HEADER_BYTES + TAG_BYTES;
 
 const ALGORITHM = 'aes-256-gcm';
 
-/** What one sender encrypts with: a key that no other sender has, and numbers that it uses once. */
+/** A sender's encryption state: its unique derived key and its nonce counter. */
 interface Sending {
   readonly by: Key;
   readonly salt: Buffer;
@@ -21,18 +21,18 @@ interface Sending {
 }
 
 /**
- * Encrypts and authenticates bytes with AES-256-GCM by the keys of a `Keyring`.
+ * Encrypts and authenticates bytes with AES-256-GCM, using the keys of a `Keyring`.
  *
- * | bytes | what |
+ * | bytes | content |
  * |---|---|
- * | 4 | id of the key |
- * | 12 | salt: drawn by each sender at its start |
- * | 6 | number of the message |
- * | ... | encrypted bytes |
+ * | 4 | key id |
+ * | 12 | salt, chosen at random by each sender |
+ * | 6 | message counter |
+ * | ... | ciphertext |
  * | 16 | tag |
  *
- * Each sender derives a key of its own from the salt, and its number is the nonce. So no nonce comes twice, however many members
- * send: random nonces would need a new key after 2^32 messages of the whole group.
+ * Each sender derives its own key from the salt, and uses its counter as the nonce. So nonces never repeat under a key,
+ * however many members send. Random nonces would require a new key after 2^32 messages across the whole group.
  */
 export class Sealer {
   readonly #keyring: Keys;
@@ -42,7 +42,7 @@ export class Sealer {
     this.#keyring = keyring;
   }
 
-  /** The bytes, sealed. `prefix` travels before them in the clear, and cannot be changed on the way either. */
+  /** Encrypts `bytes`. `prefix` precedes them in the clear, but is authenticated too. */
   seal(prefix: Uint8Array, bytes: Uint8Array): Buffer {
     const sending = this.#prepare();
     const sealed = Buffer.allocUnsafe(prefix.length + SEAL_BYTES + bytes.length);
@@ -60,10 +60,9 @@ export class Sealer {
   }
 
   /**
-   * The bytes that were sealed, in memory of their own; `null` when that was not done with a key that this node has, or when one bit
-   * is another one since.
+   * Decrypts into a new buffer. Returns `null` if the key is unknown or authentication fails.
    *
-   * @param prefixBytes - how many bytes come before them in the clear
+   * @param prefixBytes - the length of the cleartext prefix
    */
   open(sealed: Buffer, prefixBytes: number): Buffer | null {
     const start = prefixBytes + HEADER_BYTES;
@@ -101,7 +100,7 @@ function derive(key: Key, salt: Uint8Array): Buffer {
   return createHmac('sha256', key.material).update(salt).digest();
 }
 
-/** The number of a message, behind zeros. */
+/** Builds the nonce: the message counter, left-padded with zeros. */
 function nonceAt(sealed: Buffer, counterAt: number): Buffer {
   const nonce = Buffer.alloc(NONCE_BYTES);
   sealed.copy(nonce, NONCE_BYTES - COUNTER_BYTES, counterAt, counterAt + COUNTER_BYTES);

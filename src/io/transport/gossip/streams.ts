@@ -17,13 +17,13 @@ const CLOSE_GRACE_MS = 200;
 
 type StreamLimits = CheckedGossipOptions & { readonly maxFrameBytes: number };
 
-/** Who uses {@link Streams}. */
+/** The transport callbacks that {@link Streams} needs. */
 export interface StreamsUser {
-  /** What a connection begins with, ready to be sent. */
+  /** Returns the encoded greeting that starts a connection. */
   greet(to: NodeId): Buffer;
-  /** The packet in these bytes; `null`, after counting why, when it must not be believed. */
+  /** Decodes and authenticates a packet. If it is rejected, counts the reason and returns `null`. */
   open(bytes: Buffer): Packet | null;
-  /** A message came. */
+  /** Called with each incoming message. */
   deliver(packet: Packet): void;
 }
 
@@ -57,7 +57,7 @@ export class Streams {
     this.#refused = refused;
     this.#user = user;
     server.on('connection', (socket: Socket) => this.#accept(socket));
-    server.on('error', () => refused.add('accept-failed')); // too many open files, say; it goes on
+    server.on('error', () => refused.add('accept-failed')); // e.g. too many open files; the server keeps listening
   }
 
   /** Sends bytes to a peer over an existing or a new connection, and updates the peer's counters. */
@@ -72,7 +72,7 @@ export class Streams {
     socket.send(bytes, (error) => {
       peer.queuedBytes -= length;
       if (!error) return;
-      peer.sent--; // the connection broke before
+      peer.sent--; // the connection broke before the write
       peer.dropped++;
     });
     return null;
@@ -110,7 +110,7 @@ export class Streams {
     return socket;
   }
 
-  /** Makes room for one more connection. Says whether there was one on which nothing waits. */
+  /** Closes one dialed connection with an empty send queue, to free a slot. Returns whether there was one. */
   #endIdle(): boolean {
     for (const { socket } of this.#dialed.values()) {
       if (socket.queuedBytes > 0) continue;
@@ -175,7 +175,7 @@ export class Streams {
     socket.destroy();
   }
 
-  /** It takes no more packets. */
+  /** Stops routing packets to a socket that can no longer send. */
   #forget(socket: PacketSocket): void {
     const { peer } = socket;
     if (peer === null) return;

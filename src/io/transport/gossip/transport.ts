@@ -36,7 +36,7 @@ export interface GossipTransport extends Transport {
   resolverOf?(address: string): (() => Promise<readonly string[]>) | undefined;
 }
 
-/** A channel whose messages may all need connections. */
+/** A channel that can be set to send all messages over connections instead of datagrams. */
 class GossipPort extends CodecPort {
   stream = false;
 }
@@ -52,7 +52,7 @@ export class GossipNode extends DatagramNode<GossipPort> implements GossipTransp
   readonly #streams: Streams;
   readonly #questions: Questions;
 
-  /** @param server - listens at the port of the socket */
+  /** @param server - a TCP server that listens on the same port as the UDP socket */
   constructor(options: CheckedGossipOptions, bound: BoundSocket, server: Server) {
     super(options, bound);
     const { id, keyring, maxMessageBytes } = options;
@@ -88,7 +88,7 @@ export class GossipNode extends DatagramNode<GossipPort> implements GossipTransp
   }
 
   protected override async release(): Promise<void> {
-    await Promise.resolve(); // so that it counts as closed before anybody is told anything
+    await Promise.resolve(); // yield, so that the transport is marked closed before any callback runs
     this.#questions.close();
     await this.#streams.close();
     await super.release();
@@ -108,7 +108,7 @@ export class GossipNode extends DatagramNode<GossipPort> implements GossipTransp
   }
 
   #post({ address, port }: Endpoint, bytes: Buffer): void {
-    if (this.isOpen) this.#bound.socket.send(bytes, port, address, () => {}); // lost when the system does not take it
+    if (this.isOpen) this.#bound.socket.send(bytes, port, address, () => {}); // a send error counts as packet loss
   }
 
   protected receive(bytes: Buffer, from: RemoteInfo): void {
@@ -124,7 +124,7 @@ export class GossipNode extends DatagramNode<GossipPort> implements GossipTransp
     if (answer !== null) this.#post(from, this.#pack('answer', packet.from, '', answer));
   }
 
-  // For the connections.
+  // The StreamsOwner methods, which connections call.
 
   greet(to: NodeId): Buffer {
     return this.#pack('greeting', to, '', EMPTY);

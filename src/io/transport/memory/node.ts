@@ -14,7 +14,7 @@ import { Counters } from '../counters.js';
 import { Port, type PortHost } from '../port.js';
 import { Outbox, type Parcel } from './outbox.js';
 
-/** What nodes of a `MemoryNetwork` share. */
+/** The state shared by all nodes of a `MemoryNetwork`. */
 export interface MemoryNetworkCore {
   readonly latencyMs: number;
   readonly clock: Clock | null;
@@ -25,17 +25,17 @@ export interface MemoryNetworkCore {
   linked(a: NodeId, b: NodeId): boolean;
 }
 
-/** What a node knows of another one that it was linked with. */
+/** A node's state for one peer. */
 interface MemoryPeer {
   readonly outbox: Outbox;
-  /** The instance of the peer that listeners know as connected; `null` if they know it as disconnected. */
+  /** The peer instance last reported to listeners as connected; `null` if it was reported as disconnected. */
   seen: MemoryNode | null;
   sent: number;
   received: number;
   dropped: number;
 }
 
-/** A channel with a codec of its own; `null` for that of the network. */
+/** A channel with an optional codec. If that is `null`, the network's codec is used. */
 class MemoryPort extends Port {
   codec: Codec | null = null;
 }
@@ -47,7 +47,7 @@ export class MemoryNode implements Transport, PortHost {
   readonly features: readonly string[];
   readonly #network: MemoryNetworkCore;
   readonly channels: Channels<MemoryPort>;
-  /** All others that are on the network. */
+  /** All other nodes on the network. */
   readonly #peers = new Map<NodeId, MemoryPeer>();
   readonly #refused = new Counters();
 
@@ -118,7 +118,9 @@ export class MemoryNode implements Transport, PortHost {
     for (const [id, peer] of this.#peers) if (peer.seen !== null) yield id;
   }
 
-  /** A link may have come or gone: what is under way on one that is gone is lost, and listeners are told soon. */
+  /**
+   * Handles a possible link change. Drops messages in flight on a broken link, and notifies listeners in a microtask.
+   */
   linkChanged(id: NodeId): void {
     const peer = this.#peers.get(id) ?? this.#meet(id);
     if (!this.#linked(id)) peer.outbox.clear();
@@ -127,7 +129,7 @@ export class MemoryNode implements Transport, PortHost {
       if (this.#peers.get(id) !== peer) return;
       if (!this.#network.nodes.has(id)) this.#peers.delete(id);
       if (peer.seen === now) return;
-      if (peer.seen !== null) this.channels.notify(id, false); // a node that was started anew went in between
+      if (peer.seen !== null) this.channels.notify(id, false); // a restarted peer is first reported as down
       peer.seen = now;
       if (now !== null) this.channels.notify(id, true);
     });
@@ -141,7 +143,7 @@ export class MemoryNode implements Transport, PortHost {
     return peer;
   }
 
-  /** Takes a message from another node of the network. */
+  /** Receives a message from another node of the network. */
   receive(from: NodeId, parcel: Parcel): void {
     const port = this.channels.listening(parcel.channel);
     if (port === null) return;

@@ -1,21 +1,21 @@
 import { isBytes } from '../../../base/core/bytes.js';
 import type { MemoryNetworkCore } from './node.js';
 
-/** A message on its way: as it is, or encoded when the network has a codec. */
+/** A message in flight. Its content is encoded if the network has a codec. */
 export interface Parcel {
   readonly channel: string;
   readonly content: unknown;
 }
 
 /**
- * Messages on their way from one node to another. All waiting messages arrive together: in the next microtask, or after
+ * Messages in flight from one node to another. All waiting messages arrive together: in the next microtask, or after
  * the latency, timed by one timer.
  */
 export class Outbox {
   readonly #network: MemoryNetworkCore;
   readonly #deliver: (parcel: Parcel) => void;
   #waiting: Waiting[] = [];
-  /** How many at the front have arrived; they are cut off together. */
+  /** How many messages at the front of the queue have been delivered. They are removed in bulk. */
   #arrived = 0;
   #scheduled = false;
 
@@ -24,7 +24,7 @@ export class Outbox {
     this.#deliver = deliver;
   }
 
-  /** Encoded bytes on their way; 0 when the network has no codec. */
+  /** Encoded bytes in flight; 0 when the network has no codec. */
   get queuedBytes(): number {
     let bytes = 0;
     for (let i = this.#arrived; i < this.#waiting.length; i++) {
@@ -58,7 +58,10 @@ export class Outbox {
     else clock!.after(first.dueAt - clock!.now(), () => this.#arrive(clock!.now()));
   }
 
-  /** Delivers what is due, and stops where a listener cuts the link. What is sent meanwhile waits for the next time. */
+  /**
+   * Delivers the due messages, and stops if a listener disconnects the link. Messages sent meanwhile wait for the next
+   * round.
+   */
   #arrive(now: number): void {
     this.#scheduled = false;
     const waiting = this.#waiting;
@@ -76,6 +79,6 @@ export class Outbox {
 
 interface Waiting {
   readonly parcel: Parcel;
-  /** By the clock of the network; 0 without latency. */
+  /** The delivery time on the network's clock; 0 without latency. */
   readonly dueAt: number;
 }

@@ -6,65 +6,67 @@ import type { RefusalReason } from './refusal.js';
  * knows nothing of nodes.
  */
 export interface ByteStream {
-  /** The address of the other side, for messages to people. */
+  /** The remote address, for logs and error messages. */
   readonly remote: string;
-  /** The machine at the other side: `remote` without what differs from one connection to the next. */
+  /** The remote machine: `remote` without per-connection parts such as the port. */
   readonly host: string;
-  /** Whether not even the machine at the other side has answered a dial; left out where that cannot be seen. */
+  /** Whether the remote machine has not answered the dial at all. Omitted if the stream cannot tell. */
   readonly isUnanswered?: boolean;
-  /** What the other side's certificate says, asked for when bytes came; `null` where none was asked for. */
+  /** The peer's certificate; `null` if none was requested. Read it only after data has arrived. */
   readonly certificate: PeerCertificate | null;
-  /** Begins to tell `listener` what happens; called once, in the turn in which the stream was made or handed over. */
+  /** Starts sending events to `listener`. Call it once, in the turn in which the stream was created or accepted. */
   begin(listener: ByteStreamListener): void;
   /**
-   * Writes bytes, which stay unchanged until `written` is called: when they were handed to the system, and never on a
-   * stream that breaks before.
+   * Writes bytes, which must stay unchanged until `written` is called. It is called once the OS has accepted them, and
+   * never if the stream breaks first.
    */
   write(bytes: Uint8Array, written: () => void): void;
-  /** Says goodbye after all that was written; the other side may go on for a while. */
+  /** Closes gracefully after all pending writes. The peer may keep sending for a while. */
   end(): void;
-  /** Ends at once; what was written may be lost. Also allowed instead of `begin`. */
+  /** Closes immediately; pending writes may be lost. May be called instead of `begin`. */
   destroy(): void;
 }
 
-/** What the certificate of the other side says. */
+/** The names in a peer's certificate, and the result of verifying it. */
 export interface PeerCertificate {
   readonly names: CertificateNames;
-  /** Why it does not count, or is missing; `null` when it was checked and is good. */
+  /** Why the certificate is invalid or missing; `null` if it was verified. */
   readonly problem: string | null;
 }
 
 /** The nodes that a certificate names. */
 export interface CertificateNames {
-  /** By their ids. */
+  /** Node ids. */
   readonly ids: readonly string[];
-  /** By DNS names, which have no case (RFC 4343): in lower case. */
+  /** DNS names, lowercased because they are case-insensitive (RFC 4343). */
   readonly hosts: readonly string[];
 }
 
 /** Why a stream refuses the other side. */
 export interface StreamRefusal {
   readonly reason: RefusalReason;
-  /** For people. */
+  /** A human-readable explanation. */
   readonly detail: string;
 }
 
 /** The listener of a {@link ByteStream}. It is never called from within the stream's own methods. */
 export interface ByteStreamListener {
-  /** A stream that was dialed can be written to. */
+  /** Called when a dialed stream becomes writable. */
   connected(): void;
-  /** Bytes came, in memory that nobody writes to again, unless it is lent for the time of this call. */
+  /**
+   * Called with received bytes. If `isBorrowed`, the memory is reused after this call; otherwise it is never modified.
+   */
   data(chunk: Uint8Array, isLent?: boolean): void;
   /**
-   * It is over: told exactly once, as the last thing; with what broke it, or `null` when it ended in good order; and
-   * why the other side is refused, when that was it.
+   * Called exactly once, as the last event. `error` is `null` after a clean close. `refusal` is set if the stream
+   * rejected the peer.
    */
   closed(error: Error | null, refusal?: StreamRefusal): void;
 }
 
-/** How the streams of a node come about: what it dials with, and where it listens. */
+/** Creates a node's streams, by dialing and by listening. */
 export interface StreamEdge {
-  /** Where others dial this node; `null` for one that only dials. */
+  /** The address at which peers dial this node; `null` if it only dials. */
   readonly address: string | null;
   /**
    * The address of a peer in the form that `dial` takes.
@@ -72,9 +74,9 @@ export interface StreamEdge {
    * @throws InvalidOptionError naming `option`
    */
   checkAddress(option: string, address: unknown): string;
-  /** Begins to dial. A failure is told by the stream. */
+  /** Starts dialing. The returned stream reports any failure. */
   dial(address: string, id: NodeId): ByteStream;
-  /** Hands over each stream that another node dialed; `failed` for each that could not be accepted. Called once. */
+  /** Calls `accept` with each incoming stream, and `failed` for each accept error. Call it once. */
   listen(accept: (stream: ByteStream) => void, failed: (error: Error) => void): void;
   /** Stops listening at once. Resolves when the port is free, which waits for the accepted streams to close. */
   close(): Promise<void>;

@@ -5,31 +5,31 @@ const MAX_NUMBER = 255;
 
 /** A channel that may have a number. */
 export class NumberedPort extends CodecPort {
-  /** What {@link ChannelNumbers} gave it last. */
+  /** The number that {@link ChannelNumbers} last assigned to this channel. */
   number = 0;
 }
 
-/** A channel as the other side named it, and who listened to it last. */
+/** A channel name announced by the peer, with the cached local channel that last listened to it. */
 export interface Inbound {
   readonly name: string;
   port: NumberedPort | null;
 }
 
 /**
- * The numbers that stand for channels in the frames of this side. There may be more channels than numbers: then one gets the number
- * of another, which must be told to each peer before it is used.
+ * Assigns the one-byte numbers that identify channels in outgoing frames. If there are more channels than numbers, a
+ * number is reassigned, and must be announced to each peer again before use.
  */
 export class ChannelNumbers {
   readonly #holders: (NumberedPort | undefined)[] = [];
   #last = 0;
 
-  /** The number of a channel now, which changes when others need theirs. */
+  /** A channel's current number. It can change when numbers are reassigned. */
   of(channel: NumberedPort): number {
     if (this.#holders[channel.number] !== channel) this.#assign(channel);
     return channel.number;
   }
 
-  /** Takes the next number that no channel with a listener has; and the next one of all when there is none. */
+  /** Assigns the next number whose channel has no listener, or simply the next number if all have listeners. */
   #assign(channel: NumberedPort): void {
     for (let tries = 0; tries <= MAX_NUMBER; tries++) {
       this.#last = (this.#last % MAX_NUMBER) + 1;

@@ -15,34 +15,36 @@ import { ConnectionRefusedError, type RefusalReason } from './refusal.js';
 import { SendBuffer } from './send-buffer.js';
 
 /**
- * So many messages leave without waiting for the rest of their turn, and the other side works on them meanwhile. If all left together, a
- * client and its server would take turns, and each would be idle half of the time.
+ * Flush after this many messages without waiting for the end of the turn, so that the peer can start on them. If all
+ * were sent together, client and server would alternate, each idle half of the time.
  */
 const HEAD_START_MESSAGES = 32;
 
-/** The first byte of a frame that is no message: the hello, and names of channels. */
+/** The first byte of a control frame, such as a hello or a channel name. */
 const CONTROL = 0;
 
-/** The bodies of the keep-alive frames of the feature `ping`. They have the form of names for the unused channel 0. */
+/** The bodies of the keep-alive frames (feature `ping`). They are encoded as names for the unused channel 0. */
 const SIGN_OF_LIFE = Uint8Array.of(0);
 const PING = Uint8Array.of(0, 0);
 
-/** The first two bytes of a record of TLS: an alert, or a handshake; of any version. */
+/** The first two bytes of a TLS alert or handshake record, in any TLS version. */
 const TLS_RECORDS = [0x1503, 0x1603];
 
-/** What a {@link Connection} tells the transport. */
+/** The transport callbacks of a {@link Connection}. */
 export interface ConnectionOwner {
-  /** Times the open connections. */
+  /** The shared timer for liveness checks on open connections. */
   readonly pulse: Pulse;
-  /** A connection that this side dialed can be written to, and again after each answer to a `ping`: say hello, or ping. */
+  /**
+   * Called when a dialed connection becomes writable, and after each pong before the handshake. Send a hello or a ping.
+   */
   connected(connection: Connection): void;
-  /** A frame came before `open`: answer with `sendControl`, `open` or `refuse`. */
+  /** Called with each frame that arrives before `open`. Respond with `sendControl`, `open` or `refuse`. */
   greeted(connection: Connection, body: Uint8Array): void;
-  /** A message came. */
+  /** Called with each incoming message. */
   message(connection: Connection, channel: Inbound, body: Uint8Array): void;
-  /** It began or ceased to be silent, see {@link Connection.isSilent}. */
+  /** Called when {@link Connection.isSilent} changes. */
   livenessChanged(connection: Connection): void;
-  /** The connection is over; said exactly once, and nothing is said afterwards. `refusal` when this side ended it. */
+  /** Called exactly once, as the last event. `refusal` is set if this side refused the connection. */
   ended(connection: Connection, refusal: ConnectionRefusedError | null): void;
 }
 
@@ -56,26 +58,26 @@ export interface ConnectionLimits {
 }
 
 /**
- * One stream of bytes: frames in, frames out. All frames sent in one go leave in one write, and at most one write is under way;
- * what comes meanwhile waits in the other of two buffers, which are reused.
+ * Sends and receives frames over a byte stream. Frames sent in the same turn share one write. At most one write is in
+ * flight; meanwhile new frames collect in the second of two reusable buffers.
  */
 export class Connection {
-  /** Whom this side dialed; `null` when the other side dialed. */
+  /** The node that this side dialed; `null` for an incoming connection. */
   readonly dialed: NodeId | null;
   /** The peer's hello; `null` until the connection is open. */
   hello: Hello | null = null;
   /** The handshake, until the connection is open. */
   readonly handshake: Handshake;
-  /** Whether it could be written to, also before it was open. */
+  /** Whether the stream ever became writable, even if the handshake did not finish. */
   wasConnected = false;
-  /** How often the other side answered a `ping` before the connection was open. */
+  /** The number of pongs received before the connection was open. */
   answers = 0;
-  /** Monotonic milliseconds when it opened. */
+  /** When the connection opened, in monotonic milliseconds. */
   openedAt = 0;
-  /** The address of the other side, and its id when it was dialed or said it; for messages to people. */
+  /** The peer's address and, if known, its id. For logs and error messages. */
   remote: string;
   ended = false;
-  /** What broke the stream; `null` when it was closed in good order. */
+  /** The error that broke the stream; `null` after a clean close. */
   error: Error | null = null;
   /** Resolves when the stream is closed, which may be later than the end of the connection. */
   readonly closed: Promise<void>;
@@ -91,9 +93,9 @@ export class Connection {
   #flushScheduled = false;
   /** How many messages wait for a write. */
   #gathered = 0;
-  /** `null` until it is open. */
+  /** `null` until the connection is open. */
   #liveness: Liveness | null = null;
-  /** The names of channels as the other side knows them, by number. */
+  /** The channel names announced to the peer, by channel number. */
   readonly #announced: string[] = [];
   readonly #inbound: (Inbound | undefined)[] = [];
 
@@ -136,12 +138,12 @@ export class Connection {
     });
   }
 
-  /** The machine at the other side. */
+  /** The remote machine. */
   get host(): string {
     return this.#stream.host;
   }
 
-  /** What the certificate of the other side says. */
+  /** The peer's certificate. */
   get certificate(): PeerCertificate | null {
     return this.#stream.certificate;
   }
@@ -156,18 +158,18 @@ export class Connection {
     return this.hello?.features.includes('ping') === true;
   }
 
-  /** Whether nothing came for a while, though something was sent. */
+  /** Whether the peer has sent nothing for a while, although this side has sent data. */
   get isSilent(): boolean {
     return this.#liveness?.isSilent === true;
   }
 
-  /** Asks the other side for a sign of life; before the connection is open it must be known that it knows `ping`. */
+  /** Pings the peer. Before the connection is open, call this only if the peer is known to support `ping`. */
   ping(): void {
     if (this.#liveness === null) this.#sayAlive(true);
     else this.#liveness.ask();
   }
 
-  /** The machine at the other side can be reached. */
+  /** Records evidence that the remote machine is reachable. */
   reached(): void {
     this.#liveness?.received(false);
   }
@@ -179,7 +181,7 @@ export class Connection {
     this.#scheduleFlush();
   }
 
-  /** The other side's hello is accepted: frames of full size and messages from now on. */
+  /** Completes the handshake with the peer's hello. Messages and full-size frames are accepted from now on. */
   open(hello: Hello, now: number): void {
     this.hello = hello;
     this.openedAt = now;
@@ -194,16 +196,16 @@ export class Connection {
     });
   }
 
-  /** The largest message that both sides take, in bytes; `null` until it is open. */
+  /** The largest message that both sides accept, in bytes; `null` until the connection is open. */
   get maxMessageBytes(): number | null {
     return this.hello === null ? null : Math.min(this.#limits.maxFrameBytes, this.hello.maxFrameBytes) - 1;
   }
 
   /**
-   * Queues a message. Returns why it did not; `null` when it did.
+   * Queues a message. Returns the reason if it was dropped, otherwise `null`.
    *
-   * @param channel - number of the channel on this side, 1 to 255; `name` is told to the other side before first use
-   * @param body - is copied
+   * @param channel - the local channel number, 1 to 255; `name` is announced to the peer before first use
+   * @param body - the encoded message, which is copied
    */
   send(channel: number, name: string, body: Uint8Array): DropReason | null {
     const { maxMessageBytes } = this;
@@ -218,12 +220,12 @@ export class Connection {
     return null;
   }
 
-  /** Ends the connection because of what the other side did or is, counted by the owner. */
+  /** Closes the connection because of the peer's behavior or identity. The owner counts the refusal. */
   refuse(reason: RefusalReason, detail: string, cause?: unknown): void {
     if (!this.ended) this.#end(this.#refusal(reason, detail, cause));
   }
 
-  /** As `refuse`, after telling the other side, which has said hello and waits for an answer. */
+  /** Like `refuse`, but first sends the reason to the peer, which is waiting for a reply to its hello. */
   refuseAloud(reason: RefusalReason, detail: string): void {
     if (this.ended) return;
     this.sendControl(encodeRefusal(reason));
@@ -274,8 +276,8 @@ export class Connection {
   }
 
   /**
-   * One write for all that is sent in the callbacks of one event. A microtask does as well as `setImmediate`, also where
-   * many connections feed one (measured: equal within noise): while a write is under way, the rest gathers anyway.
+   * Batches everything sent during one event into one write. A microtask performs as well as `setImmediate`, even when
+   * many connections feed one (measured: equal within noise), because frames accumulate during a write anyway.
    */
   #scheduleFlush(): void {
     if (this.#flushScheduled || this.#writing) return;
@@ -318,7 +320,10 @@ export class Connection {
     return !this.ended;
   }
 
-  /** While something waits to be sent, a sign of life would come no sooner; and who asks without reading fills no memory. */
+  /**
+   * Skips a pong while data is queued: it would arrive no sooner, and a peer that pings without reading could fill
+   * memory.
+   */
   #sayAlive(isPing: boolean): void {
     if (isPing || this.queuedBytes === 0) this.sendControl(isPing ? PING : SIGN_OF_LIFE);
   }
@@ -342,7 +347,7 @@ export class Connection {
     this.#settle(refusal);
   }
 
-  /** From here on nothing is received or sent; tells the owner, once. */
+  /** Stops sending and receiving, and notifies the owner once. */
   #settle(refusal: ConnectionRefusedError | null): void {
     if (this.ended) return;
     this.ended = true;
@@ -351,7 +356,7 @@ export class Connection {
     this.#owner.ended(this, refusal);
   }
 
-  /** Hands all that is queued to the stream, also while a write is under way, says goodbye, insists after `graceMs`. */
+  /** Flushes the queue even if a write is in flight, half-closes the stream, and destroys it after `graceMs`. */
   #closeSoon(graceMs: number): void {
     const stream = this.#stream;
     if (this.#filling.used > 0) stream.write(this.#filling.view(), () => {});

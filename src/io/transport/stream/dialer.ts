@@ -4,11 +4,11 @@ import { backOffMs, holdProcess, pauseInBackground } from '../../../base/waiting
 import type { CheckedStreamOptions } from './options.js';
 
 /**
- * Calls `attempt` again and again until it resolves to `'stop'` or the signal aborts. An attempt spans the whole life of
- * a connection: `'again'` says that it took long, so that the next one follows at once and waits start from the bottom; a
- * rejection says that it was over soon, and the next attempt waits longer.
+ * Calls `attempt` repeatedly until it resolves to `'stop'` or the signal aborts. An attempt lasts as long as its
+ * connection. `'again'` means that the connection was long-lived: redial at once and reset the backoff. A rejection
+ * means that it ended quickly: increase the backoff.
  *
- * Keeps the process alive, as an open connection does. Resolves when it is over; never rejects.
+ * Keeps the process alive, as an open connection does. Never rejects.
  */
 export async function keepDialing(
   attempt: () => Promise<'again' | 'stop'>,
@@ -19,7 +19,7 @@ export async function keepDialing(
   const options: Options = {
     retries: Number.POSITIVE_INFINITY,
     factor: 1,
-    minTimeout: 0, // the pauses of p-retry have no jitter at their limit
+    minTimeout: 0, // p-retry's own backoff has no jitter once it reaches its cap
     onFailedAttempt: ({ attemptNumber }) => pauseInBackground(systemClock, backOffMs(backOff, attemptNumber), signal),
     signal,
   };

@@ -3,21 +3,21 @@ import { copyBytes } from '../../../base/core/bytes.js';
 /** The bytes of the length that precedes each frame: an unsigned 32-bit number, big-endian, not counting itself. */
 export const LENGTH_BYTES = 4;
 
-/** How much memory a frame that arrives in pieces gets at first, if it is so long. More comes with what has really arrived. */
+/** The maximum initial allocation for a frame that spans chunks. The buffer grows only as data actually arrives. */
 const FIRST_PIECE_BYTES = 1 << 17;
 
-/** What a {@link FrameParser} hands on. */
+/** Receives the output of a {@link FrameParser}. */
 export interface FrameSink {
-  /** A whole frame, in memory that nobody writes to again. Returns false to stop parsing for good. */
+  /** Called with a complete frame, whose memory is never modified later. Return false to stop parsing permanently. */
   frame(bytes: Uint8Array): boolean;
-  /** The peer announced a frame of that length, which is empty or too large. Parsing has stopped for good. */
+  /** Called when the peer announces a frame that is empty or too large. Parsing has stopped permanently. */
   badLength(length: number): void;
 }
 
 /**
- * Cuts a stream of bytes into length-prefixed frames. A frame that lies in one chunk is a view of it, without a copy;
- * one that spans chunks is gathered in memory of its own, which doubles as data arrives: linear in all, and never more
- * than 128 KiB or twice what the peer has sent, whatever length it announced.
+ * Splits a byte stream into length-prefixed frames. A frame within one chunk is a zero-copy view. A frame that spans
+ * chunks is copied into a buffer that doubles as data arrives. That takes linear time, and at most 128 KiB or twice the
+ * bytes received, whatever length the peer announced.
  */
 export class FrameParser {
   /** The largest frame accepted from now on. */
@@ -33,15 +33,15 @@ export class FrameParser {
     this.#sink = sink;
   }
 
-  /** Bytes held of a frame that is not complete. */
+  /** The number of bytes buffered for an incomplete frame. */
   get heldBytes(): number {
     return this.#have;
   }
 
   /**
-   * Takes a chunk in, and hands on all frames that it completes.
+   * Consumes a chunk, and emits every frame that it completes.
    *
-   * @param isLent - whether the chunk is written to again after this call: then frames in it are copied
+   * @param isBorrowed - whether the chunk's memory is reused after this call, in which case frames are copied
    */
   push(chunk: Uint8Array, isLent = false): void {
     if (this.#stopped) return;
@@ -60,7 +60,7 @@ export class FrameParser {
     this.#gather(chunk, at, chunk.length, left < LENGTH_BYTES ? LENGTH_BYTES : LENGTH_BYTES + readLength(chunk, at));
   }
 
-  /** Fills the frame that is not complete, and returns how much of the chunk that took. */
+  /** Continues the incomplete frame, and returns how many bytes of the chunk were consumed. */
   #continuePartial(chunk: Uint8Array): number {
     let at = 0;
     if (this.#have < LENGTH_BYTES) {
@@ -81,7 +81,7 @@ export class FrameParser {
     return end;
   }
 
-  /** @param whole - how long all of it is, as far as is known */
+  /** @param totalBytes - the frame's full length, as far as it is known */
   #gather(chunk: Uint8Array, start: number, end: number, whole: number): void {
     const need = this.#have + end - start;
     if (need > this.#partial.length) {
@@ -100,7 +100,10 @@ export class FrameParser {
     return false;
   }
 
-  /** A view of type Uint8Array even when the chunk is a Buffer, so that decoded bytes are what the codec promises. */
+  /**
+   * Emits a plain Uint8Array view even if the chunk is a Buffer, so that decoded bytes have the type that the codec
+   * promises.
+   */
   #hand(bytes: Uint8Array, start: number, end: number): void {
     if (!this.#sink.frame(new Uint8Array(bytes.buffer, bytes.byteOffset + start, end - start))) this.#stopped = true;
   }
@@ -113,7 +116,7 @@ export function readLength(bytes: Uint8Array, at: number): number {
   return bytes[at]! * 0x100_0000 + ((bytes[at + 1]! << 16) | (bytes[at + 2]! << 8) | bytes[at + 3]!);
 }
 
-/** Writes 32 bits, big-endian, and returns the place behind them. */
+/** Writes 32 bits, big-endian, and returns the next offset. */
 export function writeLength(bytes: Uint8Array, at: number, value: number): number {
   bytes[at++] = value >>> 24;
   bytes[at++] = value >>> 16;

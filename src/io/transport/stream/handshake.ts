@@ -16,11 +16,11 @@ import {
 import type { Prover, Role, Transcript } from './prover.js';
 import type { RefusalReason } from './refusal.js';
 
-/** What a {@link Handshake} says of this side, and how it knows the other one. */
+/** The local node's identity and credentials for a {@link Handshake}. */
 export interface HandshakeSelf {
   readonly id: NodeId;
   readonly cluster: string;
-  /** Keeps pods apart from their clones, which have the same cluster, ids and secret. */
+  /** Distinguishes pods from their clones, which have the same cluster, ids and secret. */
   readonly domain?: string | undefined;
   readonly incarnation: string;
   readonly maxFrameBytes: number;
@@ -32,7 +32,7 @@ export interface HandshakeSelf {
 export type Verdict =
   /** Send these bodies and wait for the next frame. */
   | { readonly type: 'continue'; readonly send: readonly Uint8Array[] }
-  /** All is well. The side that was dialed takes the connection on by sending {@link Handshake.acceptance}. */
+  /** The handshake succeeded. The acceptor completes it by sending {@link Handshake.acceptance}. */
   | { readonly type: 'accepted'; readonly hello: Hello }
   | Refusal;
 
@@ -47,23 +47,23 @@ export interface Refusal {
 }
 
 /**
- * The handshake of one side of one connection, without the connection: bodies of frames in, verdicts out.
+ * One side's handshake state machine. It does no I/O: it takes frame bodies and returns verdicts.
  *
- * Without a secret the dialer says hello, and the acceptor's hello takes the connection on. With one there are three
- * more frames: the acceptor's proof behind its hello, the dialer's proof, and the acceptor's welcome. A proof is an HMAC
- * over both hellos as they went over the wire, so over cluster, ids, incarnations and both nonces: one that was made for
- * another connection, by the other role, or for a hello that somebody changed on the way does not fit. The acceptor
- * proves first, so that a dialer proves nothing to somebody who holds no secret. Each side waits for the other one while
- * it computes: a frame that comes then is out of turn.
+ * Without a secret, the dialer sends a hello, and the acceptor's hello accepts the connection. With a secret, three
+ * more frames follow: the acceptor's proof, the dialer's proof, and the acceptor's welcome. A proof is an HMAC over the
+ * exact bytes of both hellos, which cover the cluster, ids, incarnations and both nonces. So a proof is invalid for
+ * another connection, for the other role, or if a hello was tampered with. The acceptor proves first, so that a dialer
+ * never sends a proof to a peer without the secret. Each side waits while the other computes; a frame that arrives
+ * meanwhile is a protocol error.
  *
- * It proves who is at the other end when the connection is made. It does not protect what is said later.
+ * The handshake authenticates the peer at connection time. It does not protect later traffic.
  */
 export class Handshake {
-  /** Whether the other side has all that it needs to take the connection on. */
+  /** Whether the peer has everything that it needs to accept the connection. */
   offered = false;
-  /** Whom the other side says to be, when that is proven or nothing can be proven here. For logs. */
+  /** The id that the peer claims, if it is proven or this side has no way to verify it. For logs. */
   believed: NodeId | null = null;
-  /** The reason that the other side gave when it refused this one; from outside. */
+  /** The reason that the peer gave for refusing this node. Untrusted. */
   refusal: string | null = null;
   readonly #self: HandshakeSelf;
   readonly #dialed: NodeId | null;
@@ -74,8 +74,8 @@ export class Handshake {
   #transcript: Transcript | null = null;
 
   /**
-   * @param dialed - whom this side dialed; `null` when the other side dialed
-   * @param certificate - the other side's certificate, asked for when its hello came
+   * @param dialed - the node that this side dialed; `null` for an incoming connection
+   * @param certificate - returns the peer's certificate; called once its hello has arrived
    */
   constructor(self: HandshakeSelf, dialed: NodeId | null, certificate: () => PeerCertificate | null) {
     this.#self = self;
@@ -90,12 +90,12 @@ export class Handshake {
     return this.#mine;
   }
 
-  /** The frame by which the side that was dialed takes the connection on, after the verdict `accepted`. */
+  /** The frame with which the acceptor completes the handshake, after the verdict `accepted`. */
   acceptance(): Uint8Array {
     return this.#self.prover === null ? this.#hello(this.#theirs!.id) : encodeWelcome();
   }
 
-  /** Takes a frame of the other side in. The verdict comes later only where a proof is computed; it never rejects. */
+  /** Handles a frame from the peer. Returns a promise only if a proof must be computed. Never rejects. */
   receive(body: Uint8Array): Verdict | Promise<Verdict> {
     const expected = this.#expected;
     this.#expected = 'nothing';
@@ -175,7 +175,9 @@ export class Handshake {
     });
   }
 
-  /** A dialer is told why. An acceptor without a secret has taken the connection on already, and sees it hang up. */
+  /**
+   * A dialer is always sent the reason. An acceptor without a secret has already accepted, so it only sees a hang-up.
+   */
   #refuse(reason: RefusalReason, detail: string, aloud = this.#dialed === null || this.#self.prover !== null): Refusal {
     return { type: 'refused', reason, detail, aloud };
   }
@@ -197,7 +199,7 @@ function findMismatch(mine: HandshakeSelf, theirs: Hello, dialed: NodeId | null)
   return null;
 }
 
-/** Whether the certificate of the other side, if one was asked for, is good and names the id that it claims. */
+/** Returns a refusal if the peer's certificate is invalid or does not name the claimed id; otherwise `null`. */
 export function findStranger(id: NodeId, certificate: PeerCertificate | null): StreamRefusal | null {
   if (certificate === null) return null;
   if (certificate.problem !== null) return { reason: 'certificate', detail: certificate.problem };
@@ -207,7 +209,7 @@ export function findStranger(id: NodeId, certificate: PeerCertificate | null): S
   return { reason: 'certificate', detail: `its certificate names ${names.slice(0, 200)}, not ${id}` };
 }
 
-/** What follows the name of a certificate in the id of a client. */
+/** The suffix that a client's id adds to the name in its certificate. */
 const CLIENT_SUFFIX = /\/client-[\da-f-]{36}$/;
 
 /** Whether a certificate names a node: by its id, or by the `NAME` of a client `NAME/client-UUID`. */

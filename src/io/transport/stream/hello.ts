@@ -5,12 +5,11 @@ import { isNodeId, type NodeId } from '../../../base/core/node-id.js';
 import type { StreamRefusal } from './byte-stream.js';
 import type { RefusalReason } from './refusal.js';
 
-/** The version of what is said on a connection, from the first byte on. */
+/** The version of the wire protocol, including the handshake. */
 export const PROTOCOL_VERSION = 1;
 
 /**
- * What this version says that it can do. `ping`: it answers pings on a connection, and says that it is alive while it receives a
- * large frame.
+ * The features that this version announces. `ping`: answers pings, and sends keep-alives while receiving a large frame.
  */
 export const STREAM_FEATURES: readonly string[] = ['ping', ...FEATURES];
 
@@ -20,24 +19,24 @@ export const MAX_HELLO_BYTES = 4096;
 /** The longest name of a cluster and the longest incarnation, in characters. */
 export const MAX_LABEL_LENGTH = 256;
 
-/** The length of a nonce: too many values for one to be drawn twice. */
+/** The length of a nonce, large enough that random nonces never repeat. */
 export const NONCE_BYTES = 32;
 
 /** The length of a proof, an HMAC with SHA-256. */
 const PROOF_BYTES = 32;
 
-/** What each side says of itself before anything else. The side that dialed speaks first. */
+/** The first frame from each side, which identifies it. The dialer sends its hello first. */
 export interface Hello {
   readonly version: number;
   readonly cluster: string;
   readonly id: NodeId;
-  /** Tells two runs of one node apart. */
+  /** Distinguishes restarts of the same node. */
   readonly incarnation: string;
-  /** Whom the speaker believes to be at the other end. */
+  /** The node that the sender expects at the other end. */
   readonly to: NodeId;
-  /** The largest frame that the speaker accepts. */
+  /** The largest frame that the sender accepts. */
   readonly maxFrameBytes: number;
-  /** Drawn for this connection alone by a speaker that has a secret and asks for a proof; `null` without. */
+  /** A random per-connection challenge; `null` if the sender has no secret. */
   readonly nonce: Uint8Array | null;
   /** The sender's features. The first version neither sends nor reads this field. */
   readonly features: readonly string[];
@@ -48,16 +47,16 @@ export interface Hello {
 /** A frame of the handshake. */
 export type HandshakeFrame =
   | { readonly type: 'hello'; readonly hello: Hello }
-  /** The speaker holds the secret. */
+  /** Proves that the sender holds the secret. */
   | { readonly type: 'proof'; readonly proof: Uint8Array }
-  /** The side that was dialed takes the connection on; only with a secret, without one its hello says so. */
+  /** The acceptor accepts the connection. Sent only with a secret; otherwise its hello does this. */
   | { readonly type: 'welcome' }
-  /** The speaker does not want to talk. */
+  /** The sender refuses the connection. */
   | { readonly type: 'refused'; readonly reason: string };
 
 const codec = messagePackCodec({ maxDepth: 4, maxValues: 64 });
 
-/** The body of a hello; without a nonce it has no such field. */
+/** Encodes a hello, omitting the `nonce` field if it is `null`. */
 export function encodeHello({ nonce, ...fields }: Hello): Uint8Array {
   return codec.encode({ type: 'hello', ...fields, ...(nonce === null ? {} : { nonce }) });
 }
@@ -72,7 +71,7 @@ export function encodeWelcome(): Uint8Array {
   return codec.encode({ type: 'welcome' });
 }
 
-/** The body of the only, or last, frame of a side that does not want to talk. */
+/** The body of a refusal, which is the sender's last frame. */
 export function encodeRefusal(reason: RefusalReason): Uint8Array {
   return codec.encode({ type: 'refused', reason });
 }
@@ -141,7 +140,7 @@ function isLabel(value: unknown): value is string {
   return typeof value === 'string' && value.length > 0 && value.length <= MAX_LABEL_LENGTH;
 }
 
-/** Whether a value from outside is a safe integer from 1. */
+/** Whether an untrusted value is a positive safe integer. */
 export function isWhole(value: unknown): value is number {
   return typeof value === 'number' && Number.isSafeInteger(value) && value > 0;
 }

@@ -20,24 +20,24 @@ import { ConnectionRefusedError } from './refusal.js';
 import { Told } from './told.js';
 
 /**
- * How many pings a peer answers on a second connection before that one replaces a silent one: when the second answer comes, what a
- * peer that was only busy has to say on the first connection is here.
+ * How many pongs a new connection needs before it replaces a silent connection. By the second pong, a peer that was
+ * only busy will also have answered on the old connection.
  */
 const ANSWERS = 2;
 
-/** How many times longer than the last dial the next one may go unanswered, and the least that it may. */
+/** The connect timeout, as a multiple of the last connect time, and its lower bound. */
 const PATIENCE = 4;
 const LEAST_PATIENCE_MS = 250;
 
-/** Who uses the {@link Links}. */
+/** Receives the events of {@link Links}. */
 export interface LinksUser {
-  /** A message came. */
+  /** Called with each incoming message. */
   message(peer: Peer, channel: Inbound, body: Uint8Array): void;
-  /** A peer came or went. */
+  /** Called when a peer connects or disconnects. */
   notify(id: NodeId, up: boolean): void;
 }
 
-/** Makes and keeps the connections with all peers: at most one with each, dialed by either side. */
+/** Opens and maintains at most one connection per peer, dialed by either side. */
 export class Links implements ConnectionOwner {
   readonly peers = new Map<NodeId, Peer>();
   readonly refused = new Counters();
@@ -49,7 +49,9 @@ export class Links implements ConnectionOwner {
   readonly #connections = new Set<Connection>();
   /** Incoming connections that have not finished their handshake, the oldest first. */
   readonly #strangers = new Set<Connection>();
-  /** Those that fell silent. When one peer can be reached again, the network is back, and they are dialed at once. */
+  /**
+   * Peers that have gone silent. When any peer connects, the network may have recovered, so these are redialed at once.
+   */
   readonly #outOfReach = new Set<Peer>();
   #accepted = 0;
   #closed = false;
@@ -62,7 +64,7 @@ export class Links implements ConnectionOwner {
     if (options.pingIntervalMs > 0) this.#pingRegularly(options.pingIntervalMs);
   }
 
-  /** Takes on a stream that another node dialed. */
+  /** Accepts an incoming stream. */
   accept(stream: ByteStream): void {
     const full = this.#accepted >= this.#options.maxConnections;
     if (this.#closed || (full && !this.#makeRoom())) {
@@ -82,20 +84,20 @@ export class Links implements ConnectionOwner {
   }
 
   /**
-   * At the limit the oldest connection that was never open gives way. A peer says who it is at once, so those who do not
-   * cannot keep it out, unless as many of them come while its hello is on the way as there may be connections. Says
-   * whether one gave way.
+   * At the connection limit, evicts the oldest connection with an unfinished handshake, and returns whether there was
+   * one. Real peers identify themselves at once, so unidentified clients can lock a peer out only by opening
+   * `maxConnections` connections while its hello is in flight.
    */
   #makeRoom(): boolean {
     const [oldest] = this.#strangers;
     if (oldest === undefined) return false;
     this.#strangers.delete(oldest);
     oldest.refuse('too-many-connections', 'its handshake was unfinished, and a newer connection took its place');
-    oldest.destroy(); // also when it was refused before and is still saying goodbye
+    oldest.destroy(); // even if it was already refused and is still closing
     return true;
   }
 
-  /** Says where a peer is dialed. An open connection stays for as long as the peer answers on it. */
+  /** Sets a peer's address. An open connection is kept as long as the peer responds on it. */
   setTarget(id: NodeId, target: string | null): void {
     let peer = this.peers.get(id);
     if (peer === undefined) {
@@ -121,7 +123,7 @@ export class Links implements ConnectionOwner {
     this.pulse.stop();
   }
 
-  // For the connections.
+  // The ConnectionOwner methods, which connections call.
 
   connected(connection: Connection): void {
     const { dialed } = connection;
@@ -129,11 +131,11 @@ export class Links implements ConnectionOwner {
     const stranger = findStranger(dialed, connection.certificate);
     const peer = this.peers.get(dialed);
     if (peer?.attempt === connection && connection.answers === 0) peer.connectMs = performance.now() - peer.dialedAt;
-    if (stranger !== null) connection.refuse(stranger.reason, stranger.detail); // who hears nothing of this node
+    if (stranger !== null) connection.refuse(stranger.reason, stranger.detail); // before sending any hello
     else if (!peer?.connection || peer.hasMoved || connection.answers >= ANSWERS) {
       connection.sendControl(connection.handshake.start(dialed));
     } else if (peer.connection.knowsPing) connection.ping();
-    else peer.connection.reached(); // of a peer of the first version no more can be known
+    else peer.connection.reached(); // the only sign of life from a peer without `ping`
   }
 
   livenessChanged(connection: Connection): void {
@@ -158,7 +160,7 @@ export class Links implements ConnectionOwner {
     this.#connections.delete(connection);
     const problem = refusal && problemOfRefusal(refusal, connection.handshake.refusal);
     const isStranger = connection.dialed === null && connection.hello === null;
-    // An id that anybody can claim must not push others out of the memory of what was told.
+    // Throttle by host if the id is unverified, so that forged ids cannot evict other entries.
     const who = connection.dialed ?? connection.handshake.believed ?? connection.host;
     if (refusal !== null) this.#report(refusal, who, isStranger || !needsRepair(problem));
     if (connection.hello !== null) this.#lost(connection, connection.hello.id);
@@ -166,7 +168,7 @@ export class Links implements ConnectionOwner {
     this.#noteProblem(connection, problem);
   }
 
-  /** The latest problem counts, whichever side dialed. */
+  /** Records a disconnected peer's latest problem, whichever side dialed. */
   #noteProblem({ hello, dialed, handshake }: Connection, problem: PeerProblem | null): void {
     const peer = this.peers.get(hello?.id ?? dialed ?? handshake.believed ?? '');
     if (peer?.connection === null && problem !== null) peer.problem = problem;
@@ -179,7 +181,7 @@ export class Links implements ConnectionOwner {
     });
   }
 
-  // What becomes of connections.
+  // Connection lifecycle.
 
   #lost(connection: Connection, id: NodeId): void {
     const peer = this.peers.get(id);
@@ -204,7 +206,7 @@ export class Links implements ConnectionOwner {
     this.#tend(peer);
   }
 
-  /** Sees to it that a peer with an address is connected or dialed, and that one with neither is forgotten. */
+  /** Dials a disconnected peer that has an address, and removes a peer that has neither an address nor a connection. */
   #tend(peer: Peer): void {
     if (peer.isReached || this.#closed) return;
     if (peer.address === null) {
@@ -221,7 +223,7 @@ export class Links implements ConnectionOwner {
     });
   }
 
-  /** One attempt of `keepDialing`: dials and stays until the connection is over. */
+  /** One attempt of `keepDialing`: dials, and waits until the connection closes. */
   async #dial(peer: Peer, signal: AbortSignal): Promise<'again' | 'stop'> {
     if (peer.isReached || peer.address === null) return 'stop';
     peer.dialedAt = performance.now();
@@ -249,7 +251,7 @@ export class Links implements ConnectionOwner {
     throw error;
   }
 
-  /** A platform that refuses a dial within the call will refuse the next one too, and no stream reports that. */
+  /** Reports a dial that throws synchronously. No stream exists to report it, and retries will fail too. */
   #beginDial(address: string, id: NodeId): ByteStream {
     try {
       return this.#edge.dial(address, id);
@@ -261,8 +263,8 @@ export class Links implements ConnectionOwner {
   }
 
   /**
-   * How long a dial may go unanswered. TCP greets again after a second, so that a peer which could be dialed in a moment before is
-   * found sooner after an outage by dialing it anew.
+   * The connect timeout for a peer. TCP waits a second before it resends a SYN, so after an outage a nearby peer is
+   * reached sooner by redialing.
    */
   #patienceWith({ connectMs }: Peer): number {
     const { handshakeTimeoutMs } = this.#options;
@@ -270,7 +272,7 @@ export class Links implements ConnectionOwner {
     return Math.min(handshakeTimeoutMs, Math.max(LEAST_PATIENCE_MS, Math.ceil(PATIENCE * connectMs)));
   }
 
-  /** A peer of the first version that is silent says as much by whether it can be dialed. */
+  /** A silent peer without `ping` support is judged by whether its machine answers a new dial. */
   #unreachable({ connection }: Peer, error: (Error & { readonly code?: string }) | null): void {
     if (connection === null || connection.knowsPing) return;
     if (error?.code === 'ECONNREFUSED') connection.reached();
@@ -278,14 +280,16 @@ export class Links implements ConnectionOwner {
   }
 
   #carryOut(connection: Connection, verdict: Verdict): void {
-    if (connection.ended) return; // while a proof was computed
+    if (connection.ended) return; // closed while a proof was being computed
     if (verdict.type === 'continue') for (const body of verdict.send) connection.sendControl(body);
     else if (verdict.type === 'accepted') this.#decide(connection, verdict.hello);
     else if (verdict.aloud) connection.refuseAloud(verdict.reason, verdict.detail);
     else connection.refuse(verdict.reason, verdict.detail, verdict.cause);
   }
 
-  /** The other side is who it says to be: takes the connection on, refuses it as one too many, or lets it wait. */
+  /**
+   * Handles an authenticated connection: adopts it, refuses it as a duplicate, or holds it until our own dial finishes.
+   */
   #decide(connection: Connection, hello: Hello): void {
     const peer = this.peers.get(hello.id) ?? new Peer(hello.id);
     if (peer.connection !== null && this.#keepsPresent(peer.connection, connection, hello)) {
@@ -300,7 +304,7 @@ export class Links implements ConnectionOwner {
     }
   }
 
-  /** Makes a connection the one of its peer; what else is there or under way with that peer ends. */
+  /** Makes this the peer's connection, and closes all other connections and attempts for that peer. */
   #adopt(peer: Peer, connection: Connection, hello: Hello): void {
     const { attempt, held, connection: present } = peer;
     peer.attempt = null;
@@ -308,7 +312,7 @@ export class Links implements ConnectionOwner {
     peer.connection = null;
     if (attempt !== connection) attempt?.destroy();
     if (held !== null && held.connection !== connection) this.#refuseDuplicate(held.connection);
-    if (present !== null) this.#user.notify(peer.id, false); // what was under way on it is lost
+    if (present !== null) this.#user.notify(peer.id, false); // messages in flight on the old connection are lost
     present?.destroy();
     this.peers.set(peer.id, peer);
     this.#strangers.delete(connection);
@@ -322,7 +326,7 @@ export class Links implements ConnectionOwner {
     this.#told.connected(connection.host);
     this.#user.notify(peer.id, true);
     this.#networkIsBack(peer);
-    // For a peer with an address, `ready()` names the clash. Nothing waits for a client.
+    // `ready()` reports the clash for a peer with an address. No call waits for a client, so report its clash here.
     if (isNewClash && peer.address === null)
       this.#options.reportProblem(
         new QuorateError('same-id', `${peer.id}: ${SAME_ID.message}; ${SAME_ID.remedy}`),
@@ -330,7 +334,7 @@ export class Links implements ConnectionOwner {
       );
   }
 
-  /** Once for each outage, so that no peer is dialed more often because others come and go. */
+  /** Redials each silent peer once per outage, so that other peers reconnecting does not increase the dial rate. */
   #networkIsBack(reached: Peer): void {
     this.#outOfReach.delete(reached);
     for (const peer of this.#outOfReach) {
@@ -349,7 +353,7 @@ export class Links implements ConnectionOwner {
     );
   }
 
-  /** One that was dialed without a secret has this side's hello, and sees it hang up. */
+  /** Sends the reason only to a dialer. An acceptor without a secret has already accepted, and only sees a hang-up. */
   #refuseDuplicate(connection: Connection): void {
     const detail = 'both sides dialed at once, and the other connection is kept';
     if (connection.dialed === null) connection.refuseAloud('duplicate', detail);
@@ -361,13 +365,15 @@ export class Links implements ConnectionOwner {
     if (refusal.reason !== 'duplicate') this.#tell(refusal, who, refusal.reason, isExpected);
   }
 
-  /** Tells what is news, so that a peer that dials again and again does not fill the log. */
+  /** Reports each problem once per peer, so that a peer that keeps redialing does not flood the log. */
   #tell(error: QuorateError, who: string, reason: string, isExpected: boolean): void {
     if (this.#told.isNews(who, reason)) this.#options.reportProblem(error, isExpected);
   }
 }
 
-/** Resolves when the stream is closed, or when the signal aborts. That ends a connection at once, unless it is open. */
+/**
+ * Resolves when the stream is closed, or when the signal aborts. An abort destroys the connection unless it is open.
+ */
 function untilClosed(connection: Connection, signal: AbortSignal): Promise<void> {
   return new Promise((resolve) => {
     const unwatch = onAbort(signal, () => {

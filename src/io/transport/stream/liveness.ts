@@ -1,33 +1,34 @@
 import { BEAT_MS, type Beating, type Pulse } from './pulse.js';
 
-/** After how many silent beats the other side is asked for a sign of life, and after how many it counts as silent. */
+/** The ticks without incoming data before the peer is pinged, and before it counts as silent. */
 const ASK_BEATS = 2;
 const SILENT_BEATS = 4;
 
-/** The connection that a {@link Liveness} judges. */
+/** The callbacks of the connection that a {@link Liveness} monitors. */
 export interface LivenessUser {
-  /** Sends a frame that means nothing else; a ping asks for one. */
+  /** Sends a ping, which requests a reply, or else a plain keep-alive. */
   sayAlive(isPing: boolean): void;
-  /** It began or ceased to count as silent. */
+  /** Called when `isSilent` changes. */
   changed(): void;
-  /** Nothing came for as long as that may last. */
+  /** Called when the silence timeout expires. */
   lost(silentMs: number): void;
 }
 
 /**
- * Notices when an open connection carries nothing any more: something was sent, and nothing came since. TCP would go on for a
- * quarter of an hour, with longer and longer pauses, also once the network is back. An idle connection costs nothing.
+ * Detects a dead connection: data was sent, and nothing has been received since. TCP alone would retransmit for about
+ * 15 minutes, with a growing backoff that also delays recovery. Idle connections cost nothing.
  *
- * Peers of the first version answer no pings, and may have nothing to say. They count as silent later, and are never lost here.
+ * Peers on the first version do not answer pings, and may simply have nothing to send. They count as silent later, and
+ * are never reported as lost.
  */
 export class Liveness implements Beating {
   readonly #pulse: Pulse;
   readonly #knowsPing: boolean;
   readonly #timeoutBeats: number;
   readonly #user: LivenessUser;
-  /** Beats since something was sent that nothing came after; `null` while nothing is on its way. */
+  /** The ticks since the oldest unanswered send; `null` if data has arrived since the last send. */
   #silence: number | null = null;
-  /** Whether this side said that it is alive since the last beat. */
+  /** Whether a keep-alive was sent since the last tick. */
   #said = false;
 
   constructor(pulse: Pulse, knowsPing: boolean, timeoutMs: number, user: LivenessUser) {
@@ -41,14 +42,18 @@ export class Liveness implements Beating {
     return this.#silence !== null && this.#silence >= this.#silentBeats;
   }
 
-  /** Something was sent. */
+  /** Records that data was sent. */
   sent(): void {
     if (this.#silence !== null) return;
     this.#silence = 0;
     this.#pulse.add(this);
   }
 
-  /** Bytes came. @param isPart - whether they end within a frame, behind which a ping may have to wait */
+  /**
+   * Records that data arrived.
+   *
+   * @param isMidFrame - whether it ends inside a frame, which may be delaying the peer's ping
+   */
   received(isPart: boolean): void {
     const wasSilent = this.isSilent;
     this.#silence = null;
@@ -60,14 +65,14 @@ export class Liveness implements Beating {
     if (wasSilent) this.#user.changed();
   }
 
-  /** Asks for a sign of life, for a connection that may be idle. */
+  /** Pings the peer, to check a connection that may be idle. */
   ask(): void {
     if (!this.#knowsPing) return;
     this.#user.sayAlive(true);
     this.sent();
   }
 
-  /** The connection is over. */
+  /** Stops monitoring. */
   end(): void {
     this.#silence = null;
   }

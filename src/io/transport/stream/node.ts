@@ -24,7 +24,7 @@ export interface StreamTransport extends Transport {
   connected(id: NodeId, options?: { readonly signal?: AbortSignal }): Promise<void>;
 }
 
-/** The channels of one node, and what flows between them and its links. */
+/** A node's stream transport: routes messages between its channels and its peer connections. */
 export class StreamNode implements StreamTransport, PortHost, LinksUser {
   readonly id: NodeId;
   readonly address: string | null;
@@ -45,7 +45,7 @@ export class StreamNode implements StreamTransport, PortHost, LinksUser {
     edge.listen(
       (stream) => this.#links.accept(stream),
       (error) => {
-        this.#links.refused.add('accept-failed'); // too many open files, say; it goes on
+        this.#links.refused.add('accept-failed'); // e.g. too many open files; the server keeps listening
         options.report(error);
       },
     );
@@ -90,7 +90,7 @@ export class StreamNode implements StreamTransport, PortHost, LinksUser {
     return this.close();
   }
 
-  // For the ports.
+  // The PortHost methods, which channels call.
 
   *connectedPeers(): Iterable<NodeId> {
     for (const peer of this.#links.peers.values()) if (peer.connection !== null) yield peer.id;
@@ -114,7 +114,7 @@ export class StreamNode implements StreamTransport, PortHost, LinksUser {
     return this.#links.peers.get(to)?.connection?.maxMessageBytes ?? undefined;
   }
 
-  // For the links.
+  // The LinksListener methods.
 
   message(peer: Peer, inbound: Inbound, body: Uint8Array): void {
     const port = inbound.port?.hasListener === true ? inbound.port : this.channels.listening(inbound.name);
@@ -138,7 +138,7 @@ export class StreamNode implements StreamTransport, PortHost, LinksUser {
   }
 
   async #close(): Promise<void> {
-    await Promise.resolve(); // so that `#closing` is set before anybody is told anything
+    await Promise.resolve(); // yield, so that `#closing` is set before any listener runs
     const unbound = this.#edge.close();
     await this.#links.close();
     this.#waiters.rejectAll(new ClosedError('the transport'));

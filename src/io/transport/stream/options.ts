@@ -124,7 +124,7 @@ export const STREAM_KEYS = `id cluster addresses incarnation codec codecs maxFra
   handshakeTimeoutMs silenceTimeoutMs pingIntervalMs reconnectMinMs reconnectMaxMs closeGraceMs secret
   onConnectionProblem onRefused onError log`;
 
-/** {@link StreamTransportOptions}, checked and complete. */
+/** Validated {@link StreamTransportOptions}, with defaults filled in. */
 export interface CheckedStreamOptions extends Codecs, Reports, Required<Pick<StreamTransportOptions, Plain>> {
   readonly addresses: ReadonlyMap<NodeId, string>;
   readonly prover: Prover | null;
@@ -132,7 +132,7 @@ export interface CheckedStreamOptions extends Codecs, Reports, Required<Pick<Str
   readonly domain?: string | undefined;
 }
 
-/** The options that keep their form. */
+/** The options whose type is unchanged by validation. */
 type Plain = 'id' | 'cluster' | 'incarnation' | Extract<keyof StreamTransportOptions, `max${string}` | `${string}Ms`>;
 
 const LONGEST_TIMER_MS = 0x7fff_ffff;
@@ -154,7 +154,7 @@ export function checkStreamOptions(
     incarnation: checkLabel('incarnation', options.incarnation ?? systemLabel()),
     ...checkCodecs(options),
     maxFrameBytes,
-    // room for one frame of the largest size, its length and the name of its channel
+    // Must hold one maximum-size frame, plus its length prefix and channel name.
     maxQueuedBytes: checkNumber('maxQueuedBytes', options.maxQueuedBytes ?? Math.max(16 << 20, 2 * maxFrameBytes), {
       min: maxFrameBytes + 256,
     }),
@@ -170,7 +170,7 @@ export function checkStreamOptions(
   };
 }
 
-/** A whole number of milliseconds that a timer can take. @throws InvalidOptionError */
+/** Validates a timer duration in whole milliseconds. @throws InvalidOptionError */
 export function milliseconds(name: string, value: number, min: number): number {
   return checkNumber(name, value, { min, max: LONGEST_TIMER_MS });
 }

@@ -4,35 +4,38 @@ import type { Connection } from './connection.js';
 import type { Hello } from './hello.js';
 import { SAME_ID } from './problem.js';
 
-/** Two processes with one id replace each other's connection within this many milliseconds. */
+/**
+ * How long an id clash stays reported. Two processes with the same id replace each other's connection within this time.
+ */
 const RIVALRY_MS = 10_000;
 
-/** What the transport knows of one peer: one connection at most, and what is under way to make one. */
+/** The transport's state for one peer: at most one open connection, and any attempts to open one. */
 export class Peer {
   readonly id: NodeId;
-  /** Where to dial it; `null` when only it dials. */
+  /** The address to dial; `null` if only the peer dials. */
   address: string | null = null;
-  /** Whether the address is another one since it was connected. */
+  /** Whether the address has changed since the peer connected. */
   hasMoved = false;
-  /** The connection that messages take. */
+  /** The open connection that carries messages. */
   connection: Connection | null = null;
-  /** When it was last dialed, in monotonic milliseconds, and how long that took until it was connected; `null` when it never was. */
+  /** When the peer was last dialed, in monotonic milliseconds. */
   dialedAt = 0;
+  /** How long the last successful dial took to connect; `null` if there was none. */
   connectMs: number | null = null;
-  /** Stops the dialing that is under way. */
+  /** Aborts the running dial loop. */
   dialing: AbortController | null = null;
   /** The connection that this side is dialing and that is not open yet. */
   attempt: Connection | null = null;
-  /** A connection that the peer dialed, and that waits for what becomes of `attempt`. */
+  /** An incoming connection that waits for the outcome of `attempt`. */
   held: { readonly connection: Connection; readonly hello: Hello } | null = null;
-  /** The features that it announced when it last connected; `null` if it never connected. */
+  /** The features that the peer announced when it last connected; `null` if it never connected. */
   features: readonly string[] | null = null;
-  /** What went wrong last while it was not connected. */
+  /** The latest problem while the peer was disconnected. */
   problem: PeerProblem | null = null;
-  /** The run that connected last, and the one that it took the place of. */
+  /** The incarnation that connected last, and the incarnation that it replaced. */
   #run: string | null = null;
   #formerRun: string | null = null;
-  /** When a run came back whose place another one had taken, in monotonic milliseconds. */
+  /** When a replaced incarnation last reconnected, in monotonic milliseconds. */
   #rivalryAt = Number.NEGATIVE_INFINITY;
   sent = 0;
   received = 0;
@@ -44,14 +47,14 @@ export class Peer {
     this.id = id;
   }
 
-  /** Whether it is connected, and says something when it is asked. */
+  /** Whether the peer is connected and not silent. */
   get isReached(): boolean {
     return this.connection !== null && !this.connection.isSilent;
   }
 
   /**
-   * A run of the peer connected. One that was replaced by another, and is back, still runs beside it. Returns whether such
-   * a clash has just begun.
+   * Records the incarnation that connected. If a replaced incarnation returns, two processes share the id. Returns
+   * whether such a clash has just begun.
    */
   connectedAs(run: string, now: number): boolean {
     this.problem = null;
@@ -82,22 +85,21 @@ export class Peer {
   }
 }
 
-/** One of two connections of the same pair of nodes. */
+/** One of two competing connections between the same pair of nodes. */
 export interface Rival {
-  /** The node that dialed it. */
+  /** The node that dialed the connection. */
   readonly dialer: NodeId;
-  /** The run of the peer that is at its other end. */
+  /** The peer's incarnation on this connection. */
   readonly incarnation: string;
 }
 
 /**
- * Whether an open connection stays when another one of the same peer comes. When both nodes dialed at once, both must
- * keep the same one: that which the node with the smaller id dialed. In all other cases the new one wins, because
- * nobody dials a peer that it is connected with: the old one is dead and nobody noticed yet, or its peer was started
- * anew.
+ * Whether to keep the open connection when the same peer opens another. If both nodes dialed simultaneously, both keep
+ * the connection dialed by the smaller id. Otherwise the new connection wins: nodes do not dial connected peers, so the
+ * old connection must be dead or the peer has restarted.
  *
- * @param ageMs - how long the present connection has been open
- * @param windowMs - how old it may be for the two to have been dialed at once: the longest time a dial takes
+ * @param ageMs - how long the current connection has been open
+ * @param windowMs - the maximum age at which the dials count as simultaneous: the longest that a dial can take
  */
 export function keepsPresent(present: Rival, next: Rival, ageMs: number, windowMs: number): boolean {
   const atOnce = present.dialer !== next.dialer && present.incarnation === next.incarnation && ageMs <= windowMs;
@@ -105,10 +107,11 @@ export function keepsPresent(present: Rival, next: Rival, ageMs: number, windowM
 }
 
 /**
- * What to do with a connection that a peer dialed while this side is dialing the peer. `wait`: the peer may have taken
- * on the connection of this side, which wins because this id is smaller. `take`: the peer has the smaller id; or this
- * side has not said yet all that the peer needs to take its connection on, and giving it up is harmless. Deciding so
- * before either is open spares both sides a connection that is replaced as soon as it is used.
+ * Decides what to do with an incoming connection while this node is dialing the same peer. Deciding before either is
+ * open avoids a connection that is replaced right after its first use.
+ *
+ * - `wait`: the peer may already have accepted our connection, which wins because our id is smaller.
+ * - `take`: the peer has the smaller id, or cannot have accepted our connection yet, so abandoning it is harmless.
  */
 export function whileDialing(own: NodeId, peer: NodeId, offered: boolean): 'wait' | 'take' {
   return own < peer && offered ? 'wait' : 'take';

@@ -22,7 +22,7 @@ const REMEDIES: Readonly<Record<PeerProblemReason, string>> = {
 
 type Meaning = readonly [PeerProblemReason, string];
 
-/** Which problem a refusal is, and what is known of it when the other side refused and says no more than the reason. */
+/** Maps each refusal reason to a problem, and to the message shown when the peer refused and sent only the reason. */
 const REFUSALS: ReadonlyMap<string, Meaning> = new Map<RefusalReason, Meaning>([
   ['malformed', ['other-program', 'it does not understand this node']],
   ['bad-frame-length', ['other-program', 'it does not understand this node']],
@@ -55,9 +55,9 @@ export function problemOfDial(error: Error & { readonly code?: string }, address
 }
 
 /**
- * What it means that a connection was refused; `null` when nothing is wrong.
+ * Converts a refusal into a peer problem; `null` if the refusal is harmless.
  *
- * @param given - the reason that the other side gave, if it refused this node
+ * @param peerReason - the reason that the peer sent, if it refused this node
  */
 export function problemOfRefusal({ reason, detail }: ConnectionRefusedError, given: string | null): PeerProblem | null {
   if ((given ?? reason) === 'duplicate') return null;
@@ -65,12 +65,15 @@ export function problemOfRefusal({ reason, detail }: ConnectionRefusedError, giv
   return problem(kind, given === null ? detail : meaning);
 }
 
-/** Whether a refusal shows that a peer is set up wrongly. One that is silent or full may be fine in a moment. */
+/**
+ * Whether a problem indicates a misconfiguration. A peer that is silent or at its connection limit may recover by
+ * itself.
+ */
 export function needsRepair(problem: PeerProblem | null): boolean {
   return problem !== null && problem.reason !== 'no-answer' && problem.reason !== 'refused';
 }
 
-/** Two processes connect by turns under one id, and each takes the connection of the other. */
+/** The problem of two processes that share an id and keep replacing each other's connection. */
 export const SAME_ID: PeerProblem = problem(
   'same-id',
   'two processes connect with this id and keep replacing each other',

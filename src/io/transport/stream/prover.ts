@@ -7,9 +7,9 @@ export type Role = 'dialer' | 'acceptor';
 
 /** Proves that this side holds the secret, and checks the proofs of others. */
 export interface Prover {
-  /** The proof of a side for a transcript. */
+  /** Computes a role's proof for a transcript. */
   sign(role: Role, transcript: Transcript): Promise<Uint8Array>;
-  /** Whether a proof of that side was made for this transcript by somebody who holds a secret. */
+  /** Whether the proof is valid for this role and transcript under any accepted secret. */
   verify(role: Role, transcript: Transcript, proof: Uint8Array): Promise<boolean>;
 }
 
@@ -25,10 +25,9 @@ export type Secret = string | Uint8Array;
 const HMAC = { name: 'HMAC', hash: 'SHA-256' };
 
 /**
- * The prover for the option `secret`; `null` when there is none. Of several secrets the first one signs, and each one
- * verifies.
+ * The prover for the option `secret`; `null` when there is none. With several secrets, the first signs and all verify.
  *
- * HMAC (RFC 2104) with SHA-256, by the platform: its `verify` compares in constant time.
+ * Uses the platform's HMAC-SHA256 (RFC 2104): its `verify` compares in constant time.
  *
  * @throws InvalidOptionError
  */
@@ -58,7 +57,7 @@ export function createProver(option: Secret | readonly Secret[] | undefined): Pr
   };
 }
 
-/** The label, then each hello behind its length: no two transcripts have the same bytes. */
+/** The label, then each hello with a length prefix, so that different transcripts never produce the same bytes. */
 function signedBytes(role: Role, { dialer, acceptor }: Transcript): Uint8Array<ArrayBuffer> {
   const label = encoder.encode(`quorate handshake 1 ${role}\0`);
   const bytes = new Uint8Array(label.length + 8 + dialer.length + acceptor.length);

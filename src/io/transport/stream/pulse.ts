@@ -2,18 +2,19 @@ import type { Cancel, Clock } from '../../../base/core/clock.js';
 import { systemClock } from '../../../base/core/system.js';
 import { onDeadline } from '../../../base/waiting/index.js';
 
-/** How often those that wait for something are called, in milliseconds. */
+/** The interval between ticks, in milliseconds. */
 export const BEAT_MS = 250;
 
-/** Who is called by a {@link Pulse}. */
+/** A subscriber of a {@link Ticker}. */
 export interface Beating {
-  /** Called at each beat. Returns whether to go on. */
+  /** Called on each tick. Returns whether to stay subscribed. */
   beat(): boolean;
 }
 
 /**
- * One timer for all connections of a transport on which something is on its way; none while all are idle. Beats are counted and
- * not the time: a process that was busy or paused for long has missed them, and what arrived meanwhile is read before the next.
+ * One timer shared by all of a transport's connections that await a response. It stops while all are idle. Timeouts
+ * count ticks instead of elapsed time, so a process that was busy or paused reads pending data before it times out a
+ * peer.
  */
 export class Pulse {
   readonly #clock: Clock;
@@ -24,7 +25,7 @@ export class Pulse {
     this.#clock = clock;
   }
 
-  /** Calls it at each beat from now on; harmless when it is called already. */
+  /** Subscribes to ticks. Adding the same listener twice is harmless. */
   add(one: Beating): void {
     this.#beating.add(one);
     this.#cancel ??= onDeadline(this.#clock, BEAT_MS, () => this.#beat());

@@ -2,18 +2,18 @@ import { LENGTH_BYTES, writeLength } from './frame.js';
 
 const FIRST_BYTES = 4096;
 
-/** Memory beyond this is given back once it was sent, so that one burst does not hold memory for good. */
+/** A larger buffer is released after sending, so that one burst does not hold memory permanently. */
 const KEPT_BYTES = 1 << 20;
 
 /**
- * Frames that wait to be written, one behind the other in a buffer that grows and is reused. Two take turns on a
- * connection: one is filled while the other one is with the stream.
+ * A growable, reusable buffer of outgoing frames. Each connection alternates between two: one fills while the other is
+ * being written.
  */
 export class SendBuffer {
   #bytes = new Uint8Array(FIRST_BYTES);
   #used = 0;
 
-  /** Bytes that wait. */
+  /** The number of buffered bytes. */
   get used(): number {
     return this.#used;
   }
@@ -27,12 +27,12 @@ export class SendBuffer {
     this.#bytes.set(body, at + 1);
   }
 
-  /** All that waits, as a view that stays valid until {@link SendBuffer.clear}. */
+  /** The buffered bytes, as a view that stays valid until {@link SendBuffer.clear}. */
   view(): Uint8Array {
     return this.#bytes.subarray(0, this.#used);
   }
 
-  /** Forgets what was written, and keeps the memory unless it is large. */
+  /** Empties the buffer, and keeps its memory unless it is large. */
   clear(): void {
     this.#used = 0;
     if (this.#bytes.length > KEPT_BYTES) this.#bytes = new Uint8Array(FIRST_BYTES);
@@ -43,7 +43,7 @@ export class SendBuffer {
     this.#used += length;
     if (this.#used > this.#bytes.length) {
       let size = 2 * this.#bytes.length;
-      while (size < this.#used) size *= 2; // never a little above what is kept
+      while (size < this.#used) size *= 2; // powers of two never land just above MAX_RETAINED_BYTES
       const grown = new Uint8Array(size);
       grown.set(this.#bytes.subarray(0, at));
       this.#bytes = grown;

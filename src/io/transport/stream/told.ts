@@ -2,8 +2,8 @@
 const MAX_REMEMBERED = 1024;
 
 /**
- * Remembers what was told of whom, so that a peer that is refused again and again does not fill the log. When there are
- * too many it forgets the one that it has remembered for longest.
+ * Tracks which problems were reported for each peer, so that repeated refusals do not flood the log. Evicts the oldest
+ * peer when full.
  */
 export class Told {
   /** The reasons are constants, never a peer's text, so each set is small. */
@@ -14,7 +14,7 @@ export class Told {
     this.#limit = limit;
   }
 
-  /** Whether that reason is new since the other side was last connected. */
+  /** Records a reason, and returns whether it is new since the peer last connected. */
   isNews(who: string, reason: string): boolean {
     const reasons = this.#reasons.get(who) ?? this.#remember(who);
     if (reasons.has(reason)) return false;

@@ -4,7 +4,7 @@ import { formatAddress, parseAddress, type HostPort } from '../../../base/core/a
 import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
 import { checkNumber } from '../../../base/core/options.js';
 
-/** Returns an address in its one text form. @throws InvalidOptionError naming `option` */
+/** Returns an address in canonical form. @throws InvalidOptionError naming `option` */
 export function checkAddress(option: string, address: unknown): string {
   const { host, port } = parseAddress(option, address);
   return formatAddress(host, port);
@@ -13,7 +13,7 @@ export function checkAddress(option: string, address: unknown): string {
 /**
  * Checks where to listen.
  *
- * @param allowed - what the option may be, for whoever gave something else
+ * @param allowed - describes the allowed values, for the error message
  * @throws InvalidOptionError
  */
 export function checkListen(listen: unknown, allowed: string): HostPort {
@@ -25,7 +25,7 @@ export function checkListen(listen: unknown, allowed: string): HostPort {
   return { host, port: checkNumber('listen.port', port, { min: 0, max: 65_535 }) };
 }
 
-/** Why nothing can listen there, from the error of the system. Code `address-in-use` or `address-unavailable`. */
+/** Converts a system error from `listen` into an error with code `address-in-use` or `address-unavailable`. */
 export function listenError(cause: unknown, { host, port }: HostPort): QuorateError {
   const { code, message } = cause as { readonly code?: string; readonly message: string };
   const where = formatAddress(host, port);

@@ -3,8 +3,8 @@ import { formatAddress } from '../../../base/core/address.js';
 import type { ByteStream, ByteStreamListener, PeerCertificate, StreamRefusal } from '../stream/byte-stream.js';
 
 /**
- * A stream over a socket that was accepted and cannot carry bytes yet: TLS or an upgrade to WebSocket comes first. It is
- * a stream from the first moment, so that the time and the number of such sockets are limited as those of all others.
+ * An accepted socket that is still doing its TLS handshake or WebSocket upgrade. It acts as a stream from the start, so
+ * that the handshake timeout and the connection limit apply to it too.
  */
 export class ArrivingStream implements ByteStream {
   readonly remote: string;
@@ -43,7 +43,7 @@ export class ArrivingStream implements ByteStream {
     else this.#carrier.destroy();
   }
 
-  /** From now on `carrier`, which is over the same socket, carries the bytes. */
+  /** Delegates to `inner`, the upgraded stream over the same socket. */
   arrived(carrier: ByteStream): void {
     if (this.#listener === null) {
       carrier.destroy();
@@ -54,9 +54,9 @@ export class ArrivingStream implements ByteStream {
   }
 
   /**
-   * It will carry none.
+   * Closes the stream after a failed upgrade.
    *
-   * @param through - what to say goodbye through, when something was made of the socket already
+   * @param socket - the socket on which to write `response`, if the raw socket has already been wrapped
    */
   failed(error: Error | null, refusal: StreamRefusal | undefined, through = this.#socket, goodbye = ''): void {
     this.#end(error, refusal);
@@ -71,7 +71,7 @@ export class ArrivingStream implements ByteStream {
   }
 }
 
-/** The sockets of one server that arrive, found again by their addresses when something else is made of them. */
+/** A server's pending streams, keyed by socket address so that they can be found from the upgraded socket. */
 export class Arrivals {
   readonly #arriving = new Map<string, ArrivingStream>();
 
@@ -86,7 +86,7 @@ export class Arrivals {
     return stream;
   }
 
-  /** The stream of the socket that `socket` is, or is made of; `null` when that is closed. Found once. */
+  /** Removes and returns the stream of a raw or upgraded socket; `null` if the socket has closed. */
   take(socket: Socket): ArrivingStream | null {
     const key = keyOf(socket);
     const stream = this.#arriving.get(key) ?? null;

@@ -6,12 +6,12 @@ import type { CertificateNames, PeerCertificate, StreamRefusal } from '../stream
 /** What precedes a node id in a subject alternative name that is a URI. */
 const URI_PREFIX = 'quorate:';
 
-/** `DNS:a, URI:quorate:a`, where Node puts values in quotes that could be mistaken for more than one. */
+/** Matches one entry of a list like `DNS:a, URI:quorate:a`. Node.js quotes values that would be ambiguous. */
 const ALTERNATIVE_NAME = /(\w+(?: \w+)*):("(?:[^"\\]|\\.)*"|[^",]*)(?:, |$)/gy;
 
 /**
- * The nodes that a certificate names: by its alternative names that are DNS names or URIs of the form `quorate:ID`, and
- * only where it has neither, the common name of its subject. One whose names cannot be read names no node.
+ * The nodes that a certificate names: its DNS and `quorate:ID` URI alternative names, or else the subject's common
+ * name. Returns no names if they cannot be parsed.
  */
 export function namesIn(certificate: X509Certificate): CertificateNames {
   // Node.js 26 throws for a name that it cannot format.
@@ -34,16 +34,16 @@ function readNames(certificate: X509Certificate): CertificateNames {
 export function peerCertificate(socket: TLSSocket): PeerCertificate {
   const certificate = socket.getPeerX509Certificate();
   if (certificate === undefined) return { names: { ids: [], hosts: [] }, problem: 'it has no certificate' };
-  // Node's types say Error; it is the code of OpenSSL.
+  // Node.js types this as an Error, but it is an OpenSSL error code.
   const problem = socket.authorized ? null : describeProblem(String(socket.authorizationError));
   return { names: namesIn(certificate), problem };
 }
 
-/** The codes of OpenSSL for certificates that it does not accept. */
+/** The OpenSSL error codes for rejected certificates. */
 const PROBLEM =
   /^(CERT_|CRL_|DEPTH_ZERO_|SELF_SIGNED_|UNABLE_TO_|ERROR_IN_CERT|INVALID_CA|INVALID_PURPOSE|PATH_LENGTH)/;
 
-/** Why the other side is refused, when TLS broke the connection; `undefined` when something else did. */
+/** Converts a TLS error into a refusal. Returns `undefined` for other errors. */
 export function refusalByTls(error: NodeJS.ErrnoException | null): StreamRefusal | undefined {
   const code = error?.code ?? '';
   if (PROBLEM.test(code)) return { reason: 'certificate', detail: describeProblem(code) };

@@ -27,11 +27,11 @@ export class TcpEdge implements SecureEdge {
     return bound ? formatAddress(bound.address, bound.port) : null;
   }
 
-  /** Takes the port. @throws QuorateError when that cannot be */
+  /** Starts listening. @throws QuorateError if the address cannot be bound */
   async bind(where: HostPort): Promise<void> {
     const tls = this.#tls;
-    // Not by `rejectUnauthorized`: a bad certificate then looks like a broken connection, to both sides. The handshake
-    // refuses whoever has none that is good, before it believes a word.
+    // With `rejectUnauthorized`, a bad certificate would look like a broken connection to both sides. Instead, our
+    // handshake refuses a peer without a valid certificate before trusting any of its data.
     const secured = { requestCert: tls?.clientCertificates === true, rejectUnauthorized: false };
     const server = tls === null ? createServer() : createSecureServer({ ...tls.context, ...secured });
     await listen(server, where);
@@ -47,7 +47,7 @@ export class TcpEdge implements SecureEdge {
     const { stream, keepAliveMs } = this.#options;
     const where = { ...parseAddress('address', address), ...patienceFor(stream.handshakeTimeoutMs) };
     if (this.#tls === null) return SocketStream.dial(where, keepAliveMs);
-    // The name that counts is the id, which the handshake looks for: addresses come and go.
+    // Skip the host name check: addresses change, so the handshake checks the certificate against the node id.
     const identity = { rejectUnauthorized: true, checkServerIdentity: () => undefined };
     return new SocketStream(connectSecurely({ ...where, ...this.#tls.context, ...identity }), keepAliveMs, true);
   }

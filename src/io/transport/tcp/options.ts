@@ -40,7 +40,7 @@ export interface TcpTransportOptions extends StreamTransportOptions {
 /** The keys of {@link TcpTransportOptions}. */
 const TCP_KEYS = `${STREAM_KEYS} listen keepAliveMs tls` as const;
 
-/** {@link TcpTransportOptions}, checked and complete. */
+/** Validated {@link TcpTransportOptions}, with defaults filled in. */
 export interface CheckedTcpOptions {
   readonly stream: CheckedStreamOptions;
   readonly listen: HostPort | null;

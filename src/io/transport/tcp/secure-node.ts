@@ -15,13 +15,13 @@ export interface SecureTransport extends StreamTransport {
   renewTls(tls: TlsOptions): void;
 }
 
-/** An edge that dials and listens with TLS, where there is `tls`. */
+/** A connector that uses TLS if the `tls` option is set. */
 export interface SecureEdge extends StreamEdge {
-  /** New certificates, for the connections that are made from now on. They can be used: {@link checkTls} has tried. */
+  /** Uses new certificates for future connections. {@link checkTls} has already validated them. */
   renew(tls: CheckedTls): void;
 }
 
-/** What a {@link SecureNode} was opened with. */
+/** Options of {@link SecureNode}. */
 export interface SecureOptions {
   readonly stream: CheckedStreamOptions;
   readonly tls: CheckedTls | null;
@@ -29,7 +29,7 @@ export interface SecureOptions {
   readonly listen: object | null;
 }
 
-/** A node of streams, with what those have that can be encrypted. */
+/** A stream transport that can renew its TLS certificates. */
 export class SecureNode extends StreamNode implements SecureTransport {
   readonly #secure: SecureOptions;
   readonly #edge: SecureEdge;

@@ -17,8 +17,8 @@ export class SocketStream implements ByteStream {
   #listener: ByteStreamListener | null = null;
 
   /**
-   * Dials without TLS. Such a socket can read into memory that is used again, which Node.js does not offer for those that were accepted: a frame
-   * that spans reads then takes new memory once, not twice.
+   * Dials without TLS, reading into a shared buffer, so a frame that spans reads is allocated once instead of twice.
+   * Node.js does not offer this for accepted sockets.
    */
   static dial(where: TcpNetConnectOpts, keepAliveMs: number): SocketStream {
     const buffer = (memory ??= new Uint8Array(65_536));
@@ -32,14 +32,14 @@ export class SocketStream implements ByteStream {
 
   /**
    * @param keepAliveMs - how long the socket may be silent before the system probes it; 0 never probes
-   * @param certified - whether the other side must show a certificate
+   * @param requiresCertificate - whether the other side must show a certificate
    */
   constructor(socket: Socket, keepAliveMs: number, certified: boolean) {
     this.#socket = socket;
     this.#certified = certified;
     this.host = socket.remoteAddress ?? 'unknown';
     this.remote = formatAddress(this.host, socket.remotePort ?? 0);
-    socket.on('error', () => {}); // `close` follows, and tells what it was
+    socket.on('error', () => {}); // `close` follows, and reports the error
     socket.setNoDelay(true);
     keepAlive(socket, keepAliveMs);
   }
@@ -49,7 +49,7 @@ export class SocketStream implements ByteStream {
   }
 
   get certificate(): PeerCertificate | null {
-    // Read once: the side that dialed gets it from Node 20 the first time only.
+    // Cached, because on the dialing side Node.js 20 returns the certificate only once.
     if (this.#certified) this.#certificate ??= peerCertificate(this.#socket as TLSSocket);
     return this.#certificate;
   }
@@ -75,12 +75,15 @@ export class SocketStream implements ByteStream {
   }
 }
 
-/** Lets the system probe a silent socket; 0 never probes. Rounds up, since Node.js rounds down to whole seconds. */
+/** Enables TCP keep-alive, unless `keepAliveMs` is 0. Rounds up, since Node.js rounds down to whole seconds. */
 export function keepAlive(socket: Socket, keepAliveMs: number): void {
   if (keepAliveMs > 0) socket.setKeepAlive(true, Math.ceil(keepAliveMs / 1000) * 1000);
 }
 
-/** How long Node tries one address of a name: a quarter of a dial, since its 250 ms are too short for far peers. */
+/**
+ * How long Node.js tries each address of a host: a quarter of the timeout, since its default of 250 ms is too short for
+ * distant peers.
+ */
 export function patienceFor(handshakeTimeoutMs: number): { autoSelectFamilyAttemptTimeout: number } {
   return { autoSelectFamilyAttemptTimeout: Math.max(250, Math.floor(handshakeTimeoutMs / 4)) };
 }

@@ -39,7 +39,7 @@ export interface TlsOptions {
   readonly clientCertificates?: boolean;
 }
 
-/** {@link TlsOptions}, checked, in the form that Node takes. */
+/** Validated {@link TlsOptions}, in the form that Node.js accepts. */
 export interface CheckedTls {
   readonly clientCertificates: boolean;
   readonly context: {
@@ -52,7 +52,7 @@ export interface CheckedTls {
 
 /**
  * @param listens - whether others dial this node, which then needs a certificate
- * @throws InvalidOptionError, which never repeats a key
+ * @throws InvalidOptionError, which never includes a key
  */
 export function checkTls(id: NodeId, tls: TlsOptions, listens: boolean): CheckedTls {
   checkOptionKeys('tls', checkOptions('tls', tls, 'an object { cert, key, ca }'), 'cert key ca clientCertificates');
@@ -70,7 +70,7 @@ export function checkTls(id: NodeId, tls: TlsOptions, listens: boolean): Checked
   return { clientCertificates, context: usable({ ...context, cert: cert.text, key: key.text }) };
 }
 
-/** The id of a client, below a name in its certificate if it has one. @throws InvalidOptionError */
+/** The id of a client, prefixed with a name from its certificate if it has one. @throws InvalidOptionError */
 export function clientId(uuid: string, tls: TlsOptions | undefined): NodeId {
   const own = `client-${uuid}`;
   if (tls?.cert === undefined) return own;
@@ -91,7 +91,7 @@ export function withClientId<
   return options as Options & { readonly id: NodeId };
 }
 
-/** The option `tls.ca` as texts. @throws InvalidOptionError */
+/** Validates `tls.ca`, and returns it as PEM strings. @throws InvalidOptionError */
 export function checkAuthorities(given: Pem | readonly Pem[]): string[] {
   const ca = [given].flat().map((pem) => certificates('tls.ca', pem).text);
   if (ca.length === 0) throw new InvalidOptionError('tls.ca', 'an empty list', 'at least one certificate in PEM form');
@@ -111,7 +111,7 @@ export function checkIdentity(tls: { readonly cert?: unknown; readonly key?: unk
   return { cert, key };
 }
 
-/** Refuses what OpenSSL will not work with, such as keys that are too short, before anything depends on it. */
+/** Fails early on settings that OpenSSL rejects, such as keys that are too short. */
 export function usable<Context extends SecureContextOptions>(context: Context): Context {
   try {
     createSecureContext(context);
@@ -122,7 +122,7 @@ export function usable<Context extends SecureContextOptions>(context: Context): 
   }
 }
 
-/** One certificate or several, one behind the other. */
+/** Parses one or more concatenated PEM certificates. */
 function certificates(option: string, pem: unknown): { readonly text: string; readonly first: X509Certificate } {
   const text = textOf(option, pem, 'a certificate in PEM form');
   const parts = text.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? [];
@@ -130,7 +130,7 @@ function certificates(option: string, pem: unknown): { readonly text: string; re
     const [first] = parts.map((part) => new X509Certificate(part));
     if (first !== undefined) return { text: parts.join('\n'), first };
   } catch {
-    // what OpenSSL says of it helps nobody
+    // OpenSSL's message is not helpful
   }
   throw new InvalidOptionError(option, faultOf(text), 'a certificate in PEM form: -----BEGIN CERTIFICATE-----');
 }

@@ -3,20 +3,20 @@ import { systemNow } from '../../../base/core/system.js';
 import { otherForms } from '../secrets.js';
 import { TAG_BYTES } from './datagram.js';
 
-/** Makes the key for this purpose only: no tag here proves anything to a protocol that is given the same secret. */
+/** Domain separation for the key, so that these tags are useless in another protocol that shares the secret. */
 const PURPOSE = 'quorate/transport/udp 1';
 
-/** How long after other forms of the secrets were tried in vain they are tried again: a flood must not cost much. */
+/** The minimum delay after an unsuccessful try of the secrets' variants, so that a flood stays cheap. */
 const TRY_AGAIN_MS = 1000;
 
 /**
- * Tags datagrams with HMAC-SHA256 (RFC 2104) over all bytes before the tag, cut to 16 bytes. Half of the output is what
- * section 5 asks for at least, and enough: a tag cannot be tried out offline, and each guess sent has a chance of one in
- * 2^128. The bytes saved are bytes of the message. The first secret signs, and each one verifies.
+ * Tags datagrams with HMAC-SHA256 (RFC 2104) over all preceding bytes, truncated to 16 bytes to leave more space for
+ * the message. That is the minimum that section 5 recommends, and is enough: tags cannot be guessed offline, and each
+ * guess has a chance of one in 2^128. The first secret signs, and all secrets verify.
  */
 export class Authenticator {
   readonly #keys: [KeyObject, ...KeyObject[]];
-  /** Those that no datagram had so far. */
+  /** Keys for the secrets' variants (see `secretVariants`) that no datagram has used yet. */
   readonly #others: KeyObject[];
   readonly #now: () => number;
   #tryAt = Number.NEGATIVE_INFINITY;
@@ -35,7 +35,7 @@ export class Authenticator {
     datagram.set(tagOf(this.#keys[0], datagram.subarray(0, end)), end);
   }
 
-  /** Whether the tag at the end is right. Each comparison takes the same time wherever the tags differ. */
+  /** Whether the trailing tag is valid. Comparisons run in constant time. */
   verify(datagram: Uint8Array): boolean {
     const end = datagram.length - TAG_BYTES;
     const [content, tag] = [datagram.subarray(0, end), datagram.subarray(end)];

@@ -12,7 +12,7 @@ import { PeerTable, type UdpPeer } from './peers.js';
 import type { BoundSocket } from './socket.js';
 import type { Endpoint, Resolving } from './target.js';
 
-/** What the UDP and the gossip transport share: the channels and peers of one node, and a socket for datagrams. */
+/** The base class of the UDP and gossip transports: the channels and peers of one node, and a socket for datagrams. */
 export abstract class DatagramNode<NodePort extends CodecPort> implements Transport, PortHost {
   readonly id: NodeId;
   readonly address: string;
@@ -22,7 +22,7 @@ export abstract class DatagramNode<NodePort extends CodecPort> implements Transp
   readonly #socket: Socket;
   readonly #resolving: Resolving;
   readonly #peers: PeerTable;
-  /** Bytes that the system was given and has not sent yet. */
+  /** The bytes passed to the OS but not yet sent. */
   #queuedBytes = 0;
   #closing: Promise<void> | null = null;
 
@@ -36,7 +36,7 @@ export abstract class DatagramNode<NodePort extends CodecPort> implements Transp
     this.#peers = new PeerTable(options.maxLearnedPeers, () => this.refused.add('peer-evicted'));
     socket.on('message', (bytes, from) => this.isOpen && this.receive(bytes, from));
     socket.on('error', (error) => {
-      this.refused.add('receive-failed'); // of one datagram; the socket goes on
+      this.refused.add('receive-failed'); // affects one datagram; the socket stays open
       options.report(error);
     });
     for (const [peer, told] of options.addresses) this.#peers.tellAddress(peer, told, resolving);
@@ -71,7 +71,7 @@ export abstract class DatagramNode<NodePort extends CodecPort> implements Transp
     return this.close();
   }
 
-  // For the ports.
+  // The PortHost methods, which channels call.
 
   /** Always empty, since there are no lasting connections. */
   connectedPeers(): Iterable<NodeId> {
@@ -92,11 +92,11 @@ export abstract class DatagramNode<NodePort extends CodecPort> implements Transp
     return known ? port.supports.maxBytes : undefined;
   }
 
-  // For the two transports.
+  // Hooks and helpers for subclasses.
 
   protected abstract makePort(name: string): NodePort;
   protected abstract send(port: NodePort, peer: UdpPeer, message: unknown): DropReason | null;
-  /** Must never answer what it refuses: a forged source would receive the answer. */
+  /** Must never reply to a rejected datagram, because its source address may be forged. */
   protected abstract receive(bytes: Buffer, from: RemoteInfo): void;
 
   protected get isOpen(): boolean {
@@ -107,7 +107,7 @@ export abstract class DatagramNode<NodePort extends CodecPort> implements Transp
     return new Promise((resolve) => this.#socket.close(resolve));
   }
 
-  /** Sends a datagram to a peer, and counts it there. Returns why it did not; `null` when it did. */
+  /** Sends a datagram and updates the peer's counters. Returns the reason if it was dropped, otherwise `null`. */
   protected post(peer: UdpPeer, { address, port }: Endpoint, bytes: Uint8Array): DropReason | null {
     const { length } = bytes;
     if (this.#queuedBytes + length > this.#options.maxQueuedBytes) return 'queue-full';
@@ -119,7 +119,7 @@ export abstract class DatagramNode<NodePort extends CodecPort> implements Transp
       peer.queuedBytes -= length;
       this.#queuedBytes -= length;
       if (error === null) return;
-      peer.sent--; // the system did not take it: no route, or too large for the interface
+      peer.sent--; // the OS rejected it: no route, or too large for the interface
       peer.dropped++;
     });
     return null;

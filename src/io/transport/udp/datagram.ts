@@ -2,19 +2,19 @@ import { isUtf8 } from 'node:buffer';
 import { isNodeId, MAX_NODE_ID_LENGTH, type NodeId } from '../../../base/core/node-id.js';
 import { isChannelName, MAX_CHANNEL_NAME_LENGTH } from '../port.js';
 
-/** The first byte of each datagram. Another one says that nothing is known of the bytes that follow. */
+/** The first byte of each datagram. With any other value, the format of the rest is unknown. */
 const DATAGRAM_VERSION = 1;
 
 /** The length of the tag that ends a datagram when there is a secret. */
 export const TAG_BYTES = 16;
 
-/** The lengths of four names. */
+/** One length byte for each of the four names. */
 const LENGTHS_BYTES = 4;
 
 /** The only flag: a tag ends the datagram. */
 const TAGGED = 1;
 
-/** Whom a datagram, or a packet of gossip, is from and for. */
+/** The routing fields of a datagram or gossip packet. */
 export interface Names {
   readonly cluster: string;
   readonly from: NodeId;
@@ -22,7 +22,7 @@ export interface Names {
   readonly channel: string;
 }
 
-/** Names, and the encoded message: a view of what arrived. */
+/** The routing fields and the encoded message, which is a view of the received bytes. */
 export interface Addressed extends Names {
   readonly body: Uint8Array;
 }
@@ -33,10 +33,10 @@ export interface Header extends Names {
   readonly tagged: boolean;
 }
 
-/** A datagram taken apart. */
+/** A parsed datagram. */
 export type Datagram = Header & Addressed;
 
-/** How many bytes names take, with their lengths. */
+/** The encoded size of the names, including their length bytes. */
 export function namesBytes({ cluster, from, to, channel }: Names): number {
   return LENGTHS_BYTES + Buffer.byteLength(cluster) + from.length + to.length + channel.length;
 }
@@ -47,7 +47,7 @@ export function overhead(header: Header): number {
 }
 
 /**
- * Puts a datagram together, in memory of its own, with zeros where the tag belongs:
+ * Encodes a datagram into a new buffer, with zeros where the tag belongs:
  *
  * | bytes | what |
  * |---|---|
@@ -86,7 +86,10 @@ export function writeAddressed(bytes: Buffer, start: number, names: Names, body:
   bytes.set(body, at);
 }
 
-/** Lengths are checked before anything is read by them. The caller checks the names of receiver and channel. */
+/**
+ * Parses the names and body, validating each length before use. The caller must validate the receiver and channel
+ * names.
+ */
 export function readAddressed(bytes: Buffer, start: number, end: number): Addressed | null {
   const clusterAt = start + LENGTHS_BYTES;
   if (clusterAt > end) return null;
@@ -101,7 +104,7 @@ export function readAddressed(bytes: Buffer, start: number, end: number): Addres
   if (!isNodeId(from)) return null;
   const to = bytes.toString('latin1', toAt, channelAt);
   const channel = bytes.toString('latin1', channelAt, bodyAt);
-  // a view of type Uint8Array and not Buffer, so that decoded bytes are what the codec promises
+  // A plain Uint8Array view, not a Buffer, so that decoded bytes have the type that the codec promises.
   const body = new Uint8Array(bytes.buffer, bytes.byteOffset + bodyAt, end - bodyAt);
   return { cluster: bytes.toString('utf8', clusterAt, fromAt), from, to, channel, body };
 }

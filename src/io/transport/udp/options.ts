@@ -99,11 +99,11 @@ export interface UdpTransportOptions extends ReportOptions {
   readonly onLookupFailed?: (error: QuorateError) => void;
 }
 
-/** The keys that the UDP and the gossip transport have in common. */
+/** The option names shared by the UDP and gossip transports. */
 export const DATAGRAM_KEYS = `id cluster listen addresses secret codec codecs maxDatagramBytes maxLearnedPeers
   receiveBufferBytes resolveEveryMs heardWithinMs onLookupFailed onError log`;
 
-/** {@link UdpTransportOptions}, checked and complete. */
+/** Validated {@link UdpTransportOptions}, with defaults filled in. */
 export interface CheckedOptions extends Codecs, Reports, LogOptions {
   readonly id: NodeId;
   readonly cluster: string;
@@ -121,7 +121,7 @@ export interface CheckedOptions extends Codecs, Reports, LogOptions {
 /** The largest datagram of IPv4: 65,535 bytes less the headers of IP and UDP. */
 const LARGEST_DATAGRAM = 65_507;
 
-/** What must be left for the message in the smallest datagram allowed. */
+/** The minimum payload that `maxDatagramBytes` must leave for the message. */
 export const LEAST_MESSAGE_BYTES = 64;
 
 /** @throws InvalidOptionError */

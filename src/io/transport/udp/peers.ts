@@ -4,14 +4,14 @@ import type { NodeId } from '../../../base/core/node-id.js';
 import type { PeerStatus } from '../../../base/core/transport.js';
 import { Target, type Endpoint, type Resolving } from './target.js';
 
-/** What the transport knows of one peer. */
+/** The transport's state for one peer. */
 export class UdpPeer {
   readonly id: NodeId;
-  /** Where it was said to be; `null` when only its datagrams tell. */
+  /** The configured address; `null` if the address is known only from the peer's datagrams. */
   target: Target | null = null;
-  /** Where its last valid datagram came from. */
+  /** The source address of the peer's last valid datagram. */
   source: Endpoint | null = null;
-  /** Monotonic milliseconds of that. */
+  /** When the peer's last valid message arrived, in monotonic milliseconds. */
   heardAt = Number.NEGATIVE_INFINITY;
   sent = 0;
   received = 0;
@@ -24,12 +24,12 @@ export class UdpPeer {
     this.id = id;
   }
 
-  /** Where to send now; `null` while that is not known. What the program said comes before what datagrams say. */
+  /** The current destination, or `null` if unknown. A configured address takes precedence over a learned one. */
   endpoint(): Endpoint | null {
     return this.target === null ? this.source : this.target.endpoint();
   }
 
-  /** @param heardSince - when it must have been heard from to count as connected */
+  /** @param seenSince - the peer counts as connected if it was seen at or after this time */
   status(heardSince: number): PeerStatus {
     const { id, target, sent, received, dropped, sentBytes, receivedBytes, queuedBytes } = this;
     const address = target === null ? null : formatAddress(target.told.host, target.told.port);
@@ -39,18 +39,17 @@ export class UdpPeer {
 }
 
 /**
- * The peers of a transport. Those with an address that the program told are there until it takes that back. Besides
- * them, so that they can be answered, those that were heard from: at most `maxLearned`, and the one that was silent for
- * longest makes room. Constant time for each call.
+ * A transport's peers. Configured peers stay until their address is removed. Peers learned from incoming messages are
+ * kept so that they can be answered, in an LRU cache of size `maxLearned`. All operations are O(1).
  */
 export class PeerTable {
   readonly #maxLearned: number;
   readonly #evicted: () => void;
   readonly #told = new Map<NodeId, UdpPeer>();
-  /** In the order in which they were last heard from. */
+  /** Learned peers, least recently seen first. */
   readonly #learned = new LinkedMap<NodeId, UdpPeer>();
 
-  /** @param evicted - called for each peer that made room */
+  /** @param onEvicted - called for each evicted peer */
   constructor(maxLearned: number, evicted: () => void) {
     this.#maxLearned = maxLearned;
     this.#evicted = evicted;
@@ -65,14 +64,17 @@ export class PeerTable {
     return this.#told.get(id) ?? this.#learned.get(id);
   }
 
-  /** As `tell`, with the address as the program gave it. One that is known already changes nothing. */
+  /** Like `setTarget`, but takes a host and port. Does nothing if the address is unchanged. */
   tellAddress(id: NodeId, told: HostPort | null, resolving: Resolving): void {
     const known = this.get(id)?.target?.told;
     if (told !== null && known?.host === told.host && known.port === told.port) return;
     this.tell(id, told === null ? null : new Target(told, resolving));
   }
 
-  /** Says where a peer is; `null` leaves it to its datagrams, and forgets it if there was none. */
+  /**
+   * Sets a peer's configured address. With `null`, falls back to its learned address, or removes the peer if it has
+   * none.
+   */
   tell(id: NodeId, target: Target | null): void {
     const peer = this.get(id) ?? new UdpPeer(id);
     peer.target = target;
@@ -83,9 +85,9 @@ export class PeerTable {
   }
 
   /**
-   * Something valid came from a peer.
+   * Records a valid message from a peer.
    *
-   * @param from - where a datagram came from; `null` for what came over a connection, which says nothing of that
+   * @param from - the datagram's source; `null` if the message came over a connection, which gives no reply address
    */
   heard(id: NodeId, from: Endpoint | null, now: number): UdpPeer {
     const told = this.#told.get(id);
@@ -100,7 +102,7 @@ export class PeerTable {
   }
 
   #learn(peer: UdpPeer): void {
-    this.#learned.set(peer.id, peer); // the last one now
+    this.#learned.set(peer.id, peer); // moves it to the end
     if (this.#learned.size <= this.#maxLearned) return;
     this.#learned.delete(this.#learned.first!.id);
     this.#evicted();

@@ -7,17 +7,17 @@ import { listenError } from '../tcp/address.js';
 import type { CheckedOptions } from './options.js';
 import type { Resolving } from './target.js';
 
-/** A socket that receives. */
+/** A bound UDP socket. */
 export interface BoundSocket {
   readonly socket: Socket;
-  /** Where, as `host:port`. */
+  /** The bound address, as `host:port`. */
   readonly address: string;
-  /** How it reaches others. */
+  /** Resolves peer addresses for this socket's IP version. */
   readonly resolving: Resolving;
 }
 
 /**
- * Makes a socket that receives.
+ * Creates and binds a UDP socket.
  *
  * @throws QuorateError with code `address-in-use` or `address-unavailable`
  */
@@ -29,7 +29,7 @@ export async function bindSocket(options: Omit<CheckedOptions, 'secrets'>): Prom
   const ipv6 = isIPv6(host);
   const socket = createSocket({
     type: ipv6 ? 'udp6' : 'udp4',
-    lookup: (address, _options, done) => done(null, address, ipv6 ? 6 : 4), // only addresses come here, never names
+    lookup: (address, _options, done) => done(null, address, ipv6 ? 6 : 4), // only IP addresses get here, never host names
     ...(receiveBufferBytes === null ? {} : { recvBufferSize: receiveBufferBytes }),
   });
   const listening = once(socket, 'listening');

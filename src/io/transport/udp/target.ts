@@ -8,29 +8,29 @@ export interface Endpoint {
   readonly port: number;
 }
 
-/** What a {@link Target} needs of its surroundings. */
+/** The DNS lookup, clock and socket settings that a {@link Target} needs. */
 export interface Resolving {
-  /** Whether the socket is an IPv6 one. */
+  /** Whether the socket uses IPv6. */
   readonly ipv6: boolean;
-  /** Whether it reaches IPv4 addresses all the same, in their mapped form: one at `::` does. */
+  /** Whether the socket also reaches IPv4-mapped addresses, as it does when bound to `::`. */
   readonly mapped: boolean;
-  /** The addresses of a name, best first. */
+  /** Resolves a host name to its addresses, best first. */
   readonly lookup: (host: string) => Promise<readonly string[]>;
   /** Monotonic milliseconds. */
   readonly now: () => number;
-  /** How long an answer is used before the name is looked up again. */
+  /** How long a lookup result is cached. */
   readonly resolveEveryMs: number;
-  /** @param isRepeated - whether the lookup before failed too */
+  /** @param isRepeated - whether the previous lookup failed too */
   readonly failed: (error: QuorateError, isRepeated: boolean) => void;
 }
 
-/** How long after a failed lookup the next one may follow. */
+/** The minimum delay before a failed lookup is retried. */
 export const RETRY_MS = 1000;
 
 /**
- * The address of a peer as it was told, and what its host stands for. A name is looked up at once, and again when it is
- * used after `resolveEveryMs`, or after {@link RETRY_MS} when the last lookup failed; the former answer is used until
- * there is another one. There is no timer, and one lookup at a time.
+ * A peer's configured address and its resolved IP address. A host name is looked up at once, and again on first use
+ * after `resolveEveryMs`, or after {@link RETRY_MS} if the last lookup failed. The previous result stays in use
+ * meanwhile. There is no timer, and only one lookup runs at a time.
  */
 export class Target {
   readonly told: HostPort;
@@ -62,7 +62,7 @@ export class Target {
   }
 
   #look(): void {
-    this.#lookAgainAt = Number.POSITIVE_INFINITY; // none besides this one
+    this.#lookAgainAt = Number.POSITIVE_INFINITY; // prevents concurrent lookups
     const { lookup, now, resolveEveryMs } = this.#resolving;
     this.#looking = lookup(this.told.host).then(
       (addresses) => {
@@ -78,7 +78,7 @@ export class Target {
     );
   }
 
-  /** Takes the first address that the socket reaches; an IPv6 socket prefers IPv6. Says whether there is one. */
+  /** Selects the first address that the socket can reach; an IPv6 socket prefers IPv6. Returns whether there is one. */
   #know(addresses: readonly string[], otherwise: string): boolean {
     const { ipv6, mapped } = this.#resolving;
     const v4 = addresses.find((address) => isIPv4(address));

@@ -1,10 +1,10 @@
 import { InvalidOptionError } from '../../../base/core/errors.js';
 
-/** Proxies close WebSockets on which nothing was said for 30 to 60 s, and no platform but Node notices one that is lost. */
+/** Proxies close WebSockets that are idle for 30 to 60 s, and only Node.js detects a lost connection by itself. */
 export const PING_INTERVAL_MS = 25_000;
 
 /**
- * Returns the address of a WebSocket in its one text form.
+ * Returns the address of a WebSocket in canonical form.
  *
  * @throws InvalidOptionError naming `option`
  */

@@ -1,10 +1,10 @@
 /**
- * The largest binary message that either side sends and takes, in bytes. A message is held whole before any of it is
- * looked at, so this bounds what somebody who has said nothing yet can make a node hold; frames span messages.
+ * The largest WebSocket message sent or accepted, in bytes. A message is fully buffered before parsing, so this bounds
+ * the memory that an unidentified peer can occupy. Frames may span messages.
  */
 export const MAX_MESSAGE_BYTES = 64 * 1024;
 
-/** Calls `send` with the parts of `bytes`, none larger than a message may be, and whether it is the last one. */
+/** Splits `bytes` into parts of at most {@link MAX_MESSAGE_BYTES}, and calls `send` with each. */
 export function inMessages(bytes: Uint8Array, send: (part: Uint8Array, last: boolean) => void): void {
   for (let at = 0; at < bytes.length; at += MAX_MESSAGE_BYTES) {
     const end = Math.min(at + MAX_MESSAGE_BYTES, bytes.length);

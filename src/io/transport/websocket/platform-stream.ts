@@ -23,13 +23,13 @@ export interface PlatformWebSocket {
 /** Makes a {@link PlatformWebSocket}, which begins to connect at once. */
 export type WebSocketConstructor = new (url: string) => PlatformWebSocket;
 
-/** With more than this waiting in the WebSocket, what comes next waits here, where it is counted and limited. */
+/** Above this `bufferedAmount`, further data waits in the transport's queue, which is counted and limited. */
 const ENOUGH_WAITING_BYTES = 256 * 1024;
 
-/** How often to look whether less is waiting: there is no event for that. */
+/** How often to poll `bufferedAmount`, since there is no drain event. */
 const LOOK_AGAIN_MS = 4;
 
-/** Dials. Platforms refuse some addresses within the call, as `ws://` from pages that came over HTTPS. */
+/** Dials a URL. Platforms throw synchronously for some URLs, such as `ws://` from an HTTPS page. */
 export function dialPlatform(WebSocket: WebSocketConstructor, url: string): ByteStream {
   try {
     return new PlatformStream(new WebSocket(url), url);
@@ -38,7 +38,7 @@ export function dialPlatform(WebSocket: WebSocketConstructor, url: string): Byte
   }
 }
 
-/** A dial that failed within the call is reported like those that fail later. */
+/** A stream that reports a synchronous dial failure like any other failure. */
 function failedStream(url: string, error: Error): ByteStream {
   const begin = (listener: ByteStreamListener): void => queueMicrotask(() => listener.closed(error));
   const nothing = (): void => {};
@@ -73,7 +73,7 @@ class PlatformStream implements ByteStream {
 
   write(bytes: Uint8Array, written: () => void): void {
     if (this.#listener === null) return;
-    // A WebSocket takes a copy when `send` is called, so `bytes` may change before they have left.
+    // `send` copies its data, so `bytes` may be reused before it has been transmitted.
     inMessages(bytes, (part) => this.#socket.send(part as Uint8Array<ArrayBuffer>));
     if (this.#socket.bufferedAmount <= ENOUGH_WAITING_BYTES) queueMicrotask(written);
     else this.#stopLooking = systemClock.after(LOOK_AGAIN_MS, () => this.#lookAgain(written));
@@ -86,7 +86,7 @@ class PlatformStream implements ByteStream {
   /** The platform cannot force a WebSocket to close, so it finishes closing by itself. */
   destroy(): void {
     const listener = this.#forget();
-    this.#socket.close(1000); // some tell `close` within the call
+    this.#socket.close(1000); // some platforms emit `close` synchronously
     queueMicrotask(() => listener?.closed(null));
   }
 
@@ -124,7 +124,7 @@ class PlatformStream implements ByteStream {
   }
 }
 
-/** Also those of another realm count: of the platform itself, where a test runner runs modules in a realm of their own. */
+/** Also accepts buffers from another realm, as when a test runner loads modules in a separate realm. */
 function isArrayBuffer(data: unknown): data is ArrayBuffer {
   return Object.prototype.toString.call(data) === '[object ArrayBuffer]';
 }

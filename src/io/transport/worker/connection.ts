@@ -9,17 +9,16 @@ import type { CheckedOptions } from './options.js';
 import { acknowledgement, packedBytes, PacketKind, packetOf, PacketReader, PacketWriter } from './packet.js';
 
 /**
- * How many packets may be under way to a peer. What is sent meanwhile gathers and leaves together. A few keep both
- * threads busy; a limit on bytes alone would let a busy thread pile up a million packets of ten bytes, each of which
- * takes hundreds of the platform.
+ * The limit on packets in flight to a peer; further messages are batched. A few packets keep both threads busy. With
+ * only a byte limit, a million ten-byte packets could pile up, each using hundreds of bytes of platform memory.
  */
 export const MAX_PACKETS = 32;
 
-/** What a {@link PortConnection} tells the transport. */
+/** The transport callbacks of a {@link PortConnection}. */
 export interface ConnectionOwner {
   /** The other side's hello was accepted: messages can flow. */
   opened(connection: PortConnection): void;
-  /** A message came. */
+  /** Called with each incoming message. */
   message(connection: PortConnection, channel: string, body: Uint8Array): void;
   /** The connection has ended. Called once, and last. `refusal` is set if one side refused the other. */
   ended(connection: PortConnection, refusal: ConnectionRefusedError | null): void;
@@ -34,11 +33,11 @@ export class PortConnection {
   readonly #options: CheckedOptions;
   readonly #owner: ConnectionOwner;
   readonly #port: OpenPort;
-  /** `null` until it is open. */
+  /** The peer's hello; `null` until the connection is open. */
   #hello: Hello | null = null;
   #ended = false;
   readonly #writer = new PacketWriter();
-  /** The sizes of the packets with messages that the other side has not taken out yet, in order. */
+  /** The sizes of the message packets that the peer has not acknowledged yet, oldest first. */
   readonly #underWay: number[] = [];
   #underWayBytes = 0;
   /** Received packets that are not acknowledged yet. At most as many as the peer may have in flight. */
@@ -62,12 +61,12 @@ export class PortConnection {
     return this.#hello !== null && !this.#ended;
   }
 
-  /** Whether messages could flow at any time. */
+  /** Whether the connection was ever open. */
   get wasOpen(): boolean {
     return this.#hello !== null;
   }
 
-  /** Bytes that wait here, or that the other side has not taken out yet. */
+  /** The bytes that are buffered locally or not yet acknowledged by the peer. */
   get queuedBytes(): number {
     return this.#writer.waiting + this.#underWayBytes;
   }
@@ -78,14 +77,14 @@ export class PortConnection {
     return { id, connected, ...known, sent, received, dropped, queuedBytes };
   }
 
-  /** The largest message that both sides take, in bytes; `undefined` while messages cannot flow. */
+  /** The largest message that both sides accept, in bytes; `undefined` while messages cannot flow. */
   get maxMessageBytes(): number | undefined {
     return this.#hello === null || this.#ended
       ? undefined
       : Math.min(this.#options.maxMessageBytes, this.#hello.maxMessageBytes);
   }
 
-  /** Queues a message, which is copied. Returns why it did not; `null` when it did. */
+  /** Queues a copy of a message. Returns the reason if it was dropped, otherwise `null`. */
   send(channel: string, body: Uint8Array): DropReason | null {
     const { maxMessageBytes } = this;
     if (maxMessageBytes === undefined) return 'unreachable';
@@ -96,14 +95,14 @@ export class PortConnection {
     return null;
   }
 
-  /** Gives the port up because of what came out of it, and tells the other side why. */
+  /** Closes the port because of data received from the peer, and sends the peer the reason. */
   refuse(reason: RefusalReason, detail: string, cause?: unknown): void {
     if (this.#ended) return;
     this.#port.post(packetOf(PacketKind.refused, encoder.encode(reason)));
     this.#end(new ConnectionRefusedError(reason, this.peer, detail, cause));
   }
 
-  /** Posts what is queued, says goodbye and gives the port up. */
+  /** Flushes the queue, sends `bye`, and closes the port. */
   leave(): void {
     if (this.#ended) return;
     if (this.#writer.waiting > 0) this.#port.post(this.#writer.take(this.#taken));
@@ -155,7 +154,7 @@ export class PortConnection {
     this.#scheduleFlush();
   }
 
-  /** The other side took packets out: there is room for others. */
+  /** Frees the send window for packets that the peer has acknowledged. */
   #acknowledged(packets: number): void {
     if (packets > this.#underWay.length) {
       this.refuse('malformed', `it acknowledged ${packets} of ${this.#underWay.length} pending packets`);
@@ -170,7 +169,7 @@ export class PortConnection {
     this.#end(new ConnectionRefusedError('refused-by-peer', this.peer, `the reason it gave is: ${reason}`));
   }
 
-  /** One packet for all that is sent, and taken out, in the callbacks of one event. */
+  /** Batches all messages and acknowledgements of one event into a single packet. */
   #scheduleFlush(): void {
     if (this.#flushScheduled) return;
     this.#flushScheduled = true;
@@ -208,7 +207,7 @@ export class PortConnection {
   }
 }
 
-/** Whether a value is bytes that nobody else can change. Also those of another realm count, as `instanceof` would not. */
+/** Whether a value is a Uint8Array that is not backed by shared memory. Unlike `instanceof`, works across realms. */
 function isOwnBytes(value: unknown): value is Uint8Array {
   const is = (what: unknown, name: string): boolean => Object.prototype.toString.call(what) === `[object ${name}]`;
   return is(value, 'Uint8Array') && is((value as Uint8Array).buffer, 'ArrayBuffer');

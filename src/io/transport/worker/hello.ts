@@ -5,23 +5,22 @@ import { isClusterName } from '../cluster-name.js';
 import type { StreamRefusal } from '../stream/byte-stream.js';
 import { areFeatures, findForeigner, isWhole, MAX_HELLO_BYTES } from '../stream/hello.js';
 
-/** The version of what is said through a port. */
+/** The version of the port protocol. */
 export const PROTOCOL_VERSION = 1;
 
 /**
- * What each side says of itself before anything else. Both say it when they begin to listen; what was said while the
- * other one did not listen yet may be lost (workers of browsers drop it), so the first hello that is heard is answered
- * by another one.
+ * The first packet from each side, sent when it starts listening. A hello sent before the peer listens may be lost
+ * (browser workers drop it), so each side answers the first hello that it receives with another.
  */
 export interface Hello {
   readonly version: number;
   readonly cluster: string;
   readonly id: NodeId;
-  /** Whom the speaker believes to be at the other end. */
+  /** The node that the sender expects at the other end. */
   readonly to: NodeId;
-  /** The largest message that the speaker accepts, in bytes. */
+  /** The largest message that the sender accepts, in bytes. */
   readonly maxMessageBytes: number;
-  /** Whether the speaker has heard the other one's hello. */
+  /** Whether this hello replies to the peer's hello. */
   readonly answer: boolean;
   /** The sender's features. The first version neither sends nor reads this field. */
   readonly features: readonly string[];

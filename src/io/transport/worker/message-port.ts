@@ -25,7 +25,7 @@ export interface MessagePortLike {
   close?(): void;
 }
 
-/** Hears what comes out of a port. */
+/** Receives the events of a port. */
 export interface PortEvents {
   readonly message: (data: unknown) => void;
   /** A message arrived, but could not be deserialized. */
@@ -36,9 +36,9 @@ export interface PortEvents {
 
 /** A port while a transport uses it. */
 export interface OpenPort {
-  /** Posts bytes that fill their buffer, which goes over to the other end. */
+  /** Posts bytes, and transfers their buffer to the other end. The bytes must span the whole buffer. */
   post(bytes: Uint8Array<ArrayBuffer>): void;
-  /** Stops listening. A `MessagePort` is closed; a worker lives on. */
+  /** Stops listening. A `MessagePort` is closed; a worker keeps running. */
   close(): void;
 }
 
@@ -57,7 +57,8 @@ export function checkPort(option: string, port: unknown): MessagePortLike {
 /** Begins to listen to a port. */
 export function openPort(port: MessagePortLike, events: PortEvents): OpenPort {
   const { message, unreadable: messageerror, gone } = events;
-  // In Node what was posted comes as it is, and a `Worker` can exit. In browsers it is the data of an event.
+  // Node.js passes the posted value directly, and a `Worker` emits `exit`. Browsers pass an event with the value in
+  // `data`.
   const isEmitter = port.on !== undefined;
   const listeners = Object.entries<(value: unknown) => void>(
     isEmitter

@@ -45,7 +45,7 @@ export interface PortTransportOptions extends ReportOptions {
 
 const KEYS = 'id cluster ports codec codecs maxMessageBytes maxQueuedBytes onConnectionProblem onRefused onError log';
 
-/** {@link PortTransportOptions}, checked and complete. */
+/** Validated {@link PortTransportOptions}, with defaults filled in. */
 export interface CheckedOptions extends Codecs, Reports, LogOptions {
   readonly id: NodeId;
   readonly cluster: string;
@@ -67,7 +67,7 @@ export function checkPortOptions(options: PortTransportOptions): CheckedOptions 
     ...checkCodecs(options),
     log: options.log,
     maxMessageBytes,
-    // room for one message of the largest size with the name of its channel
+    // Must hold one maximum-size message, plus its channel name.
     maxQueuedBytes: checkNumber('maxQueuedBytes', options.maxQueuedBytes ?? Math.max(16 << 20, 2 * maxMessageBytes), {
       min: maxMessageBytes + 256,
     }),

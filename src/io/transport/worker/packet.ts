@@ -1,27 +1,27 @@
 import { MalformedError } from '../../../base/core/errors.js';
 import { readLength, writeLength } from '../stream/frame.js';
 
-/** The first byte of a packet, which is what one call of `postMessage` carries. */
+/** The first byte of a packet. Each `postMessage` call carries one packet. */
 export const PacketKind = {
   /** A hello in MessagePack follows. */
   hello: 0,
-  /** How many packets were taken out, and messages follow. */
+  /** An acknowledgement count follows, then messages. */
   messages: 1,
-  /** The other end gives the port up. */
+  /** The sender is closing the port. */
   bye: 2,
-  /** The other end refuses this one; why, in ASCII, follows. */
+  /** The sender refuses the connection. The reason follows in ASCII. */
   refused: 3,
 } as const;
 
-/** The kind, and a number of 32 bits: how many packets with messages were taken out since it was last said. */
+/** The kind byte, and a 32-bit count of the message packets received since the last acknowledgement. */
 const HEAD_BYTES = 5;
 
-/** What precedes the name and the body of a message: the length of the name in one byte, that of the body in four. */
+/** A message's header: one byte for the length of the channel name, and four for the length of the body. */
 const LENGTHS_BYTES = 5;
 
 const FIRST_BYTES = 4096;
 
-/** Memory beyond this is given back once it was sent, so that one burst does not hold memory for good. */
+/** A larger buffer is released after sending, so that one burst does not hold memory permanently. */
 const KEPT_BYTES = 1 << 20;
 
 /** The bytes that a message takes in a packet. */
@@ -29,7 +29,7 @@ export function packedBytes(channel: string, body: Uint8Array): number {
   return LENGTHS_BYTES + channel.length + body.length;
 }
 
-/** A packet of another kind than `messages`. */
+/** Builds a packet of any kind except `messages`. */
 export function packetOf(kind: number, content: Uint8Array = new Uint8Array(0)): Uint8Array<ArrayBuffer> {
   const bytes = new Uint8Array(1 + content.length);
   bytes[0] = kind;
@@ -37,12 +37,12 @@ export function packetOf(kind: number, content: Uint8Array = new Uint8Array(0)):
   return bytes;
 }
 
-/** Messages that wait to be posted, one behind the other in a buffer that grows and is reused. */
+/** Collects outgoing messages in a growable, reusable buffer. */
 export class PacketWriter {
   #bytes = new Uint8Array(FIRST_BYTES);
   #used = HEAD_BYTES;
 
-  /** Bytes of messages that wait. */
+  /** The total size of the buffered messages. */
   get waiting(): number {
     return this.#used - HEAD_BYTES;
   }
@@ -57,7 +57,7 @@ export class PacketWriter {
     bytes.set(body, at);
   }
 
-  /** A packet, in memory of its own, with all that waits. */
+  /** Moves all buffered messages into a new packet. */
   take(taken: number): Uint8Array<ArrayBuffer> {
     const packet = this.#bytes.slice(0, this.#used);
     this.#used = HEAD_BYTES;
@@ -77,14 +77,14 @@ export class PacketWriter {
   }
 }
 
-/** A packet without messages, which only says how many packets were taken out. */
+/** A packet that carries only an acknowledgement count. */
 export function acknowledgement(taken: number): Uint8Array<ArrayBuffer> {
   return fillHead(new Uint8Array(HEAD_BYTES), taken);
 }
 
-/** A packet of kind `messages`, taken apart as its messages are asked for. */
+/** Lazily parses a packet of kind `messages`. */
 export class PacketReader {
-  /** How many packets were taken out at the other end since it last said so. */
+  /** How many packets the peer acknowledges with this packet. */
   readonly taken: number;
   readonly #bytes: Uint8Array;
   readonly #maxMessageBytes: number;

@@ -41,7 +41,7 @@ export class PortNode implements PortTransport, PortHost, ConnectionOwner {
   readonly #refused = new Counters();
   readonly channels: Channels<CodecPort>;
   readonly #waiters = new WaitingCalls();
-  /** One for each port that the program gave and that is not given up. */
+  /** One connection for each port that is still in use. */
   readonly #connections = new Map<NodeId, PortConnection>();
   #closing: Promise<void> | null = null;
 
@@ -98,7 +98,7 @@ export class PortNode implements PortTransport, PortHost, ConnectionOwner {
     return this.close();
   }
 
-  // For the ports of channels.
+  // The PortHost methods, which channels call.
 
   *connectedPeers(): Iterable<NodeId> {
     for (const { peer, isOpen } of this.#connections.values()) if (isOpen) yield peer;
@@ -117,7 +117,7 @@ export class PortNode implements PortTransport, PortHost, ConnectionOwner {
     return this.#connections.get(to)?.maxMessageBytes;
   }
 
-  // For the connections.
+  // The ConnectionOwner methods, which connections call.
 
   opened({ peer }: PortConnection): void {
     this.#waiters.check();
@@ -147,7 +147,7 @@ export class PortNode implements PortTransport, PortHost, ConnectionOwner {
   }
 
   async #close(): Promise<void> {
-    await Promise.resolve(); // so that `#closing` is set before anybody is told anything
+    await Promise.resolve(); // yield, so that `#closing` is set before any listener runs
     for (const connection of this.#connections.values()) connection.leave();
     this.#waiters.rejectAll(new ClosedError('the transport'));
   }

@@ -3,10 +3,12 @@ import type { ReportOptions } from '../../../base/core/report.js';
 import { stopOnSignals } from '../../../base/waiting/shutdown.js';
 import type { Part } from '../link.js';
 
-/** How long other parts of the program wait for it to close, in milliseconds: workers and consumers drain for 8 s by default. */
+/**
+ * How long other shutdown hooks wait for this close, in milliseconds. Workers and consumers drain for 8 s by default.
+ */
 const STOP_WITHIN_MS = 30_000;
 
-/** Has SIGINT and SIGTERM close it, if the options ask for that. */
+/** Closes `resource` on SIGINT and SIGTERM, if `stopOnSignals` is set. */
 export function stopping<Opened extends Part>(
   opened: Opened,
   options: ReportOptions & { readonly stopOnSignals?: boolean },

@@ -14,7 +14,7 @@ import type { CheckedWebSocketOptions } from './options.js';
 import { pathOf, takeUpgrades } from './shared-server.js';
 import { WsStream } from './ws-stream.js';
 
-/** The first byte of a handshake of TLS. */
+/** The first byte of a TLS handshake. */
 const TLS_HANDSHAKE = 0x16;
 
 /** The answers to requests that are refused before the upgrade. */
@@ -28,9 +28,9 @@ export class Acceptor {
   readonly #server: Server | SecureServer;
   readonly #owned: boolean;
   readonly #upgrades: WebSocketServer;
-  /** The streams of requests that `ws` looks at; it tells of a bad one by its socket. */
+  /** The streams whose upgrade `ws` is handling. Keyed by socket, which is how `ws` reports a bad request. */
   readonly #upgrading = new WeakMap<Duplex, ArrivingStream>();
-  /** Stops to take upgrades. */
+  /** Stops accepting upgrades. */
   #stop: () => void = () => {};
 
   private constructor(options: CheckedWebSocketOptions, { WebSocketServer }: Ws, given: Server | SecureServer | null) {
@@ -78,7 +78,7 @@ export class Acceptor {
     if (this.#owned) await new Promise<void>((resolve) => void this.#server.close(() => resolve()));
   }
 
-  /** On a server of its own all connections count, from their first moment. */
+  /** On the acceptor's own server, every connection counts toward the limits as soon as it is accepted. */
   #listenAlone(accept: (stream: ByteStream) => void, failed: (error: Error) => void): void {
     const server = this.#server;
     const arrivals = new Arrivals();
@@ -103,7 +103,7 @@ export class Acceptor {
     this.#stop = () => server.off('upgrade', upgrade);
   }
 
-  /** On a server that serves other things, a connection counts from when it asks for a WebSocket on this path. */
+  /** On the user's server, a connection counts toward the limits only once it requests an upgrade on this path. */
   #listenBesides(accept: (stream: ByteStream) => void): void {
     this.#stop = takeUpgrades(this.#server, this.#options.path, (request, head) => {
       const stream = new ArrivingStream(request.socket);
@@ -141,11 +141,11 @@ export class Acceptor {
 
 function makeServer({ tls }: CheckedWebSocketOptions): Server | SecureServer {
   if (tls === null) return createServer();
-  // Not by `rejectUnauthorized`: see `TcpEdge.bind`.
+  // See `TcpConnector.bind` for why `rejectUnauthorized` is off.
   return createSecureServer({ ...tls.context, requestCert: tls.clientCertificates, rejectUnauthorized: false });
 }
 
-/** A request to upgrade has none; what follows it would be taken for the first frames. */
+/** An upgrade request must have no body, which would be mistaken for the first frames. */
 function hasBody({ headers }: IncomingMessage): boolean {
   return headers['transfer-encoding'] !== undefined || (headers['content-length'] ?? '0') !== '0';
 }

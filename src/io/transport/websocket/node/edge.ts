@@ -9,10 +9,10 @@ import { PLAIN, type Ws } from './load-ws.js';
 import { checkSecureUrl, type CheckedWebSocketOptions } from './options.js';
 import { WsStream } from './ws-stream.js';
 
-/** The name that counts is the id, which the handshake looks for: addresses come and go. */
+/** Skips the host name check: addresses change, so the handshake checks the certificate against the node id. */
 const ID_ONLY = { rejectUnauthorized: true, checkServerIdentity: () => undefined };
 
-/** Dials by the package `ws`, and accepts by an {@link Acceptor}. */
+/** Dials with the `ws` package, and accepts connections through an {@link Acceptor}. */
 export class WebSocketEdge implements SecureEdge {
   readonly address: string | null;
   readonly #options: CheckedWebSocketOptions;
@@ -20,7 +20,7 @@ export class WebSocketEdge implements SecureEdge {
   readonly #acceptor: Acceptor | null;
   #tls: CheckedTls | null;
 
-  /** @param acceptor - listens already; `null` for a client */
+  /** @param acceptor - must already be listening; `null` for a client */
   constructor(options: CheckedWebSocketOptions, ws: Ws, acceptor: Acceptor | null) {
     this.#options = options;
     this.#ws = ws;

@@ -2,17 +2,19 @@ import type { WebSocket, WebSocketServer } from 'ws';
 import { exportsOf, notLoaded, olderThan } from '../../../../base/core/optional-package.js';
 import { MAX_MESSAGE_BYTES } from '../message.js';
 
-/** The package `ws`, as far as it is used. */
+/** The parts of the `ws` package that the transport uses. */
 export interface Ws {
   readonly WebSocket: typeof WebSocket;
   readonly WebSocketServer: typeof WebSocketServer;
 }
 
-/** For all WebSockets. Compression would cost memory for each connection, and can give away what is encrypted (CRIME). */
+/**
+ * Options for all WebSockets. Compression is off: it costs memory per connection, and can leak encrypted data (CRIME).
+ */
 export const PLAIN = { maxPayload: MAX_MESSAGE_BYTES, perMessageDeflate: false };
 
 /**
- * Loads the package `ws`, an optional peer: only those who use this transport install it.
+ * Loads the package `ws`, an optional peer dependency.
  *
  * @throws QuorateError with code `missing-package`
  */
@@ -27,7 +29,7 @@ export async function loadWs(): Promise<Ws> {
   }
 }
 
-/** Older versions queue answers to pings without limit. */
+/** Whether `ws` limits queued pongs. Older versions queue them without limit. */
 function limitsPongs({ WebSocketServer }: Partial<Ws>): boolean {
   return WebSocketServer !== undefined && 'maxPendingAutoPongs' in new WebSocketServer({ noServer: true }).options;
 }

@@ -62,7 +62,7 @@ export interface WebSocketNodeTransportOptions extends WebSocketTransportOptions
   readonly WebSocket?: WebSocketConstructor;
 }
 
-/** {@link WebSocketNodeTransportOptions}, checked and complete. */
+/** Validated {@link WebSocketNodeTransportOptions}, with defaults filled in. */
 export interface CheckedWebSocketOptions {
   readonly stream: CheckedStreamOptions;
   readonly listen: WebSocketListen | null;
@@ -123,7 +123,7 @@ function checkOrigins(origins: readonly string[]): readonly string[] {
   return [...checked];
 }
 
-/** URLs know the origins of some schemes only; browsers send those of extensions and apps, too. */
+/** `URL` computes an origin only for some schemes, but browsers also send the origins of extensions and apps. */
 function isOrigin(origin: unknown): boolean {
   if (origin === '*' || origin === 'null') return true;
   if (typeof origin !== 'string' || !URL.canParse(origin)) return false;

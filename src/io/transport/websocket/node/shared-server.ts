@@ -3,18 +3,18 @@ import { Server as SecureServer } from 'node:https';
 import type { Duplex } from 'node:stream';
 import { QuorateError } from '../../../../base/core/errors.js';
 
-/** Takes a request to upgrade to WebSocket, or refuses it. */
+/** Accepts or refuses a WebSocket upgrade request. */
 export type TakeUpgrade = (request: IncomingMessage, head: Buffer) => void;
 
-/** The servers that were given to transports, for all transports of this process. */
+/** The user-supplied servers, shared by all transports in this process. */
 const shared = new WeakMap<Server | SecureServer, SharedServer>();
 
 /**
- * Hands over the requests on one path of a server that serves other things, too. Those for paths that nobody takes go to one of the
- * transports there, so that they are answered; other programs that listen to upgrades come before that.
+ * Routes the upgrade requests for one path of a user's server to `handler`. Requests for unregistered paths are left to
+ * other `upgrade` listeners; if there are none, one of the transports answers them.
  *
- * @returns a function that ends it
- * @throws QuorateError with code `address-in-use` when another transport has that path
+ * @returns a function that unregisters the handler
+ * @throws QuorateError with code `address-in-use` if another transport has that path
  */
 export function takeUpgrades(server: Server | SecureServer, path: string, take: TakeUpgrade): () => void {
   const known = shared.get(server) ?? new SharedServer(server);
@@ -22,7 +22,7 @@ export function takeUpgrades(server: Server | SecureServer, path: string, take: 
   return known.add(path, take);
 }
 
-/** Later versions of Node ask whether a request becomes an upgrade. */
+/** The hook with which newer Node.js versions decide whether to upgrade a request. */
 interface AskingServer {
   shouldUpgradeCallback?: (request: IncomingMessage) => boolean;
 }
@@ -65,8 +65,7 @@ class SharedServer {
     (isWebSocket(request) || this.#server.listenerCount('upgrade') > 1) && this.#former!.call(this.#server, request);
 
   /**
-   * Uses the socket of the request: what comes with the event is another stream in later versions of Node while the body
-   * of the request is not complete.
+   * Uses `request.socket`, because newer Node.js versions pass a different stream while the request body is incomplete.
    */
   readonly #upgrade = (request: IncomingMessage, _stream: Duplex, head: Buffer): void => {
     const taker = this.#takers.get(pathOf(request));
@@ -78,8 +77,9 @@ class SharedServer {
 }
 
 /**
- * Has the server see a request again without the wish to upgrade, as some clients send with each one (`h2c`). A server may ignore it
- * (RFC 9110, section 7.8), and Node does while nobody listens to upgrades. For versions of Node that do not ask before.
+ * Replays a request without its upgrade headers, which some clients always send (`h2c`). A server may ignore them (RFC
+ * 9110, section 7.8), as Node.js does when it has no `upgrade` listener. Needed where Node.js lacks
+ * `shouldUpgradeCallback`.
  */
 function serveWithoutUpgrade(server: Server | SecureServer, request: IncomingMessage, head: Buffer): void {
   const { method, url, httpVersion, rawHeaders, socket } = request;

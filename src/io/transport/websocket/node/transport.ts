@@ -23,7 +23,7 @@ export interface WebSocketTransport extends SecureTransport {
   renewTls(tls: TlsOptions): void;
 }
 
-/** The transport, with what depends on whose server it listens on. */
+/** The WebSocket transport. It refuses to renew certificates if it listens on the user's server. */
 export class WebSocketNode extends SecureNode implements WebSocketTransport {
   readonly #ownsServer: boolean;
 

@@ -6,12 +6,12 @@ import { peerCertificate, refusalByTls } from '../../tcp/certificate.js';
 import { keepAlive } from '../../tcp/socket-stream.js';
 import { inMessages } from '../message.js';
 
-/** How a {@link WsStream} sees its other side. */
+/** Options of {@link WsStream}. */
 export interface WsStreamOptions {
-  /** For messages to people. */
+  /** The remote address, for logs and error messages. */
   readonly remote: string;
   readonly host: string;
-  /** How long the socket may be silent before the system probes it; 0 never probes. */
+  /** The idle time before TCP keep-alive probes start; 0 disables them. */
   readonly keepAliveMs: number;
   /** Whether the other side must show a certificate. */
   readonly certified: boolean;
@@ -27,7 +27,7 @@ export class WsStream implements ByteStream {
   #error: Error | null = null;
   #refusal: StreamRefusal | undefined;
 
-  /** @param socket - what it is over; `null` until a dialed one is connected */
+  /** @param socket - the underlying socket; `null` for a dialed WebSocket that is still connecting */
   constructor(ws: WebSocket, socket: Socket | null, options: WsStreamOptions) {
     this.#ws = ws;
     this.#options = options;
@@ -35,7 +35,7 @@ export class WsStream implements ByteStream {
     this.host = options.host;
     ws.on('error', (error) => {
       this.#error = error;
-      ws.terminate(); // `close` follows; what is wrong is not worth the wait for a goodbye
+      ws.terminate(); // skip the close handshake; `close` still follows
     });
     if (socket === null) ws.once('upgrade', (response) => this.#over(response.socket));
     else this.#over(socket);
@@ -77,13 +77,13 @@ export class WsStream implements ByteStream {
     const { keepAliveMs, certified } = this.#options;
     keepAlive(socket, keepAliveMs);
     if (!certified) return;
-    // Read once: the side that dialed gets it from Node 20 the first time only.
+    // Cached, because on the dialing side Node.js 20 returns the certificate only once.
     if (socket instanceof TLSSocket) this.#certificate = peerCertificate(socket);
     else this.#certificate = { names: { ids: [], hosts: [] }, problem: 'it came without TLS' };
   }
 }
 
-/** Why the other side is refused, when it broke the rules of WebSocket or of TLS. */
+/** Converts a WebSocket or TLS protocol error into a refusal. */
 function refusalOf(error: (Error & { readonly code?: string }) | null): StreamRefusal | undefined {
   if (error?.code === 'WS_ERR_UNSUPPORTED_MESSAGE_LENGTH') {
     return { reason: 'bad-frame-length', detail: 'it sent a message that is too large' };
