@@ -18,7 +18,7 @@ export type CallResult = undefined | { readonly value: unknown } | { readonly er
 /** The outcome of a session's command. */
 export type Answer = SessionAnswer<CallResult>;
 
-/** What a caller is told of an error that a function threw. */
+/** Converts an error thrown by a state function into plain data for the caller. */
 export function refusalOf(thrown: unknown): Refusal {
   const [code, message = thrown, details] = ['code', 'message', 'details'].map((name) => fieldOf(thrown, name));
   const refusal = {
@@ -29,37 +29,41 @@ export function refusalOf(thrown: unknown): Refusal {
   return unlessThrown(() => (details === undefined ? refusal : { ...refusal, details: seal(details) })) ?? refusal;
 }
 
-/** A field of an error; `undefined` if its getter throws, which must not end the member. */
+/** A field of an error; `undefined` if its getter throws, which must not crash the member. */
 export function fieldOf(thrown: unknown, name: string): unknown {
   return unlessThrown((): unknown => Reflect.get(Object(thrown) as object, name));
 }
 
-/** A function may throw one of its arguments, and that may have a field `toString`. */
+/** `String` can throw: a function may throw one of its arguments, which may have a data field named `toString`. */
 function textOf(value: unknown): string {
   return unlessThrown(() => String(value)) ?? 'an object without a text';
 }
 
-/** The engines of Node.js and Chromium say so in these words. */
+/** Whether the error is a write to a frozen object, judged by V8's messages. */
 function isFrozenError(thrown: unknown, message: string): boolean {
   return thrown instanceof TypeError && /read only property|not extensible|Cannot delete property/.test(message);
 }
 
-/** The error for the caller. @param outcome - `failed` for a function that threw: nothing of it has happened */
+/**
+ * Converts a refusal into an error.
+ *
+ * @param outcome - `failed` for a function that threw, since its changes were rolled back
+ */
 export function toError({ code, message, details }: Refusal, outcome: Outcome = 'failed'): RequestError {
   return new RequestError(code, message, { outcome, details });
 }
 
-/** What a call resolves with. @throws RequestError when the function threw */
+/** Unwraps the value of a call. @throws RequestError when the function threw */
 export function valueOf(result: CallResult | null): unknown {
   if (result === undefined || result === null) return undefined;
   if ('error' in result) throw toError(result.error);
   return result.value;
 }
 
-/** The function returned a promise. Code `async-function`. */
+/** Throws with code `async-function` if a state function returned a promise. */
 export function requireSync(name: string, returned: unknown): void {
   if (typeof (returned as { then?: unknown } | null | undefined)?.then !== 'function') return;
-  (returned as Promise<unknown>).then(undefined, () => {}); // it says here what is wrong
+  (returned as Promise<unknown>).then(undefined, () => {}); // the error below reports the problem
   const remedy = 'do what takes time before the call, and pass the result as an argument';
   throw new QuorateError('async-function', `${name} is async, and functions of a state must not wait; ${remedy}`);
 }
@@ -69,7 +73,7 @@ export function isRefused(result: CallResult): result is { readonly error: Refus
   return result !== undefined && 'error' in result;
 }
 
-/** The error for commands that have certainly not run, because something failed that had to come first. */
+/** The error for commands that never ran because a prerequisite failed. An `unknown` outcome becomes `failed`. */
 export function notRun(reason: unknown): unknown {
   const isUnsure = isQuorateError(reason) && reason.outcome === 'unknown';
   return isUnsure ? new QuorateError(reason.code, reason.message, { cause: reason }) : reason;

@@ -37,19 +37,19 @@ export interface CallSettings {
   readonly reads?: 'linearizable' | 'local';
 }
 
-/** What a {@link Caller} is made with. */
+/** Options of a {@link Caller}. */
 export interface CallerOptions {
   readonly definition: AnyState;
-  /** Put before the name of each function. Default: nothing */
+  /** A prefix for each function name. Default: none */
   readonly prefix?: string;
   readonly route: LeaderRoute<CallResult>;
   readonly clock: Clock;
   readonly random: () => number;
   readonly callTimeoutMs: number;
   readonly reporting: ReportOptions;
-  /** Whether its session lives while it is idle. Default: no */
+  /** Whether to keep the session alive while idle. Default: `false` */
   readonly keepAlive?: boolean;
-  /** Where queries are answered. Default: where commands go */
+  /** Sends a query. Default: through `route`, like commands */
   readonly ask?: (request: QueryRequest, signal: AbortSignal | undefined) => Promise<unknown>;
 }
 
@@ -60,11 +60,11 @@ interface Question {
   lastFailure?: QuorateError;
 }
 
-/** A session from the first call that needs it. */
+/** A session that is open or being opened. */
 interface Opening {
   readonly session: Promise<Session<CallResult>>;
   readonly end: AbortController;
-  /** How many calls wait for it. */
+  /** How many calls are waiting for the session to open. */
   calls: number;
 }
 
@@ -76,10 +76,13 @@ export interface TracedCall extends TracedWork {
 
 const callChannel = /* @__PURE__ */ tracingChannel<TracedCall>('call');
 
-/** The pauses between the attempts of a query, as between those of a session. */
+/** The backoff between attempts of a query; the same as in a session. */
 const BACK_OFF = { backoffMs: 20, maxBackoffMs: 1000 };
 
-/** Calls the functions of a state: repeats each call until there is an answer, and has each command applied once. */
+/**
+ * Calls the functions of a state. Retries each call until it is answered, and uses a session to apply each command
+ * exactly once.
+ */
 export class Caller {
   readonly #options: CallerOptions;
   readonly #over = new AbortController();
@@ -88,9 +91,9 @@ export class Caller {
   readonly #parts: Caller[] = [];
   /** Opened by the first command. */
   #opening: Opening | null = null;
-  /** That session once it is open; `null` before, and after this was closed. */
+  /** The open session; `null` until it has opened, and after `close`. */
   #current: Session<CallResult> | null = null;
-  /** How many commands are under way. */
+  /** How many commands are in flight. */
   #commands = 0;
   #idle: Deferred | undefined;
 
@@ -104,7 +107,10 @@ export class Caller {
     });
   }
 
-  /** Calls a part of the state. It has a session of its own, so it never queues behind the commands of others. */
+  /**
+   * Returns a caller for one part of the state. It has its own session, so it never queues behind the commands of other
+   * parts.
+   */
   partOf(name: string): Caller {
     const definition = this.#options.definition.parts![name]!;
     const part = new Caller({ ...this.#options, definition, prefix: prefixOfPart(name) });
@@ -112,7 +118,7 @@ export class Caller {
     return part;
   }
 
-  /** A function for each one of the state. */
+  /** Builds an object with a method for each command and query of the state. */
   calls<State extends AnyState>(settings: CallSettings = {}): Calls<State> {
     const { signal, reads = 'linearizable' } = checkOptions('settings', settings);
     checkCallOptions('with', settings, 'signal reads', this.#options.reporting);
@@ -134,13 +140,13 @@ export class Caller {
     return Object.freeze(calls) as Calls<State>;
   }
 
-  /** Asks the `onRequest` of the member that leads, once. */
+  /** Sends a request to the leader's `onRequest` handler, without retries. */
   ask(body: unknown, options: AskOptions = {}): Promise<unknown> {
     checkCallOptions('ask', options, 'signal timeoutMs idempotent', this.#options.reporting);
     return this.#options.route.ask(body, options.signal, options.timeoutMs, options.idempotent);
   }
 
-  /** Not async, which would cost each command a frame. */
+  /** Not `async`, to avoid allocating an async frame per command. */
   #command(call: StateCall, signal: AbortSignal | undefined): Promise<unknown> {
     try {
       const payload = encodeCall(call);
@@ -165,22 +171,22 @@ export class Caller {
     if (--this.#commands === 0) this.#idle?.resolve();
   }
 
-  /** Waits until no command is under way, or for so many milliseconds. */
+  /** Waits until no command is in flight, for at most `timeoutMs`. */
   async drain(timeoutMs: number): Promise<void> {
     if (this.#commands === 0) return;
     await waitAtMost({ clock: this.#options.clock, timeoutMs }, (this.#idle ??= deferred()).promise);
   }
 
-  /** Opens the session, and proposes. */
+  /** Opens the session, then proposes the command. */
   async #proposeFirst(payload: Uint8Array, options: CallOptions | undefined): Promise<CallResult> {
     return (await this.#opened(options)).propose(payload, options);
   }
 
-  /** Throws what the caller is to know, unless another session can take the command. */
+  /** Retries on a new session if the session expired and the command certainly did not run. Otherwise throws. */
   #failed(name: string, error: unknown, payload: Uint8Array, options: CallOptions | undefined): Promise<unknown> {
     if (isQuorateError(error, 'timeout')) throw this.#explained(name, error);
     if (!isQuorateError(error, 'session-expired')) throw traced(error);
-    // Of many commands that find it expired, the first opens the next session for all.
+    // The first command that finds the session expired opens a new session for all.
     if (this.#current?.status().expired === true) {
       this.#opening = null; // this client was silent for too long
       this.#current = null;
@@ -189,12 +195,12 @@ export class Caller {
     return this.#proposeFirst(payload, options).then(valueOf);
   }
 
-  /** Opens the session before there is a command. If that fails, the first command tries again. */
+  /** Opens the session eagerly. If that fails, the first command tries again. */
   async open(): Promise<void> {
     if (!this.#over.signal.aborted) await this.#opened(undefined);
   }
 
-  /** Opening is given up when no call waits for it any more, since it keeps the process alive. */
+  /** Waits for the session. Opening is aborted once no call waits for it, since it keeps the process alive. */
   async #opened(options: CallOptions | undefined): Promise<Session<CallResult>> {
     if (this.#over.signal.aborted) throw new ClosedError('the client of the state');
     const signal = checkSignal(options?.signal);
@@ -238,9 +244,9 @@ export class Caller {
   }
 
   /**
-   * Asks until there is an answer: for questions, which may be asked any number of times.
+   * Retries an idempotent request until it is answered or times out.
    *
-   * @param name - what errors call it
+   * @param name - the name of the request in error messages
    */
   repeated<Value>(name: string, ask: (last?: QuorateError) => Promise<Value>, signal?: AbortSignal): Promise<Value> {
     const { clock, callTimeoutMs } = this.#options;
@@ -254,7 +260,7 @@ export class Caller {
     return openCall(clock.now() + callTimeoutMs, signal && { signal }, begin, clock);
   }
 
-  /** Makes attempts while the question is open. Nobody waits for the one that is under way when it is given up. */
+  /** Retries while the query is pending. A timeout rejects the call without waiting for the attempt in flight. */
   async #repeat<Value>(
     question: Question,
     ask: (last?: QuorateError) => Promise<Value>,
@@ -287,7 +293,7 @@ export class Caller {
     reject(this.#explained(name, lastFailure ?? silence));
   }
 
-  /** The time is up: says why there was no answer. */
+  /** Builds a timeout error that explains why there was no answer. */
   #explained(name: string, error: QuorateError): QuorateError {
     const { callTimeoutMs, route } = this.#options;
     const last = error.code === 'timeout' && error.cause instanceof Error ? error.cause : error;
@@ -297,7 +303,7 @@ export class Caller {
     return new QuorateError('timeout', message, { cause: error, outcome: error.outcome });
   }
 
-  /** Ends the session, and rejects what is under way. */
+  /** Closes the session, and rejects the calls in flight. */
   async close(): Promise<void> {
     this.#current = null;
     this.#over.abort(new ClosedError('the client of the state', { outcome: 'unknown' }));
@@ -310,12 +316,15 @@ export class Caller {
   }
 }
 
-/** Whether the route took a request from one member to a new leader, and then gave it up there for the next. */
+/** Whether the route followed one leader change with this request, and abandoned it at a second. */
 function hasLeftTwice(failure: QuorateError | undefined): boolean {
   return failure?.code === 'not-leader' && failure.outcome === 'unknown';
 }
 
-/** An error that came in a message has the stack of the transport. Where the engine can, it gets that of the call. */
+/**
+ * An error received in a message has the transport's stack. Replaces it with the caller's stack, if the engine supports
+ * that.
+ */
 function traced(error: unknown): unknown {
   const { captureStackTrace } = Error as { readonly captureStackTrace?: (error: object) => void };
   if (isQuorateError(error)) captureStackTrace?.(error);

@@ -22,7 +22,7 @@ export interface Capacity {
   readonly remedy: string;
 }
 
-/** What a part reports of a resource. The unit defaults to bytes. */
+/** The usage of a resource, as a component reports it. The unit defaults to bytes. */
 export type Usage = Pick<Capacity, 'resource' | 'used' | 'limit' | 'remedy'> &
   Partial<Pick<Capacity, 'unit' | 'isNearlyFull'>>;
 

@@ -7,50 +7,52 @@ import { copyOf, hasBytes } from './seal.js';
 import type { WriteGuard } from './write-guard.js';
 
 /**
- * Changes of collections in their order, five values for each: the collection, the place and what was there for its `undo`, the key and
- * the new value for its `redo`. An object for each change would cost more than the change.
+ * An ordered list of changes, flattened to five values each: the collection, the position and old value for `undo`, and
+ * the key and new value for `redo`. Allocating an object per change would cost more than the change itself.
  */
 export type Notes = readonly unknown[];
 
 const NOTE = 5;
 
-/** So many values of the last command stay until the next one writes over them. More could hold much that was replaced. */
+/** A buffer up to this length is reused by the next command. A longer buffer could keep many replaced values alive. */
 const KEPT_VALUES = 10 * NOTE;
 
-/** Gets a change. The key is `undefined` in collections that have none, the value where something was removed. */
+/** Receives a change. The key is `undefined` for collections without keys; the value is `undefined` for a removal. */
 export type ChangeVisitor = (collection: Collection, key: StateKey | undefined, value: unknown) => void;
 
-/** Is told what a query reads. */
+/** Records the keys and ranges that a query reads. */
 export interface Reads {
   key(collection: Collection, key: StateKey): void;
   range(collection: Collection, range: Range<StateKey>): void;
   all(collection: Collection): void;
 }
 
-/** What commands have changed, so that it can be taken back, and made again. One for all collections of a state. */
+/** The undo and redo log of commands, shared by all collections of a state. */
 export class ChangeLog {
   /** Set while the query of a watch runs. */
   reads: Reads | null = null;
-  /** Set while a call of the log runs: it must do what it always did, and that may be to change stored bytes in place. */
+  /**
+   * Set while a command from a log of calls runs. Its replay must not change, and it may modify stored bytes in place.
+   */
   sharesBytes = false;
-  /** For warnings about commands that are also given in production. A replica sends them to its `log`. */
+  /** Emits the warnings about commands that stay enabled in production. A replica sends them to its `log`. */
   warnOnce = warnOnce;
   #notes: unknown[] = [];
-  /** How many of them count: to empty an array for each command would cost more than the change. */
+  /** The used length of the buffer. Clearing the array for each command would cost more than the change. */
   #noted = 0;
-  /** Where those of the last command begin. */
+  /** The offset of the last command's first change. */
   #begun = 0;
   #isOpen = false;
-  /** Of the command under way, once it has read bytes. */
+  /** The byte arrays copied for the running command; `null` until it reads bytes. */
   #loans: Loans | null = null;
   #guard: WriteGuard | undefined;
 
-  /** Whether a command is under way. */
+  /** Whether a command is running. */
   get isOpen(): boolean {
     return this.#isOpen;
   }
 
-  /** A command begins: from here on collections may be changed. */
+  /** Begins a command, which makes the collections writable. */
   begin(): void {
     this.#isOpen = true;
     this.#begun = this.#noted;
@@ -69,7 +71,7 @@ export class ChangeLog {
     }
   }
 
-  /** Runs a step of a command. If it throws, its changes are taken back, since the command may catch the error. */
+  /** Runs a step of a command. If it throws, its changes are rolled back, since the command may catch the error. */
   atomically<Result>(step: () => Result): Result {
     this.requireOpen();
     const begun = this.#noted;
@@ -82,22 +84,22 @@ export class ChangeLog {
     }
   }
 
-  /** Takes back all that the last command has changed. */
+  /** Rolls back the changes of the last command. */
   takeBack(): void {
     undo(this.#notes, this.#begun, this.#noted);
     this.#noted = this.#begun;
   }
 
-  /** Goes through the changes of the last command. */
+  /** Visits the changes of the last command. */
   visitLast(visitor: ChangeVisitor): void {
     visit(this.#notes, visitor, this.#begun, this.#noted);
   }
 
-  /** What is by now under the keys that were changed, with the place of each collection in this list. */
+  /** The current value of each changed key, with the index of its collection in `collections`. */
   effects(collections: readonly Collection[]): unknown[] {
     return Array.from({ length: this.#noted / NOTE }, (_, at) => {
       const [collection, place, , key] = this.#notes.slice(NOTE * at, NOTE * (at + 1)) as [Collection, ...unknown[]];
-      const named = collection.redo === undefined ? place : key; // a snapshot does not keep the places of maps and queues
+      const named = collection.redo === undefined ? place : key; // internal positions in maps and queues do not survive a snapshot
       return [collections.indexOf(collection), named ?? null, collection.current(named) ?? null];
     });
   }
@@ -109,21 +111,24 @@ export class ChangeLog {
     return notes;
   }
 
-  /** The changes so far stay for good. */
+  /** Commits the recorded changes, so they can no longer be rolled back. */
   keep(): void {
     this.#isOpen = false;
     if (this.#notes.length > KEPT_VALUES) this.#notes = [];
     this.#noted = this.#begun = 0;
   }
 
-  /** @throws QuorateError with code `read-only` when no command is under way */
+  /** @throws QuorateError with code `read-only` when no command is running */
   requireOpen(): void {
     if (this.#isOpen) return;
     const remedy = 'change collections in a command, before it returns: queries and async code only read them';
     throw new QuorateError('read-only', `no command is under way; ${remedy}`);
   }
 
-  /** A collection has changed something. Outside of a command, as when it loads a snapshot, that is never taken back. */
+  /**
+   * Records a change. Changes outside a command, such as loading a snapshot, are never rolled back and are not
+   * recorded.
+   */
   note(collection: Collection, place: unknown, before: unknown, key?: StateKey, value?: unknown): void {
     if (!this.#isOpen) return;
     const notes = this.#notes;
@@ -134,7 +139,7 @@ export class ChangeLog {
     notes[this.#noted++] = value;
   }
 
-  /** A stored value, for a function of the user. */
+  /** Prepares a stored value for user code: copies its byte arrays, and applies the write guard. */
   lend<V>(value: V, lender?: Lender, place?: unknown): V {
     if (this.sharesBytes) return value;
     const lent = hasBytes(value) ? this.#withOwnBytes(value, lender, place) : value;
@@ -146,18 +151,18 @@ export class ChangeLog {
     return (this.#loans ??= new Loans()).lend(value, lender, place);
   }
 
-  /** Stores the bytes that the command under way has changed in place. Returns whether there were any. */
+  /** Stores the bytes that the running command has changed in place. Returns whether there were any. */
   writeBack(): boolean {
     return this.#loans?.writeBack() ?? false;
   }
 }
 
-/** Takes changes back, the last one first. */
+/** Rolls back changes, newest first. */
 export function undo(notes: Notes, begin = 0, end = notes.length): void {
   for (let at = end - NOTE; at >= begin; at -= NOTE) (notes[at] as Collection).undo(notes[at + 1], notes[at + 2]);
 }
 
-/** Goes through changes in their order. */
+/** Visits changes in order. */
 export function visit(notes: Notes, visitor: ChangeVisitor, begin = 0, end = notes.length): void {
   for (let at = begin; at < end; at += NOTE) {
     visitor(notes[at] as Collection, notes[at + 3] as StateKey | undefined, notes[at + 4]);
@@ -172,10 +177,10 @@ export function changesOf(notes: Notes, collection: Collection): Notes {
   return found;
 }
 
-/** Makes a change. */
+/** Applies a change. */
 export const redo: ChangeVisitor = (collection, key, value) => collection.redo!(key, value);
 
-/** Adds a change that was made elsewhere: it can be made here, and not taken back. */
+/** Appends a change from another member. It can be redone, but not undone. */
 export function addChange(notes: unknown[], collection: Collection, key: StateKey | undefined, value: unknown): void {
   notes.push(collection, undefined, undefined, key, value);
 }

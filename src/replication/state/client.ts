@@ -47,7 +47,7 @@ export interface ClientSettings<State extends AnyState = AnyState> extends Repor
 /** The keys of {@link ClientSettings}, without `state`. */
 export const CLIENT_KEYS = 'group callTimeoutMs maxWatches clock random onError log';
 
-/** {@link ClientSettings}, checked and complete. */
+/** {@link ClientSettings}, validated and with defaults applied. */
 export type CheckedSettings = Required<Omit<ClientSettings, keyof ReportOptions>> & {
   readonly reporting: ReportOptions;
 };
@@ -87,13 +87,13 @@ export interface StateClient<State extends AnyState = AnyState> extends ClusterC
   close(): Promise<void>;
 }
 
-/** What the clients and members of this package have besides, for loops that repeat `ask`. */
+/** An internal extension of clients and members, for loops that retry `ask`. */
 export interface WithNews {
-  /** See `LeaderRoute.news`. */
+  /** Returns a signal that aborts when the route changes, so that a retry can skip its backoff. See `LeaderRoute`. */
   readonly news?: (() => AbortSignal) | undefined;
 }
 
-/** What they have for services that cut their batches and pages to size. */
+/** An internal extension of clients and members, for services that size their batches and pages. */
 export interface WithRoom {
   /** How many bytes fit into a request or an answer. */
   readonly roomBytes?: number | undefined;
@@ -102,13 +102,13 @@ export interface WithRoom {
 /** The calls and watches of one part of a state. */
 export type PartClient<Part extends AnyState> = Pick<StateClient<Part>, 'with' | 'watch'>;
 
-/** What they have for a state from `combineStates`. */
+/** An internal extension of clients and members, for a state from `combineStates`. */
 export interface WithParts {
-  /** Call it once for each part. */
+  /** Returns a client for one part. Call it once per part. */
   readonly partOf: <Part extends AnyState>(name: string) => PartClient<Part>;
 }
 
-/** Makes {@link WithParts.partOf}. */
+/** Creates {@link WithParts.partOf}. */
 export function partsOn(caller: Caller, watches: Watches): WithParts['partOf'] {
   return <Part extends AnyState>(name: string): PartClient<Part> => {
     const part = caller.partOf(name);
@@ -118,7 +118,7 @@ export function partsOn(caller: Caller, watches: Watches): WithParts['partOf'] {
   };
 }
 
-/** How often a client that meets with no refusal asks who the members are, in milliseconds. */
+/** How often a client refreshes its member list even if no request is refused, in milliseconds. */
 const LEARN_EVERY_MS = 60_000;
 
 /** A member serves 65,536 requests of one peer at a time, and commands need some of them. */

@@ -6,39 +6,42 @@ import type { MemberProblem } from '../log/problems.js';
 import { every } from './every.js';
 import type { StateClock } from './state-clock.js';
 
-/** What a {@link ClockCheck} needs. */
+/** Options of a {@link ClockCheck}. */
 export interface ClockCheckOptions {
   readonly id: NodeId;
   readonly clock: Clock;
   readonly time: StateClock;
   /** The other members. */
   readonly others: () => readonly NodeId[];
-  /** Asks one of them for its time of day. */
+  /** Asks another member for its wall-clock time. */
   readonly timeOf: (member: NodeId) => Promise<unknown>;
   /** Resolves when the log shows that this member reaches a quorum. */
   readonly reachQuorum: () => Promise<unknown>;
 }
 
-/** When members first compare their clocks, and how often from then on, in milliseconds. */
+/** The delay before the first clock comparison, and the interval between later comparisons, in milliseconds. */
 const FIRST_MS = 2000;
 const EVERY_MS = 30_000;
 
-/** How often a member looks whether its clock was set, and how often it compares then. */
+/** How often a member checks whether its clock has jumped, and how often it compares clocks after a jump. */
 const LOOK_EVERY_MS = 1000;
 const DISAGREEING_EVERY_MS = 5000;
 
-/** How long commands wait for the clocks of silent members before these are asked again, and how often they are asked. */
+/** The timeout per round and the number of rounds, while commands wait for other members to report their clocks. */
 const PATIENCE_MS = 250;
 const ROUNDS = 8;
 
-/** Compares the clocks of the members: tells the time of the state what most of them say, and finds those that differ from this one. */
+/**
+ * Compares the members' clocks. Passes the majority's time to the state clock, and reports members whose clock differs
+ * from the local clock.
+ */
 export class ClockCheck {
   readonly #options: ClockCheckOptions;
   readonly #cancel: Cancel;
   #differences: readonly MemberProblem[] = [];
   #comparedAt: number;
   #disagreed = false;
-  /** Until it is set, the time rests on this member's clock alone. */
+  /** While `false`, the time depends on this member's clock alone. */
   #hasAgreed = false;
   #confirming: Promise<void> | null = null;
 
@@ -53,7 +56,7 @@ export class ClockCheck {
     });
   }
 
-  /** The clocks that differed at the last comparison, and the time of the state if it is ahead of all. */
+  /** The clocks that differed in the last comparison, plus a problem if the state's time is ahead of the clocks. */
   get problems(): MemberProblem[] {
     const { id, time } = this.#options;
     if (time.aheadMs <= JUMP_MS) return [...this.#differences];
@@ -79,7 +82,8 @@ export class ClockCheck {
       if (this.#hasAgreed) return;
       await reachQuorum();
     }
-    // The log has worked all along without the silent members, as that of a primary does without its backup.
+    // The log reaches its quorum without the silent members, like a primary without its backup, so continue without
+    // them.
     this.#agree(ahead);
   }
 
@@ -90,8 +94,8 @@ export class ClockCheck {
   }
 
   /**
-   * @param ahead - collects the answers
-   * @param agreed - is called when the answers so far are enough
+   * @param offsets - collects how far each member's clock is ahead
+   * @param agreed - called once a majority agrees with the local clock
    */
   async #compare(ahead = new Map<NodeId, number>(), agreed = (): void => {}): Promise<void> {
     const { id, clock } = this.#options;
@@ -110,11 +114,14 @@ export class ClockCheck {
     this.#differences = others.flatMap((member) => difference(id, member, ahead.get(member) ?? 0));
   }
 
-  /** The member read its clock between question and answer, so a slow answer is never taken for a wrong clock. */
+  /**
+   * How far a member's clock is ahead. Any reading between request and response counts as 0, so latency never looks
+   * like skew.
+   */
   async #aheadMs(member: NodeId): Promise<number | null> {
     const { time, timeOf } = this.#options;
     const askedAt = time.own();
-    const theirs = await timeOf(member).catch(() => null); // it may be away, or of an older version
+    const theirs = await timeOf(member).catch(() => null); // the member may be down, or run an older version
     if (typeof theirs !== 'number' || !Number.isFinite(theirs)) return null;
     return theirs < askedAt ? theirs - askedAt : Math.max(theirs - time.own(), 0);
   }
@@ -125,7 +132,7 @@ export class ClockCheck {
   }
 }
 
-/** More than a second is a problem, as in etcd. */
+/** An offset of more than a second is a problem, as in etcd. */
 function difference(id: NodeId, member: NodeId, aheadMs: number): MemberProblem[] {
   if (Math.abs(aheadMs) <= JUMP_MS) return [];
   const message = `its clock is ${seconds(aheadMs)} s ${aheadMs > 0 ? 'ahead of' : 'behind'} that of ${id}`;

@@ -1,6 +1,6 @@
 import type { AnyState } from './define.js';
 
-/** The version of a program that has no state of its own. It has no say in the version of the data. */
+/** The version of a program that defines no state of its own. Such a member does not affect the data version. */
 export const NO_STATE = 0;
 
 /**
@@ -14,12 +14,12 @@ export function combineStates<State extends AnyState>(
   return { ...(own ?? ({ collections: {}, commands: {}, queries: {}, version: NO_STATE } as State)), parts };
 }
 
-/** What the names of a part begin with. */
+/** The prefix of a part's collection and function names. */
 export function prefixOfPart(part: string): string {
   return `${part}.`;
 }
 
-/** Whether a function or a collection belongs to a part. The names of users have no dot. */
+/** Whether a function or a collection belongs to a part. User-defined names contain no dot. */
 export function isOfPart(name: string): boolean {
   return name.includes('.');
 }

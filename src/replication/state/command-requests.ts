@@ -11,10 +11,10 @@ import type { CallResult } from './call-result.js';
 
 type Answer = SessionAnswer<CallResult>;
 
-/** How long commands go one by one after a batch did not work, in milliseconds. */
+/** How long batching stays off after a batch has failed, in milliseconds. */
 const SINGLY_MS = 10_000;
 
-/** Sends commands that a program makes together as one request, which becomes one entry of the log. */
+/** Batches concurrent commands into one request, which becomes one log entry. */
 export class CommandRequests implements Proposer<CallResult> {
   readonly news: Proposer['news'];
   readonly #clock: Clock;
@@ -26,7 +26,7 @@ export class CommandRequests implements Proposer<CallResult> {
     this.#clock = clock;
     const answered = (answers: unknown): Answer[] => {
       if (Array.isArray(answers)) return answers as Answer[];
-      return this.#failed(noBatches()); // an older member takes it for one command, which it cannot read
+      return this.#failed(noBatches()); // an older member treats a batch as one unreadable command
     };
     this.#batcher = new Batcher({
       propose: (command, options) => route.propose(command, options),
@@ -44,7 +44,7 @@ export class CommandRequests implements Proposer<CallResult> {
   #failed(error: unknown): never {
     if (!isQuorateError(error, 'no-batches') && !isQuorateError(error, 'reply-dropped')) throw error;
     this.#singlyUntil = this.#clock.now() + SINGLY_MS;
-    // Without the reason: answers that were too large together are worth asking for again.
+    // Drop the reason, so that the commands are retried: answers that were too large together may fit separately.
     throw new QuorateError(error.code, error.message, { outcome: error.outcome });
   }
 }

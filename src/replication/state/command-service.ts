@@ -16,7 +16,7 @@ import type { LogKind } from './updates/log-kind.js';
 import type { Versions } from './versions.js';
 import { READ } from './watches/protocol.js';
 
-/** What a {@link CommandService} stands on. */
+/** The dependencies of a {@link CommandService}. */
 export interface CommandServiceOptions {
   readonly log: ReplicatedLog<Answer>;
   readonly machine: CollectionMachine;
@@ -28,21 +28,21 @@ export interface CommandServiceOptions {
   readonly confirmTime: () => Promise<void> | null;
 }
 
-/** Of commands that may share an entry. The proposal of that entry belongs to the trace of the first one alone. */
+/** Traces commands that may share a log entry. The entry's proposal appears only in the first command's trace. */
 const batchChannel = /* @__PURE__ */ tracingChannel<TracedProposal>('batch');
 
-/** Clients send a third of it at most. */
+/** The size limit for a client's batch. Clients send at most a third of this. */
 const MOST_BATCH_BYTES = 65_536;
 
-/** For the batch of a client, which must not become part of another one. */
+/** Passing options bypasses the batcher, so that a client's batch is not nested in another batch. */
 const ALONE: CallOptions = {};
 
 /** A function that checks a command or a batch before it enters the log. It calls `propose` to accept, or rejects. */
 export type Gate = (command: Uint8Array, propose: () => Promise<Answer>) => Promise<Answer>;
 
-/** Takes the commands of sessions into the log: as updates, and as calls while some member cannot do otherwise. */
+/** Proposes session commands to the log: as updates, or as calls while any member requires a log of calls. */
 export class CommandService {
-  /** For a state of this package that has limits of its own. */
+  /** Lets a built-in state enforce its own limits. */
   gate: Gate | null = null;
   readonly #options: CommandServiceOptions;
   readonly #batcher: Batcher<Answer>;
@@ -64,7 +64,8 @@ export class CommandService {
 
   #take(command: Uint8Array, options: CallOptions | undefined): Promise<Answer> {
     const { kind } = this.#options;
-    // Commands wait only in a new log. An old one may have to wait for a member, and housekeeping sees to that.
+    // Commands wait for the changeover only in a new log. In an existing log it may have to wait for a member, so
+    // housekeeping performs it.
     if (!kind.isChangeoverDue || kind.announced.length > 0) return this.#propose(command, options);
     return this.#proposeAfter(this.changeOver(), command, options);
   }
@@ -76,15 +77,15 @@ export class CommandService {
     );
   }
 
-  /** Has the log hold updates. It refuses that if a member has announced meanwhile that it needs calls. */
+  /** Switches the log to updates. The log refuses if a member has since announced that it needs calls. */
   changeOver(): Promise<void> {
     return (this.#changingOver ??= this.#changeOver().finally(() => (this.#changingOver = null)));
   }
 
   async #changeOver(): Promise<void> {
     const { log, kind, peers } = this.#options;
-    await log.read(); // a member that has just started knows little of its log
-    // One that is away could return with another release, and run the last calls by that.
+    await log.read(); // a member that has just started may be behind
+    // An unavailable member could return with another release, and run the last calls differently.
     const answers = await Promise.allSettled(kind.announced.map((member) => peers.ask(member, READ)));
     if (answers.some(({ status }) => status === 'rejected')) return;
     if (kind.isChangeoverDue) await log.propose(stamped(plainCommand(encodeCall({ name: UPDATES, args: [] })), 0));

@@ -4,13 +4,16 @@ import { isQuorateError, QuorateError } from '../../base/core/errors.js';
 import { refusalOf, type Refusal } from './call-result.js';
 import { readValue, skipValue, writeValue } from './values.js';
 
-/** The call of a function, as it crosses the network and stands in the log. */
+/** A call of a state function, as it is sent and logged. */
 export interface StateCall {
   readonly name: string;
   readonly args: readonly unknown[];
 }
 
-/** The first byte. Others are refused before they get into the log, so that members of all versions apply the same. */
+/**
+ * The format version, in the first byte. Other formats are refused before they enter the log, so that members of all
+ * versions apply the same commands.
+ */
 const FORMAT = 1;
 const MOST_ARGUMENTS = 255;
 
@@ -30,7 +33,7 @@ export function encodeCall({ name, args }: StateCall): Uint8Array {
 }
 
 /**
- * The call in bytes from outside, whose arguments alias them.
+ * Decodes a call from untrusted bytes. Its byte arguments are views of `bytes`.
  *
  * @throws MalformedError
  * @throws QuorateError with code `unknown-format`
@@ -38,13 +41,17 @@ export function encodeCall({ name, args }: StateCall): Uint8Array {
 export function decodeCall(bytes: Uint8Array): StateCall {
   const reader = new ByteReader(bytes);
   const name = readName(reader);
-  const args = new Array<unknown>(reader.byte()); // one that grows would reserve 17 places
+  const args = new Array<unknown>(reader.byte()); // preallocated: a growing array would reserve 17 slots
   for (let at = 0; at < args.length; at++) args[at] = readValue(reader);
   reader.end();
   return { name, args };
 }
 
-/** The name of the function that bytes from outside call, if they have the form of a call. @throws as {@link decodeCall} */
+/**
+ * Validates the structure of an untrusted call, and returns its function name.
+ *
+ * @throws the same errors as {@link decodeCall}
+ */
 export function nameOfCall(bytes: Uint8Array): string {
   const reader = new ByteReader(bytes);
   const name = readName(reader);
@@ -53,7 +60,7 @@ export function nameOfCall(bytes: Uint8Array): string {
   return name;
 }
 
-/** The next call is probably one of the same function. */
+/** Cached, since consecutive calls usually name the same function. */
 let lastName = '';
 
 function readName(reader: ByteReader): string {
@@ -63,13 +70,16 @@ function readName(reader: ByteReader): string {
   throw new QuorateError('unknown-format', `a call has format ${format}, and this version reads ${FORMAT}; ${remedy}`);
 }
 
-/** The caller's program has a function that this member lacks, or lacks one that it had. Code `unknown-function`. */
+/** The `unknown-function` error: the caller's program has a function that this member lacks. */
 export function unknownFunction(name: string): QuorateError {
   const remedy = 'the caller runs a different program: upgrade the members first';
   return new QuorateError('unknown-function', `this member has no function ${name}; ${remedy}`);
 }
 
-/** As {@link decodeCall}, for a call of the log: what cannot be read is refused. A later format is not, which other versions may understand. */
+/**
+ * Like {@link decodeCall}, for a logged call. Returns a refusal for malformed bytes. Still throws for a newer format,
+ * which other members may understand.
+ */
 export function readCall(data: Uint8Array): StateCall | { readonly error: Refusal } {
   try {
     return decodeCall(data);

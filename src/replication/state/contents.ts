@@ -7,12 +7,12 @@ import { Store, type Warn } from './store.js';
 import { Speculation } from './updates/speculation.js';
 import type { Chain } from './updates/update.js';
 
-/** All that a member has of a state, besides the sessions. A snapshot of another member replaces it as a whole. */
+/** A member's copy of a state, without the sessions. Restoring a snapshot replaces the whole object. */
 export class Contents {
   readonly store: Store;
   readonly speculation: Speculation;
   programs = new Programs({}, false);
-  /** Of the last command. */
+  /** The time of the last command. */
   time = 0;
   /** The number of the last command, once the log may hold batches or updates. */
   number = 0;
@@ -23,7 +23,7 @@ export class Contents {
     this.speculation = new Speculation(this.store.changes);
   }
 
-  /** Where the log of updates stands; `null` while the log holds calls. */
+  /** The current position in the log of updates; `null` while the log holds calls. */
   get chain(): Chain | null {
     return this.#chain;
   }
@@ -40,7 +40,7 @@ export class Contents {
     this.store.agenda.isAvailable = chain !== null;
   }
 
-  /** Hides what a primary has run ahead, unless one of its commands is running: that may ask its own member. */
+  /** Hides the primary's uncommitted changes. Does nothing inside a command, which may query its own member. */
   showCommitted(only?: readonly Collection[]): void {
     if (this.store.changes.isOpen) return;
     if (only !== undefined) return this.speculation.hideOnly(only);
@@ -48,7 +48,7 @@ export class Contents {
     this.store.agenda.hideExpired(this.time);
   }
 
-  /** What is committed as of this call. */
+  /** A snapshot of the committed state. */
   snapshot(): Iterable<Uint8Array> {
     const { time, number, chain } = this;
     const { all: programs, allFacts: facts, batches } = this.programs;
@@ -57,7 +57,7 @@ export class Contents {
     return encodeSnapshot(chain === null ? head : { ...head, number, chain: { ...chain } }, this.store.collections);
   }
 
-  /** Fills new contents from a snapshot. @param rest - resolves when others had their turn */
+  /** Loads a snapshot into empty contents. @param yieldToLoop - lets other tasks run */
   async restore(chunks: AsyncIterable<Uint8Array>, rest: () => Promise<void>): Promise<void> {
     const { time, programs, batches, facts, number = 0, chain = null } = await readSnapshot(chunks, this.store, rest);
     this.time = time;

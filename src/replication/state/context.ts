@@ -22,7 +22,7 @@ export interface CommandContext {
   random(): number;
 }
 
-/** One for all commands of a state: what they ask for is worked out when they do. */
+/** One context object, reused for all commands of a state. Its id and random generator are computed on demand. */
 export class StateContext implements CommandContext {
   time = 0;
   index = 0;
@@ -34,7 +34,7 @@ export class StateContext implements CommandContext {
     throw new QuorateError('not-supported', `context.addJob needs queues in the log of the state; ${remedy}`);
   };
 
-  /** A command begins, or begins again. */
+  /** Resets the context before a command runs or reruns. */
   begin(index: number, time: number): void {
     this.index = index;
     this.time = time;

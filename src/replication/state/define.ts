@@ -170,7 +170,7 @@ export function defineState(
 
 function checkVersion(options: VersionOptions): VersionOptions {
   const given = checkOptions('options', options);
-  // After a mere warning of a misspelt migration, the data would get the new version as it is.
+  // Throw rather than warn: with a misspelled `migrate`, the data would get the new version without being migrated.
   const unknown = Object.keys(given).find((key) => !['version', 'migrate', 'revert'].includes(key));
   if (unknown !== undefined) throw new InvalidOptionError('a key of options', unknown, 'version, migrate or revert');
   const version = checkNumber('version', given.version ?? 1, { min: 1 });
@@ -181,13 +181,13 @@ function checkVersion(options: VersionOptions): VersionOptions {
   return { version, ...Object.fromEntries(migrations.map((name) => [name, checkFunction(name, given[name]!)])) };
 }
 
-/** Commands and snapshots hold names with a byte for their length. */
+/** Names are short, because commands and snapshots store their length in one byte. */
 const NAME = /^[a-zA-Z_][a-zA-Z0-9_]{0,63}$/;
 
-/** What has a meaning of its own: a promise has `then`, and functions get `context` beside the collections. */
+/** Reserved names: `then` would make an object look like a promise, and `context` is passed beside the collections. */
 const RESERVED: readonly string[] = ['then', 'context'];
 
-/** Whether a text can be the name of a collection or a function. */
+/** Whether a value is a valid name for a collection or function. */
 export function isName(name: unknown): boolean {
   return typeof name === 'string' && NAME.test(name) && !RESERVED.includes(name);
 }

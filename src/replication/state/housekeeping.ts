@@ -11,7 +11,7 @@ import { announcement, BATCHES } from './programs.js';
 import type { LogKind } from './updates/log-kind.js';
 import type { Versions } from './versions.js';
 
-/** What {@link Housekeeping} needs. */
+/** The dependencies of {@link Housekeeping}. */
 export interface HousekeepingOptions {
   readonly log: ReplicatedLog;
   readonly machine: CollectionMachine;
@@ -19,20 +19,26 @@ export interface HousekeepingOptions {
   readonly kind: LogKind;
   readonly commands: CommandService;
   readonly clock: Clock;
-  /** Takes a command to the leader once. */
+  /** Sends a command to the leader, without retries. */
   readonly propose: (command: Uint8Array) => Promise<unknown>;
-  /** Nothing is left to say, and the limits are set. */
+  /** Called when no task is left and the session limits are set. */
   readonly done: () => Promise<void>;
   readonly report: Report;
 }
 
-/** The pause after each proposal, in milliseconds, unless there is news. */
+/** The delay after each proposal, in milliseconds. Calling `run` cuts it short. */
 const PAUSE_MS = 500;
 
-/** Clients that die without a word are forgotten after ten minutes; one that was only quiet opens another session by itself. */
+/**
+ * The session of a crashed client expires after ten minutes. A client that was only idle opens a new session
+ * automatically.
+ */
 const LIMITS = { maxSessions: 4096, sessionTimeoutMs: 600_000 };
 
-/** Tells the state what the program of a member is, and on the leader which members are gone, and what the log may hold. */
+/**
+ * Announces this member's program in the log. On the leader it also sets the session limits, removes departed members,
+ * and switches the log format.
+ */
 export class Housekeeping {
   readonly #options: HousekeepingOptions;
   readonly #over = new AbortController();
@@ -45,7 +51,7 @@ export class Housekeeping {
   }
 
   /**
-   * Looks at what has to be said, and says it until that has happened. To be called when the node opens, and when members, their programs
+   * Proposes the pending tasks until all are applied. Call it when the node opens, and when the members, their programs
    * or the leader change.
    */
   async run(): Promise<void> {
@@ -56,25 +62,25 @@ export class Housekeeping {
     for (let task = this.#due(); !this.#over.signal.aborted; task = this.#due()) {
       if (task === null && this.#isLimited()) break;
       await task?.().catch(failed);
-      await this.#pause.wait(PAUSE_MS, this.#over.signal); // until it has been applied here, or is worth another try
+      await this.#pause.wait(PAUSE_MS, this.#over.signal); // until the proposal is applied here, or should be retried
     }
     this.#isRunning = false;
     if (!this.#over.signal.aborted) await done().catch(failed);
   }
 
-  /** Whether the log has the limits that clients of a state need. */
+  /** Whether the log has the required session limits. */
   #isLimited(): boolean {
     const { limits } = this.#options.machine.sessions();
     return limits.maxSessions === LIMITS.maxSessions && limits.sessionTimeoutMs === LIMITS.sessionTimeoutMs;
   }
 
-  /** The next thing to do; `null` for nothing. */
+  /** The next pending task; `null` if there is none. */
   #due(): (() => Promise<unknown>) | null {
     const { log, machine, versions, kind, commands, propose } = this.#options;
     const { id, leader, addresses, failed } = log.status();
     const { programs, chain } = machine.contents;
     const say = (call: StateCall) => () => propose(plainCommand(encodeCall(call)));
-    if (failed !== null || !Object.hasOwn(addresses, id)) return null; // who was removed says nothing
+    if (failed !== null || !Object.hasOwn(addresses, id)) return null; // a failed or removed member proposes nothing
     if (!versions.isAnnounced) return say(announcement(id, versions.commands, versions.facts));
     if (chain === null && programs.areReadyForBatches(Object.keys(addresses))) return say({ name: BATCHES, args: [] });
     if (leader !== id) return null;

@@ -2,10 +2,10 @@ import { equalBytes, isBytes } from '../../base/core/bytes.js';
 import { keptValue } from './collections/kept-value.js';
 import { copyOf } from './seal.js';
 
-/** A collection that gives its values to commands. A place is a key, or a number in a queue. */
+/** A collection whose byte values are copied on read. A position is a map key, or a sequence number in a queue. */
 export interface Lender<Place = unknown, V = unknown> {
   storedAt(place: Place): V | undefined;
-  /** Replaces values by sealed ones, and notes the changes. Order and expiry stay. */
+  /** Stores new sealed values, and records the changes. Order and expiry are preserved. */
   replace(values: ReadonlyMap<Place, V>): void;
 }
 
@@ -16,14 +16,14 @@ interface Loan {
 }
 
 /**
- * The values with bytes that one command has read. It works on copies, so that undo and open snapshots keep the old bytes.
- * What it changes in place is stored when it ends.
+ * Copies the values with byte arrays that one command reads, so that rollback and open snapshots keep the original
+ * bytes. In-place changes to the copies are written back when the command ends.
  */
 export class Loans {
-  /** By the stored value. */
+  /** Keyed by the stored value. */
   readonly #loans = new Map<object, Loan>();
 
-  /** The same copy each time, so that the command reads its own changes. */
+  /** Returns the same copy on each read, so that the command sees its own changes. */
   lend<V extends object>(stored: V, lender: Lender, place: unknown): V {
     if (!this.#loans.has(stored)) {
       const own = Array.isArray(place) ? copyOf(place) : place; // the command may reuse its tuple
@@ -45,9 +45,9 @@ export class Loans {
   }
 }
 
-/** Only bytes can differ: all else is frozen. */
+/** Whether a copy was modified. Only byte arrays can change, since everything else is frozen. */
 function isChanged(stored: unknown, copy: unknown): boolean {
   if (typeof stored !== 'object' || stored === null) return false;
-  if (isBytes(copy)) return copy.length > 0 && !equalBytes(stored as Uint8Array, copy); // empty once it is transferred
+  if (isBytes(copy)) return copy.length > 0 && !equalBytes(stored as Uint8Array, copy); // a transferred buffer is empty
   return Object.entries(stored).some(([key, part]) => isChanged(part, (copy as Record<string, unknown>)[key]));
 }

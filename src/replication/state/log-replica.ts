@@ -28,32 +28,32 @@ import { Upkeep } from './upkeep.js';
 import { WatchHub } from './watches/hub.js';
 import { Watches, type WatchQuery } from './watches/watches.js';
 
-/** What a replica is put together from. */
+/** The components of a replica. */
 export interface ReplicaParts<Node> extends Pick<Replica, 'transport' | 'journal'> {
   readonly node: Node;
   readonly machine: CollectionMachine;
   readonly capacity: CapacityAccount;
-  /** Told when commands were applied. */
+  /** Called after commands are applied. */
   readonly listeners: Set<() => void>;
-  /** On the transport of the node, to ask the other members and to serve clients. */
+  /** Requests on the node's transport, for calling other members and serving clients. */
   readonly requests: ChannelRequests;
-  /** Closes what belongs to the replica, after it. */
+  /** Closes the resources that the replica owns, after the replica has closed. */
   readonly closeOthers: () => Promise<void>;
   readonly serveBackup?: ServeBackup;
   /** Whether the node belongs to another replica: see `SharedMachine`. */
   readonly isGuest?: boolean;
-  /** Whether it asks for a log of calls. */
+  /** Whether this member requires a log of calls. */
   readonly wantsCalls: boolean;
   readonly revertTo: number | undefined;
 }
 
-/** How often `ready` looks whether the member was closed, in milliseconds. */
+/** How often `ready` checks whether the member was closed, in milliseconds. */
 const READY_LOOK_MS = 100;
 
 /** How long `stop` waits for the member's own commands: long enough for an election. */
 const DRAIN_MS = 3000;
 
-/** How many clients may wait to hear of a new leader: a quarter of the requests that a member serves at a time. */
+/** How many clients may long-poll for a leader change: a quarter of the requests that a member serves at a time. */
 const MOST_QUESTIONS = 32_768;
 
 /** A {@link Replica} on any log. */
@@ -67,9 +67,9 @@ export class LogReplica<State extends AnyState, Node extends ReplicaNode> implem
   readonly node: Node;
   readonly transport: Transport;
   readonly journal: Journal;
-  /** See `WithNews`. */
+  /** See `WithRouteSignal`. */
   readonly news: () => AbortSignal;
-  /** See `WithRoom`. */
+  /** See `WithPayloadLimit`. */
   readonly roomBytes: number;
   /** See `capacityOf`. */
   readonly capacity: CapacityAccount;
@@ -81,7 +81,7 @@ export class LogReplica<State extends AnyState, Node extends ReplicaNode> implem
   readonly #route: LeaderRoute<CallResult>;
   readonly #caller: Caller;
   readonly #watches: Watches;
-  /** One for each transport on which clients are served. */
+  /** The request server of each transport on which clients are served. */
   readonly #served: Requests[] = [];
 
   constructor(settings: CheckedSettings, parts: ReplicaParts<Node>, { onWarning: warn, onRequest }: LogReplicaOptions) {
@@ -90,7 +90,7 @@ export class LogReplica<State extends AnyState, Node extends ReplicaNode> implem
     const { id } = transport;
     ({ node: this.node, transport: this.transport, journal: this.journal, capacity: this.capacity } = parts);
     const propose = (command: Uint8Array): Promise<unknown> => route.propose(command);
-    // The session of a member tells the log how time passes, so that those of clients end that are gone.
+    // The member's own session advances the log's time, so that the sessions of dead clients expire.
     const upkeep = (this.#upkeep = new Upkeep(settings, parts, {
       warn,
       propose,
@@ -157,7 +157,7 @@ export class LogReplica<State extends AnyState, Node extends ReplicaNode> implem
     return this.#upkeep.peers;
   }
 
-  /** Serves clients, and follows what happens to the node. */
+  /** Starts serving clients, and subscribes to the node's events. */
   #begin(leaderNews: LeaderNews): void {
     const { node, requests, listeners, isGuest = false } = this.#parts;
     const { group, state, clock } = this.#settings;
@@ -184,7 +184,7 @@ export class LogReplica<State extends AnyState, Node extends ReplicaNode> implem
 
   #clusterChanged(): void {
     const { addresses, leader } = this.node.status();
-    this.#route.addMembers(Object.keys(addresses)); // one that joins knows nobody who could tell it
+    this.#route.addMembers(Object.keys(addresses)); // a joining member has no peer yet from which to discover them
     if (leader !== null) this.#route.follow(leader);
     this.#upkeep.clusterChanged();
   }
@@ -195,12 +195,12 @@ export class LogReplica<State extends AnyState, Node extends ReplicaNode> implem
     this.#served.push(requests);
   }
 
-  /** Has a gate decide on all commands that this member would propose for callers. Not public. */
+  /** Installs a gate that checks every command that this member proposes for callers. Not public. */
   guard(gate: Gate): void {
     this.#upkeep.commands.gate = gate;
   }
 
-  /** As of `CollectionMachine`: for a gate. */
+  /** See `CollectionMachine.newCallsIn`. Used by gates. */
   newCallsIn(command: Uint8Array): StateCall[] {
     return this.#parts.machine.newCallsIn(command);
   }

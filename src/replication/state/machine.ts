@@ -27,45 +27,45 @@ import { isBeginning, isPart } from './updates/update.js';
 
 /** Options of a {@link CollectionMachine}. */
 export interface StateMachineOptions extends LogOptions {
-  /** Tells queries the time. Default: `systemClock` */
+  /** The time source for queries. Default: `systemClock` */
   readonly clock?: Clock;
   /** See `ReplicaOptions.onWarning`. */
   readonly onWarning?: Warn | undefined;
-  /** Told each time that commands were applied, or a snapshot was restored. It must not throw. */
+  /** Called after commands are applied or a snapshot is restored. Must not throw. */
   readonly onApplied?: () => void;
 }
 
-/** Is told of changes when they are committed. It must not look at the state at once. */
+/** Notified of committed changes. It must not read the state during a notification. */
 export interface Observer {
-  /** Whether it wants to be told of single changes. */
+  /** Whether to call `changed` for each change. */
   readonly isWatching: boolean;
   readonly changed: ChangeVisitor;
   /** Anything may have changed. */
   changedAll(): void;
 }
 
-/** Is told what a query reads. */
+/** Records the reads of a query, including whether it reads the time. */
 export interface QueryReads extends Reads {
   time(): void;
 }
 
-/** What both kinds of logs need of their machine. */
+/** The parts of the machine that `CallLog` and `UpdateLog` use. */
 export interface MachineParts {
   readonly contents: () => Contents;
   readonly observer: () => Observer;
-  /** Has the sessions decide on commands. `run` gets those that are applied, with their payloads. */
+  /** Passes commands through session deduplication. `run` receives the payload of each command that must be applied. */
   readonly throughSessions: (commands: readonly CommittedCommand[], run: Run) => readonly Answer[];
 }
 
 type Run = (command: CommittedCommand) => CallResult;
 
-/** The state machine of a state. Its log holds calls at first, and updates once it has changed over. */
+/** The state machine of a replicated state. Its log starts with calls, and may later switch to updates. */
 export class CollectionMachine implements StateMachine<Answer> {
   readonly snapshotIsFrozen = true;
   readonly time: StateClock;
   contents: Contents;
   observer: Observer = { isWatching: false, changed() {}, changedAll() {} };
-  /** Set when the log has changed over in either direction, for the member to finish that. */
+  /** Set when the log has switched between calls and updates; describes the follow-up work for this member. */
   changeover: Changeover | null = null;
   readonly #definition: AnyState;
   readonly #clock: Clock;
@@ -108,12 +108,12 @@ export class CollectionMachine implements StateMachine<Answer> {
       observer: () => this.observer,
       throughSessions: (commands, run) => {
         this.#run = run;
-        return this.#sessions.apply(commands) as readonly Answer[]; // no function waits for anything
+        return this.#sessions.apply(commands) as readonly Answer[]; // state functions are synchronous
       },
     };
   }
 
-  /** What stands inside the sessions. */
+  /** The inner state machine that the session layer wraps. */
   #inside(run: Run): StateMachine<CallResult> {
     return {
       apply: (commands) => commands.map(run),
@@ -140,7 +140,7 @@ export class CollectionMachine implements StateMachine<Answer> {
     return this.#calls.effects;
   }
 
-  /** Whether a call of the log has run since this member started. */
+  /** Whether a logged call has run since this member started. */
   get hasRunCalls(): boolean {
     return this.#calls.hasRun;
   }
@@ -149,7 +149,10 @@ export class CollectionMachine implements StateMachine<Answer> {
     return this.#sessions.status();
   }
 
-  /** The sessions as of now, for a primary to go ahead with. `run` gets the commands that they apply. */
+  /**
+   * Forks the sessions, so that a primary can run commands before they commit. `run` receives the commands that must be
+   * applied.
+   */
   forkSessions(run: Run): (commands: readonly CommittedCommand[]) => readonly Answer[] {
     const fork = this.#sessions.fork(this.#inside(run));
     return (commands) => fork.apply(commands) as readonly Answer[];
@@ -198,13 +201,13 @@ export class CollectionMachine implements StateMachine<Answer> {
   }
 
   /**
-   * Whether a command of a session calls a function of the user.
+   * Whether a session command calls a user-defined function.
    *
    * @throws QuorateError when it must not get into the log, such as with code `unknown-function`
    */
   callsFunction(data: Uint8Array, start = 0): boolean {
     const command = parseSessionCommand(data, start);
-    if (command?.type === 'rules') requireKnown(command.rules); // it would end all members
+    if (command?.type === 'rules') requireKnown(command.rules); // unknown rules would stop all members
     if (command === null || !('payload' in command) || command.payload === null) return false;
     const name = nameOfCall(command.payload);
     const { store } = this.contents;
@@ -213,7 +216,7 @@ export class CollectionMachine implements StateMachine<Answer> {
     throw unknownFunction(name);
   }
 
-  /** The calls in a command or a batch of a client, without those that cannot be read, or whose answers are remembered. */
+  /** The calls in a client's command or batch, except malformed calls and retries whose answers are cached. */
   newCallsIn(data: Uint8Array): StateCall[] {
     return commandsIn(data).flatMap((bytes) => {
       const command = parseSessionCommand(bytes);
@@ -228,7 +231,7 @@ export class CollectionMachine implements StateMachine<Answer> {
   }
 
   restoredFromBackup(index: number): void {
-    this.contents.store.restoredFromBackup(index, this.contents.time); // the numbers of commands follow the log by themselves
+    this.contents.store.restoredFromBackup(index, this.contents.time); // command numbers follow the log index automatically
   }
 
   snapshot(): ReturnType<StateMachine['snapshot']> {
@@ -241,7 +244,7 @@ export class CollectionMachine implements StateMachine<Answer> {
     this.#applied();
   }
 
-  /** Runs a query on what is committed. @param reads - is told what it reads */
+  /** Runs a query on the committed state. @param reads - records the query's reads */
   query(call: StateCall, reads: QueryReads | null = null): CallResult {
     const { store } = this.contents;
     if (!store.hasQuery(call.name)) throw unknownFunction(call.name);
@@ -254,7 +257,9 @@ export class CollectionMachine implements StateMachine<Answer> {
   }
 }
 
-/** The context of a query. Most never ask for the time, which costs more than they do. */
+/**
+ * The context of a query. The time is read lazily: few queries need it, and reading it costs more than most queries.
+ */
 class QueryTime {
   readonly #machine: CollectionMachine;
   readonly #reads: QueryReads | null;

@@ -3,7 +3,10 @@ import type { Transport } from '../../base/core/transport.js';
 import type { ChannelRequests, RequestOptions } from '../../io/requests/request.js';
 import type { ReplicatedLog, ReplicatedLogStatus } from '../log/replicated-log.js';
 
-/** The other members, as one of them knows and reaches them. Keeps what its log said last, which costs more than a command to ask for. */
+/**
+ * A member's view of the other members, and its requests to them. Caches the log's status, since reading that costs
+ * more than a command.
+ */
 export class Peers {
   readonly id: NodeId;
   readonly #log: ReplicatedLog;
@@ -19,7 +22,7 @@ export class Peers {
     this.#status = log.status();
   }
 
-  /** Asks the log again. */
+  /** Refreshes the cached status. */
   refresh(): void {
     this.#status = this.#log.status();
   }
@@ -28,12 +31,12 @@ export class Peers {
     return this.#status.leader;
   }
 
-  /** The members that vote, perhaps with this one. */
+  /** The voters, which may include this member. */
   get voters(): readonly NodeId[] {
     return this.#status.members;
   }
 
-  /** All members, perhaps with this one. */
+  /** All members, which may include this member. */
   get all(): NodeId[] {
     return Object.keys(this.#status.addresses);
   }
@@ -42,18 +45,18 @@ export class Peers {
     return this.all.filter((member) => member !== this.id);
   }
 
-  /** Those of some members that are others, and not known to be away. */
+  /** Filters out this member, and members that are known to be disconnected. */
   reachable(members: readonly NodeId[]): NodeId[] {
     const { peers } = this.#transport.status();
     return members.filter((member) => member !== this.id && peers.find(({ id }) => id === member)?.connected !== false);
   }
 
-  /** Whether a member is connected whose version of quorate lacks a feature. */
+  /** Whether any connected member runs a version of quorate that lacks a feature. */
   lack(feature: string): boolean {
     return membersLacking(feature, this.all, this.#transport).length > 0;
   }
 
-  /** Asks a member once. That does not keep the process alive. */
+  /** Sends a request to a member, without retries. The request does not keep the process alive. */
   ask(member: NodeId, body: unknown, options?: RequestOptions): Promise<unknown> {
     return this.#requests.inBackground(() => this.#requests.request(member, body, options));
   }

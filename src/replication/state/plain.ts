@@ -10,26 +10,26 @@ export type Plain<V> = { probe: true } extends PlainTest<V> ? V : PlainParts<V>;
 /** Requires each of the named functions to return a {@link Plain} result. */
 export type PlainResults<F> = { readonly [Name in keyof F]: PlainFunction<F[Name]> };
 
-/** Fits a function whose result is {@link Plain}. @internal */
+/** Matches a function whose result is {@link Plain}. @internal */
 export type PlainFunction<F> =
   { probe: true } extends PlainTest<ResultOf<F>> ? unknown : (...args: never) => PlainParts<ResultOf<F>>;
 
 type ResultOf<F> = F extends (...args: never) => infer Result ? Result : never;
 
 /**
- * Another object extends this only if `V` has no flaws: a type with only optional fields refuses an object that has none of them.
- * `Flaws<V> extends never` would break generic code. While `V` is a type parameter, the compiler takes this form to be true, and does
- * not ask that a value fits the other branch too.
+ * An unrelated object type extends this only if `V` has no flaws, because a type with only optional fields rejects an
+ * object that has none of them. `Flaws<V> extends never` would break generic code. With this form, the compiler assumes
+ * the condition is true for a type parameter, and does not also require values to match the false branch.
  *
  * @internal
  */
 export type PlainTest<V> = { readonly [Name in Flaws<V> & string]?: unknown };
 
-/** With the wrappers, because `Readonly` makes an object type of a branded primitive. */
+/** Uses the wrapper types, because `Readonly` turns a branded primitive into an object type. */
 // eslint-disable-next-line @typescript-eslint/no-wrapper-object-types -- see above
 type Leaf = undefined | void | null | Boolean | Number | String | Uint8Array;
 
-/** What is refused as a whole. Other objects are refused for their methods. */
+/** Types that are always rejected. Other objects are rejected if they have methods. */
 type Special =
   | bigint
   | symbol
@@ -42,7 +42,10 @@ type Special =
   | Iterable<unknown>
   | AsyncIterable<unknown>;
 
-/** Whether there is nothing to look into. The depth ends recursive types. `Object` fits all values, and a `unique symbol` is a brand. */
+/**
+ * Whether to accept `V` without inspecting its fields. The depth limit stops recursive types. `Object` matches all
+ * values, and a `unique symbol` is a brand.
+ */
 type IsOpaque<V, Depth extends unknown[]> = unknown extends V
   ? true
   : Depth['length'] extends 10
@@ -70,7 +73,12 @@ type Flaws<V, Depth extends unknown[] = []> = V extends unknown
         : { [Name in keyof V]-?: Flaws<V[Name], [...Depth, 0]> }[Exclude<keyof V, symbol>]
   : never;
 
-/** The values of `V` that are plain data: of `string | Date` the strings, of an `Iterable` the arrays. The rest words the error. @internal */
+/**
+ * The plain subset of `V`: `string` for `string | Date`, and an array for an `Iterable`. Other parts become a type that
+ * explains the compiler error.
+ *
+ * @internal
+ */
 export type PlainParts<V, Depth extends unknown[] = []> = V extends unknown
   ? [Flaws<V, Depth>] extends [never]
     ? V

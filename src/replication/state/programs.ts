@@ -2,50 +2,50 @@ import type { NodeId } from '../../base/core/node-id.js';
 import type { Refusal } from './call-result.js';
 import type { StateCall } from './command.js';
 
-/** No function of a user can have this name. */
+/** The internal command by which a member announces its program. No user function can have this name. */
 export const ANNOUNCEMENT = '$program';
 
 /**
- * Announced among the commands by programs that can read batches. When all members have it, the call of it says that the log may hold batches
- * from there on; programs that cannot read them end there, instead of coming to another state.
+ * Programs that can read batches announce this command. Once all members have it, calling it enables batches in the
+ * log. A program that cannot read batches stops at that entry instead of diverging.
  */
 export const BATCHES = '$batches';
 
 /**
- * Announced by programs that can replicate what commands did. When no program lacks it, the call of it says that the log holds updates from
- * there on, and no calls; programs that cannot read them end there.
+ * Programs that can replicate updates announce this command. Once no program lacks it, calling it switches the log from
+ * calls to updates. A program that cannot read updates stops at that entry.
  */
 export const UPDATES = '$updates';
 
-/** What a member announces besides its commands. */
+/** The version information that a member announces with its commands. */
 export interface ProgramFacts {
-  /** The version of its state. */
+  /** The state version of the member's program. */
   readonly version: number;
-  /** The version that it wants the data to have: its own, unless it has the option `revertTo`. */
+  /** The data version that the member wants: `revertTo` if set, or else `version`. */
   readonly wanted: number;
-  /** Whether it can bring the data back to an older version. */
+  /** Whether the program can revert the data to an older version. */
   readonly reverts: boolean;
-  /** Why its migration has failed; `null` when it has not. */
+  /** Why the member's migration failed; `null` if it has not failed. */
   readonly failure: string | null;
   /** See `Chain.origin`. */
   readonly origin: string | null;
 }
 
-/** Far more than a cluster has members: whoever can call commands could announce any number. */
+/** Far above any real cluster size. Needed because any client that can call commands can also send announcements. */
 const MOST_MEMBERS = 256;
 
-/** Which commands the program of each member has, or `null` to forget a member that was removed. */
+/** Builds the call that announces a member's commands. `null` forgets a removed member. */
 export function announcement(member: NodeId, commands: readonly string[] | null, facts?: ProgramFacts): StateCall {
   return { name: ANNOUNCEMENT, args: facts === undefined ? [member, commands] : [member, commands, facts] };
 }
 
 /**
- * The program of each member. Part of the replicated state. In a log of calls a command is run once all members have it, also those that
- * are away, so that servers can be upgraded one at a time.
+ * The announced program of each member; part of the replicated state. In a log of calls, a command runs only once all
+ * members have it, including unavailable members. That allows rolling upgrades.
  */
 export class Programs {
   readonly #commands = new Map<NodeId, ReadonlySet<string>>();
-  /** Commands that were asked for, and that all members have. */
+  /** A cache of the commands that all members are known to have. */
   readonly #available = new Set<string>();
   readonly #facts: Map<NodeId, ProgramFacts>;
   #batches: boolean | undefined;
@@ -64,14 +64,14 @@ export class Programs {
   }
 
   /**
-   * Whether the log may hold batches; `undefined` for never: a program was there that cannot read them, and whoever runs the members may want
-   * to go back to it.
+   * Whether the log may hold batches. `undefined` means never: a program without batch support has run, and the
+   * operator may roll back to it.
    */
   get batches(): boolean | undefined {
     return this.#batches;
   }
 
-  /** Whether it is time to say that the log may hold batches: all members can read them. */
+  /** Whether batches should be enabled now, because all members can read them. */
   areReadyForBatches(members: readonly NodeId[]): boolean {
     return this.#batches === false && members.every((id) => this.#commands.get(id)?.has(BATCHES) === true);
   }
@@ -81,7 +81,7 @@ export class Programs {
     this.#batches = true;
   }
 
-  /** Takes in an {@link announcement}; what is none changes nothing. */
+  /** Applies an {@link announcement}. Ignores invalid arguments. */
   announce({ args: [member, commands, facts] }: StateCall): void {
     if (typeof member !== 'string') return;
     this.announcements++;
@@ -112,28 +112,28 @@ export class Programs {
     return [...this.#commands.keys()];
   }
 
-  /** Whether a member has announced just these commands. */
+  /** Whether a member has announced exactly these commands. */
   has(member: NodeId, commands: readonly string[]): boolean {
     const known = this.#commands.get(member);
     return known?.size === commands.length && commands.every((name) => known.has(name));
   }
 
-  /** Whether a member has announced its commands, and this is none of them. */
+  /** Whether a member has announced its commands, and `name` is not among them. */
   lacks(member: NodeId, name: string): boolean {
     return this.#commands.get(member)?.has(name) === false;
   }
 
-  /** What a member has announced besides its commands; `undefined` when it has not. */
+  /** A member's announced version information; `undefined` if there is none. */
   factsOf(member: NodeId): ProgramFacts | undefined {
     return this.#facts.get(member);
   }
 
-  /** Plain data, for a snapshot. */
+  /** The version information of all members, as plain data for a snapshot. */
   get allFacts(): Record<NodeId, ProgramFacts> {
     return Object.fromEntries(this.#facts);
   }
 
-  /** Plain data, for a snapshot. */
+  /** The commands of all members, as plain data for a snapshot. */
   get all(): Record<NodeId, string[]> {
     return Object.fromEntries(Array.from(this.#commands, ([member, commands]) => [member, [...commands]]));
   }

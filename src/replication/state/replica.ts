@@ -188,8 +188,8 @@ export async function openReplica<State extends AnyState>(options: ReplicaOption
 }
 
 /**
- * The options that a replica passes on to its node. The seed follows `random`, so that elections repeat. The incarnation
- * does not: it must differ after a restart, even with the same `random`.
+ * The options that a replica passes on to its node. The seed is derived from `random`, so that elections are
+ * reproducible. The incarnation is not: it must differ after a restart, even with the same `random`.
  */
 export function tuningOf(options: Omit<ReplicaOptions, 'state'>): Partial<Omit<RaftNodeOptions, keyof NodeParts>> {
   const { random, seed } = options;
@@ -233,7 +233,7 @@ export async function openReplicaOn<State extends AnyState, Node extends Replica
   return openLogReplica(options, openNode);
 }
 
-/** As {@link openReplicaOn}. @param owned - what belongs to a replica that has opened its journal itself */
+/** Like {@link openReplicaOn}. @param owned - the resources of a replica that has opened its own journal */
 export async function openLogReplica<State extends AnyState, Node extends ReplicaNode>(
   options: LogReplicaOptions<State>,
   openNode: (parts: NodeParts) => Promise<Node>,
@@ -252,7 +252,7 @@ export async function openLogReplica<State extends AnyState, Node extends Replic
   const capacity = new CapacityAccount(transport.id, clock, reporting);
   for (const name of usageQueries(settings.state))
     capacity.add(() => valueOf(machine.query({ name, args: [] })) as Usage);
-  // Before the node is open clients are told to ask another member.
+  // Until the node is open, requests are refused, so that clients try another member.
   const requests = openStateRequests(transport, group, { clock, ...reporting });
   try {
     const node = await openNode({ transport, journal, clock, group, stateMachine: machine, ...reporting });

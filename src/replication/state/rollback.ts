@@ -1,10 +1,10 @@
 import type { Clock } from '../../base/core/clock.js';
 import type { NodeId } from '../../base/core/node-id.js';
 
-/** What a {@link Rollback} needs. */
+/** The dependencies of a {@link RollbackGuard}. */
 export interface RollbackOptions {
   readonly clock: Clock;
-  /** Resolves when this member has applied all that is committed. */
+  /** Resolves when this member has applied all committed entries. */
   readonly catchUp: () => Promise<unknown>;
   /** Whether most voters have announced an older version than that of the data. */
   readonly isWanted: () => boolean;
@@ -19,9 +19,10 @@ export interface RollbackOptions {
 const FRESH_MS = 3000;
 
 /**
- * Decides whether a member without the option `revertTo` may run `revert`, which discards data. It may if the majority went back while
- * this member was running, and confirms that now. A member that starts among older ones is part of a release, not of a rollback.
- * Nor has anybody gone back when the older members become the majority because voters were added or removed.
+ * Decides whether a member without the option `revertTo` may run `revert`, which discards data. It may if a majority
+ * was downgraded while this member was running, and still confirms that. A member that starts among older members is
+ * part of an upgrade, not a rollback. Nor is it a rollback if older members become the majority through a membership
+ * change.
  */
 export class Rollback {
   readonly #options: RollbackOptions;
@@ -46,15 +47,15 @@ export class Rollback {
     return this.#answers !== null && this.#options.clock.now() < this.#answers.until ? this.#answers.members : [];
   }
 
-  /** To be called when the leader or a program changes, and at intervals. */
+  /** Re-evaluates the decision. Call it periodically, and when the leader or a program changes. */
   async look(): Promise<void> {
     if (this.#isAsking) return;
     this.#isAsking = true;
-    if (await this.#ask().catch(() => false)) this.#options.changed(); // without a leader, the next look tries again
+    if (await this.#ask().catch(() => false)) this.#options.changed(); // without a leader, the next check retries
     this.#isAsking = false;
   }
 
-  /** Returns whether there is news. */
+  /** Returns whether the decision may have changed. */
   async #ask(): Promise<boolean> {
     const { clock, catchUp, isWanted, poll } = this.#options;
     const wasRefused = this.isRefused;

@@ -3,19 +3,22 @@ import { isBytes } from '../../base/core/bytes.js';
 import { isPlain } from '../../base/core/is-plain.js';
 import { wellFormed } from '../../base/core/key.js';
 
-/** As deep as the codec goes. */
+/** The nesting limit of the codec. */
 const MAX_DEPTH = 64;
 
-/** The codec keeps half of a character in texts up to this length. */
+/** The codec preserves lone surrogates in strings up to this length. */
 const LONGEST_EXACT_KEY = 50;
 
-/** Sealed objects with bytes somewhere inside; `null` until there is one, so that most programs never look here. */
+/**
+ * Sealed objects that contain byte arrays. `null` until the first such object, so that most programs skip the lookup.
+ */
 let holdersOfBytes: WeakSet<object> | null = null;
 let sealedBytes = 0;
 
 /**
- * A copy of a value as a state holds it. Encoding changes nothing about it, so that a member which was restored from a snapshot has
- * the same; and nobody can change it in place, which neither undo nor an open snapshot would notice.
+ * Returns a deep-frozen copy of a value, for storage in a state. The copy survives encoding unchanged, so a member
+ * restored from a snapshot has the same value. Freezing prevents in-place changes, which would corrupt rollback and
+ * open snapshots.
  *
  * @throws NotEncodableError for what is not plain data
  */
@@ -31,7 +34,7 @@ export function hasBytes(value: unknown): value is object {
   return typeof value === 'object' && value !== null && (isBytes(value) || holdersOfBytes?.has(value) === true);
 }
 
-/** A copy of a sealed value, with bytes of its own. */
+/** Copies a sealed value, including its byte arrays. */
 export function copyOf<V>(value: V): V {
   return sealPart(value, '', MAX_DEPTH) as V;
 }
@@ -43,7 +46,7 @@ function sealPart(value: unknown, path: string, depthLeft: number): unknown {
     case 'boolean':
       return value;
     case 'number':
-      if (Number.isFinite(value)) return value + 0; // -0 is 0
+      if (Number.isFinite(value)) return value + 0; // normalizes -0 to 0
       throw new NotEncodableError(path, `is ${value}; numbers must be finite`);
     case 'object':
       if (value === null) return value;
@@ -67,14 +70,14 @@ function sealObject(value: object, path: string, depthLeft: number): object {
     const partPath = path === '' ? name : `${path}.${name}`;
     if (name === '__proto__') throw new NotEncodableError(partPath, 'is a key that is not allowed');
     const key = name.length > LONGEST_EXACT_KEY ? wellFormed(name) : name;
-    if (part !== undefined) sealed[key] = sealPart(part, partPath, depthLeft); // as everywhere, these are left out
+    if (part !== undefined) sealed[key] = sealPart(part, partPath, depthLeft); // undefined fields are omitted, as in the codec
   }
   return sealed;
 }
 
 /**
- * Without a path for each part that is a text or a whole number, as most are: making it takes longer than the copy. An array that
- * grows would reserve 17 places.
+ * Builds no error path for strings and integers, since that would cost more than the copy. The result is preallocated,
+ * because a growing array reserves 17 slots.
  */
 function sealArray(value: readonly unknown[], path: string, depthLeft: number): unknown[] {
   const sealed = new Array<unknown>(value.length);

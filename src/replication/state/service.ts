@@ -24,7 +24,7 @@ import type { WatchHub } from './watches/hub.js';
 import { READ, type ReadAnswer, type WatchRequest } from './watches/protocol.js';
 import { HeldRounds } from './watches/rounds.js';
 
-/** A query; `local` asks for what the member has by now. Answered with a `CallResult`. */
+/** A query, answered with a `CallResult`. With `local`, the member answers from its own, possibly stale, data. */
 export interface QueryRequest {
   readonly query: Uint8Array;
   readonly local: boolean;
@@ -33,10 +33,10 @@ export interface QueryRequest {
 /** Asks a member for its wall clock. */
 export const TIME_OF_DAY = '$time';
 
-/** Asks a member what commands did there, in a log of calls. */
+/** Asks a member for the effects of its recent commands, in a log of calls. */
 export const EFFECTS = '$effects';
 
-/** What a {@link StateService} stands on. */
+/** The dependencies of a {@link StateService}. */
 export interface ServiceOptions {
   readonly log: ReplicatedLog<Answer>;
   readonly clock: Clock;
@@ -49,28 +49,30 @@ export interface ServiceOptions {
   readonly hub: WatchHub;
   readonly cluster: ClusterParts;
   readonly leaderNews: LeaderNews;
-  /** Answers requests that are none of a state. Default: they are refused */
+  /** Handles the application's own requests. Default: they are refused */
   readonly onRequest: OnRequest | undefined;
 }
 
 /** Handles a request sent with `ask`. The body is untrusted: validate it. */
 export type OnRequest = (body: unknown, signal?: AbortSignal) => unknown;
 
-/** Requests that wait for something to happen may be many: each client may have thousands of them. */
+/** The limit on concurrent requests. It is high because each client may have thousands of long polls. */
 const MOST_REQUESTS = 131_072;
 
-/** Opens the requests of members and clients of a group on a transport. */
+/** Opens the request channel that the members and clients of a group use. */
 export function openStateRequests(transport: Transport, group: string, settings: RequestsOptions): ChannelRequests {
   const channel = transport.channel(`${group}/calls`);
   return new ChannelRequests(channel, { ...settings, maxPending: MOST_REQUESTS, maxServing: MOST_REQUESTS });
 }
 
-/** How many bytes fit into one of those requests or its answer: at least 1, and finite, so that any codec can send it. */
+/**
+ * How many bytes fit into a request or answer on that channel: at least 1, and finite, so that any codec can send it.
+ */
 export function roomOf(transport: Transport, group: string): number {
   return Math.max(1, Math.min(maxPayloadBytes(transport.channel(`${group}/calls`)), 2 ** 30));
 }
 
-/** What a member does for clients, for other members, and for itself. */
+/** Serves the requests of clients, of other members, and of this member itself. */
 export class StateService {
   readonly #options: ServiceOptions;
   readonly #rounds = new HeldRounds();
@@ -82,18 +84,18 @@ export class StateService {
   }
 
   /**
-   * Answers a request from outside. Bytes are a command of a session, or a batch of them.
+   * Answers an untrusted request. A byte body is a session command, or a batch of them.
    *
-   * @param isInside - whether it came on the transport on which the members reach each other
+   * @param isInternal - whether the request arrived on the transport that connects the members
    */
   answer(body: unknown, isInside: boolean, context: Pick<RequestContext, 'from' | 'signal'>): unknown {
     const { commands, machine, dispatcher, peers } = this.#options;
     if (!isInside && machine.hasParts) this.#refuseParts(body);
-    if (isBytes(body)) return commands.propose(body); // without the signal, which takes a tenth of the time of a leader
+    if (isBytes(body)) return commands.propose(body); // no signal: it would cost a tenth of the leader's CPU time
     if (body === 'members') return this.#members(isInside);
     if (body === TIME_OF_DAY) return machine.time.own();
     if (body === EFFECTS) return machine.effects.all;
-    if (body === 'effects') return []; // those of version 0.1 have other checksums
+    if (body === 'effects') return []; // asked by version 0.1, whose checksums differ
     const question = parseQuestion(body);
     if (question !== null) return this.#answerQuestion(question, isInside, context);
     if (!isInside && isClusterRequest(body)) throw notAnOperatorError();
@@ -105,7 +107,7 @@ export class StateService {
     throw new QuorateError('not-served', `${peers.id} does not know ${context.from} as a member`);
   }
 
-  /** Clients on other transports, such as browsers, use only the state of the user. */
+  /** Clients on extra transports, such as browsers, may use only the user-defined state. */
   #refuseParts(body: unknown): void {
     const question = parseQuestion(body);
     const calls = isBytes(body) ? this.#options.machine.newCallsIn(body) : [];
@@ -128,7 +130,7 @@ export class StateService {
     return 'round' in question ? this.#rounds.during(from, question.round, answer) : answer;
   }
 
-  /** Answers a request that is none of a state. */
+  /** Answers an administrative request, or passes the request to `onRequest`. */
   answerOther(body: unknown, signal?: AbortSignal): unknown {
     const { onRequest, cluster } = this.#options;
     if (isClusterRequest(body)) return answerOperator(cluster, body, signal);
@@ -138,9 +140,10 @@ export class StateService {
   }
 
   /**
-   * Answers a query or a watch by what this member has. If its program has another version than the data, it asks one that has the same.
+   * Answers a query or watch from local data. If this program's version differs from the data's, forwards it to a
+   * member whose version matches.
    *
-   * @param isForwarded - whether another member asks, so that the question must not go on
+   * @param isForwarded - whether another member sent the request, so that it must not be forwarded again
    */
   async ask(question: Question, signal?: AbortSignal, isForwarded = false): Promise<unknown> {
     const { log, machine, versions, peers, hub } = this.#options;
@@ -164,7 +167,7 @@ export class StateService {
     return this.#forwarders.get(member)!.forward(question, signal);
   }
 
-  /** As clients of any log are told: see `serveClients`. */
+  /** The member list in the format that clients of any log expect: see `serveClients`. */
   #members(tellsAddresses: boolean): Readonly<Record<NodeId, string | null>> {
     const { log, transport } = this.#options;
     const stored = Object.entries(log.status().addresses).map(([id, address]) => ({ id, address }));
@@ -174,7 +177,7 @@ export class StateService {
   }
 }
 
-/** What any member answers, also a follower. */
+/** A read-only request, which followers can answer too. */
 type Question = QueryRequest | WatchRequest | typeof READ;
 
 function callOf(question: QueryRequest | WatchRequest): Uint8Array {

@@ -7,10 +7,10 @@ import type { Answer } from './call-result.js';
 import type { ReplicaNode } from './replica.js';
 
 /*
- * The entries of the host, which is machine 0, stand in the log as they are: their first byte is below TAG. An entry of
- * guest N stands behind the byte TAG + N. Behind TAG itself stands the first command, which all machines apply.
+ * Entries of the host (machine 0) are logged unchanged; their first byte is below TAG. An entry of guest N is prefixed
+ * with the byte TAG + N. TAG itself prefixes the first command, which all machines apply.
  *
- * A snapshot holds the number of machines, and then for each its chunks, each behind its length, and a 0.
+ * A snapshot holds the number of machines, then each machine's length-prefixed chunks, terminated by a 0.
  */
 const TAG = 0xa0;
 

@@ -13,8 +13,8 @@ import { withLogPlatform } from './log-platform.js';
 import { Stamps } from './stamp.js';
 
 /**
- * Applies a log of calls, in which each member runs each command. Logs of version 0.1 are such logs until they change over, and so are those
- * of states with collections of their own, such as the embedded store.
+ * Applies a log of calls, in which every member runs every command. Logs of version 0.1 use this format until they
+ * switch to updates. So do states with custom collections, such as the embedded store.
  */
 export class CallLog {
   readonly effects = new Effects();
@@ -35,7 +35,7 @@ export class CallLog {
   /**
    * Applies the entries that have no answer yet, and adds their answers.
    *
-   * @returns whether it has stopped because the log holds updates from there on
+   * @returns whether it stopped because the log switched to updates
    */
   apply(entries: readonly CommittedCommand[], answers: Answer[]): boolean {
     const contents = this.#parts.contents();
@@ -53,16 +53,16 @@ export class CallLog {
     return this.#isOver;
   }
 
-  /** Before the log may hold batches, one counts as a command, which nobody can read. */
+  /** Until batching is enabled in the log, a batch is treated as one unreadable command. */
   #applyEntry(contents: Contents, entry: CommittedCommand): Answer {
     if (contents.programs.batches !== true) return this.#applyCommands([entry])[0]!;
-    // The number of a command is its place in the log, or the next one that is free where batches have taken that.
+    // A command's number is its log index, or the next free number if batches have used that index.
     const numbered = (data: Uint8Array): CommittedCommand => ({
       index: (contents.number = Math.max(contents.number + 1, entry.index)),
       data,
     });
     const answers = this.#applyCommands(commandsIn(entry.data).map(numbered));
-    // The log carries it to the member that proposed the batch, which knows that there is a list.
+    // The answer goes to the member that proposed the batch, which expects an array.
     return isBatch(entry.data) ? (answers as unknown as Answer) : answers[0]!;
   }
 
@@ -86,7 +86,7 @@ export class CallLog {
   };
 
   #runCommand({ store, time }: Contents, call: StateCall, index: number): CallResult {
-    // Members with other programs would come to other states: this one must not go on.
+    // Stop this member: continuing with a different program would make its state diverge.
     if (!store.hasCommand(call.name)) {
       const remedy = 'install the program that the other members have';
       throw new QuorateError(

@@ -7,25 +7,25 @@ import type { Store, Warn } from '../store.js';
 import type { Effects } from './comparison.js';
 import { takeUsed } from './log-platform.js';
 
-/** How often each command is run twice: mistakes show early, and later runs cost nothing. */
+/** How many calls of each command are run twice. Mistakes show up early, and later calls have no overhead. */
 const CHECKED_RUNS = 100;
 
 const codec = /* @__PURE__ */ messagePackCodec();
 
-/** Runs the first calls of each command twice. What depends on something else than the state, the arguments and the context shows then. */
+/** Detects non-determinism by running the first calls of each command twice, and comparing their effects. */
 export class CheckedRuns {
   readonly #warn: Warn;
   readonly #effects: Effects;
   /** How often each command was run twice. */
   readonly #checked = new Map<string, number>();
 
-  /** @param effects - is told what the commands did */
+  /** @param effects - records the effects of the checked commands */
   constructor(warn: Warn, effects: Effects) {
     this.#warn = warn;
     this.#effects = effects;
   }
 
-  /** As `Store.run`. */
+  /** Like `Store.run`, with the determinism check. */
   run(store: Store, call: StateCall, index: number, time: number): CallResult {
     const { name } = call;
     const checked = this.#checked.get(name) ?? 0;
@@ -47,14 +47,14 @@ export class CheckedRuns {
     return result;
   }
 
-  /** Once for each function. */
+  /** Warns, and stops checking this command. */
   #warnOf(name: string, message: string): void {
     this.#checked.set(name, CHECKED_RUNS);
     this.#warn(new QuorateError('not-deterministic', message));
   }
 }
 
-/** What the last command returned and changed, in terms that a snapshot keeps. */
+/** Encodes the result and changes of the last command, using only data that survives a snapshot. */
 function effectOf(store: Store, result: CallResult): Uint8Array {
   const collections = store.collections.filter(({ name }) => !name.startsWith('$')).map(({ collection }) => collection);
   return codec.encode([result ?? null, store.changes.effects(collections)]);

@@ -6,10 +6,10 @@ import type { NodeId } from '../../../base/core/node-id.js';
 import type { MemberProblem } from '../../log/problems.js';
 import { every } from '../every.js';
 
-/** What a command did on one member: its place in the log, its name, and a checksum of its result and of what it changed. */
+/** The effect of a command on one member: its log index, its name, and a checksum of its result and changes. */
 export type Effect = readonly [index: number, name: string, checksum: number];
 
-/** How many effects are kept: others are asked for them within seconds. */
+/** How many effects are kept. Members compare them within seconds. */
 const MOST_EFFECTS = 1000;
 
 /** The effects of recent commands on this member, for comparison with other members. */
@@ -46,7 +46,7 @@ export class Effects {
   }
 }
 
-/** What a {@link Comparison} needs. */
+/** Options of an {@link EffectComparison}. */
 export interface ComparisonOptions {
   readonly effects: Effects;
   readonly clock: Clock;
@@ -61,8 +61,8 @@ export interface ComparisonOptions {
 const EVERY_MS = 2000;
 
 /**
- * Compares what commands did here and on other members: finds those that depend on what only one process knows, such as the order of
- * a map that is no part of the state. For development, and for logs of calls.
+ * Compares the effects of commands across members. Finds commands that depend on process-local data, such as the order
+ * of a map outside the state. Used only in development, for logs of calls.
  */
 export class Comparison {
   readonly #options: ComparisonOptions;
@@ -76,7 +76,7 @@ export class Comparison {
     this.close = every(options.clock, EVERY_MS, () => this.#compare());
   }
 
-  /** What was found since this member started. */
+  /** The differences found since this member started. */
   get problems(): MemberProblem[] {
     return [...this.#told.values()];
   }
@@ -86,7 +86,7 @@ export class Comparison {
     if (effects.lastIndex === this.#comparedTo) return;
     this.#comparedTo = effects.lastIndex;
     for (const member of others()) {
-      const theirs = await effectsOf(member).catch(() => null); // it may be away, or not in development
+      const theirs = await effectsOf(member).catch(() => null); // the member may be down, or not in development mode
       const name = effects.firstDifferingFrom(theirs);
       if (name !== undefined) this.#tell(name, member);
     }

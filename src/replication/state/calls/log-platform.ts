@@ -1,6 +1,6 @@
 import type { StateContext } from '../context.js';
 
-/** `null` outside of commands, where nobody looks at it. */
+/** The context of the running command. Only read while the globals are replaced. */
 let current: StateContext | null = null;
 let used: string | null = null;
 
@@ -12,7 +12,7 @@ function use(name: string): StateContext {
 const now = (): number => use('Date.now()').time;
 const random = (): number => use('Math.random()').random();
 
-/** `Date` with another present. */
+/** A `Date` whose current time is the time of the log. */
 const LogDate = /* @__PURE__ */ new Proxy(Date, {
   construct: (target, args: [], newTarget) =>
     Reflect.construct(target, args.length === 0 ? [use('new Date()').time] : args, newTarget) as object,
@@ -21,8 +21,8 @@ const LogDate = /* @__PURE__ */ new Proxy(Date, {
 });
 
 /**
- * Runs commands with `Date` and `Math.random` of the log: those of the platform would give each member another state. Commands
- * are not async, so nobody else sees them.
+ * Runs commands with `Date` and `Math.random` replaced by deterministic versions, since the real ones would make
+ * members diverge. Commands are synchronous, so no other code sees the replacements.
  *
  * Compatibility: stored logs of calls replay correctly only with this. Replace no further global.
  */
@@ -40,7 +40,7 @@ export function withLogPlatform<Result>(context: StateContext, run: () => Result
   }
 }
 
-/** What commands have used of it since the last call; `null` for nothing. */
+/** Returns the replaced global that commands used last, and resets it; `null` if none was used. */
 export function takeUsed(): string | null {
   const name = used;
   used = null;

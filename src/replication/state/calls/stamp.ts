@@ -2,14 +2,14 @@ import { allocateBytes } from '../../../base/core/bytes.js';
 import type { CommittedCommand } from '../../log/state-machine.js';
 
 /*
- * Each command in a log of calls stands behind the time of the member that proposed it: a byte for the format, and six for
- * milliseconds since the Unix epoch. Clients, whose clocks are anybody's, have no part in it.
+ * In a log of calls, each command is prefixed with the proposing member's time: one format byte, and six bytes of
+ * milliseconds since the Unix epoch. The clocks of clients are not trusted.
  */
 const FORMAT = 1;
 const STAMP_BYTES = 7;
 const LATEST_MS = 2 ** 48 - 1;
 
-/** A command as it goes into the log. */
+/** Prefixes a command with its timestamp. */
 export function stamped(command: Uint8Array, timeMs: number): Uint8Array {
   const bytes = allocateBytes(STAMP_BYTES + command.length);
   const time = Math.min(Math.max(Math.floor(timeMs), 0), LATEST_MS);
@@ -22,7 +22,7 @@ export function stamped(command: Uint8Array, timeMs: number): Uint8Array {
   return bytes;
 }
 
-/** Where the command begins behind its stamp; at the end of the bytes when there is no stamp. */
+/** The offset of the command after its stamp; `bytes.length` if there is no valid stamp. */
 export function startOfCommand(bytes: Uint8Array): number {
   return bytes[0] === FORMAT && bytes.length >= STAMP_BYTES ? STAMP_BYTES : bytes.length;
 }
@@ -34,12 +34,14 @@ function timeOf(bytes: Uint8Array): number {
   return time;
 }
 
-/** The stamps of the commands that are being applied: what stands between the log and the state may leave some out. */
+/**
+ * Looks up the stamps of the commands being applied. The layers between the log and the state may skip some commands.
+ */
 export class Stamps {
   #commands: readonly CommittedCommand[] = [];
   #next = 0;
 
-  /** These are applied now, or a part of them, in this order. */
+  /** Sets the commands that are about to be applied, in order. */
   begin(commands: readonly CommittedCommand[]): void {
     this.#commands = commands;
     this.#next = 0;

@@ -37,7 +37,7 @@ export interface ClusterCalls {
   transferLeadership(this: void, to?: NodeId | null, options?: CallOptions): Promise<NodeId>;
 }
 
-/** How operators reach the leader. */
+/** The route and retry settings for administrative calls. */
 export interface OperatorRoute {
   readonly route: Pick<LeaderRoute, 'ask' | 'problems'>;
   readonly clock: Clock;
@@ -50,7 +50,7 @@ const WORK_MS = 3_600_000;
 
 const BACK_OFF = { backoffMs: 20, maxBackoffMs: 500 };
 
-/** The calls of operators. */
+/** Creates the administrative calls on a route. */
 export function clusterCalls(operator: OperatorRoute): ClusterCalls {
   const status = (signal: AbortSignal | undefined, withCapacity = false): Promise<ClusterStatus> =>
     askLeader(operator, { $cluster: 'status', withCapacity }, signal) as Promise<ClusterStatus>;
@@ -75,12 +75,12 @@ export function clusterCalls(operator: OperatorRoute): ClusterCalls {
   };
 }
 
-/** The calls of operators that a member or a client has, for what wraps it. */
+/** Picks the administrative calls from a member or client, so that a wrapper can expose them. */
 export function clusterCallsOf({ clusterStatus, changeMembers, transferLeadership }: ClusterCalls): ClusterCalls {
   return { clusterStatus, changeMembers, transferLeadership };
 }
 
-/** Repeats a request until a leader has done or refused it. Making it twice does no harm. */
+/** Retries an idempotent request until a leader completes or refuses it. */
 export async function askLeader(
   { route, clock, random, callTimeoutMs }: OperatorRoute,
   request: ClusterRequest,
@@ -107,7 +107,7 @@ export async function askLeader(
   });
 }
 
-/** A timeout that the leader reports is its verdict on a new member. */
+/** Whether to retry. A timeout reported by the leader is final: it means that a new member did not answer. */
 function passes(error: unknown): boolean {
   return isQuorateError(error, 'timeout') ? error instanceof TimeoutError : isWorthRepeating(error);
 }

@@ -2,7 +2,7 @@ import type { Clock } from '../../../base/core/clock.js';
 import type { Transport } from '../../../base/core/transport.js';
 import { ChannelRequests } from '../../../io/requests/request.js';
 
-/** The parts of this package that keep a replicated state. `state` is a user's own. */
+/** The parts of this package that keep a replicated state. `state` is a user-defined state. */
 export type Part = 'state' | 'store' | 'jobs' | 'streams' | 'app';
 
 /** A group, and the part that runs in it. Another version may name other parts. */

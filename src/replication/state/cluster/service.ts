@@ -7,28 +7,28 @@ import type { Peers } from '../peers.js';
 import type { ReplicaNode } from '../replica.js';
 import { clusterStatusOf, type ClusterStatus, type LeaderStatus } from './status.js';
 
-/** What operators ask the leader for. */
+/** An administrative request, usually sent to the leader. */
 export type ClusterRequest =
   | { readonly $cluster: 'status'; readonly withCapacity?: boolean }
-  /** The leader asks this of the other members. */
+  /** Sent by the leader to the other members. */
   | { readonly $cluster: 'capacity' }
   | { readonly $cluster: 'change'; readonly change: MembershipRequest; readonly force: boolean }
-  /** Without `to`, any leader but `from` will do: so the request may be repeated. */
+  /** Without `to`, any leader other than `from` satisfies the request, which makes it idempotent. */
   | { readonly $cluster: 'transfer'; readonly from: NodeId; readonly to: NodeId | null }
-  /** Goes to the member that is to lead, not to the leader. */
+  /** Sent to the member that should become leader. */
   | { readonly $cluster: 'promote'; readonly force: boolean }
   | { readonly $cluster: 'backup'; readonly step: unknown };
 
-/** Answers a step of a backup. The step comes from outside: parse it. */
+/** Answers a step of a backup. The step is untrusted: parse it. */
 export type ServeBackup = (step: unknown, node: ReplicaNode, signal: AbortSignal | undefined) => Promise<unknown>;
 
-/** What a leader answers operators with. */
+/** The dependencies for answering administrative requests. */
 export interface ClusterParts {
   readonly node: ReplicaNode;
   readonly peers: Peers;
-  /** That of the node, with the problems of the state. */
+  /** The node's status, including the problems of the state. */
   readonly status: () => LeaderStatus;
-  /** Only a member with a journal in files has it. */
+  /** Present only on a member with a file journal. */
   readonly serveBackup: ServeBackup | undefined;
 }
 
@@ -37,7 +37,7 @@ export function isClusterRequest(body: unknown): body is ClusterRequest {
   return typeof (Object(body) as Partial<ClusterRequest>).$cluster === 'string';
 }
 
-/** Answers an operator. @throws NotLeaderError */
+/** Answers an administrative request. @throws NotLeaderError */
 export async function answerOperator(
   { node, peers, status, serveBackup }: ClusterParts,
   request: ClusterRequest,
@@ -73,7 +73,7 @@ export async function answerOperator(
 /** How long the leader waits for a member's capacity. */
 const CAPACITY_MS = 500;
 
-/** Leaves out the capacity of members that are down, or whose version has none. */
+/** Adds the capacity of each member. Omits members that are down, or too old to report it. */
 async function statusWithCapacity(own: LeaderStatus, peers: Peers): Promise<ClusterStatus> {
   const status = clusterStatusOf(own);
   if (!own.capacity?.length) return status;
@@ -83,7 +83,7 @@ async function statusWithCapacity(own: LeaderStatus, peers: Peers): Promise<Clus
   return { ...status, capacity: [own.capacity, ...others].flat() };
 }
 
-/** Only a node of primary and backups can take over without an election. */
+/** Only a primary-backup node can take over without an election. */
 function promote(
   node: ReplicaNode & { promote?(options: object): unknown },
   force: boolean,
@@ -93,7 +93,7 @@ function promote(
   throw new QuorateError('not-supported', 'this protocol elects its leader; start a majority of the members');
 }
 
-/** Clients on other transports, such as browsers, only use the state. Code `permission-denied`. */
+/** The `permission-denied` error for clients on extra transports, such as browsers, which may only use the state. */
 export function notAnOperatorError(): QuorateError {
   const remedy = 'connect to the addresses at which the members reach each other';
   return new QuorateError('permission-denied', `clients on this transport cannot operate the cluster; ${remedy}`);

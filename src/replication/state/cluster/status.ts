@@ -24,13 +24,13 @@ export interface MemberStatus {
   readonly silentMs: number;
 }
 
-/** The status of a leader. Some logs know how the other members are. */
+/** The status of a leader. Some protocols also report the progress of its peers. */
 export type LeaderStatus = ReplicatedLogStatus & {
   readonly peers?: readonly Pick<MemberStatus, 'id' | 'lag' | 'silentMs'>[];
   readonly capacity?: readonly Capacity[];
 };
 
-/** What the status of a leader says of its cluster. */
+/** Derives the cluster status from the leader's status. */
 export function clusterStatusOf(status: LeaderStatus): ClusterStatus {
   const { id: leader, members: voters, addresses, peers = [], problems = [] } = status;
   const members = Object.entries(addresses).map(([id, address]): MemberStatus => {

@@ -1,22 +1,22 @@
 import type { ChangeLog } from '../change-log.js';
 import type { Expiries } from './expiry.js';
 
-/** What a state does with each of its collections, besides what functions of the user do. */
+/** The internal operations of a collection: rollback, replication and snapshots. */
 export interface Collection {
-  /** Takes back a change that was noted in the `ChangeLog`: `before` is what was there. */
+  /** Rolls back a change recorded in the `ChangeLog`. `before` is the previous value. */
   undo(key: unknown, before: unknown): void;
   /**
-   * Makes a change that was noted in a `ChangeLog`, here or on another member. The value is sealed; `undefined` removes one. A state with
-   * a collection that lacks this keeps calls in its log.
+   * Applies a change recorded in a `ChangeLog`, here or on another member. The value is sealed; `undefined` means
+   * removal. If any collection lacks this method, the state uses a log of calls.
    */
   redo?(key: unknown, value: unknown): void;
-  /** What is under a key that was noted as changed; `undefined` for nothing. */
+  /** The current value of a changed key; `undefined` if there is none. */
   current(key: unknown): unknown;
-  /** All that is in it as of this call, in records of a few values each. */
+  /** A snapshot of the contents, as records of a few values each. */
   records(): Iterable<readonly unknown[]>;
   /** Adds a record of {@link Collection.records} to a new collection. */
   load(record: readonly unknown[]): void;
-  /** All records were added: does what is left, with a rest after each few milliseconds. */
+  /** Finishes loading after the last record. Awaits `rest` every few milliseconds to yield to the event loop. */
   loaded?(rest: () => Promise<void>): Promise<void>;
 }
 

@@ -48,14 +48,14 @@ export class Expired {
     return slot !== undefined && isBefore(slot, this.horizon);
   }
 
-  /** Notes that the command sets a key. Returns whether that replaces an expired entry. */
+  /** Records that the command sets a key. Returns whether that replaces an expired entry. */
   replace(key: StateKey): boolean {
     if (!this.has(key)) return false;
     this.#replaced.set(identityOf(key), this.#replaced.size);
     return true;
   }
 
-  /** The entries of a loop that have not expired. @param stored - how many entries the map stores */
+  /** Filters expired entries out of an iteration. @param stored - how many entries the map stores */
   omitFrom<K extends StateKey, V>(read: (skips: SkipsPage) => Iterable<[K, V]>, stored: number): Iterable<[K, V]> {
     if (this.#ofEarlierTimes === stored) return read(() => true);
     const begun = this.#replaced.size;

@@ -12,15 +12,19 @@ export interface Expiry {
   readonly expiresAt?: number | undefined;
 }
 
-/** When the entries of one map expire. */
+/** The expiry times of one map's entries. */
 export interface Expiries {
   get(key: StateKey): number | undefined;
-  /** The entry is being stored. Returns `false` if its time is over already. @throws InvalidOptionError */
+  /**
+   * Sets the expiry of an entry that is being stored. Returns `false` if it has already expired.
+   *
+   * @throws InvalidOptionError
+   */
   set(key: StateKey, expiry: Expiry | undefined): boolean;
   delete(key: StateKey): void;
   /** The entries to hide from the running function; `undefined` when there are none. @internal */
   expired?(): Expired | undefined;
-  /** What a schedule needs to know of the commands, and of the one that runs. */
+  /** For schedules: checks command names, and provides the running command's time and new ids. */
   readonly commands: { has(name: string): boolean; time(): number; newId(): string };
 }
 
@@ -31,7 +35,7 @@ export function timeOfExpiry(expiry: Expiry, now: number): number {
   const allowed = 'an object such as { ttlMs: 60_000 } or { expiresAt: date.getTime() }';
   if (!isPlain(checkOptions('expiry', expiry, allowed))) throw new InvalidOptionError('expiry', expiry, allowed);
   const { ttlMs, expiresAt, ...others } = expiry;
-  // After a mere warning, the entry would stay for ever.
+  // Throw rather than warn: with a misspelled key, the entry would never expire.
   for (const key of Object.keys(others)) throw new InvalidOptionError('a key of expiry', key, 'ttlMs or expiresAt');
   if (ttlMs !== undefined && expiresAt !== undefined) {
     throw new InvalidOptionError('ttlMs', ttlMs, 'left out when expiresAt is given');
@@ -41,12 +45,12 @@ export function timeOfExpiry(expiry: Expiry, now: number): number {
   return Math.min(now + checkDuration('ttlMs', ttlMs, 1), LATEST_MS);
 }
 
-/** Whole milliseconds. @throws InvalidOptionError */
+/** Validates a duration, and rounds it up to whole milliseconds. @throws InvalidOptionError */
 export function checkDuration(name: string, ms: unknown, min: number): number {
   return Math.ceil(checkNumber(name, ms, { min, integer: false }));
 }
 
-/** Whole milliseconds. @throws InvalidOptionError */
+/** Validates a timestamp, and rounds it up to whole milliseconds. @throws InvalidOptionError */
 export function checkTimeOfDay(name: string, ms: unknown): number {
   if (typeof ms === 'number' && Math.abs(ms) <= LATEST_MS) return Math.ceil(ms);
   throw new InvalidOptionError(name, ms, 'milliseconds since the Unix epoch, such as date.getTime()');

@@ -1,7 +1,7 @@
 import { isBytes } from '../../../base/core/bytes.js';
 import { seal } from '../seal.js';
 
-/** Small byte values are cut from pieces of memory of this size, in bytes. Larger pieces would keep more of what was replaced. */
+/** Small byte values are allocated from slabs of this size. Larger slabs would keep more replaced values in memory. */
 const SLAB_BYTES = 1024;
 
 /** Engines keep arrays up to this size in their heap, where they cost next to nothing. */
@@ -11,9 +11,9 @@ let slab = /* @__PURE__ */ new Uint8Array(0);
 let used = 0;
 
 /**
- * A copy of a value for a collection, as of `seal`. Small byte values share memory, since each of its own takes a microsecond and
- * 300 bytes more. Nothing else shares that: callers may transfer what they get, and what is soon forgotten would stay with what is
- * kept.
+ * Copies a value for storage in a collection, like `seal`. Small byte arrays share a slab, since a separate buffer
+ * costs a microsecond and 300 extra bytes. Only stored values use the slabs: callers may transfer buffers that they
+ * receive, and long-lived values would keep short-lived data in memory.
  *
  * @throws NotEncodableError for what is not plain data
  */

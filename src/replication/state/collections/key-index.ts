@@ -3,21 +3,24 @@ import type { Key } from '../../../base/core/key.js';
 const PARTS = 256;
 
 /**
- * The part of each hash of 12 bits. The last part gets twice as many keys as the first, and those between follow in even steps: a `Map`
- * grows whenever its size has doubled, and parts of equal size would all grow at once.
+ * Maps a 12-bit hash to a shard. Shard sizes increase steadily, up to twice the first: a `Map` rehashes whenever its
+ * size doubles, and equal shards would all rehash at once.
  */
 const partOfHash = /* @__PURE__ */ Uint8Array.from({ length: 4096 }, (_, hash) => PARTS * Math.log2(1 + hash / 4096));
 
-/** How many units at the end of a text count: what tells keys apart stands there. */
+/** How many code units at the end of a string are hashed. Keys usually differ at the end. */
 const HASHED_UNITS = 8;
 
-/** So many keys are added in about a millisecond. */
+/** Adding this many keys takes about a millisecond. */
 const STEP_KEYS = 4096;
 
-/** The entry of each key. One `Map` of a million keys would stop everything for 0.1 s whenever it grows. */
+/**
+ * A sharded map from key to entry. A single `Map` of a million keys would block the event loop for 0.1 s on each
+ * rehash.
+ */
 export class KeyIndex<K extends Key, Entry extends object> {
   readonly #parts: (Map<K, Entry> | undefined)[] = new Array<undefined>(PARTS).fill(undefined);
-  /** By part, what is loaded and in no `Map` yet: each key before its entry. */
+  /** Loaded entries that are not in a `Map` yet, by shard, flattened as key, entry, key, entry. */
   readonly #loading: ((K | Entry)[] | undefined)[] = new Array<undefined>(PARTS).fill(undefined);
 
   get(key: K): Entry | undefined {
@@ -28,12 +31,12 @@ export class KeyIndex<K extends Key, Entry extends object> {
     (this.#parts[partOf(key)] ??= new Map()).set(key, entry);
   }
 
-  /** As `set`, of a new key in a new index: it is found once {@link KeyIndex.loaded} has resolved. */
+  /** Bulk-loads a new key into a new index. It becomes visible once {@link KeyIndex.loaded} has resolved. */
   load(key: K, entry: Entry): void {
     (this.#loading[partOf(key)] ??= []).push(key, entry);
   }
 
-  /** Fills one `Map` after the other: while it grows, it stays in the cache of the processor, which halves the time. */
+  /** Builds the shards one at a time, so that each stays in the CPU cache. That halves the load time. */
   async loaded(rest: () => Promise<void>): Promise<void> {
     for (const [at, entries] of this.#loading.entries()) {
       if (entries === undefined) continue;

@@ -33,23 +33,27 @@ export interface Range<K, Bound = K> {
   readonly reverse?: boolean;
 }
 
-/** The keys from one on, and before another one. `undefined` is no limit. */
+/** The keys from `from` (inclusive) to `to` (exclusive). `undefined` means unbounded. */
 export interface Interval {
   readonly from: StateKey | undefined;
   readonly to: StateKey | undefined;
 }
 
-/** Stands behind all numbers and texts. */
+/** A sentinel that sorts after all numbers and strings. */
 const BEHIND_TEXTS: readonly never[] = [];
 
-/** Stands behind all keys. */
+/** A sentinel that sorts after all keys. */
 export const BEHIND_ALL: StateKey = [BEHIND_TEXTS as never];
 
 export function isTuple(key: unknown): key is readonly Key[] {
   return Array.isArray(key);
 }
 
-/** A key that survives encoding as it is, and that nobody can change. @throws QuorateError with code `invalid-key` */
+/**
+ * Validates a key, and returns an immutable form that survives encoding unchanged.
+ *
+ * @throws QuorateError with code `invalid-key`
+ */
 export function checkStateKey<K extends StateKey>(key: K): K {
   if (typeof key === 'string' || Number.isFinite(key)) return checkKey(key as Key) as K;
   if (isTuple(key)) return Object.freeze(Array.from(key, checkPart)) as K;
@@ -64,7 +68,7 @@ export function storedKey<K>(key: K): K {
   return isCut ? (key.map(storedKey) as K) : key;
 }
 
-/** A range over stored keys. The same object if nothing in it changes. */
+/** Normalizes the bounds of a range like stored keys. Returns the same object if nothing changes. */
 export function storedRange<K>(range: Range<K> | undefined): Range<K> | undefined {
   let stored = range;
   for (const name of ['from', 'to', 'prefix'] as const) {
@@ -75,18 +79,20 @@ export function storedRange<K>(range: Range<K> | undefined): Range<K> | undefine
   return stored;
 }
 
-/** Whether a bound holds a value that has no place among keys, such as a `Date`. It would match all keys or none. */
+/**
+ * Whether a bound holds a value that cannot be ordered among keys, such as a `Date`. It would match all keys or none.
+ */
 export function isUnordered(bound: unknown): boolean {
   if (isTuple(bound)) return bound.some(isUnordered);
   return bound !== undefined && bound !== null && typeof bound !== 'string' && typeof bound !== 'number';
 }
 
-/** Half a character at the end of a string stays, since it matches the whole character. */
+/** A trailing high surrogate is kept, since it is a prefix of a whole character. */
 function storedPrefix(prefix: unknown): unknown {
   return typeof prefix === 'string' && /[\uD800-\uDBFF]$/.test(prefix) ? prefix : storedKey(prefix);
 }
 
-/** A string, or the last part of a tuple, is only a position, so it stays. */
+/** A string, or the last part of a tuple, only marks a position in the order, so it is not normalized. */
 function storedBound(bound: unknown): unknown {
   if (!isTuple(bound)) return bound;
   const leading = bound.slice(0, -1);
@@ -99,7 +105,10 @@ function checkPart(part: Key, at: number): Key {
   throw new QuorateError('invalid-key', `${found}; it must be a string or a finite number`);
 }
 
-/** Whether one key stands before another one. Texts and numbers are compared in places of their own, which engines compile better. */
+/**
+ * Whether `a` sorts before `b`. Strings and numbers are compared in separate expressions, which engines optimize
+ * better.
+ */
 export function isBefore(a: StateKey, b: StateKey): boolean {
   if (typeof a === 'string') return typeof b === 'string' ? a < b : isTuple(b);
   if (typeof a === 'number') return typeof b === 'number' ? a < b : true;
@@ -115,12 +124,15 @@ export function isSameKey(a: StateKey | undefined, b: StateKey): boolean {
   return a === b || (isTuple(a) && isTuple(b) && a.length === b.length && a.every((part, at) => part === b[at]));
 }
 
-/** What a `Map` can find a key by. No stored text begins with half a character, so none is taken for a tuple. */
+/**
+ * Converts a key to a primitive for use in a `Map`. No stored string starts with a lone surrogate, so none collides
+ * with a tuple.
+ */
 export function identityOf(key: StateKey): Key {
   return isTuple(key) ? `\uDC00${JSON.stringify(key)}` : key;
 }
 
-/** The keys of a range. @throws InvalidOptionError */
+/** Converts a range to an interval of keys. @throws InvalidOptionError */
 export function intervalOf(range: Range<StateKey>): Interval {
   if (Array.isArray(range))
     throw new InvalidOptionError('range', range, 'an object such as { prefix } or { from, to }');
@@ -136,7 +148,7 @@ export function intervalOf(range: Range<StateKey>): Interval {
   };
 }
 
-/** The first place behind all keys that begin with a prefix. */
+/** The exclusive upper bound of the keys with a prefix. */
 function behindPrefix(prefix: StateKey): StateKey {
   if (isTuple(prefix)) return [...prefix, BEHIND_TEXTS as never];
   if (typeof prefix !== 'string')

@@ -7,7 +7,7 @@ import type { Expiries, Expiry } from './expiry.js';
 import { keptValue } from './kept-value.js';
 import { checkStateKey, isUnordered, storedKey, storedRange, type Range, type StateKey } from './keys.js';
 
-/** What maps of all orders have in common. */
+/** The base class of insertion-ordered and sorted maps. */
 export abstract class MapCollection<K extends StateKey, V> implements Collection, Lender<K, V> {
   protected readonly changes: ChangeLog;
   protected readonly expiries: Expiries | undefined;
@@ -19,11 +19,11 @@ export abstract class MapCollection<K extends StateKey, V> implements Collection
 
   protected abstract readonly count: number;
   protected abstract find(key: K): V | undefined;
-  /** Stores a value that is sealed, and notes the change. */
+  /** Stores a sealed value, and records the change. */
   protected abstract put(key: K, value: V): void;
-  /** Removes an entry, and notes the change. Returns whether there was one. */
+  /** Removes an entry, and records the change. Returns whether the entry existed. */
   protected abstract remove(key: K): boolean;
-  /** The stored entries as of this call. Notes the read. */
+  /** The stored entries as of this call. Records the read for watches. */
   protected abstract read(range?: Range<K>, skips?: SkipsPage): Iterable<[K, V]>;
   abstract records(): Iterable<[K, V]>;
   abstract undo(key: unknown, before: unknown): void;
@@ -66,7 +66,7 @@ export abstract class MapCollection<K extends StateKey, V> implements Collection
     return this.#expired?.has(key) !== true && this.discard(key);
   }
 
-  /** Removes a stored entry with its expiry, also one that has expired. Returns whether there was one. */
+  /** Removes an entry and its expiry, even if it has expired. Returns whether the entry existed. */
   discard(key: K): boolean {
     this.expiries?.delete(key);
     return this.remove(key);
@@ -76,7 +76,10 @@ export abstract class MapCollection<K extends StateKey, V> implements Collection
     return this.expiries?.expired?.();
   }
 
-  /** Returns the stored form of a key or range. A call in the log keeps the given form, since older members run it too. */
+  /**
+   * Returns the stored form of a key or range. In a log of calls it returns the original, since older members run the
+   * same command.
+   */
   #repaired<Sought>(given: Sought, stored: Sought): Sought {
     if (!this.changes.sharesBytes || Object.is(given, stored)) return stored;
     const found = 'a command looks up a key with half a character, which matches no entry while the log holds calls';
@@ -90,7 +93,11 @@ export abstract class MapCollection<K extends StateKey, V> implements Collection
     return value === undefined || this.#expired?.has(key) === true ? undefined : value;
   }
 
-  /** A call in the log only warns, since older members run it too. @throws QuorateError with code `invalid-key` */
+  /**
+   * Validates a range bound. In a log of calls it only warns, since older members run the same command.
+   *
+   * @throws QuorateError with code `invalid-key`
+   */
   #checkBound(name: string, bound: unknown): void {
     if (!isUnordered(bound)) return;
     const message = `${name} of the range is ${describeValue(bound)}; it must be a string, a number, or an array of these`;
@@ -138,7 +145,7 @@ export abstract class MapCollection<K extends StateKey, V> implements Collection
     return this.entries()[Symbol.iterator]();
   }
 
-  /** The entries, for a function of the user. */
+  /** Prepares each value for user code. See `ChangeLog.lend`. */
   *#lent(entries: Iterable<[K, V]>): Generator<[K, V]> {
     for (const entry of entries) {
       entry[1] = this.changes.lend(entry[1], this, entry[0]);

@@ -61,13 +61,13 @@ export function expiresAt<K extends StateKey>(collection: MapReader<K>, key: NoI
   throw new InvalidOptionError('collection', collection, 'a map of the state');
 }
 
-/** One entry. It changes in place while no snapshot has it. */
+/** A map entry. It is updated in place unless a snapshot shares it. */
 class Entry<K, V> {
-  /** Where it stands: keys are counted as they are added. */
+  /** The entry's position in insertion order. */
   readonly number: number;
   readonly key: K;
   value: V;
-  /** The number of snapshots that were taken before it was made. They do not contain it. */
+  /** The number of snapshots taken before this entry was created. Only later snapshots share it. */
   readonly epoch: number;
 
   constructor(number: number, key: K, value: V, epoch: number) {
@@ -79,7 +79,7 @@ class Entry<K, V> {
 }
 
 export class InsertionOrderedMap<K extends StateKey, V> extends MapCollection<K, V> implements ReplicatedMap<K, V> {
-  /** By their numbers. */
+  /** The entries in insertion order. */
   readonly #entries = new SortedPages<number, Entry<K, V>>();
   readonly #index = new KeyIndex<Key, Entry<K, V>>();
   #lastNumber = 0;
@@ -149,7 +149,7 @@ export class InsertionOrderedMap<K extends StateKey, V> extends MapCollection<K,
   undo(number: number, before: Entry<K, V> | V | undefined): void {
     if (before === undefined) {
       this.#index.delete(identityOf(this.#entries.delete(number)!.key));
-      this.#lastNumber = number - 1; // what was added last is taken back first
+      this.#lastNumber = number - 1; // insertions are undone in reverse order
     } else if (before instanceof Entry) {
       this.#place(before);
     } else {

@@ -83,7 +83,7 @@ export class KeyOrderedMap<K extends StateKey, V> extends MapCollection<K, V> im
     this.write(key, before);
   }
 
-  /** Makes every change; `undefined` removes the entry. Returns the previous value. */
+  /** All changes go through this method. `undefined` removes the entry. Returns the previous value. */
   protected write(key: K, value: V | undefined): V | undefined {
     return value === undefined ? this.#entries.delete(key) : this.#entries.set(key, value);
   }

@@ -32,7 +32,7 @@ export function queue<V = unknown>(): CollectionKind<ReplicatedQueue<V>, QueueRe
 
 class QueueCollection<V> implements Collection, Lender<number, V>, ReplicatedQueue<V> {
   readonly #changes: ChangeLog;
-  /** By numbers that grow. */
+  /** The values, keyed by ascending sequence number. */
   readonly #values = new SortedPages<number, V>();
 
   constructor(changes: ChangeLog) {
@@ -83,7 +83,7 @@ class QueueCollection<V> implements Collection, Lender<number, V>, ReplicatedQue
     return this.#values.get(number);
   }
 
-  /** An update can only push and shift, so all values go round once. */
+  /** An update can only push and shift, so this rotates the whole queue once. */
   replace(values: ReadonlyMap<number, V>): void {
     for (const [number, value] of entriesOf(this.#values.snapshot())) {
       this.#append(values.get(number) ?? value);
@@ -96,7 +96,7 @@ class QueueCollection<V> implements Collection, Lender<number, V>, ReplicatedQue
     else this.#values.set(number, before);
   }
 
-  /** Its length and its last value. */
+  /** The queue's length and last value. */
   current(): unknown {
     return [this.size, this.#values.get(this.#values.lastKey ?? 0) ?? null];
   }

@@ -46,7 +46,7 @@ export function schedule(): CollectionKind<ReplicatedSchedule, ScheduleReader> {
   return { kind: SCHEDULE, create: (changes, expiries) => new ScheduleCollection(changes, expiries) };
 }
 
-/** Calls by id. When one expires, the agenda has it run. */
+/** Scheduled calls by id. A call is stored as an expiring entry, and runs when it expires. */
 class ScheduleCollection extends InsertionOrderedMap<string, StateCall> implements ReplicatedSchedule {
   timeOf(id: string): number | undefined {
     return this.expiresAt(id);
@@ -65,7 +65,7 @@ class ScheduleCollection extends InsertionOrderedMap<string, StateCall> implemen
     }
     const waitMs = at === undefined ? checkDuration('delayMs', delayMs, 0) : checkTimeOfDay('at', at) - commands.time();
     const given = args.slice(0, args.findLastIndex((arg) => arg !== undefined) + 1);
-    // For the next millisecond at least, so that a command which schedules itself leaves room for others.
+    // Wait at least 1 ms, so that a command that reschedules itself does not starve others.
     this.set(id, { name, args: given }, { ttlMs: Math.max(waitMs, 1) });
     return id;
   }

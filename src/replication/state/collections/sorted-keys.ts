@@ -1,29 +1,32 @@
 import { isBefore, type StateKey } from './keys.js';
 
-/** Fewer keys are not abbreviated: there is little to look at anyway. */
+/** Shorter lists are not abbreviated, since searching them is already cheap. */
 const MIN_ABBREVIATED = 32;
 
-/** An abbreviation has a byte for each of so many units of a text: a number holds 53 bits. */
+/** The number of code units in an abbreviation, at one byte each. A number holds 53 bits. */
 const UNITS = 6;
 
 /**
- * Keys in ascending order. A search among texts compares abbreviated keys, numbers that lie side by side in memory, and looks at a text only
- * where these are equal: to fetch a text takes the processor longer than all else.
+ * Keys in ascending order. A search among strings compares abbreviated keys, which are numbers in contiguous memory,
+ * and reads a string only to break a tie. Fetching strings from memory would dominate the search.
  */
 export class SortedKeys<K extends StateKey> {
   /** Changed by the methods of this class only. */
   readonly keys: K[];
-  /** With what all keys begin, and abbreviations of what follows. Made by the first search that needs them; `null` before. */
+  /**
+   * The common prefix of all keys; `#abbreviations` encodes the characters after it. Both are computed by the first
+   * search that needs them.
+   */
   #prefix = '';
   #abbreviations: number[] | null = null;
-  /** The place behind the key that was looked for last. Keys often come in their order, and then need no search. */
+  /** The index after the last lookup. Keys are often looked up in order, and then need no search. */
   #finger = 0;
 
   constructor(keys: K[]) {
     this.keys = keys;
   }
 
-  /** Where a key stands, or would stand. */
+  /** The index of a key, or its insertion point. */
   placeOf(key: K): number {
     const { keys } = this;
     if (typeof key !== 'string' || keys.length < MIN_ABBREVIATED) return placeOf(keys, key);
@@ -76,23 +79,23 @@ export class SortedKeys<K extends StateKey> {
   }
 }
 
-/** Puts a value between others. */
+/** Inserts a value at an index. */
 export function insert<V>(values: V[], at: number, value: V): void {
   if (at === values.length) values.push(value);
   else values.splice(at, 0, value);
 }
 
-/** Takes a value out. Queues remove their first, for which `shift` is much faster than `splice`. */
+/** Removes the value at an index. Queues remove index 0, for which `shift` is much faster than `splice`. */
 export function remove(values: unknown[], at: number): void {
   if (at === 0) values.shift();
   else values.splice(at, 1);
 }
 
-/** Where a key stands among ascending ones, or would stand. */
+/** Binary search: the index of a key in a sorted array, or its insertion point. */
 export function placeOf(keys: readonly StateKey[], key: StateKey): number {
   let low = 0;
   let high = keys.length;
-  if (high > 0 && isBefore(keys[high - 1]!, key)) return high; // most keys are new ones that only grow
+  if (high > 0 && isBefore(keys[high - 1]!, key)) return high; // fast path for appending ascending keys
   while (low < high) {
     const middle = (low + high) >> 1;
     if (isBefore(keys[middle]!, key)) low = middle + 1;
@@ -108,13 +111,16 @@ function commonPrefix(first: StateKey, last: StateKey): string {
   return first.slice(0, length);
 }
 
-/** A number for the units of a key from a place on. A lower one stands for a lower key; equal ones say nothing. */
+/**
+ * Packs the code units from offset `from` into a number. A lower number means a lower key; equal numbers are
+ * inconclusive.
+ */
 function abbreviated(key: StateKey, from: number): number {
   if (typeof key !== 'string') return typeof key === 'number' ? -1 : Infinity;
   let number = 0;
   let unit = 0;
   for (let at = from; at < from + UNITS; at++) {
-    // Behind a unit that fits into no byte, the others must not decide.
+    // After a unit that does not fit into a byte, later units must not affect the order.
     if (unit < 0xff) unit = at < key.length ? Math.min(key.charCodeAt(at), 0xff) : 0;
     number = number * 0x100 + unit;
   }

@@ -1,10 +1,10 @@
 import { intervalOf, isBefore, isSameKey, isTuple, type Interval, type Range, type StateKey } from './keys.js';
 import { insert, placeOf, remove, SortedKeys } from './sorted-keys.js';
 
-/** How many entries a page has at most. A change copies its page once after each snapshot and each loop. */
+/** The maximum number of entries in a page. A page is copied on its first change after a snapshot or iteration. */
 const PAGE_ENTRIES = 256;
 
-/** Entries that stand together. The value of a key is at its place. */
+/** A block of consecutive entries, as parallel arrays. */
 export interface Page<K, V> {
   readonly keys: readonly K[];
   readonly values: readonly V[];
@@ -12,7 +12,7 @@ export interface Page<K, V> {
 
 class OwnPage<K extends StateKey, V> extends SortedKeys<K> implements Page<K, V> {
   readonly values: V[];
-  /** The number of snapshots that were taken before it was made. They do not contain it. */
+  /** The number of snapshots taken before this page was created. Only later snapshots share it. */
   readonly epoch: number;
 
   constructor(keys: K[], values: V[], epoch: number) {
@@ -21,7 +21,7 @@ class OwnPage<K extends StateKey, V> extends SortedKeys<K> implements Page<K, V>
     this.epoch = epoch;
   }
 
-  /** A copy that takes its place. */
+  /** Returns a copy to replace this page. Do not search or change this page afterwards. */
   copy(epoch: number): OwnPage<K, V> {
     const copy = new OwnPage(this.keys.slice(), this.values.slice(), epoch);
     copy.inherit(this);
@@ -30,18 +30,18 @@ class OwnPage<K extends StateKey, V> extends SortedKeys<K> implements Page<K, V>
 }
 
 /**
- * Entries in the order of their keys, in pages that snapshots share: taking one costs nothing, and a change copies first what a
- * snapshot has, a page and the list of pages, each once.
+ * A sorted map in copy-on-write pages. Taking a snapshot is O(1). A later change copies the affected page and the page
+ * list, each at most once per snapshot.
  */
 export class SortedPages<K extends StateKey, V> {
-  /** Ascending; none is empty. */
+  /** Sorted by key. No page is empty. */
   #pages: OwnPage<K, V>[] = [];
-  /** For each page but the last one, the highest key that belongs there. */
+  /** The inclusive upper bound of each page except the last. */
   readonly #bounds = new SortedKeys<K>([]);
   #isShared = false;
   #epoch = 0;
   #size = 0;
-  /** The key that was looked for last, as most changes follow a `get`, and where it stands or would stand; `null` for none. */
+  /** Caches the last lookup, since most changes follow a `get`: its key (`null` if none), then its page and index. */
   #sought: K | null = null;
   #place = 0;
   #at = 0;
@@ -68,14 +68,15 @@ export class SortedPages<K extends StateKey, V> {
 
   #seek(key: K): void {
     if (key === this.#sought) return;
-    // Queues and expiry take the first key again and again. Texts are left out: comparing them would slow all searches.
+    // Fast path: queues and expiry read the first key repeatedly. Not for strings, since comparing them would slow all
+    // searches.
     const isFirst = typeof key !== 'string' && key === this.firstKey;
     this.#place = isFirst ? 0 : this.#bounds.placeOf(key);
     this.#at = isFirst ? 0 : (this.#pages[this.#place]?.placeOf(key) ?? 0);
-    this.#sought = isTuple(key) ? null : key; // its owner may change a tuple
+    this.#sought = isTuple(key) ? null : key; // the caller may mutate a tuple
   }
 
-  /** Returns the value that was there before. */
+  /** Returns the previous value. */
   set(key: K, value: V): V | undefined {
     this.#seek(key);
     const at = this.#at;
@@ -92,7 +93,7 @@ export class SortedPages<K extends StateKey, V> {
     this.#sought = null;
     if (at === PAGE_ENTRIES && place === this.#pages.length - 1) {
       this.#bounds.insertKey(place, keys[at - 1]!);
-      this.#pages.push(new OwnPage([key], [value], epoch)); // keys that only grow leave full pages behind
+      this.#pages.push(new OwnPage([key], [value], epoch)); // start a new page, so that ascending keys leave full pages
       return;
     }
     page.insertKey(at, key);
@@ -104,7 +105,7 @@ export class SortedPages<K extends StateKey, V> {
     this.#pages.splice(place, 1, new OwnPage(keys, values, epoch), upper);
   }
 
-  /** Returns the value that was there. */
+  /** Returns the removed value. */
   delete(key: K): V | undefined {
     const before = this.get(key);
     if (before === undefined) return undefined;
@@ -120,13 +121,13 @@ export class SortedPages<K extends StateKey, V> {
     return before;
   }
 
-  /** Its keys belong to the next page from now on, those of the last one to the page before it. */
+  /** Removes a page. Its key range goes to the next page, or to the previous page if it was the last. */
   #removePage(place: number): void {
     this.#pages.splice(place, 1);
     if (this.#pages.length > 0) this.#bounds.removeKey(Math.min(place, this.#pages.length - 1));
   }
 
-  /** Joins a page that has few entries left with one beside it, if there is room: nearly empty ones waste memory. */
+  /** Merges a sparse page with a neighbour if both are small enough, to save memory. */
   #merge(place: number): void {
     for (let first = Math.max(place - 1, 0); first <= place; first++) {
       const left = this.#pages[first];
@@ -141,7 +142,7 @@ export class SortedPages<K extends StateKey, V> {
     }
   }
 
-  /** All entries as of this call, whatever is changed later. O(1). */
+  /** A view of all entries that later changes do not affect. O(1). */
   snapshot(): readonly Page<K, V>[] {
     this.#epoch++;
     this.#isShared = true;
@@ -149,10 +150,10 @@ export class SortedPages<K extends StateKey, V> {
   }
 
   /**
-   * The entries of a range as of this call. A loop that ends before anything has changed gives its snapshot back, so that the next change
-   * copies nothing.
+   * Iterates a snapshot of a range. If nothing has changed when the iteration ends, the snapshot is released, so that
+   * the next change copies nothing.
    *
-   * @throws InvalidOptionError when the range is none
+   * @throws InvalidOptionError for an invalid range
    */
   entries(range?: Range<K>): Generator<[K, V], void, undefined> {
     const wasShared = this.#isShared;
@@ -170,7 +171,7 @@ export class SortedPages<K extends StateKey, V> {
     }
   }
 
-  /** The page at a place, for changes: no snapshot has it, nor the list in which it stands. */
+  /** Returns a page that is safe to modify. First copies the page and the page list if a snapshot shares them. */
   #own(place: number): OwnPage<K, V> {
     if (this.#isShared) this.#pages = this.#pages.slice();
     this.#isShared = false;
@@ -180,7 +181,7 @@ export class SortedPages<K extends StateKey, V> {
   }
 }
 
-/** The entries of a snapshot in order. @throws InvalidOptionError when the range is none */
+/** The entries of a snapshot in order. @throws InvalidOptionError for an invalid range */
 export function entriesOf<K extends StateKey, V>(
   pages: readonly Page<K, V>[],
   range: Range<K> = {},
@@ -207,7 +208,7 @@ function* entriesIn<K extends StateKey, V>(
   }
 }
 
-/** The last page whose first key is not behind this one; the first page when there is none. */
+/** The index of the last page whose first key is at most `key`; 0 if there is none. */
 function pageOf(pages: readonly Page<StateKey, unknown>[], key: StateKey): number {
   let [low, high] = [0, pages.length - 1];
   while (low < high) {

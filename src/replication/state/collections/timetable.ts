@@ -6,13 +6,13 @@ import { SortedPages } from './sorted-pages.js';
 /** When an entry expires, the number of the command that set the expiry, and a counter within that command. */
 export type Slot = readonly [time: number, command: number, count: number];
 
-/** An entry of a map. */
+/** Identifies a map entry by its collection and key. */
 export type Place = readonly [name: string, kind: string, key: StateKey];
 
 /** All entries that expire and all scheduled calls, in time order. Each member derives two indexes from them, which are not stored. */
 export class Timetable extends KeyOrderedMap<Slot, Place> {
   readonly #calls = new SortedPages<Slot, true>();
-  /** By the kind and name of a map. */
+  /** The expiry counts of each map, by its kind and name. */
   readonly #counts = new Map<string, TimeCounts>();
 
   /** The slot of the earliest scheduled call. */

@@ -6,7 +6,7 @@ import type { FileJournal } from '../../../io/storage/file/file-journal.js';
 import { openFrozenJournal, report, type JournalReport } from '../../../io/storage/file/inspect.js';
 import type { ServeBackup } from '../cluster/service.js';
 
-/** What a client that takes a backup asks for. */
+/** A request from a client that is taking a backup. */
 export type BackupStep =
   | { readonly type: 'begin' }
   | { readonly type: 'read'; readonly id: string; readonly name: string; readonly offset: number }
@@ -20,10 +20,10 @@ export interface BackupOffer {
   readonly groups: JournalReport['groups'];
 }
 
-/** The most that one answer carries: small enough not to delay heartbeats. */
+/** The maximum bytes per answer: small enough not to delay heartbeats. */
 const PIECE_BYTES = 256 * 1024;
 
-/** Each keeps files on the disk that the journal may have replaced. */
+/** The limit on concurrent backups. Each keeps files on disk that the journal may already have replaced. */
 export const MOST_BACKUPS = 4;
 
 /** After this long without a request, the client of a backup counts as gone, in milliseconds. */
@@ -35,7 +35,7 @@ interface OpenBackup {
   cancelExpiry: Cancel;
 }
 
-/** Lets clients copy the journal of a member as it is at one moment. An encrypted journal stays encrypted. */
+/** Lets clients copy a point-in-time view of a member's journal. An encrypted journal stays encrypted. */
 export class BackupServer {
   readonly #journal: FileJournal;
   readonly #clock: Clock;
@@ -56,7 +56,7 @@ export class BackupServer {
     if (type === 'end' && typeof id === 'string') return this.#end(id);
     if (type !== 'begin') throw new MalformedError('unknown backup request; the client may have a newer version');
     await node.read({ signal });
-    await this.#journal.append([]); // followers may have made a command safe before this disk did
+    await this.#journal.append([]); // flush: followers may have committed a command before it reached this disk
     return this.#begin();
   };
 
@@ -80,7 +80,7 @@ export class BackupServer {
     }
   }
 
-  /** @throws QuorateError with code `not-found` */
+  /** Returns an open backup, and resets its idle timer. @throws QuorateError with code `not-found` */
   #keep(id: string): BackupSource {
     const backup = this.#open.get(id);
     if (backup === undefined) {
@@ -109,7 +109,7 @@ export class BackupServer {
     return null;
   }
 
-  /** Gives up the backups that are being taken. */
+  /** Aborts the backups in progress. */
   async close(): Promise<void> {
     this.#isClosed = true;
     await Promise.all([...this.#open.keys()].map((id) => this.#end(id)));

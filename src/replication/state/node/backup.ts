@@ -69,12 +69,12 @@ export async function fetchBackup(
     signal?.throwIfAborted();
     throw error;
   } finally {
-    // If the leader does not hear of it, it ends the backup by itself.
+    // If this request is lost, the leader ends the backup after an idle timeout.
     await operator.route.ask({ $cluster: 'backup', step: { type: 'end', id } }).catch(() => {});
   }
 }
 
-/** Only the names matter here: all else is verified when the copy is read back. @throws MalformedError */
+/** Validates only the file list. The rest is verified when the copy is read back. @throws MalformedError */
 function parseOffer(answer: unknown): BackupOffer {
   const { files } = Object(answer) as { readonly files?: unknown };
   if (Array.isArray(files) && files.every(isFileOfJournal)) return answer as BackupOffer;

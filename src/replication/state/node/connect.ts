@@ -7,7 +7,7 @@ import type { AnyState } from '../define.js';
 import { fetchBackup, type BackupCall } from './backup.js';
 import { reloadingTls } from './tls-files.js';
 
-/** The cluster that members and clients belong to when they do not say which. */
+/** The default cluster name of members and clients. */
 export const CLUSTER = 'quorate';
 
 /** The transport options of members and clients. `secret` and `tls` must be the same on all of them. */

@@ -27,6 +27,6 @@ function measure(directory: string): DiskUsage | null {
     const used = (blocks - bfree) * bsize;
     return blocks > 0 ? { used, limit: used + bavail * bsize } : null;
   } catch {
-    return null; // some file systems have no figures, and the journal reports a broken one
+    return null; // some file systems report no usage, and the journal reports a broken disk itself
   }
 }

@@ -9,7 +9,7 @@ const ANSWER_MS = 5000;
 
 /**
  * Whether a journal without history is left over from a start without `join`: its member never voted or stored a
- * leader's entry, and a running cluster confirms that it is no voter. A voter that lost its disk must stay refused.
+ * leader's entry, and a running cluster confirms that it is not a voter. A voter that lost its disk must stay refused.
  */
 export async function isOfForgottenJoin(
   journal: Journal,
@@ -24,7 +24,7 @@ export async function isOfForgottenJoin(
     const status = await cluster.clusterStatus().finally(() => cluster.close());
     return !status.members.some((member) => member.id === id && member.voter);
   } catch {
-    return false; // no leader answers, or the journal is not one of Raft or Zab
+    return false; // no leader answers, or this is not a Raft or Zab journal
   }
 }
 

@@ -4,20 +4,23 @@ import type { CapacityAccount } from '../capacity.js';
 
 const MIB = 1024 ** 2;
 
-/** The limit of the heap includes the space for new objects, which holds no data: 48 MiB in Node.js 20, and up to 192 later. */
+/**
+ * The heap limit includes the young generation, which holds no long-lived data: 48 MiB in Node.js 20, and up to 192 MiB
+ * in later versions.
+ */
 const YOUNG_BYTES = 192 * MIB;
 
-/** What says how large the heap of a process is. */
+/** The settings that determine the heap size of a process. */
 export interface Heap {
   /** `heap_size_limit` of V8. */
   readonly limitBytes: number;
-  /** The options of Node.js; of two the later one holds. */
+  /** The Node.js command-line options. If an option is repeated, the last value wins. */
   readonly flags: string;
   /** `maxOldGenerationSizeMb` of a worker thread. */
   readonly workerMb: number | undefined;
 }
 
-/** The heap of this process. */
+/** The heap settings of this process. */
 export function ownHeap(): Heap {
   return {
     limitBytes: getHeapStatistics().heap_size_limit,
@@ -26,11 +29,11 @@ export function ownHeap(): Heap {
   };
 }
 
-/** The part of the heap that can hold data. */
+/** The size of the old generation, which holds long-lived data. */
 export function oldSpaceOf({ limitBytes, flags, workerMb }: Heap): number {
   const flag = [...flags.matchAll(/--max[-_]old[-_]space[-_]size=([1-9]\d*)/g)].at(-1)?.[1];
   const givenMb = flag === undefined ? workerMb : Number(flag);
-  // Where V8 chooses the sizes, a small heap has a small space for new objects.
+  // When V8 picks the sizes, a small heap gets a smaller young generation.
   const oldBytes = givenMb === undefined ? limitBytes - Math.min(YOUNG_BYTES, limitBytes / 4) : givenMb * MIB;
   return Math.min(oldBytes, limitBytes);
 }

@@ -53,7 +53,7 @@ import { volumeFile } from './volume-file.js';
 export const MEMBER_KEYS =
   `${CONNECT_KEYS} ${RAFT_TUNING_KEYS} id listen directory encryption join rejoin moved statefulSet stopOnSignals exitOnFailure` as const;
 
-/** Those of some options that are for `openMember`. The type leaves out that `statefulSet` may stand for `id` and `members`. */
+/** Picks the options of `openMember`. The return type ignores that `statefulSet` may replace `id` and `members`. */
 export function pickMemberOptions(options: object): Omit<MemberOptions, 'state'> {
   return pickOptions(options, MEMBER_KEYS) as Omit<MemberOptions, 'state'>;
 }
@@ -178,7 +178,7 @@ export function openMemberOn<State extends AnyState, Node extends ReplicaNode>(
   return openMemberBy('openMemberOn', options, openNode);
 }
 
-/** What a member closes when it ends, in the order of opening. */
+/** The resources that a member must close, in the order in which they were opened. */
 type Opened = { close(): Promise<void> }[];
 type OpenNode<Node> = (parts: NodeParts & Pick<ReplicaOptions, 'members'>) => Promise<Node>;
 
@@ -215,7 +215,7 @@ async function openMemberBy<State extends AnyState, Node extends ReplicaNode>(
     const backups = new BackupServer(file, clock, options.maxFrameBytes);
     opened.push(backups);
     const journal = withKeys(file);
-    // Last, since what comes before the replica is there gets no answer: clients would wait until their time is up.
+    // Open the transport last: requests that arrive before the replica exists get no answer, and would time out.
     const connection = pickOptions(options, TRANSPORT_KEYS);
     const transport = await openTcpTransportIn(set?.domain, { ...connection, id, cluster, listen, addresses: members });
     opened.push(reloadingTls(transport, options));
@@ -249,7 +249,7 @@ async function openMemberBy<State extends AnyState, Node extends ReplicaNode>(
   }
 }
 
-/** Opens the node as an initial member, as one that joins, or as a pod of a StatefulSet. */
+/** Returns a function that opens the node as an initial member, a joining member, or a pod of a StatefulSet. */
 function nodeOpener<Node extends ReplicaNode>(
   options: MemberOptions & { readonly cluster: string },
   { set, openNode, opened }: { set: PodSet | null; openNode: OpenNode<Node>; opened: Opened },
@@ -278,7 +278,7 @@ function exitOnFailure(node: ReplicaNode, report: Report): void {
   else (node as unknown as Pick<RaftNode, 'on'>).on('failed', exit);
 }
 
-/** The options of a member with its id and addresses, which a pod has from its name. @throws InvalidOptionError */
+/** Completes the options of a pod with the id and addresses derived from its name. @throws InvalidOptionError */
 async function placed<State extends AnyState>(
   given: MemberOptions<State> | InStatefulSet<MemberOptions<State>>,
 ): Promise<{ readonly options: MemberOptions<State>; readonly set: PodSet | null }> {
@@ -289,7 +289,11 @@ async function placed<State extends AnyState>(
   return { options: { ...given, id, members, listen: given.listen ?? listen }, set };
 }
 
-/** Connects with the other members: this one knows nobody until it is added. @throws InvalidOptionError */
+/**
+ * Connects to the other members as a client, since a rejoining member has no peers until it is added.
+ *
+ * @throws InvalidOptionError
+ */
 async function connectReturning(options: MemberOptions): Promise<Returning> {
   const { id, state } = options;
   const { [id]: address, ...members } = options.members;
@@ -299,7 +303,7 @@ async function connectReturning(options: MemberOptions): Promise<Returning> {
   return { id, address: address!, cluster, clock: checkClock(options.clock) };
 }
 
-/** What can be wrong before anything is opened. @throws InvalidOptionError */
+/** Validates the options that can be checked before anything is opened. @throws InvalidOptionError */
 function checkMemberOptions(options: MemberOptions): Required<Pick<MemberOptions, 'members' | 'cluster' | 'listen'>> {
   const { members, cluster = CLUSTER } = options;
   const id = checkNodeId('id', options.id);

@@ -15,7 +15,7 @@ import { untilDone } from './until-done.js';
 /** How often to check whether the log has the given addresses, in milliseconds. */
 const CHECK_MS = 250;
 
-/** What the options of a member say about addresses. */
+/** The address options of a member. */
 interface Place extends LogOptions {
   readonly id: NodeId;
   readonly members: Readonly<Record<NodeId, string>>;
@@ -38,7 +38,8 @@ export function apartFromOriginal(
 ): Redirect {
   const given = new Map(Object.entries(place.members));
   let original: readonly Member[] | undefined;
-  // A list that only has other names for the same servers is no copy, so the members that it omits are dialed after all.
+  // If the configured addresses are only aliases of the stored servers, this is not a copy, so dial the unlisted
+  // members too.
   const admitUnlisted = async (stored: readonly Member[]): Promise<void> => {
     const unlisted = stored.filter(({ id }) => !given.has(id));
     if (unlisted.length === 0) return;
@@ -51,7 +52,7 @@ export function apartFromOriginal(
   return (stored) => {
     if (original === undefined) {
       original = originalOf(place, stored);
-      admitUnlisted(original).catch(() => {}); // a name does not resolve: the member stays apart, as it has warned
+      admitUnlisted(original).catch(() => {}); // a name does not resolve: the member stays isolated, as its warning says
     }
     const avoided = original;
     return stored.map(({ id, address }) => {
@@ -69,12 +70,15 @@ async function isSameServer(stored: unknown, given: unknown, resolve: Resolve): 
   return (await resolve(other.host)).some(({ address }) => ips.includes(address));
 }
 
-/** The stored members if the options place the whole cluster elsewhere, and otherwise none. Warns if no address agrees. */
+/**
+ * Returns the stored members if the options put the whole cluster at other addresses, or else an empty list. Warns if
+ * no address matches.
+ */
 function originalOf(place: Place, stored: readonly Member[]): readonly Member[] {
   const { id, members, listen } = place;
   const own = stored.find((member) => member.id === id)?.address;
   if (!own || stored.length === 1 || stored.some((member) => member.address === members[member.id])) return [];
-  // A member that listens elsewhere may have kept its founding list while `changeMembers` changed every address.
+  // A member that listens elsewhere may have kept its initial member list while `changeMembers` changed every address.
   const isListCurrent = listen === undefined || formatAddress(listen.host, listen.port) === members[id];
   const isApart = isListCurrent && stored.some((member) => member.id !== id && Object.hasOwn(members, member.id));
   const found = `the log has ${id} at ${own}, but the option members has it at ${members[id]}`;
@@ -87,7 +91,7 @@ function originalOf(place: Place, stored: readonly Member[]): readonly Member[] 
 }
 
 /**
- * Has the cluster store the address of this member.
+ * Asks the cluster to store the address of this member.
  *
  * @param unstored - the given addresses; each is deleted once the log has it
  * @returns a handle whose `close` stops the attempts

@@ -6,7 +6,10 @@ import type { FileJournal } from '../../../io/storage/file/file-journal.js';
 import { openFailure } from '../../../io/storage/file/system-failure.js';
 import { describeGroup, isPartGroup, type PartGroup } from '../cluster/groups.js';
 
-/** Names the part that began a directory. Old and restored directories lack it: then only their groups are compared. */
+/**
+ * The file that names the part that created a directory. Old and restored directories lack it; then only their groups
+ * are compared.
+ */
 const LABEL_NAME = 'part.json';
 
 /** The part of each default group. */
@@ -19,7 +22,7 @@ const DEFAULT_GROUPS = /* @__PURE__ */ new Map([
 ]);
 
 /**
- * Labels a new directory, and refuses one of another part or group. Further groups beside the member's own are
+ * Labels a new directory, and refuses a directory of another part or group. Further groups beside the member's own are
  * allowed, since a program may share `member.journal`.
  *
  * @throws JournalError with code `journal-mismatch`
@@ -30,7 +33,7 @@ export async function claimDirectory(journal: FileJournal, own: PartGroup): Prom
   if (groups.length === 0) return writeLabel(directory, own);
   const label = await readLabel(directory);
   if (label?.group === own.group ? label.part === own.part : groups.includes(own.group)) return;
-  if (isNamedAfresh(own, groups, label)) return; // its node warns that it begins empty
+  if (isNamedAfresh(own, groups, label)) return; // the node warns that it starts empty
   const found = groups.map((group) => (group === label?.group ? describeGroup(label) : `the group ${group}`));
   const remedy = [own.part, label?.part].includes('app')
     ? 'openApp cannot share a directory with another opener: open it as before, or use an empty directory'
@@ -39,13 +42,16 @@ export async function claimDirectory(journal: FileJournal, own: PartGroup): Prom
   throw new JournalError('journal-mismatch', message, { path: directory });
 }
 
-/** Whether the user has named a new group, and nothing shows another part. Two groups cannot share the files of streams. */
+/**
+ * Whether the user chose a new group name, and the directory shows no sign of another part. Two groups cannot share
+ * stream files.
+ */
 function isNamedAfresh({ part, group }: PartGroup, stored: readonly string[], label: PartGroup | null): boolean {
   if (DEFAULT_GROUPS.has(group) || part === 'streams' || part === 'app') return false;
   return label === null ? stored.every((one) => (DEFAULT_GROUPS.get(one) ?? part) === part) : label.part === part;
 }
 
-/** Without fsync: a label that a power cut damages counts as missing. */
+/** Does not fsync: a label damaged by a power failure counts as missing. */
 async function writeLabel(directory: string, label: PartGroup): Promise<void> {
   try {
     await writeFile(join(directory, LABEL_NAME), `${JSON.stringify(label)}\n`, { mode: 0o600 });

@@ -15,7 +15,7 @@ import type { ClusterCalls } from '../cluster/calls.js';
 import type { Replica, ReplicaNode } from '../replica.js';
 import { untilDone, type Attempts } from './until-done.js';
 
-/** A member that returns under its old name, and the client by which it asks the others. */
+/** A member that rejoins under its old id, and its client for the rest of the cluster. */
 export interface Returning {
   readonly id: NodeId;
   readonly address: string;
@@ -23,31 +23,38 @@ export interface Returning {
   readonly clock: Clock;
 }
 
-/** How long the leader may take to notice that the former run is gone, in milliseconds: twice what TCP transports take. */
+/**
+ * How long the leader may take to notice that the previous process is gone, in milliseconds: twice the detection time
+ * of TCP transports.
+ */
 const GONE_WITHIN_MS = 10_000;
 
 const LOOK_MS = 250;
 
-/** Problems that a member has while it works. */
+/** Problems that do not mean that a member is down. */
 const OF_THE_LIVING: readonly MemberProblemReason[] = ['clock-differs', 'state-differs', 'version-differs'];
 
-/** Makes sure that the others know the cluster's name, before an empty directory is marked with it. @throws as `clusterStatus` */
+/**
+ * Verifies the cluster name with the other members, before it is written to an empty directory.
+ *
+ * @throws the errors of `clusterStatus`
+ */
 export async function checkName({ cluster }: Returning, directory: string): Promise<void> {
-  const names = await nodeFileLayer.list(directory).catch(() => []); // opening the journal says what is wrong with it
+  const names = await nodeFileLayer.list(directory).catch(() => []); // opening the journal reports any problem with the directory
   if (!names.some(isOfJournal)) await cluster.clusterStatus();
 }
 
-/** Whether a journal has more of a group than the first entry, which a start on an empty directory writes by itself. */
+/** Whether a journal has data for a group beyond the first entry, which any start on an empty directory writes. */
 export async function hasHistory(journal: Journal, group: string): Promise<boolean> {
   if ((await journal.readCheckpoint(group, 0, 1)) !== null) return true;
   return (await journal.read(group, 2, Infinity, { maxBytes: 0 })).length > 0;
 }
 
 /**
- * Has the cluster forget a member whose journal has no history, and then closes and deletes that journal. Once the member is removed,
- * no decision depends on what it voted or acknowledged.
+ * Removes a member with no history from the cluster, then closes and deletes its journal. After the removal, no
+ * decision depends on its lost votes or acknowledgements.
  *
- * @throws QuorateError with code `member-running` while a member of that name works; as `changeMembers`
+ * @throws QuorateError with code `member-running` while a member with that id is running; the errors of `changeMembers`
  */
 export async function forgetFormerRun(member: Returning, journal: FileJournal): Promise<void> {
   const { directory } = journal;
@@ -66,13 +73,13 @@ export async function forgetFormerRun(member: Returning, journal: FileJournal): 
 export async function discardJournal(journal: FileJournal): Promise<void> {
   const { directory } = journal;
   await journal.close();
-  // The file that says whose journal it is goes last: without it the others could not be opened.
+  // Delete the metadata file last: without it, any remaining files could not be opened.
   const names = (await nodeFileLayer.list(directory)).filter(isOfJournal);
   for (const name of names.sort((a, b) => Number(a.endsWith('.json')) - Number(b.endsWith('.json'))))
     await nodeFileLayer.remove(join(directory, name));
 }
 
-/** `false` when the cluster has no such member. */
+/** Waits until the leader reports the member as down. Returns `false` if the cluster has no such member. */
 async function isListedAsGone({ id, cluster, clock }: Returning): Promise<boolean> {
   for (let waitedMs = 0; ; waitedMs += LOOK_MS) {
     const { members, problems } = await cluster.clusterStatus();
@@ -91,9 +98,9 @@ async function isListedAsGone({ id, cluster, clock }: Returning): Promise<boolea
 }
 
 /**
- * Has the cluster give a member its vote back, however long that takes, and then closes the client.
+ * Retries until the cluster has made the member a voter again, then closes the client.
  *
- * @param isNew - whether it was just forgotten. Else it only goes on where an earlier start was interrupted
+ * @param isNew - whether the member was just removed. Otherwise this only completes an interrupted rejoin
  */
 export function regainVote(member: Returning, isNew: boolean, report: Report): Attempts {
   const { id, address, cluster, clock } = member;
@@ -110,7 +117,7 @@ export function regainVote(member: Returning, isNew: boolean, report: Report): A
 
 interface Rejoining extends LogOptions {
   readonly clock: Clock;
-  /** Whether the member began empty in this run. The log that it fetches lists its former run as a voter. */
+  /** Whether the member started empty. The log that it fetches still lists its previous incarnation as a voter. */
   readonly isNew: boolean;
   /** Resolves when the member votes again, or closes. */
   readonly regained: Promise<void>;

@@ -52,23 +52,23 @@ export type InStatefulSet<Options> = Omit<Options, 'id' | 'members' | 'join' | '
   readonly statefulSet: StatefulSetOptions;
 };
 
-/** Who a pod is, as the options of a member say it. */
+/** A pod's identity, in the form of member options. */
 export interface PodPlace {
   readonly set: PodSet;
   readonly id: NodeId;
-  /** The founders and this pod. */
+  /** The initial members and this pod. */
   readonly members: Readonly<Record<NodeId, string>>;
   readonly listen: HostPort;
 }
 
-/** What a process knows of where it runs. */
+/** The sources from which a process learns its pod and namespace. */
 export interface Surroundings {
   readonly environment: NodeJS.ProcessEnv;
   readonly hostName: string;
   readonly namespaceFile: string;
 }
 
-/** With more, each write waits for too many voters. */
+/** With more initial members, each write would wait for too many voters. */
 export const MAX_FOUNDERS = 9;
 const LABEL = /^[a-z\d](?:[a-z\d-]{0,61}[a-z\d])?$/;
 
@@ -128,10 +128,13 @@ function checkLabel(option: string, value: unknown): string {
   throw new InvalidOptionError(`statefulSet.${option}`, value, 'a name of lowercase letters, digits and hyphens');
 }
 
-/** Options that would let a pod take part with promises that it has forgotten, or that the name of the pod decides. */
+/**
+ * Options that conflict with `statefulSet`: the pod name determines them, or they could let a pod vote after it has
+ * lost its journal.
+ */
 const REPLACED = ['id', 'members', 'join', 'rejoin', 'moved', 'newCluster'];
 
-/** @throws InvalidOptionError for an option that does not go with `statefulSet` */
+/** @throws InvalidOptionError for an option that conflicts with `statefulSet` */
 export function checkBesideStatefulSet(options: object): void {
   const given = options as Readonly<Record<string, unknown>>;
   const replaced = REPLACED.find((key) => given[key] !== undefined && given[key] !== false);

@@ -33,7 +33,7 @@ export class TlsReloader {
   #isReading = false;
   readonly stop: Cancel;
 
-  /** @param apply - throws if the contents are unusable, such as a certificate with another one's key */
+  /** @param apply - throws if the contents are unusable, such as a key that does not match the certificate */
   constructor(files: TlsFiles, apply: (contents: Contents) => void, options: Options = {}) {
     this.#files = files;
     this.#apply = apply;
@@ -41,7 +41,9 @@ export class TlsReloader {
     this.stop = every(checkClock(options.clock), POLL_MS, () => this.poll());
   }
 
-  /** Applies contents that two polls in a row have found: a chain may be written one certificate at a time. */
+  /**
+   * Applies new contents only once two consecutive polls agree, since a chain may be written one certificate at a time.
+   */
   async poll(): Promise<void> {
     if (this.#isReading) return;
     this.#isReading = true;
@@ -75,7 +77,7 @@ async function readFiles(files: TlsFiles): Promise<Contents> {
   return contents;
 }
 
-/** Finds what would load, but fail in handshakes. */
+/** Rejects files that would load, but make handshakes fail. */
 function checkContents(contents: Contents): void {
   for (const [name, text] of Object.entries(contents)) {
     const rest = text.replace(/-----BEGIN ([A-Z0-9 ]+)-----[^-]+-----END \1-----/g, '');

@@ -2,15 +2,15 @@ import type { Clock } from '../../../base/core/clock.js';
 import type { Report } from '../../../base/core/report.js';
 import { retryForever } from '../../../base/waiting/index.js';
 
-/** Work that goes on in the background. */
+/** A handle to a retry loop in the background. */
 export interface Attempts {
-  /** Resolves when an attempt has worked, or after `close`. */
+  /** Resolves when an attempt has succeeded, or after `close`. */
   readonly ended: Promise<void>;
-  /** Gives up. */
+  /** Stops retrying. */
   readonly close: () => Promise<void>;
 }
 
-/** Repeats what a member asks of its cluster until it works, and reports each failure. */
+/** Retries `attempt` with backoff until it succeeds, and reports each failure. */
 export function untilDone(clock: Clock, attempt: (signal: AbortSignal) => Promise<void>, report: Report): Attempts {
   const end = new AbortController();
   const { signal } = end;

@@ -8,9 +8,9 @@ import { parseVolume, type VolumeStore } from '../stateful-set/volume.js';
 const NAME = 'stateful-set.json';
 
 /**
- * Keeps the note of a pod in the directory of its journal, which must be open.
+ * Stores a pod's volume metadata in its journal directory. The journal must be open.
  *
- * @param cluster - its name. A restore changes that, so a note with another one is about a former journal
+ * @param cluster - the cluster name. A restore changes it, so metadata with another name belongs to a previous journal
  */
 export function volumeFile(directory: string, cluster: string): VolumeStore {
   const path = join(directory, NAME);
