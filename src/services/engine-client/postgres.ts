@@ -12,7 +12,7 @@ import { readPostgresUrl } from '../../io/sql/postgres-url.js';
 import { untilEnded } from '../../io/sql/share.js';
 import type { LinkOptions } from './link.js';
 
-/** How long closing waits for the server to end the statements that were given up. */
+/** How long `close` waits for aborted statements to stop on the server. */
 const CLOSE_MS = 1000;
 
 interface PoolOptions extends LinkOptions {
@@ -22,9 +22,9 @@ interface PoolOptions extends LinkOptions {
 }
 
 /**
- * Opens a pool by the package `postgres`, and creates the tables of what `make` puts on it.
+ * Opens a `postgres` pool, builds an engine on it with `create`, and creates the engine's tables.
  *
- * @param call - the public function, for messages
+ * @param call - the name of the public function, for error messages
  */
 export async function onOwnPool<Made extends { createTables(): Promise<void> }>(
   call: string,
@@ -49,7 +49,9 @@ export async function onOwnPool<Made extends { createTables(): Promise<void> }>(
   }
 }
 
-/** A pool of `max` connections, of which engines may hold `share`, and one more for each channel that is listened to. */
+/**
+ * Opens a pool of `max` connections, of which engines may hold `share`. Each LISTEN channel uses one extra connection.
+ */
 export function ownConnections(
   open: (size: number) => PostgresClient,
   max: number,
@@ -63,7 +65,7 @@ export function ownConnections(
     const extra = open(1);
     return connectOnce({ end: () => extra.close() }, () => () => extra.reserve());
   };
-  // Only a pool that engines share with the user can be held up by the user.
+  // An extra connection is needed only if the user shares the pool, and so can exhaust it.
   const facts = { size: max, share, connect, connectExtra: share < max ? connectExtra : undefined };
   const database = ofPool(client, new Database({ dialect: 'postgres', connect, clock }), facts);
   const listeners = new Map<string, PostgresClient>();
@@ -71,7 +73,7 @@ export function ownConnections(
     database,
     forUser: ofPool({ listen: client.listen }, database.through(forUser), { size: max, share, connect: forUser }),
     async listen(channel, ...given) {
-      void listeners.get(channel)?.close(); // its connection may be silent
+      void listeners.get(channel)?.close(); // the old connection may be unresponsive
       const own = open(1);
       listeners.set(channel, own);
       await own.listen(channel, ...given);

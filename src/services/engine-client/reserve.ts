@@ -1,9 +1,9 @@
 /**
- * Whether a queue, saga or limiter may exceed a full quota. Those that hold at most a sixteenth of it share a reserve of
- * another eighth, so the one that has filled the quota does not stop the others.
+ * Whether a queue, saga or limiter may exceed a full quota. Small users, with at most 1/16 of the quota, share a
+ * reserve of an extra 1/8, so that the user who filled the quota does not block them.
  *
- * @param total - the bytes of all users of the quota, with the new work
- * @param own - the bytes of this user, with the new work
+ * @param total - the bytes of all users of the quota, including the new work
+ * @param userBytes - the bytes of this user, including the new work
  */
 export function fitsReserve(maxBytes: number, total: number, own: number): boolean {
   return own <= maxBytes / 16 && total <= maxBytes + maxBytes / 8;

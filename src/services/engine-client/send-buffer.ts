@@ -23,14 +23,14 @@ export class SendBuffer {
     );
   }
 
-  /** Takes room until `sent` resolves. */
+  /** Counts items against the limits until `sent` resolves. */
   async hold(items: number, bytes: number, sent: Promise<void>): Promise<void> {
     this.count(items, bytes);
     await sent;
     this.count(-items, -bytes);
   }
 
-  /** Takes room, or frees it with negative numbers. */
+  /** Adds to the buffer's usage. Negative numbers release capacity. */
   count(items: number, bytes: number): void {
     this.#items += items;
     this.#bytes += bytes;
@@ -38,9 +38,9 @@ export class SendBuffer {
 }
 
 /**
- * Makes one request for several callers, and aborts it when all of them have left.
+ * Makes one request for several callers, and aborts it once all of them have given up.
  *
- * @param waits - what each caller awaits; it rejects when the caller gives up
+ * @param waits - one promise per caller, which rejects when that caller gives up
  */
 export function whileAnyWaits<Result>(
   waits: readonly Promise<unknown>[],

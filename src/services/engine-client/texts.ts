@@ -3,7 +3,7 @@ import { InvalidOptionError, QuorateError } from '../../base/core/errors.js';
 import { byteLength } from '../../base/core/utf8.js';
 import { toJsonText } from '../../traffic/rpc/json.js';
 
-/** The longest id or key that every engine holds. */
+/** The longest id or key that every engine can store. */
 const MAX_NAME_BYTES = 255;
 
 /** @throws InvalidOptionError */
@@ -23,7 +23,7 @@ export function checkLabel(option: string, text: unknown): string {
   );
 }
 
-/** A value as JSON. @throws QuorateError with code `not-encodable` or `too-large` */
+/** Encodes a value as JSON. @throws QuorateError with code `not-encodable` or `too-large` */
 export function encode(what: string, value: unknown, maxBytes: number): string {
   const text = toJsonText(value);
   if (3 * text.length <= maxBytes || byteLength(text) <= maxBytes) return text;

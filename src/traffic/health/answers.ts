@@ -5,12 +5,12 @@ import { FAILS } from '../../base/core/response.js';
 import { numberSource } from '../../base/core/returned.js';
 import { systemRandom } from '../../base/core/system.js';
 
-/** Texts that probably mean "unhealthy". */
+/** Strings that probably mean "unhealthy". */
 const BAD_NEWS = /^(false|down|unhealthy|error|fail(ed)?)$/i;
 
 /**
- * The failure that a user's check reports by its result in place of throwing, or `null`. Compatibility: checks may
- * return whatever their last call did, so a result that only looks bad passes with a warning.
+ * Returns the failure that a user's check signals through its result instead of by throwing, or `null`. Compatibility:
+ * checks may return whatever their last call did, so a result that only looks bad passes with a warning.
  *
  * @param name - the option that holds the check
  */
@@ -51,7 +51,7 @@ function looksBad(value: unknown): boolean {
   return value === null || value === 0 || typeof value === 'function' || isErrorStatus(value);
 }
 
-/** Checks the option `random`, and each of its results: a pause of NaN would flood the servers. */
+/** Validates the `random` option and each of its results, because a delay of NaN would flood the servers. */
 export function checkRandom(option: (() => number) | undefined): () => number {
   const random = numberSource('random', option, systemRandom);
   return () => {

@@ -372,7 +372,7 @@ export class HealthChecks implements HealthSource, AsyncDisposable {
     if (success && checked.successes === this.#settings.healthyThreshold) this.#recoveries.tell(checked.node);
   }
 
-  /** Once for each outage, also of a server that never was healthy. */
+  /** Reports once per outage, even for a server that was never healthy. */
   #reportIfDown(checked: Checked, wasHealthy: boolean): void {
     const { node, healthy, failures, error } = checked;
     if (isShortage(error)) return this.#report(error, node);

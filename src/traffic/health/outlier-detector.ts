@@ -77,7 +77,7 @@ interface Tracked {
   failures: number;
   consecutiveFailures: number;
   multiplier: number;
-  /** When its last ejection is over, or was. */
+  /** The end time of the server's latest ejection. */
   until: number;
 }
 
@@ -109,7 +109,7 @@ export class OutlierDetector {
   #intervalEnd: number;
   /** The next end of an interval or of an ejection. */
   #dueAt: number;
-  /** Calls of listeners, made when the state has settled. */
+  /** Listener calls, deferred until the state is consistent. */
   #news: (() => void)[] = [];
 
   /** @throws InvalidOptionError */
@@ -205,7 +205,7 @@ export class OutlierDetector {
     });
   }
 
-  /** Does what is due, and returns the time. */
+  /** Runs any due work, and returns the current time. */
   #update(): number {
     const now = this.#now();
     if (now >= this.#dueAt) this.#catchUp(now);
@@ -218,7 +218,7 @@ export class OutlierDetector {
     if (!failed) return;
     tracked.failures++;
     if (tracked.consecutiveFailures < this.#consecutiveFailures) return;
-    tracked.consecutiveFailures = 0; // also if `maxEjected` prevents the ejection
+    tracked.consecutiveFailures = 0; // even if `maxEjected` prevents the ejection
     this.#eject(tracked, 'consecutive-failures', now);
     this.#tellNews();
   }
@@ -230,7 +230,7 @@ export class OutlierDetector {
       this.#intervalEnd = last + this.#intervalMs;
       this.#returnUntil(ended);
       this.#compare(ended);
-      for (const tracked of this.#nodes.values()) this.#forgive(tracked, ended, last); // nothing has ended in later intervals
+      for (const tracked of this.#nodes.values()) this.#forgive(tracked, ended, last); // later intervals had no requests
     }
     this.#returnUntil(now);
     this.#tellNews();

@@ -172,7 +172,9 @@ async function restartAll(restart: Restart, names: readonly string[], signal: Ab
   }
 }
 
-/** Rolls back the node that failed if it was stopped, then the others, the last one first, until that fails, too. */
+/**
+ * Rolls back the failed node if it was stopped, then the restarted nodes in reverse order. Stops at the first failure.
+ */
 async function undo(
   restart: Restart,
   failed: FailedStep,
@@ -262,7 +264,7 @@ class Restart {
       await timed('drain', () => actions.drain(node));
       await step('idle', () => this.#untilIdle(node, signal));
     } catch (error) {
-      // The server runs as before, and the caller gets what went wrong first.
+      // The server is still running, so readmit it. The caller gets the original error.
       await admit().catch(({ cause }: FailedStep) => this.#report(cause, node, 'admit'));
       throw error;
     }
@@ -304,7 +306,7 @@ class Restart {
       if (left <= 0 || signal?.aborted) return;
       const what = `the call inFlight(${node})`;
       const inFlight = await this.#within(this.#times.stepDeadlineMs, what, () => this.#actions.inFlight?.(node));
-      if (String(inFlight).trim() === '0') return; // also as the text of a response
+      if (String(inFlight).trim() === '0') return; // the count may be a string, such as a response body
       await pauseInBackground(this.#clock, Math.min(this.#times.pollMs, left), signal);
     }
   }
@@ -318,7 +320,7 @@ class Restart {
       const now = this.#clock.now();
       since = healthy ? Math.min(since, now) : Infinity;
       if (now - since >= this.#times.settleMs) return;
-      // The deadline cuts the last question short, so an earlier error says more.
+      // The deadline cuts the last check short, so an earlier error is more informative.
       lastError = now < deadline ? cause : (lastError ?? cause);
       if (now >= deadline)
         throw new TimeoutError(`waiting for ${node} to be healthy`, this.#times.healthyDeadlineMs, {
@@ -328,7 +330,7 @@ class Restart {
     }
   }
 
-  /** A server that cannot be asked, or does not answer, is not healthy. */
+  /** An error or a timeout counts as unhealthy. */
   async #askHealth(node: string, withinMs: number): Promise<{ readonly healthy: boolean; readonly cause?: unknown }> {
     try {
       const answer = await this.#within(withinMs, node, () => this.#actions.isHealthy(node));

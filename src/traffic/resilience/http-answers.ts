@@ -5,7 +5,7 @@ import { warnOnce } from '../../base/core/report.js';
 import { isFailedResponse } from '../../base/core/response.js';
 import { parseRetryAfter } from '../../base/core/system.js';
 
-/** What is read of a `Response`, also of one from `undici` or `node-fetch`. */
+/** The fields used from a `Response`, including responses from `undici` and `node-fetch`. */
 interface HttpResponse {
   readonly headers?: { get?(name: string): unknown; readonly 'retry-after'?: unknown };
   readonly body?: { cancel?(): Promise<void>; destroy?(): void } | null;
@@ -16,7 +16,9 @@ interface HttpError extends Error {
   readonly response?: HttpResponse | null;
 }
 
-/** The error by which policies judge a task that returned the `Response` of a failure. It is never thrown. */
+/**
+ * Wraps a failed `Response` that a task returned, so that policies can classify it like an error. It is never thrown.
+ */
 export class ReturnedFailure extends Error {
   readonly status: number;
   readonly response: unknown;
@@ -28,14 +30,14 @@ export class ReturnedFailure extends Error {
   }
 }
 
-/** None for a result that is not the `Response` of a failure. */
+/** Returns a {@link ReturnedFailure} if the result is a failed `Response`, otherwise `undefined`. */
 export function failureIn(result: unknown): ReturnedFailure | undefined {
   return isFailedResponse(result, 'policy') ? new ReturnedFailure(result.status, result) : undefined;
 }
 
 /**
- * Runs a function of the user on a {@link ReturnedFailure}. One that was written for thrown errors may throw, as
- * `error.cause.code` does. Then there is no verdict, and the caller gets its `Response`.
+ * Runs a user's classifier on a {@link ReturnedFailure}. A classifier written for thrown errors may throw, for example
+ * on `error.cause.code`. Then there is no verdict, and the caller gets its `Response`.
  */
 export function tryToJudge<T>(judge: () => T): T | undefined {
   try {

@@ -62,17 +62,17 @@ export interface WaitOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
-/** The options that `wrap` has checked, and gives to its parts. */
+/** Marks options that `wrap` has already validated, so that the inner policies skip the check. */
 export class CheckedOptions {}
 
-/** The signal of a call of a policy that may begin. Warns of unknown options. @throws the reason of the signal */
+/** Returns a call's signal, and warns about unknown options. @throws the signal's reason if it has already aborted */
 export function signalOf(options: CallOptions | undefined): AbortSignal | undefined {
   if (options === undefined) return undefined;
   if (options.constructor !== CheckedOptions) checkFewKeys('run', options, 'signal priority key');
   return checkSignal(options.signal);
 }
 
-/** The same for a call that may wait in a queue. */
+/** Like {@link signalOf}, but also accepts `timeoutMs`, for a call that may wait in a queue. */
 export function queuedSignalOf(options: CallOptions & WaitOptions): AbortSignal | undefined {
   return checkSignal(checkFewKeys('run', options, 'signal priority key timeoutMs').signal);
 }

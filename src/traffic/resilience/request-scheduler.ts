@@ -60,7 +60,7 @@ export class RequestScheduler implements Policy, AsyncDisposable {
   readonly #clock: Clock;
   readonly #queue: WaitingQueue<null, () => void>;
   #underWay = 0;
-  /** Since when the queue has been too long; `null` while it is not. */
+  /** When the queue delay rose above the target; `null` while it is within the target. */
   #since: number | null = null;
   #shed = 0;
   #shedAt = 0;
@@ -142,7 +142,7 @@ export class RequestScheduler implements Policy, AsyncDisposable {
       open = false;
       this.#underWay--;
       this.#queue.serve(() => (this.#underWay < this.#maxConcurrent ? this.#begin() : undefined));
-      this.#shedIfStanding(); // after that, so that nobody is refused for whom there is a place
+      this.#shedIfStanding(); // shed last, so that no request is refused while a slot is free
     };
   }
 

@@ -29,7 +29,7 @@ export class RetryBudget {
   readonly #ratio: number;
   readonly #reserve: number;
   readonly #now: () => number;
-  /** Requests and retries; the retries are its failures. */
+  /** Counts requests and retries. Retries are recorded as the window's failures. */
   readonly #window: TimeWindow;
 
   /** @throws InvalidOptionError */

@@ -10,8 +10,8 @@ export type Verdict = 'failed' | 'ignored';
 /** The HTTP statuses by which a server refuses the content of a request. */
 const REFUSED_INPUT: readonly (number | undefined)[] = [400, 413, 414, 415, 422];
 
-// The only two kinds of the error table that policies need. The whole table would add 6 kB to their bundles. A test
-// compares these lists with it.
+// The codes of the two error kinds that policies need. Importing the whole error table would add 6 kB to their bundles.
+// A test checks these lists against the table.
 const WRONG_CALL_CODES = `already-served already-split async-function channel-in-use cross-site does-not-rest
   duplicate-key foreign-position foreign-token id-reused invalid-change invalid-config invalid-input invalid-key
   invalid-middleware invalid-option key-reused layer-order layout-differs malformed method-not-allowed
@@ -72,8 +72,9 @@ export function isOutOfTime(signal: AbortSignal | undefined): boolean {
 }
 
 /**
- * Whether the error is clearly due to the call: its input was refused, or a handler answered with a code of its own such as
- * `sold-out`. A 401, 404 or 409 is not: tokens are renewed, replicas catch up, and servers are set up wrongly.
+ * Whether the caller is clearly at fault: its input was rejected, or a handler returned a custom code such as
+ * `sold-out`. A 401, 404 or 409 does not count, since it may come from an expired token, a lagging replica or a
+ * misconfigured server.
  */
 export function isCallersMistake(error: unknown): boolean {
   const own = ownCauseOf(error);
@@ -81,13 +82,19 @@ export function isCallersMistake(error: unknown): boolean {
   return REFUSED_INPUT.includes(statusOf(error)) && !isShortage(error) && !causesOf(error).some(isInterruption);
 }
 
-/** What throttles learn from an error by default: nothing if the caller gave up (unless its time was up), or is at fault. */
+/**
+ * The default `judge` of throttles. Ignores an error if the caller is at fault or aborted, unless the abort was a
+ * timeout.
+ */
 export function verdictOf(error: unknown, signal: AbortSignal | undefined): Verdict {
   if (signal?.aborted === true) return isOutOfTime(signal) ? 'failed' : 'ignored';
   return isCallersMistake(error) || isOwnFault(error) ? 'ignored' : 'failed';
 }
 
-/** The same for breakers. They also ignore a 429 that the task returns, by which one user would lock out all. */
+/**
+ * The default `judge` of breakers. Also ignores a returned 429, so that one rate-limited user cannot lock out all
+ * users.
+ */
 export function breakerVerdictOf(error: unknown, signal: AbortSignal | undefined): Verdict {
   return error instanceof ReturnedFailure && error.status === 429 ? 'ignored' : verdictOf(error, signal);
 }

@@ -30,7 +30,7 @@ export class WaitingQueue<Request, T> {
   readonly #limit: number;
   readonly #timeoutMs: number;
   readonly #clock: Clock;
-  /** By priority, each in the order of arrival. */
+  /** One FIFO queue per priority. */
   readonly #waiting = Array.from({ length: PRIORITIES }, () => new LinkedMap<Waiter<Request, T>, Waiter<Request, T>>());
   readonly #deadlines: Deadlines<Waiter<Request, T>>;
   #length = 0;
@@ -102,7 +102,7 @@ export class WaitingQueue<Request, T> {
       for (const waiter of waiters.values()) {
         const { request, resolve, signal } = waiter;
         try {
-          checkSignal(signal); // others may have heard of it before the queue has
+          checkSignal(signal); // another abort listener may call this before the queue's own listener runs
           const value = serve(request);
           if (value === undefined) return;
           if (value === null) continue;
@@ -130,7 +130,7 @@ export class WaitingQueue<Request, T> {
     return false;
   }
 
-  /** Call it also for a request that need not wait. @throws ClosedError @internal */
+  /** Call this even for a request that need not wait. @throws ClosedError @internal */
   checkOpen(): void {
     if (this.#closed) throw new ClosedError(this.#what);
   }

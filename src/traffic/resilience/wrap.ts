@@ -24,7 +24,10 @@ export class PolicyOrderError extends QuorateError {
   }
 }
 
-/** The outermost first. Breakers and throttles may stand in any order: neither learns from what the other refuses. */
+/**
+ * The required order, outermost first. Breakers and throttles share a rank, because neither counts the other's
+ * refusals.
+ */
 const RANKS: Readonly<Record<PolicyKind, number>> = {
   fallback: 0,
   'total-time-limit': 1,
@@ -36,13 +39,16 @@ const RANKS: Readonly<Record<PolicyKind, number>> = {
   'concurrency-limit': 6,
 };
 
-/** What a policy may wrap despite its rank. A breaker then counts whole calls, and a limit holds one slot for each. */
+/**
+ * The kinds that a policy may wrap despite its rank. A breaker then counts whole calls, and a limit holds one slot per
+ * call.
+ */
 const MAY_WRAP: Readonly<Partial<Record<PolicyKind, readonly PolicyKind[]>>> = {
   breaker: ['total-time-limit', 'retry'],
   'concurrency-limit': ['total-time-limit', 'retry', 'throttle', 'breaker', 'attempt-time-limit'],
 };
 
-/** What goes wrong when a policy is further in than it may. */
+/** For error messages: what goes wrong if a policy is nested too deeply. */
 const TOO_FAR_IN: Readonly<Partial<Record<PolicyKind, string>>> = {
   fallback: 'it would hide failures from the outer policies',
   'total-time-limit': "the time limit would restart for each attempt (if you want that, use scope: 'attempt')",

@@ -7,7 +7,7 @@ import { checkSync } from '../../../base/core/returned.js';
 import { isOfBackground, onAbort } from '../../../base/waiting/index.js';
 import type { HealthCheck } from '../health-checks.js';
 
-/** Where a check connects to, with options of its socket. */
+/** The host, port and socket options with which a check connects. */
 export interface Target extends HostPort {
   readonly autoSelectFamilyAttemptTimeout: number;
 }
@@ -75,7 +75,7 @@ export function connectCheck(target: (node: string) => Target, greeting?: Uint8A
       signal.throwIfAborted();
       const socket = connect(target(node));
       if (isOfBackground(signal)) socket.unref();
-      // The option `signal` of sockets leaves its listener there for ever.
+      // A socket's own `signal` option would never remove its abort listener.
       const unwatch = onAbort(signal, () => {
         reject(signal.reason);
         socket.destroy();

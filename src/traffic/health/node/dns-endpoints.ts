@@ -112,9 +112,9 @@ export class DnsEndpoints implements AsyncIterable<readonly Endpoint[]>, AsyncDi
   /** Cancels the current wait or query. */
   #cancel: Cancel = () => {};
   #wakeAt = Infinity;
-  /** No query is sent before that, also after `refresh`. */
+  /** The earliest time for the next query, even after `refresh`. */
   #notBefore = -Infinity;
-  /** In a row. */
+  /** The number of consecutive failures. */
   #failures = 0;
   /** The last good answer to each question. */
   readonly #answers = new Map<DnsQuestion, readonly Endpoint[]>();
@@ -134,7 +134,7 @@ export class DnsEndpoints implements AsyncIterable<readonly Endpoint[]>, AsyncDi
     checkServers(this.#round);
     this.#random = checkRandom(options.random);
     this.#report = dnsReporter(options);
-    const isAborted = signal?.aborted === true; // then `next` rejects, and this does not throw
+    const isAborted = signal?.aborted === true; // if so, `next` rejects instead of the constructor throwing
     this.#feed = new Feed({
       newest: () => this.#newest,
       stop: () => {
@@ -153,7 +153,7 @@ export class DnsEndpoints implements AsyncIterable<readonly Endpoint[]>, AsyncDi
    */
   next(): Promise<IteratorResult<readonly Endpoint[], undefined>> {
     if (this.#state === 'new') this.#ask();
-    // Shared, so that a call which its caller no longer awaits takes no list away from the next one.
+    // Concurrent calls share one promise, so that an abandoned call does not swallow a list.
     return (this.#next ??= this.#feed.next().finally(() => (this.#next = undefined)));
   }
 
@@ -234,7 +234,7 @@ export class DnsEndpoints implements AsyncIterable<readonly Endpoint[]>, AsyncDi
   }
 }
 
-/** An `onError` that throws must not end the process. */
+/** Guards `onError`, so that an exception in it cannot crash the process. */
 function dnsReporter({ onError, ...options }: DnsEndpointsOptions): Report {
   const report = reporter(options, 'a DNS query failed');
   if (!onError) return report;
@@ -298,7 +298,7 @@ function checkServers(options: DnsRoundOptions): void {
 
 type DnsWaits = Required<Pick<DnsEndpointsOptions, 'minIntervalMs' | 'maxIntervalMs' | 'retryMs'>>;
 
-/** The largest delay that timers of the platform have. */
+/** The maximum delay that platform timers support. */
 const MAX_MS = 0x7fff_ffff;
 
 /** @throws InvalidOptionError */

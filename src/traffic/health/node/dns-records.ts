@@ -31,23 +31,23 @@ export interface DnsQuestion {
   readonly name: string;
   /** The port of the servers in A and AAAA records. */
   readonly port: number;
-  /** The most records that are taken of an answer. */
+  /** The maximum number of records allowed in an answer. */
   readonly maxNodes: number;
 }
 
 /** The answer to one query. */
 export interface DnsAnswer {
-  /** None where there are no such records. */
+  /** Empty if the name has no records of this type. */
   readonly endpoints: readonly Endpoint[];
   /** The shortest time to live of the records; 0 if unknown. */
   readonly ttlMs: number;
-  /** What is wrong with the first of the records that were left out; `null` when none was. */
+  /** The error for the first invalid record that was skipped; `null` if none was. */
   readonly fault: MalformedError | null;
 }
 
 const NO_RECORDS: readonly unknown[] = ['ENODATA', 'ENOTFOUND'];
 
-/** Asks once. @throws MalformedError, and what the resolver throws */
+/** Sends one query. @throws MalformedError, or the resolver's error */
 async function askDns(resolver: DnsResolver, question: DnsQuestion): Promise<DnsAnswer> {
   try {
     if (question.type === 'SRV') return services(checkLength(await resolver.resolveSrv(question.name), question));
@@ -77,7 +77,7 @@ function compareEndpoints(a: Endpoint, b: Endpoint): number {
 
 const LABEL = /^[a-z0-9_](?:[a-z0-9_-]{0,61}[a-z0-9_])?$/;
 
-/** The one text of a host name, in lower case and without the dot at its end; `undefined` when it is invalid. */
+/** Normalizes a host name to lower case without a trailing dot. Returns `undefined` if it is invalid. */
 function canonicalHostName(text: unknown): string | undefined {
   if (typeof text !== 'string' || text.length > 254) return undefined;
   const name = text.toLowerCase().replace(/\.$/, '');
@@ -100,7 +100,7 @@ function checkLength<T>(records: readonly T[], { name, type, maxNodes }: DnsQues
   throw new MalformedError(`${name} has ${records.length} ${type} records, more than maxNodes, which is ${maxNodes}`);
 }
 
-/** A connection to one of these reaches the own machine. */
+/** The unspecified addresses. Connecting to them would reach the local machine. */
 const UNSPECIFIED = new Set(['0.0.0.0', '::']);
 
 function addresses(records: readonly AddressRecord[], { name, type, port }: DnsQuestion): DnsAnswer {
@@ -120,12 +120,12 @@ function addresses(records: readonly AddressRecord[], { name, type, port }: DnsQ
   return { endpoints, ttlMs: ttl < Infinity ? ttl * 1000 : 0, fault };
 }
 
-/** A hundredth of the smallest other weight. */
+/** The weight used for SRV weight 0: a hundredth of the smallest nonzero weight. */
 const WEIGHT_OF_ZERO = 0.01;
 
 /**
- * Reads SRV records (RFC 2782). Weight 0 means a tiny share, or equal shares if all of a priority have it. The target
- * "." means that there is no such service.
+ * Reads SRV records (RFC 2782). Weight 0 means a tiny share, or equal shares if all records of that priority have
+ * weight 0. The target "." means that there is no such service.
  */
 function services(records: readonly SrvRecord[]): DnsAnswer {
   const there = records.filter((record) => record.name !== '' && record.name !== '.');
@@ -151,22 +151,25 @@ function isUint16(value: number): boolean {
 /** The answer to a query, or its error or timeout. */
 export type DnsOutcome = DnsAnswer | { readonly error: unknown };
 
-/** How questions are asked. */
+/** Options for one round of DNS queries. */
 export interface DnsRoundOptions {
   /** @defaultValue a new resolver for each round, which reads the system's current servers and can be cancelled */
   readonly resolver: DnsResolver | undefined;
-  /** @defaultValue those of the system */
+  /** @defaultValue the system's DNS servers */
   readonly servers: readonly string[] | undefined;
   readonly timeoutMs: number;
   readonly clock: Clock;
 }
 
-/** How long an answer waits for those to the other questions, the resolution delay of RFC 8305: some are never answered. */
+/**
+ * The resolution delay of RFC 8305: how long to wait for the other queries after the first answer. Some never get one.
+ */
 const RESOLUTION_DELAY_MS = 50;
 
 /**
  * Sends all queries at once, and calls `done` with their outcomes when all are answered or the time is up. If some are
- * slow, `some` gets the early outcomes, with the open queries as timeouts. Returns a function that cancels the round.
+ * slow, `onPartial` gets the early outcomes, with the open queries as timeouts. Returns a function that cancels the
+ * round.
  */
 export function askRound(
   questions: readonly DnsQuestion[],

@@ -153,8 +153,8 @@ function isStatus(status: unknown): boolean {
 
 function checkPattern(bodyMatch: unknown): void {
   const right =
-    Object.prototype.toString.call(bodyMatch) === '[object RegExp]' // also one of another realm
-      ? !(bodyMatch as RegExp).global && !(bodyMatch as RegExp).sticky // which would remember where the last search ended
+    Object.prototype.toString.call(bodyMatch) === '[object RegExp]' // works across realms
+      ? !(bodyMatch as RegExp).global && !(bodyMatch as RegExp).sticky // these flags make the search stateful
       : bodyMatch === undefined || (typeof bodyMatch === 'string' && bodyMatch !== '');
   const allowed = 'a non-empty string, or a regular expression without the flags g and y';
   if (!right) throw new InvalidOptionError('bodyMatch', String(bodyMatch), allowed);
@@ -172,5 +172,5 @@ async function beginningOf(response: IncomingMessage, maxBytes: number): Promise
     length += chunk.length;
     if (length >= maxBytes) break;
   }
-  return decoder.decode(Buffer.concat(chunks).subarray(0, maxBytes)); // without a byte-order mark
+  return decoder.decode(Buffer.concat(chunks).subarray(0, maxBytes)); // strips any byte-order mark
 }

@@ -71,7 +71,7 @@ export class Degradation implements Policy {
   readonly #clock: Clock;
   #level = 0;
   #isFixed = false;
-  /** Since when the load has been below the present level; null while it is not. */
+  /** When the load fell below the current level's threshold; null while it is not below. */
   #calmSince: number | null = null;
 
   /** @throws InvalidOptionError */

@@ -53,7 +53,7 @@ export class Failover {
   readonly #breakers: readonly CircuitBreaker[];
   readonly #options: FailoverOptions;
   readonly #isStandby: boolean;
-  /** The target that gets the calls; with `active`, the one whose turn it is. */
+  /** The index of the current target. In `active` mode, the next target in round-robin order. */
   #current = 0;
 
   /** @throws InvalidOptionError */
@@ -101,7 +101,7 @@ export class Failover {
         } catch (error) {
           checkSignal(options.signal);
           if (pass.isUsed && !this.#mayGoOn(error)) throw error;
-          if (pass.isUsed || earlier === undefined) earlier = { error }; // what a target said tells more than that others are down
+          if (pass.isUsed || earlier === undefined) earlier = { error }; // a target's own error is more informative than `circuit-open`
         } finally {
           if (this.#isStandby) this.#choose();
         }
@@ -144,12 +144,12 @@ export class Failover {
     return { active, targets: Object.fromEntries(this.#targets.map((target, i) => [target, states[i]!])) };
   }
 
-  /** Whether a call goes on to the next target. */
+  /** Whether a failed call may be retried on the next target. */
   #mayGoOn(error: unknown): boolean {
     return canRepeat(error, this.#options) && isWorthRepeating(error, this.#options);
   }
 
-  /** All places in the order in which a call tries them. */
+  /** The target indexes, in the order in which a call tries them. */
   #order(): readonly number[] {
     const first = this.#isStandby && this.#options.failback !== 'manual' ? 0 : this.#current;
     const { length } = this.#targets;
@@ -157,7 +157,10 @@ export class Failover {
     return this.#targets.map((_, i) => (first + i) % length);
   }
 
-  /** Leaves a target that is down, and with automatic failback also one that is less wanted than another that works. */
+  /**
+   * Switches away from a target that is down. With automatic failback, also returns to a preferred target that has
+   * recovered.
+   */
   #choose(): void {
     const { length } = this.#targets;
     const first = this.#options.failback === 'manual' ? this.#current : 0;

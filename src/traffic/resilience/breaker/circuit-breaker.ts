@@ -117,7 +117,7 @@ function checkBreaker(options: CircuitBreakerOptions): BreakerSettings {
   };
 }
 
-/** Breakers that opened together do not probe together: each is open for up to this part less. */
+/** The jitter fraction subtracted from the open time, so that breakers that opened together do not probe together. */
 const SPREAD = 0.2;
 
 /** What {@link CircuitBreaker.status} returns. */
@@ -134,7 +134,7 @@ export interface CircuitBreakerStatus {
   readonly retryAfterMs: number;
 }
 
-/** What follows the task of a call. */
+/** The handlers that record a task's result. */
 interface CallEnd {
   readonly succeeded: <T>(value: T) => T;
   readonly failed: (error: unknown) => never;
@@ -155,14 +155,14 @@ export class CircuitBreaker implements Policy {
   readonly #settings: BreakerSettings;
   readonly #clock: Clock;
   #state: BreakerState = 'closed';
-  /** Grows with each change of the state, and is the pass of calls that begin in it. */
+  /** Incremented on each state change. `enter` returns it, so that results from an earlier state can be ignored. */
   #generation = 1;
   #forced = false;
   #refused = 0;
-  /** How often it opened since it was closed. */
+  /** How many times the circuit has opened since it was last closed. */
   #openings = 0;
   #opensUntil = 0;
-  /** Of this half-open state: probes that began and were not ignored, those that ended, those that failed. */
+  /** Probe counters for the current half-open state. Ignored probes do not count. */
   #begun = 0;
   #ended = 0;
   #failed = 0;
@@ -231,7 +231,7 @@ export class CircuitBreaker implements Policy {
 
   #endOf(pass: number, signal?: AbortSignal): CallEnd {
     const { slowCallMs, judge } = this.#settings;
-    const slowAt = slowCallMs === Infinity ? Infinity : this.#clock.now() + slowCallMs; // the clock costs more than all else
+    const slowAt = slowCallMs === Infinity ? Infinity : this.#clock.now() + slowCallMs; // reading the clock is the main cost of a call
     const learn = (error: unknown): void => {
       let verdict: Verdict = 'ignored';
       try {
@@ -291,7 +291,7 @@ export class CircuitBreaker implements Policy {
       this.#enterState('half-open');
     }
     if (this.#begun >= probes) {
-      if (now >= this.#probesEndAt) this.#open(now); // those that have no result by now hang
+      if (now >= this.#probesEndAt) this.#open(now); // the unfinished probes have timed out
       return false;
     }
     this.#begun++;
@@ -310,7 +310,7 @@ export class CircuitBreaker implements Policy {
     this.#enterState('closed');
   }
 
-  /** 7 of 100 are 7 %, though 0.07 * 100 is a little more than 7. */
+  /** The epsilon absorbs rounding: 7 of 100 is 7%, although 0.07 * 100 is slightly more than 7. */
   #isTooMany(failures: number, calls: number): boolean {
     return failures >= this.#settings.failureRate * calls - 1e-9;
   }

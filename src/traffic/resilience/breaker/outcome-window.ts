@@ -1,17 +1,17 @@
-/** Windows of time are kept in so many parts, each of which is forgotten as a whole. */
+/** The number of buckets in a time window. Each bucket expires as a whole. */
 const PARTS = 10;
 
-/** Where the part with this number is kept. Numbers are negative when the clock shows negative times. */
+/** The ring index of a bucket number. Bucket numbers are negative if the clock's time is negative. */
 function placeOf(part: number): number {
   return part - PARTS * Math.floor(part / PARTS);
 }
 
-/** The results of the last calls. */
+/** A sliding window of recent call results. */
 export type OutcomeWindow = CountWindow | TimeWindow;
 
-/** The results of so many calls, however old. */
+/** The results of the last `size` calls, however old. */
 export class CountWindow {
-  /** In a ring, 1 for each that failed. */
+  /** A ring buffer with 1 for each failed call. */
   readonly #results: Uint8Array;
   #next = 0;
   calls = 0;
@@ -31,7 +31,7 @@ export class CountWindow {
   }
 
   forget(): void {
-    // They only make room for others.
+    // Results never expire by age; newer results overwrite them.
   }
 
   clear(): void {
@@ -39,12 +39,12 @@ export class CountWindow {
   }
 }
 
-/** The results of the last milliseconds. */
+/** The results of the calls in the last `windowMs` milliseconds. */
 export class TimeWindow {
   readonly #partMs: number;
   readonly #calls = new Float64Array(PARTS);
   readonly #failures = new Float64Array(PARTS);
-  /** The number of the present part, by a clock that may begin anywhere. */
+  /** The number of the current bucket. The clock's origin is arbitrary. */
   #part = -Infinity;
   #endsAt = -Infinity;
   calls = 0;

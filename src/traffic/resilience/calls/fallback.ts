@@ -79,9 +79,9 @@ export class Fallback<Result> implements Policy {
       const isRefused = fault === 'caller' && duration === 'temporary' && outcome === 'failed';
       this.#inFlight++;
       try {
-        // That the types are the same only the user can say: a policy runs tasks of any type.
+        // The cast is unchecked: a policy runs tasks of any type, so only the user knows that the types match.
         const given = (isRefused ? this.#useWhenRefused : this.#use)(error, signal) as unknown as T | Promise<T>;
-        const result = isPromise(given) ? await given : given; // a plain value holds no place
+        const result = isPromise(given) ? await given : given; // a synchronous result frees its slot at once
         this.#used++;
         return result;
       } finally {

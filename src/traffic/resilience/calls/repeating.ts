@@ -28,21 +28,21 @@ export function isSafeToRepeat(error: unknown, rules: RepeatRules): boolean {
   return canRepeat(error, rules) && (!isSameEverywhere(error) || saysNotDone(rules, error));
 }
 
-/** Whether another attempt is possible, and does no harm. If so, the user's `isRetryable` has the last word. */
+/** Whether a retry is possible and safe. If so, the user's `isRetryable` makes the final decision. */
 export function canRepeat(error: unknown, rules: RepeatRules): boolean {
   if (isBadArgument(error)) return false;
   // A refused connection alone is not enough: the task may have sent other requests before.
   return readFlag(rules.idempotent) || ownCauseOf(error)?.outcome === 'failed' || saysNotDone(rules, error);
 }
 
-/** Whether another attempt may end better, as `Retry` and `Failover` see it by default. */
+/** Whether a retry might succeed. This is the default rule of `Retry` and `Failover`. */
 export function isWorthRepeating(error: unknown, rules: RepeatRules): boolean {
-  const wrapsFinalError = !isQuorateError(error) && isFinalError(error); // the task has seen it, and has given up
+  const wrapsFinalError = !isQuorateError(error) && isFinalError(error); // the task caught it and gave up
   const isLastWord = isCallersMistake(error) || (wrapsFinalError && !readFlag(rules.idempotent));
   return !isLastWord || saysNotDone(rules, error);
 }
 
-/** Asks `wasNotDone`. A value that is not a function counts as a no, so the caller gets the request's own error. */
+/** Calls `wasNotDone`. A value that is not a function counts as false, so the caller gets the request's own error. */
 function saysNotDone(rules: RepeatRules, error: unknown): boolean {
   return typeof rules.wasNotDone === 'function' && ignoreRejection(rules.wasNotDone(error)) === true;
 }

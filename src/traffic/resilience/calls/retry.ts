@@ -43,7 +43,7 @@ export interface RetryOptions extends RepeatRules {
    * @defaultValue 2000, or `backoffMs` if that is more
    */
   readonly maxBackoffMs?: number;
-  // Compatibility: a method here and in `retrying`, so that options typed for one still fit the other.
+  // Compatibility: declared as a method both here and in `retrying`, so that the two option types stay assignable.
   /**
    * Called before each backoff, with the error, the number of the failed attempt (from 1) and the time to wait. It is
    * not awaited, and must not throw: refresh tokens in the task, and stop retries with `isRetryable`.
@@ -143,7 +143,7 @@ export class Retry implements Policy {
     return { retries: this.#retries, refused: this.#refused, budget: this.#budget.balance };
   }
 
-  /** Counts a retry and returns the pause before it; undefined if there is to be none. */
+  /** Counts a retry and returns its backoff. Returns undefined if the call should not be retried. */
   #pauseAfter(error: unknown, attempt: number, signal: AbortSignal | undefined): number | undefined {
     const leastMs = askedWaitOf(error, this.#clock);
     const isTooLong = leastMs > this.#backOff.maxBackoffMs;
@@ -163,7 +163,10 @@ export class Retry implements Policy {
   }
 }
 
-/** A policy of this process would refuse an earlier attempt, and a returned `Response` is a result that the caller can use. */
+/**
+ * Whether a requested wait must not be shortened: a local policy would refuse an earlier attempt, and a returned
+ * `Response` can go to the caller instead.
+ */
 function isWaitBinding(error: unknown): boolean {
   return error instanceof ReturnedFailure || causesOf(error).some((cause) => cause instanceof RefusedError);
 }

@@ -76,7 +76,7 @@ export class TimeLimit implements Policy {
     const last = keepLastError(controller.signal, signal);
     const { promise, resolve, reject } = deferred<T>();
     const giveUp = (reason: unknown): void => {
-      reject(reason); // first, since the task may reject because of the signal
+      reject(reason); // reject before aborting, since the abort may make the task reject too
       controller.abort(reason);
     };
     const call: { expire: (() => void) | null } = {

@@ -42,7 +42,7 @@ function checkRange(options: LimitRange, most = 200): Required<LimitRange> {
   return { initial, min, max: checkNumber('max', options.max ?? Math.max(most, initial), { min: initial }) };
 }
 
-/** Whether so few of the allowed calls are made that a higher limit would have no proof. */
+/** Whether less than half of the limit is in use, so that the sample gives no evidence for raising it. */
 function isIdle(limit: number, { inFlight }: ConcurrencySample): boolean {
   return 2 * inFlight < limit;
 }
@@ -103,14 +103,14 @@ export function gradient2(options: Gradient2Options = {}): ConcurrencyAlgorithm 
       const shortMs = sample.rttMs;
       windows = Math.min(LONG, windows + 1);
       longMs += (shortMs - longMs) / windows;
-      if (longMs > 2 * shortMs) longMs *= 0.95; // after an overload the average is too long for a while
+      if (longMs > 2 * shortMs) longMs *= 0.95; // decay faster after an overload has inflated the average
       if (sample.dropped) limit = Math.max(min, 0.9 * limit);
       else if (!isIdle(limit, sample)) limit = Math.min(max, Math.max(min, nextLimit(limit, longMs, shortMs)));
     },
   };
 }
 
-/** The limit after a window. */
+/** Computes the next `gradient2` limit from the long-term and short-term latency. */
 export function nextLimit(limit: number, longMs: number, shortMs: number): number {
   const gradient = Math.min(1, Math.max(0.5, (1.5 * longMs) / shortMs));
   return 0.8 * limit + 0.2 * (limit * gradient + 4);
@@ -122,7 +122,7 @@ export interface VegasOptions extends LimitRange {
   readonly random?: () => number;
 }
 
-/** The shortest time is measured again after 15 to 30 times as many windows as the limit. */
+/** The minimum latency is measured again every 15 × limit to 30 × limit windows. */
 const [MEASURE_AFTER, MEASURE_SPREAD] = [15, 15];
 
 /**
@@ -141,7 +141,7 @@ export function vegas(options: VegasOptions = {}): ConcurrencyAlgorithm {
   let windows = 0;
   const whenToMeasure = (): number => limit * (MEASURE_AFTER + MEASURE_SPREAD * random());
   let measureAt = whenToMeasure();
-  /** How many windows with half of the limit are to come: the first lets the queue drain, the second is measured. */
+  /** The remaining windows at half the limit: the first drains the queue, and the second is measured. */
   let measuring = 0;
   return {
     get limit() {

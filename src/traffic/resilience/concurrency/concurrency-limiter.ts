@@ -57,7 +57,7 @@ export class ConcurrencyLimiter implements Policy {
   readonly #clock: Clock;
   #inFlight = 0;
   #refused = 0;
-  /** Of the present window. */
+  /** The state of the current window. */
   #windowEndsAt = -Infinity;
   #calls = 0;
   #sumMs = 0;
@@ -98,7 +98,7 @@ export class ConcurrencyLimiter implements Policy {
    * @param result - `ignored` if the duration is meaningless, as for a call that failed at once
    */
   leave(rttMs: number, result: 'succeeded' | 'dropped' | 'ignored', now = this.#clock.now()): void {
-    if (this.#inFlight === 0) return; // ended twice
+    if (this.#inFlight === 0) return; // `leave` was called twice
     this.#inFlight--;
     if (result === 'ignored') return;
     this.#calls++;

@@ -69,7 +69,7 @@ export class DividedRateLimiter implements Policy {
   allow(key?: string, calls = 1, now?: number): boolean {
     const { limit, windowMs, burst } = this.#share;
     const allowed = this.#limiter.allow(key, calls, now);
-    // A call above the share leaves a debt of several windows, which must outlast a pause of its key.
+    // A call above the share leaves a debt of several windows, so keep its key that long even if it goes idle.
     if (allowed && calls > burst) this.#limiter.keepKeysFor((calls * windowMs) / limit);
     return allowed;
   }
@@ -93,7 +93,7 @@ export class DividedRateLimiter implements Policy {
     return this.#limiter.run(task, options);
   }
 
-  /** Gives calls back. @internal */
+  /** Refunds calls. @internal */
   refund(key: string, calls: number): void {
     this.#limiter.refund(key, calls);
   }
@@ -107,10 +107,10 @@ export class DividedRateLimiter implements Policy {
     checkNumber('members', members, { min: 1, max: this.#maxMembers });
     const { limit, windowMs, burst } = this.#rule!;
     const share = { limit, windowMs: windowMs * members, burst: Math.max(1, Math.floor(burst / members)) };
-    return { ...share, ...gcraWithDebt(share, burst) }; // else calls that are worth more than the share could never pass
+    return { ...share, ...gcraWithDebt(share, burst) }; // otherwise calls that cost more than the share could never pass
   }
 
-  /** The algorithm of the present share, whatever that is. */
+  /** Returns an algorithm that delegates to the current share, which `setMembers` can replace. */
   #shared(rule: RateRule): LimitAlgorithm {
     this.#rule = rule;
     return {

@@ -30,7 +30,7 @@ export interface ExpressRateLimitStore {
   resetKey(key: string): Promise<void>;
 }
 
-/** Numbers of a key: how many refused requests may still be taken back, and until when. */
+/** Offsets in a key's state: how many refused requests the middleware may still refund, and until when. */
 const [COUNT, UNTIL] = [0, 1];
 const MAX_KEYS = 1_000_000;
 
@@ -44,7 +44,8 @@ export function expressRateLimitStore(limiter: SharedRateLimiter): ExpressRateLi
   if (typeof (limiter as Partial<SharedRateLimiter> | undefined)?.reset !== 'function')
     throw new InvalidOptionError('limiter', limiter, 'a RedisRateLimiter or an SqlRateLimiter');
   const { rule, prefix } = limiter;
-  // The middleware also takes back refused requests, until their `resetTime`. They were never counted, so that would let others pass.
+  // The middleware also refunds refused requests, until their `resetTime`. They were never counted, so a refund would
+  // let extra requests through.
   const refusals = new KeyedNumbers(2, rule.windowMs, MAX_KEYS);
   const refusalsOf = (key: string): Float64Array => {
     const at = refusals.placeOf(key, systemClock.now());

@@ -31,7 +31,7 @@ interface Settings {
 
 interface WaitingCharge extends Charge {
   times: number;
-  /** The debt before it; undefined if the store is away. */
+  /** Resolves to the key's debt before this charge; undefined if the store is unavailable. */
   readonly debt: Deferred<number | undefined>;
 }
 
@@ -40,22 +40,25 @@ type Batch = readonly WaitingCharge[];
 const MAX_WAITING_CHARGES = 10_000;
 const MAX_RETRY_MS = 300_000;
 
-/** Joins the calls of one turn into one request to a store, and knows whether the store is away. */
+/** Batches the calls of one event loop turn into one store request, and tracks whether the store is unavailable. */
 export class JoinedRequests {
   readonly #settings: Settings;
-  /** What is not sent yet, by key and cost. */
+  /** The unsent charges, by key and cost. */
   readonly #waiting = new Map<string, Map<number, WaitingCharge>>();
   #waitingCharges = 0;
   #isDue = false;
   /** Whether the last request had one call, and no other request was open. */
   #wasAlone = false;
-  /** Requests that are awaited, and those that were given up and have not ended. */
+  /** The requests in flight. Timed-out requests to a pooled store move to `#hanging` until they finish. */
   readonly #open = new Set<Batch>();
   readonly #hanging = new Set<Batch>();
   readonly #deadlines: Deadlines<Batch>;
-  /** Replaced only after it has aborted: a pooled store has one open request at a time. */
+  /**
+   * Aborts a timed-out request, and is then replaced. One is enough: a pooled store has one request in flight at a
+   * time.
+   */
   #giveUp = new AbortController();
-  /** When the last request failed, or began while the store was away. */
+  /** When the last request failed, or the last probe of an unavailable store began. */
   #triedAt = 0;
   isAway = false;
   lastError: unknown;
@@ -76,7 +79,11 @@ export class JoinedRequests {
     });
   }
 
-  /** Charges a key for a call. Resolves with undefined while the store is away. @throws OverloadedError; the reason of the signal */
+  /**
+   * Charges a key for a call. Resolves with undefined while the store is unavailable.
+   *
+   * @throws OverloadedError; the reason of the signal
+   */
   async ask(key: string, cost: number, signal?: AbortSignal): Promise<Answer | undefined> {
     const { clock, capacity } = this.#settings;
     if (this.isAway && clock.now() < this.#triedAt + this.#retryMs()) return undefined;
@@ -95,7 +102,9 @@ export class JoinedRequests {
     }
   }
 
-  /** Requests that hang, as behind a lock, must not use up a pool: each doubles the pause. */
+  /**
+   * Each hanging request, such as one blocked on a lock, doubles the backoff, so that retries do not exhaust the pool.
+   */
   #retryMs(): number {
     const { retryMs } = this.#settings;
     return Math.max(retryMs, doubled(retryMs, this.#hanging.size - 1, MAX_RETRY_MS));
@@ -131,7 +140,7 @@ export class JoinedRequests {
     while (this.#waiting.size > 0 && !(store.isPooled && this.#open.size > 0)) void this.#request(this.#takeBatch());
   }
 
-  /** The keys take turns with their oldest charge, so that a key with many holds up no other. */
+  /** Takes each key's oldest charge in round-robin order, so that a busy key does not delay other keys. */
   #takeBatch(): Batch {
     const batch: WaitingCharge[] = [];
     for (const [key, charges] of this.#waiting) {
@@ -148,7 +157,7 @@ export class JoinedRequests {
   async #request(batch: Batch): Promise<void> {
     const { store, capacity, clock, timeoutMs } = this.#settings;
     const [isProbe, now] = [this.isAway, clock.now()];
-    if (isProbe) this.#triedAt = now; // later calls do not wait for it
+    if (isProbe) this.#triedAt = now; // later calls do not wait for the probe
     this.#wasAlone = this.#open.size === 0 && batch.length === 1 && batch[0]!.times === 1;
     this.#open.add(batch);
     this.#deadlines.add(batch, now + timeoutMs);
@@ -165,7 +174,7 @@ export class JoinedRequests {
     }
   }
 
-  /** Ends the calls of a request, and all that wait behind it. */
+  /** Marks the store as unavailable, and settles this request's calls and all queued calls. */
   #fail(batch: Batch, error: unknown): void {
     if (!this.#open.delete(batch)) return;
     const wasAway = this.isAway;

@@ -9,38 +9,38 @@ import type { RateRule } from '../limits/algorithm.js';
 /** Calls of one key that cost the same. */
 export interface Charge {
   readonly key: string;
-  /** Of each call. 0 only looks, and less gives back. */
+  /** The cost of each call. 0 only reads the debt, and a negative cost is a refund. */
   readonly cost: number;
   readonly times: number;
 }
 
-/** Where a fleet keeps its counts. */
+/** The shared storage for a limiter's counts. */
 export interface LimitStore {
-  /** What messages call it. */
+  /** The store's name in error messages. */
   readonly name: string;
-  /** What the stored keys of the limiter begin with. */
+  /** The prefix of the limiter's stored keys. */
   readonly prefix: string;
-  /** The default of the option. */
+  /** The default for the limiter's `timeoutMs` option. */
   readonly timeoutMs: number;
   /** How many charges one request may have. */
   readonly batchSize: number;
   /** Whether a request takes a connection out of the user's pool. Then only one is sent at a time. */
   readonly isPooled: boolean;
   /**
-   * Changes the debt of each key to {@link debtAfter}, rounded down, atomically for each. Charges of one key apply in their order.
+   * Atomically sets each key's debt to {@link debtAfter}, rounded down. Charges of the same key apply in order.
    *
-   * @param signal - aborts when the request to a pooled store is given up
-   * @returns the debt before each charge: whole numbers from 0 to `capacity`, also if the clock of the store went back
+   * @param signal - aborts when a request to a pooled store times out
+   * @returns the debt before each charge: integers from 0 to `capacity`, even if the store's clock was set back
    */
   charge(charges: readonly Charge[], capacity: number, signal?: AbortSignal): Promise<readonly number[]>;
 }
 
-/** How many calls of a charge pass. */
+/** How many of a charge's calls are allowed. */
 export function passing(debt: number, { cost, times }: Charge, capacity: number): number {
   return cost > 0 ? Math.min(times, Math.floor((capacity - debt) / cost)) : times;
 }
 
-/** The debt with those calls of a charge that pass. */
+/** The debt after adding a charge's allowed calls. */
 export function debtAfter(debt: number, charge: Charge, capacity: number): number {
   return Math.max(0, debt + charge.cost * passing(debt, charge, capacity));
 }
@@ -51,13 +51,16 @@ export function isValidName(name: unknown): boolean {
   return typeof name === 'string' && /^[\w./-]{1,64}$/.test(name);
 }
 
-/** What keeps the keys of a limiter apart from those of others. @throws InvalidOptionError */
+/** The key prefix that separates this limiter from others. @throws InvalidOptionError */
 export function prefixOf({ limit, windowMs, burst }: RateRule, name = 'default'): string {
   if (isValidName(name)) return `${name}:${limit}/${windowMs}/${burst}:`;
   throw new InvalidOptionError('name', name, VALID_NAME);
 }
 
-/** A key in visible ASCII, which each store keeps as it is, whatever its encoding. Different keys stay different. */
+/**
+ * Escapes a key to printable ASCII, which every store preserves regardless of its encoding. Distinct keys stay
+ * distinct.
+ */
 export function escaped(key: string): string {
   return key.replace(/[^!-$&-~]/g, (unit) => `%${unit.charCodeAt(0).toString(16).padStart(4, '0')}`);
 }

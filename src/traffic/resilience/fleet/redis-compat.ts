@@ -11,15 +11,16 @@ import { debtOf, DEFAULT_PREFIX, RedisStore } from './redis-store.js';
 /*
  * Compatibility: the keys of a limiter without a `name`, which is deprecated.
  *
- * With default options, version 0.1 counts under a short key, `quorate:limit:ann`, and version 0.2 under a long one that
- * has the rule. To share counts with both, a limiter counts under the long key, and keeps a copy under the short one. If
- * a limiter without copies wrote the short key last, its debt is the least that the long key has.
+ * With default options, version 0.1 counts under a short key, `quorate:limit:ann`, and version 0.2 under a long key
+ * that includes the rule. To share counts with both, a limiter counts under the long key and keeps a copy under the
+ * short key. If a limiter that keeps no copies wrote the short key last, that debt is a lower bound for the long key.
  *
- * Limiters of different rules meet at a short key, and must stay apart. So its value ends with a mark: `.00`, the role,
- * and a checksum of the rule. Earlier versions read that as a fraction of a microsecond, and write no mark.
+ * Limiters with different rules can collide on a short key. To keep them apart, its value ends with a marker: `.00`,
+ * the role, and a checksum of the rule. Earlier versions read the marker as a fraction of a microsecond, and never
+ * write it.
  */
 
-/** The roles of a key: a count that needs no mark, a count under a short key, and a copy. */
+/** The roles of a key: a count that needs no marker, a count under a short key, and a copy. */
 const UNMARKED = '0';
 const COUNT = '1';
 const COPY = '2';
@@ -31,13 +32,13 @@ const COPY = '2';
 const LAYOUTS = ['both', 'own', 'short'] as const;
 type Layout = (typeof LAYOUTS)[number];
 
-/** A caller's key whose short key would be a long key of another limiter. */
+/** Matches a caller's key whose short form would collide with another limiter's long key. */
 const LIKE_LONG_KEY = /^[\w./-]{1,64}:[\d.]+\/[\d.]+\/[\d.]+:/;
 
 /**
- * {@link LimitStore.charge}. Value and expiry of a key are always set together. The arguments are the capacity, the
- * checksum of the rule and the least debt of the first key, then cost, times and role of each key. A copy comes right
- * before its count. If it comes alone, the answer is the least debt of that count.
+ * Implements {@link LimitStore.charge}. A key's value and expiry are always set together. The arguments are the
+ * capacity, the rule's checksum and the first key's minimum debt, then cost, times and role for each key. A copy
+ * directly precedes its count. If only a copy is passed, the script returns the minimum debt for its count.
  */
 const SCRIPT = `local time = redis.call('TIME')
 local now = time[1] * 1000000 + time[2]
@@ -77,7 +78,7 @@ interface KeyCharge extends Charge {
 /** The counts of a `RedisRateLimiter` without a `name`. */
 export class UnnamedRedisStore extends RedisStore {
   readonly #checksum: number;
-  /** Whether keys are stored as they come, as servers of all releases do under a `keyPrefix`. */
+  /** Whether keys are stored unescaped, as all releases do when `keyPrefix` is set. */
   readonly #isVerbatim: boolean;
   #layout: Layout;
   /** Whether the Redis user is known to have access to both a copy and its count. */
@@ -124,7 +125,10 @@ export class UnnamedRedisStore extends RedisStore {
     return Promise.all(groups.map((keys) => this.#runInTurn(keys, capacity)));
   }
 
-  /** Tries keys without a charge. If one were refused after another was charged, the next layout would charge again. */
+  /**
+   * Checks access to the keys without charging them. If one were denied after another was charged, the next layout
+   * would charge twice.
+   */
   async #checkRights(keys: readonly KeyCharge[], capacity: number): Promise<void> {
     await Promise.all(keys.map((key) => this.#run([{ ...key, times: 0 }], capacity, 0)));
     this.#mayWriteBoth = true;

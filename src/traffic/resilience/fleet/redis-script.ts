@@ -4,7 +4,7 @@ import type { NodeRedisClient, ScriptClient } from './redis-rate-limiter.js';
 
 type HashClient = ScriptClient & { readonly evalsha: ScriptClient['eval'] };
 
-/** How ACLs, servers and proxies refuse a command without running it. */
+/** The errors with which ACLs, servers and proxies reject a command without running it. */
 const REFUSED = /^NOPERM .*evalsha|^(ERR )?(unknown|unsupported) command|^ERR .*evalsha/i;
 
 /** A Lua script on the user's client. It is sent by its hash where client and server allow that, and otherwise in full. */
@@ -40,7 +40,7 @@ export class RedisScript {
       const reason = reasonOf(error);
       if (!reason.includes('NOSCRIPT')) {
         const isRefused = REFUSED.test(reason);
-        if (isRefused || !this.#hasRunByHash) this.#hash = undefined; // a proxy may refuse in other words
+        if (isRefused || !this.#hasRunByHash) this.#hash = undefined; // a proxy may use a different error message
         if (!isRefused) throw error; // the script may have run
       }
       return redis.eval(this.#text, keys.length, ...keys, ...values);

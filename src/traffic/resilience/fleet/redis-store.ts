@@ -8,8 +8,8 @@ import { RedisScript } from './redis-script.js';
 export const DEFAULT_PREFIX = 'quorate:limit:';
 
 /**
- * {@link LimitStore.charge}. The arguments are the capacity, then the cost and times of each key. It is kept short, since
- * some clients send it with each call.
+ * Implements {@link LimitStore.charge}. The arguments are the capacity, then the cost and times of each key. It is kept
+ * short, since some clients send it with each call.
  */
 const SCRIPT = `local call, floor, min, max = redis.call, math.floor, math.min, math.max
 local time, capacity, debts = call('TIME'), ARGV[1] + 0, {}
@@ -32,7 +32,7 @@ export class RedisStore implements LimitStore {
   readonly prefix: string;
   batchSize: number;
   readonly #script: RedisScript;
-  /** Whether each key needs a script of its own, since keys may be on different servers. */
+  /** Whether each key needs a separate script call, since keys may be on different servers. */
   #isSplit: boolean;
 
   /** @param limitPrefix - what follows `keyPrefix` in all keys of this limit */
@@ -59,14 +59,14 @@ export class RedisStore implements LimitStore {
     return Promise.all(charges.map(async (charge) => debtOf((await run([charge]))[0])));
   }
 
-  /** Runs a script with several keys. Resolves with `undefined` if each key needs a script of its own. */
+  /** Runs a script with several keys. Resolves with `undefined` if each key needs a separate script call. */
   protected async unlessSplit(run: () => Promise<readonly unknown[]>): Promise<readonly unknown[] | undefined> {
     if (this.#isSplit) return undefined;
     try {
       return await run();
     } catch (error) {
       if (!/CROSSSLOT|same (hash )?slot/i.test(reasonOf(error))) throw error;
-      this.#isSplit = true; // a cluster, which has run nothing of the script
+      this.#isSplit = true; // Redis Cluster rejected the script without running it
       this.batchSize = 1;
       return undefined;
     }

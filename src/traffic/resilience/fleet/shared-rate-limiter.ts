@@ -49,10 +49,10 @@ export interface SharedRateLimiterStatus {
   readonly lastError: unknown;
 }
 
-/** How long a refusal is repeated without asking. Not until its end, since another member may give calls back. */
+/** How long a refusal is cached locally. It is capped, because another member may refund calls. */
 const REMEMBER_MS = 1000;
 
-/** Numbers of a key that was refused: until when that holds, and when its bucket will be full. */
+/** Offsets in a refused key's state: when the cached refusal expires, and when the bucket will be full. */
 const [UNTIL, FULL_AT] = [0, 1];
 
 /**
@@ -74,7 +74,7 @@ export abstract class SharedRateLimiter implements Policy {
   /** The prefix of this limiter's keys in the store. */
   readonly prefix: string;
   readonly #storeName: string;
-  /** The cost of one call and the greatest debt, in microseconds. */
+  /** The cost of one call and the maximum debt, in microseconds. */
   readonly #pace: number;
   readonly #capacity: number;
   readonly #retryMs: number;
@@ -153,7 +153,7 @@ export abstract class SharedRateLimiter implements Policy {
     checkNumber('calls', calls, { min: 0 });
     this.#forget(key);
     if ((await this.#ask(key, -calls)) === undefined) this.#standIn.refund(key, calls);
-    this.#forget(key); // a refusal may have been under way
+    this.#forget(key); // a refusal may have been in flight
   }
 
   /** Restores the full limit of a key, like a {@link SharedRateLimiter.refund} of all its calls. */
@@ -197,7 +197,7 @@ export abstract class SharedRateLimiter implements Policy {
     return result;
   }
 
-  /** Programs in JavaScript also give numbers as keys: 7 and '7' must be one key in a request. */
+  /** JavaScript callers may pass numeric keys, and 7 and '7' must be the same key within a request. */
   #ask(key: unknown, calls: number, signal?: AbortSignal): Promise<Answer | undefined> {
     return this.#requests.ask(String(key), calls * this.#pace, signal);
   }
@@ -237,7 +237,7 @@ export abstract class SharedRateLimiter implements Policy {
     return now < numbers[at + UNTIL]! ? { allowed: false, debt: (numbers[at + FULL_AT]! - now) * 1000 } : undefined;
   }
 
-  /** @throws RefusedError if calls are refused instead */
+  /** Whether to use the local share while the store is unavailable. @throws RefusedError if `whenAway` is `'refuse'` */
   #sharesWhileAway(): boolean {
     if (this.#whenAway !== 'refuse') return this.#whenAway === 'share';
     throw new RefusedError(

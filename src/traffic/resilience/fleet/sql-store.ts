@@ -19,10 +19,16 @@ const NOW: Readonly<Record<SqlDialect, string>> = {
   postgres: "(date_part('epoch', clock_timestamp()) * 1000000::float8)::bigint",
 };
 
-/** A sweep looks at a page of rows. One is due after so many charges, each of which may add a row, or after so long. */
+/**
+ * Each sweep scans one page of rows. It runs after `afterCharges` charges, which may each add a row, or after
+ * `afterMs`.
+ */
 const SWEEP = { rows: 1000, afterCharges: 500, afterMs: 1000, afterFailureMs: 60_000 };
 
-/** `full_at` has no index, which each call would have to change. `debt` is how a statement of PostgreSQL returns the debt before it. */
+/**
+ * `full_at` is not indexed, because every call would have to update the index. The `debt` column lets a PostgreSQL
+ * upsert return the previous debt.
+ */
 export function limitTable(database: Database, name: string): SqlTable {
   const debt = (): string[] => (database.dialect === 'postgres' ? ['debt bigint NOT NULL DEFAULT 0'] : []);
   return new SqlTable(
@@ -33,7 +39,7 @@ export function limitTable(database: Database, name: string): SqlTable {
   );
 }
 
-/** The charges of a request by the ids of their rows. */
+/** A request's charges, by row id. */
 type Charges = ReadonlyMap<string, readonly Charge[]>;
 
 /**
@@ -111,8 +117,8 @@ export class SqlStore implements LimitStore {
   }
 
   /**
-   * Runs one statement of PostgreSQL. At a stricter level it fails whenever it has waited for a row, and a busy key would make the
-   * database seem away. Only a transaction can choose its level, also behind a pooler.
+   * Runs a PostgreSQL statement at READ COMMITTED. At stricter levels it fails after every row lock wait, so a hot key
+   * would look like an outage. Only a transaction can set its level in a way that works behind a pooler.
    */
   async #readCommitted(database: Database, upsert: Upsert, values: readonly unknown[]): Promise<readonly Row[]> {
     try {
@@ -158,7 +164,9 @@ export class SqlStore implements LimitStore {
     return rows;
   }
 
-  /** Removes the rows without a debt from the next page. It is part of a request, so nothing runs when the user closes the pool. */
+  /**
+   * Deletes expired rows from the next page. It runs within a request, so no background work outlives the user's pool.
+   */
   async #sweep(database: Database): Promise<void> {
     const { name } = this.#table;
     const { dialect } = database;
@@ -184,7 +192,7 @@ export class SqlStore implements LimitStore {
   }
 }
 
-/** How an INSERT only locks a row that is there, and how it replaces it. */
+/** Two conflict clauses per dialect: the first only locks an existing row, and the second overwrites it. */
 const ON_CONFLICT = {
   mysql: ['ON DUPLICATE KEY UPDATE full_at = full_at', 'ON DUPLICATE KEY UPDATE full_at = VALUES(full_at)'],
   sqlite: ['ON CONFLICT DO NOTHING', 'ON CONFLICT (id) DO UPDATE SET full_at = excluded.full_at'],
@@ -196,12 +204,12 @@ function afterCharge(debt: string, cost: string, times: string): string {
   return `greatest(0, floor(${debt} + ${cost} * least(${times}, ${fitting})))::bigint`;
 }
 
-/** The same for the charge that begins at an index of a list. */
+/** Like {@link afterCharge}, for the charge at an index of a JSON list. */
 function afterOne(debt: string, list: string, at = '0'): string {
   return afterCharge(debt, `(${list} -> ${at})::float8`, `(${list} -> (${at} + 1))::float8`);
 }
 
-/** The same for all charges of a list. It takes longer to plan. */
+/** Like {@link afterCharge}, for all charges of a JSON list. It takes longer to plan. */
 function afterMany(debt: string, list: string): string {
   return `(WITH RECURSIVE steps (place, total) AS (
       SELECT 0, ${debt}::bigint UNION ALL
@@ -209,14 +217,14 @@ function afterMany(debt: string, list: string): string {
     SELECT total FROM steps ORDER BY place DESC LIMIT 1)`;
 }
 
-/** {@link LimitStore.charge} in one statement of PostgreSQL. */
+/** {@link LimitStore.charge} as a single PostgreSQL statement. */
 interface Upsert {
   /** Prepared, since planning it takes several times as long as running it. */
   readonly alone: Statement;
   readonly inTransaction: Statement;
 }
 
-/** @param newDebt - of a row that exists, and has the debt `owed` */
+/** @param newDebt - the SQL expression for an existing row's new debt, in terms of its current debt `owed` */
 function upsertOf(table: string, newRows: string, newDebt: string): Upsert {
   const text = `INSERT INTO ${table} AS stored (id, full_at) ${newRows}
     ON CONFLICT (id) DO UPDATE SET (debt, full_at) = (
@@ -227,7 +235,7 @@ function upsertOf(table: string, newRows: string, newDebt: string): Upsert {
   return { alone: statement('postgres', prepared(text)), inTransaction: statement('postgres', text) };
 }
 
-/** For one charge. The parameters are id, capacity, cost, times, and the debt of a new row. */
+/** The upsert for a single charge. The parameters are id, capacity, cost, times, and the debt of a new row. */
 function singleUpsertOf(table: string): Upsert {
   return upsertOf(
     table,

@@ -34,7 +34,7 @@ export interface LimitAlgorithm {
   history?(numbers: Float64Array, at: number, now: number, most: number): (readonly [calls: number, time: number])[];
 }
 
-/** For algorithms that allow the whole limit at once. @throws InvalidOptionError */
+/** Rejects a custom `burst`, for algorithms that always allow the whole limit at once. @throws InvalidOptionError */
 export function refuseBurst({ limit, burst }: RateRule): void {
   if (burst !== limit) throw new InvalidOptionError('burst', burst, 'left out, since only gcra supports it');
 }

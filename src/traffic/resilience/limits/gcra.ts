@@ -9,16 +9,16 @@ export function gcra(rule: RateRule): LimitAlgorithm {
   return gcraWithDebt(rule, rule.burst);
 }
 
-/** The same, but up to `most` calls may pass together when the bucket is full. Those beyond `burst` are paid for afterwards. */
+/** Like {@link gcra}, but a full bucket admits up to `maxCalls` calls at once. Calls beyond `burst` become debt. */
 export function gcraWithDebt({ limit, windowMs, burst }: RateRule, most: number): LimitAlgorithm {
   const paceMs = windowMs / limit;
   const burstMs = burst * paceMs;
   const mostMs = Math.max(burst, most) * paceMs;
-  // Sums of fractions are a little off: without it, many limits would allow one call too few.
+  // Absorbs floating-point error, which would make many limits allow one call too few.
   const toleranceMs = paceMs / 1000;
   /**
-   * When the bucket will be full ("theoretical arrival time"). It is never further away than after the most calls, unless the clock
-   * went back: then no caller is locked out for longer than that.
+   * When the bucket will be full ("theoretical arrival time"). Capped at `maxDebtMs` from now, so that a clock that was
+   * set back cannot lock callers out for longer.
    */
   const fullAt = (numbers: Float64Array, at: number, now: number): number => {
     if (numbers[at]! > now + mostMs) numbers[at] = now + mostMs;

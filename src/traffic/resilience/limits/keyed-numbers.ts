@@ -1,4 +1,4 @@
-/** A part of the table: where the numbers of each key begin, and the numbers. */
+/** One generation of the table: a flat array of numbers, and each key's offset into it. */
 interface Generation {
   readonly places: Map<string, number>;
   numbers: Float64Array;
@@ -7,8 +7,9 @@ interface Generation {
 const FIRST_KEYS = 4;
 
 /**
- * Some numbers for each key, which are zeros again after the key was not used for a while. There are two generations: a key that is
- * used moves to the newer one, and the older one is dropped as a whole. So no key needs a timer, and nothing walks over all keys.
+ * Stores a fixed count of numbers per key, and resets them to zero once the key has been idle for a while. There are
+ * two generations: a used key moves to the newer generation, and the older generation is dropped as a whole. So expiry
+ * needs neither timers nor scans.
  */
 export class KeyedNumbers {
   readonly #width: number;
@@ -17,13 +18,13 @@ export class KeyedNumbers {
   #newer: Generation;
   #older: Generation;
   #since = -Infinity;
-  /** How many keys were forgotten early. */
+  /** How many keys were evicted early. */
   forgotten = 0;
 
   /**
-   * @param width - how many numbers a key has
-   * @param keepMs - how long they are kept at least
-   * @param maxKeys - beyond that, those that were not used for longest are forgotten early
+   * @param width - how many numbers each key has
+   * @param keepMs - the minimum time that an idle key is kept
+   * @param maxKeys - beyond this count, the least recently used keys are evicted early
    */
   constructor(width: number, keepMs: number, maxKeys: number) {
     this.#width = width;
@@ -33,12 +34,12 @@ export class KeyedNumbers {
     this.#older = this.#empty();
   }
 
-  /** How many keys are kept, at most: those of both generations count twice. */
+  /** An upper bound on the number of keys: a key in both generations counts twice. */
   get size(): number {
     return this.#newer.places.size + this.#older.places.size;
   }
 
-  /** The numbers of the keys that were used; {@link placeOf} says where those of a key begin. Another array after each call of it. */
+  /** The array that {@link offsetOf} indexes into. Each call of `offsetOf` may replace it, so read it afterwards. */
   get numbers(): Float64Array {
     return this.#newer.numbers;
   }
@@ -48,7 +49,7 @@ export class KeyedNumbers {
     this.#keepMs = Math.max(this.#keepMs, ms);
   }
 
-  /** Where the numbers of a key begin. O(1). */
+  /** Returns the offset of a key's numbers, adding the key if necessary. O(1). */
   placeOf(key: string, now: number): number {
     if (now - this.#since >= this.#keepMs) this.#turn(now);
     return this.#newer.places.get(key) ?? this.#add(key, now);
@@ -69,7 +70,7 @@ export class KeyedNumbers {
     return new Float64Array(this.#width);
   }
 
-  /** Shows each key once with its numbers, those that were not used for longest first. O(keys). */
+  /** Visits each key once with its numbers, older generation first. O(keys). */
   forEach(visit: (key: string, numbers: Float64Array, at: number) => void): void {
     const { places, numbers } = this.#newer;
     for (const [key, at] of this.#older.places) if (!places.has(key)) visit(key, this.#older.numbers, at);

@@ -40,7 +40,7 @@ export interface LeakyQueueStatus {
   readonly refused: number;
 }
 
-/** How late a timer usually is at most. Node.js has none below 1 ms, and Windows none below 16. */
+/** The usual upper bound on timer lateness. Timer resolution is 1 ms in Node.js, and 16 ms on Windows. */
 const LATE_MS = 20;
 
 /**
@@ -58,9 +58,12 @@ export class LeakyQueue implements Policy, AsyncDisposable {
   readonly #clock: Clock;
   /** When the next call may pass, for each key with waiting calls. */
   readonly #turns: Deadlines<string>;
-  /** When the next call of a key may pass, and until when new calls may take the turns that a late timer has left over. */
+  /**
+   * Two times per key: when its next call may pass, and until when new calls may use slots that a late timer left
+   * unused.
+   */
   readonly #nextAt: KeyedNumbers;
-  /** The calls that wait, by key, each in the order of arrival. */
+  /** The FIFO queue of waiting calls for each key. */
   readonly #lines = new Map<string, LinkedMap<Deferred, Deferred>>();
   #queued = 0;
   #passed = 0;
@@ -151,7 +154,7 @@ export class LeakyQueue implements Policy, AsyncDisposable {
       await waiter.promise;
     } finally {
       this.#queued--;
-      line.delete(waiter); // a call that gives up makes room for the others
+      line.delete(waiter); // an aborted call frees its slot
       unwatch();
     }
   }
@@ -167,13 +170,13 @@ export class LeakyQueue implements Policy, AsyncDisposable {
     const now = this.#clock.now();
     const at = this.#nextAt.placeOf(key, now);
     const { numbers } = this.#nextAt;
-    // A timer that is late makes the next one earlier, but after a long stall calls must not pass together.
+    // Catch up after a late timer, but not so far that a long stall releases a burst.
     numbers[at] = Math.max(numbers[at]!, now - Math.max(this.#paceMs / 2, LATE_MS));
     const hadCalls = line.size > 0;
     do {
       const waiter = line.first;
       if (waiter === undefined) {
-        if (hadCalls) numbers[at + 1] = now + 1; // a caller that awaits each call comes back at once
+        if (hadCalls) numbers[at + 1] = now + 1; // a caller that awaits each call will call again immediately
         return void this.#lines.delete(key);
       }
       numbers[at] += this.#paceMs;

@@ -57,7 +57,7 @@ export class RateLimiter implements Policy {
   #rule: RateRule;
   #algorithm: LimitAlgorithm;
   #keys: KeyedNumbers;
-  /** Keys that were forgotten before the last `setLimit`. */
+  /** The number of keys evicted before the last `setLimit`. */
   #forgotten = 0;
   #allowed = 0;
   #refused = 0;
@@ -170,7 +170,7 @@ export class RateLimiter implements Policy {
     throw new RefusedError('rate-limited', 'the rate limit was exceeded', this.look(key, now).retryAfterMs);
   }
 
-  /** Gives calls back. Only `gcra` can count them so. @internal */
+  /** Refunds calls by counting a negative number, which only `gcra` supports. @internal */
   refund(key: string, calls: number): void {
     const now = this.#clock.now();
     const at = this.#keys.placeOf(key, now);

@@ -23,7 +23,7 @@ export interface RateLimitResult extends RateLimitState {
   readonly headers: Record<string, string>;
 }
 
-/** Sums of fractions are a little off, which must not add a second. */
+/** Rounds up to seconds. The epsilon keeps floating-point error from adding a second. */
 const seconds = (ms: number): number => Math.max(0, Math.ceil(ms / 1000 - 1e-7));
 
 /**
@@ -33,7 +33,7 @@ const seconds = (ms: number): number => Math.max(0, Math.ceil(ms / 1000 - 1e-7))
 export function resultOf(allowed: boolean, state: RateLimitState, paceMs: number): RateLimitResult {
   const { limit, remaining, resetMs } = state;
   const retryAfterMs = allowed ? 0 : state.retryAfterMs;
-  // The draft wants a refusal to name one time in all fields.
+  // The IETF draft asks that a refusal give the same time in all fields.
   const reset = allowed ? seconds(resetMs) : Math.max(1, seconds(retryAfterMs));
   const headers: Record<string, string> = {
     RateLimit: `"default";r=${remaining};t=${reset}`,

@@ -1,6 +1,8 @@
 import { refuseBurst, type LimitAlgorithm, type RateRule } from './algorithm.js';
 
-/** Numbers of a key: the window of its last call, and how many calls that window and the one before had. */
+/**
+ * Offsets in a key's state: the window of its last call, and the call counts of that window and the previous window.
+ */
 const [WINDOW, CURRENT, PREVIOUS] = [0, 1, 2];
 
 /**
@@ -10,11 +12,11 @@ const [WINDOW, CURRENT, PREVIOUS] = [0, 1, 2];
 export function slidingCounter(rule: RateRule): LimitAlgorithm {
   refuseBurst(rule);
   const { limit, windowMs } = rule;
-  /** Returns how many milliseconds of the present window are over. */
+  /** Advances a key to the current window, and returns the milliseconds elapsed in it. */
   const enter = (numbers: Float64Array, at: number, now: number): number => {
     const window = Math.floor(now / windowMs);
     const last = numbers[at + WINDOW]!;
-    if (window === last - 1) return 0; // the caller looked at the clock a little earlier than the last one
+    if (window === last - 1) return 0; // this caller read the clock slightly before the previous caller
     if (window !== last) {
       numbers[at + PREVIOUS] = window === last + 1 ? numbers[at + CURRENT]! : 0;
       numbers[at + CURRENT] = 0;

@@ -1,6 +1,6 @@
 import { refuseBurst, type LimitAlgorithm, type RateRule } from './algorithm.js';
 
-/** Numbers of a key: where the oldest call stands, how many there are, and then the times of the calls in a ring. */
+/** Offsets in a key's state: the ring index of the oldest call, the call count, and the ring buffer of call times. */
 const [OLDEST, COUNT, TIMES] = [0, 1, 2];
 
 /**
@@ -13,10 +13,10 @@ export function slidingLog(rule: RateRule): LimitAlgorithm {
   const place = (numbers: Float64Array, at: number, nth: number): number =>
     at + TIMES + ((numbers[at + OLDEST]! + nth) % limit);
 
-  /** Forgets calls that are out of the window, and returns how many are left. */
+  /** Drops calls that have left the window, and returns how many remain. */
   const forget = (numbers: Float64Array, at: number, now: number): number => {
     const count = numbers[at + COUNT]!;
-    // The clock went back: what it says to be in the future counts as of now, so that it is not kept for longer than a window.
+    // If the clock was set back, clamp future times to now, so that no call is kept longer than one window.
     if (count > 0 && numbers[place(numbers, at, count - 1)]! > now)
       for (let i = at + TIMES; i < at + TIMES + limit; i++) numbers[i] = Math.min(numbers[i]!, now);
     let gone = 0;
