@@ -7,7 +7,7 @@ import type { Store } from './store.js';
 import type { Chain } from './updates/update.js';
 import { readValue, writeValue } from './values.js';
 
-/** What belongs to a state besides its collections. */
+/** The header of a snapshot: all state outside the collections. */
 export interface SnapshotHead {
   /** The time of the last command. */
   readonly time: number;
@@ -17,13 +17,13 @@ export interface SnapshotHead {
   readonly batches?: boolean;
   /** The number of the last command, in a log that may hold batches. */
   readonly number?: number;
-  /** What members have announced besides their commands. */
+  /** The version information that each member has announced. */
   readonly facts?: Readonly<Record<string, ProgramFacts>>;
-  /** Where a log of updates stands; left out in one of calls. */
+  /** The position in a log of updates; absent in a log of calls. */
   readonly chain?: Chain;
 }
 
-/** A collection and what it is called. */
+/** A collection with its name and kind. */
 export interface NamedCollection {
   readonly name: string;
   readonly kind: string;
@@ -31,22 +31,25 @@ export interface NamedCollection {
 }
 
 /*
- * A snapshot is a list of blocks, each behind its length in four bytes. The first one holds the format and the head. Each other one
- * holds the name of a collection, its kind, and records: how many values, and the values. So programs that lack a collection
- * can read it as long as nothing is in that. Format 2 is that of logs which may hold batches, for programs that cannot read those;
- * format 3 that of logs of updates.
+ * A snapshot is a sequence of blocks, each prefixed with a 4-byte length. The first block holds the format and the
+ * header. Each other block holds a collection's name and kind, then records: a value count, and the values. Empty
+ * collections have no block, so programs that lack them can still read the snapshot. Format 2 marks a log with batches,
+ * so that programs without batch support reject it. Format 3 marks a log of updates.
  */
 const FORMAT = 1;
 const FORMAT_WITH_BATCHES = 2;
 const FORMAT_WITH_UPDATES = 3;
 
-/** A record that is larger has a block of its own. */
+/** A block ends once it reaches this size. Records are never split. */
 const BLOCK_BYTES = 65_536;
 
-/** So many are read in a turn of the event loop: some microseconds each, and ten times as long in a program that has just begun. */
+/**
+ * Records read per turn of the event loop. Each takes a few microseconds, or ten times that in a process that has just
+ * started.
+ */
 const STEP_RECORDS = 128;
 
-/** Encodes all as of this call, a block each time that somebody asks for one. */
+/** Captures the state now, and encodes it lazily, one block at a time. */
 export function encodeSnapshot(head: SnapshotHead, collections: readonly NamedCollection[]): Iterable<Uint8Array> {
   const contents = collections.map(({ name, kind, collection }) => ({ name, kind, records: collection.records() }));
   return blocksOf(head, contents);
@@ -79,7 +82,7 @@ function* blocksOf(head: SnapshotHead, contents: readonly Contents[]): Generator
 /**
  * Fills empty collections from a snapshot, and returns its head.
  *
- * @param rest - resolves when others had their turn
+ * @param rest - lets other tasks run
  * @throws MalformedError
  * @throws QuorateError with code `unknown-collection` when a log of calls has a collection that the program lacks
  */
@@ -116,7 +119,7 @@ function readHead(reader: ByteReader): SnapshotHead {
 
 async function readRecords(reader: ByteReader, collection: Collection, rest: () => Promise<void>): Promise<void> {
   for (let count = 1; reader.left > 0; count++) {
-    const record = new Array<unknown>(reader.byte()); // one that grows would reserve 17 places
+    const record = new Array<unknown>(reader.byte()); // preallocated: a growing array would reserve 17 slots
     for (let at = 0; at < record.length; at++) record[at] = readValue(reader);
     collection.load(record);
     if (count % STEP_RECORDS === 0) await rest();

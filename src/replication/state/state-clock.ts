@@ -6,15 +6,15 @@ import { withLeaps } from '../../base/waiting/index.js';
 const SLOWED = 0.99;
 
 /**
- * The time of a state, as one member sees it. It follows the wall clock of the member while most members agree with that, and otherwise the
- * monotonic clock. It is never before the time of the log, and never stands still.
+ * A member's clock for the state. It follows the local wall clock while most members agree with it, and the monotonic
+ * clock otherwise. It is never behind the log's time, and never stops.
  */
 export class StateClock {
   readonly #clock: Clock;
   readonly #own: SteadyWall;
-  /** How far the agreed time of day is ahead of the monotonic clock. */
+  /** The agreed wall-clock time minus the monotonic time. */
   #offset: number;
-  /** The time of the log, as it would be if it had run slowed since the monotonic clock was 0. */
+  /** The log's time, extrapolated back to monotonic time 0 at the slowed rate. */
   #logOffset = -Infinity;
 
   constructor(clock: Clock) {
@@ -28,17 +28,17 @@ export class StateClock {
     return Math.floor(Math.max(this.#agreed(), this.#ofLog(), 0));
   }
 
-  /** The time of day by the wall clock of this member alone. */
+  /** This member's own wall-clock time. */
   own(): number {
     return this.#own.read();
   }
 
-  /** The log has come to this time. */
+  /** Records that the log has reached this time. */
   reached(time: number): void {
     this.#logOffset = Math.max(this.#logOffset, time - SLOWED * this.#clock.now());
   }
 
-  /** Whether the wall clock of this member is not the agreed time: it is wrong, or was set. */
+  /** Whether the local wall clock differs from the agreed time, because it is wrong or has jumped. */
   get disagrees(): boolean {
     return Math.abs(this.own() - this.#agreed()) > JUMP_MS;
   }
@@ -49,10 +49,10 @@ export class StateClock {
   }
 
   /**
-   * Takes the latest time that the clocks of most members have reached. If all have answered, that is the median.
+   * Adopts the latest time that the clocks of most members have reached. If all have answered, that is the median.
    *
    * @param aheadMs - how far each member that answered is ahead of {@link own}
-   * @param members - how many members there are, with this one
+   * @param members - how many members there are, including this one
    */
   agree(aheadMs: readonly number[], members = aheadMs.length + 1): void {
     const own = this.own();
@@ -60,7 +60,7 @@ export class StateClock {
     const majority = (members >> 1) + 1;
     const lower = times[Math.max(times.length - majority, 0)]!;
     const upper = times[times.length >> 1]!;
-    // Prefer the earlier time, since time can go forward later; unless the log shows that it is wrong.
+    // Prefer the earlier time, since time can only be corrected forwards, unless the log is already past it.
     this.#offset = (lower < this.#ofLog() - JUMP_MS ? upper : lower) - this.#clock.now();
   }
 

@@ -18,7 +18,7 @@ import { seal } from './seal.js';
 import type { NamedCollection } from './snapshot.js';
 import { WriteGuard } from './write-guard.js';
 
-/** Told of a mistake in a function. */
+/** Receives warnings about bugs in state functions. */
 export type Warn = (warning: QuorateError) => void;
 
 type StateFunction = (state: object, ...args: readonly unknown[]) => unknown;
@@ -33,7 +33,7 @@ interface Bound {
   readonly reads?: Collection[] | undefined;
 }
 
-/** The kinds of the library. A member can hold such a collection though its program does not know it. */
+/** The built-in collection kinds. A member can hold these even if its program does not declare the collection. */
 const KINDS: readonly (() => CollectionKind)[] = [map, orderedMap, queue, counter, schedule];
 
 /** The collections of a state, and the functions that run on them. */
@@ -44,21 +44,21 @@ export class Store {
   /** Whether the changes of all its collections can be replicated. */
   readonly canRedo: boolean;
   readonly #definition: AnyState;
-  /** By kind and name. */
+  /** All collections, by kind and name. */
   readonly #all = new Map<string, NamedCollection>();
   readonly #names = new Map<Collection, NamedCollection>();
-  /** Those that the program declares, by name. */
+  /** The collections that this program declares, by name. */
   readonly #declared: Readonly<Record<string, Collection>>;
-  /** Those that another release declares. */
+  /** The collections that only another release declares. */
   readonly #foreign: NamedCollection[] = [];
   /** The first argument of commands, for the definition and for each of its parts. */
   readonly #states = new Map<AnyState, object>();
   readonly #commands = new Map<string, Bound>();
   readonly #queries = new Map<string, Bound>();
   readonly #warn: Warn | null;
-  /** Functions whose mistake was told. */
+  /** The functions for which a bug was already reported. */
   readonly #mistakes = new Set<string>();
-  /** By command; empty unless mistakes are reported. */
+  /** The write guard of each command; empty unless warnings are enabled. */
   readonly #guards: ReadonlyMap<string, WriteGuard>;
 
   constructor(definition: AnyState, warn: Warn | null) {
@@ -103,7 +103,11 @@ export class Store {
     return [...this.#all.values()];
   }
 
-  /** A collection, which is made if the program does not declare it. @throws QuorateError with code `unknown-collection` */
+  /**
+   * Returns a collection, and creates it if the program does not declare it.
+   *
+   * @throws QuorateError with code `unknown-collection`
+   */
   collection(name: string, kind: string): Collection {
     const known = this.#all.get(`${kind} ${name}`);
     if (known !== undefined) return known.collection;
@@ -114,7 +118,7 @@ export class Store {
     return added.collection;
   }
 
-  /** A collection of the program. @throws QuorateError with code `unknown-collection` */
+  /** Returns a collection that this program declares. @throws QuorateError with code `unknown-collection` */
   declared(name: string, kind: string): Collection {
     const known = this.#all.get(`${kind} ${name}`);
     if (known === undefined || this.#foreign.includes(known)) throw unknownCollection(name, kind);
@@ -138,12 +142,15 @@ export class Store {
     return this.#foreign.filter(({ collection }) => !isEmpty(collection));
   }
 
-  /** Whether another release has a collection of another kind under a name of this program. */
+  /** Whether another release uses one of this program's collection names with a different kind. */
   get mayClash(): boolean {
     return this.#foreign.some(({ name }) => Object.hasOwn(this.#declared, name));
   }
 
-  /** Why the functions must not run: they would find a collection empty, because its data is in one of another kind. */
+  /**
+   * The error that blocks all functions if a declared collection's data is stored under a different kind, so that it
+   * would look empty.
+   */
   get clash(): QuorateError | null {
     const named = this.#foreign.find(
       ({ name, collection }) => Object.hasOwn(this.#declared, name) && !isEmpty(collection),
@@ -170,12 +177,19 @@ export class Store {
     return this.#queries.has(name);
   }
 
-  /** Runs a command, whose changes are noted. What it throws is a result, too: then nothing has changed. */
+  /**
+   * Runs a command and records its changes. If it throws, the changes are rolled back, and the error is returned as the
+   * result.
+   */
   run(call: StateCall, index: number, time: number): CallResult {
     return this.#change(this.#commands.get(call.name)!, call, index, time);
   }
 
-  /** Runs `migrate` or `revert`, as a command. @param other - the version that the data comes from, or goes back to */
+  /**
+   * Runs `migrate` or `revert`, as a command.
+   *
+   * @param other - the source version for `migrate`, or the target version for `revert`
+   */
   migrate(name: 'migrate' | 'revert', other: number, index: number, time: number): CallResult {
     const collectionOf = ((given: string, kind: CollectionKind) => {
       if (typeof kind !== 'object') throw new InvalidOptionError('kind', kind, 'a collection, such as map()');
@@ -193,7 +207,7 @@ export class Store {
     return result;
   }
 
-  /** Lets the counters of a state of this package jump with the log. */
+  /** Lets built-in states advance their counters to the new log index after a restore. */
   restoredFromBackup(index: number, time: number): void {
     this.context.begin(index, time);
     for (const [{ restoredFromBackup }, state] of this.#states)
@@ -201,7 +215,7 @@ export class Store {
     this.changes.keep();
   }
 
-  /** Data that is left in the collection of the other version would keep the functions from running. */
+  /** Throws if a migration left data in a collection whose kind changes, since that would block all functions. */
   #requireMoved(name: 'migrate' | 'revert'): void {
     for (const { name: twin, collection } of this.#foreign) {
       if (!Object.hasOwn(this.#declared, twin) || isEmpty(collection)) continue;
@@ -224,7 +238,7 @@ export class Store {
     return this.#resultOf(this.#queries.get(call.name)!, call, context);
   }
 
-  /** What a function returns, or why it throws. @param context - given for a query */
+  /** Calls a function, and returns its value or error as a result. @param context - set only for a query */
   #resultOf({ functions, key, state }: Bound, { name, args }: StateCall, context?: QueryContext): CallResult {
     try {
       const value = functions[key]!(context === undefined ? state : { ...state, context }, ...args);
@@ -242,7 +256,7 @@ export class Store {
     }
   }
 
-  /** Callers get the message only, and whoever mends it needs the line. */
+  /** Warns once per function. Callers get only the message, but fixing the bug needs the stack trace. */
   #tellMistake(name: string, what: string, cause: unknown): void {
     if (this.#warn === null || this.#mistakes.has(name)) return;
     this.#mistakes.add(name);
@@ -256,7 +270,7 @@ export function isEmpty(collection: Collection): boolean {
   return true;
 }
 
-/** Also in production: the command may have taken the bytes for a copy of its own. */
+/** Warns even in production: the command may have mistaken the stored bytes for a private copy. */
 function warnOfBytes(name: string, warnOnce: WarnOnce): void {
   const remedy = 'store a changed value yourself, and use slice() for a copy that is not to be stored';
   warnOnce(

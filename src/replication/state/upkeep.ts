@@ -22,26 +22,30 @@ import { LogKind } from './updates/log-kind.js';
 import { Versions } from './versions.js';
 import { READ, type ReadAnswer } from './watches/protocol.js';
 
-/** What {@link Upkeep} needs besides the parts of its replica. */
+/** Options of {@link ReplicaMaintenance}. */
 export interface UpkeepOptions {
   readonly warn: Warn | undefined;
-  /** Takes a command to the leader once. */
+  /** Sends a command to the leader, without retries. */
   readonly propose: (command: Uint8Array) => Promise<unknown>;
-  /** This member has nothing left to tell the log. */
+  /** Called when this member has no housekeeping left to propose. */
   readonly done: () => Promise<void>;
 }
 
-/** How often a member asks whether a rollback is under way, and how long it waits for each answer, in milliseconds. */
+/**
+ * How often a member asks whether a rollback is in progress, and how long it waits for each answer, in milliseconds.
+ */
 const POLL_MS = 1000;
 
-/** What a member does for the cluster: takes commands into the log, announces its program, compares clocks, and says what is wrong. */
+/**
+ * A member's duties in the cluster: proposes commands, announces its program, compares clocks, and reports problems.
+ */
 export class Upkeep {
   readonly peers: Peers;
   readonly versions: Versions;
   readonly dispatcher: Dispatcher;
   readonly commands: CommandService;
   readonly #kind: LogKind;
-  /** Resolves when a restart will not meet entries from before the last changeover; `null` when it will not. */
+  /** Resolves when a snapshot covers the entries before the last changeover; `null` if no such snapshot is pending. */
   #changingOver: Promise<void> | null = null;
   readonly #settings: CheckedSettings;
   readonly #parts: ReplicaParts<ReplicaNode>;
@@ -51,9 +55,9 @@ export class Upkeep {
   readonly #rollback: Rollback | undefined;
   readonly #stopPolling: Cancel | undefined;
   readonly #comparison: Comparison | undefined;
-  /** What the last look at the programs went by. */
+  /** The values from the last check for changed programs. */
   #seen: readonly unknown[] = [];
-  /** What was said of this member's program. */
+  /** The problems that were already reported. */
   readonly #told = new Set<string>();
 
   constructor(settings: CheckedSettings, parts: ReplicaParts<ReplicaNode>, { warn, propose, done }: UpkeepOptions) {
@@ -104,13 +108,16 @@ export class Upkeep {
     });
   }
 
-  /** Asks a member whether it still wants the version that it announced. One of quorate 0.2 only shows that it runs. */
+  /**
+   * Asks a member whether it still wants the version that it announced. The answer of quorate 0.2 only shows that the
+   * member is running.
+   */
   async #runsAnnounced(member: NodeId): Promise<boolean> {
     const answer = (await this.peers.ask(member, READ, { timeoutMs: POLL_MS })) as ReadAnswer;
     return answer === null || answer.wanted === this.#parts.machine.programs.factsOf(member)?.wanted;
   }
 
-  /** What members find when they compare their clocks, versions and states. */
+  /** The problems found by comparing the members' clocks, versions and states. */
   get problems(): MemberProblem[] {
     return [
       ...this.#clocks.problems,
@@ -120,7 +127,7 @@ export class Upkeep {
     ];
   }
 
-  /** What the log holds, as far as a restart would meet it. */
+  /** The log format that a restart would replay. */
   get replicates(): 'updates' | 'calls' {
     const { contents, changeover } = this.#parts.machine;
     const isChanging = this.#changingOver !== null || changeover?.needsSnapshot === true;
@@ -137,7 +144,7 @@ export class Upkeep {
     if (this.peers.leader !== null) void this.#rollback?.look();
   }
 
-  /** To be called each time that something was applied. */
+  /** Call it after entries are applied. */
   applied(): void {
     const { programs, chain } = this.#parts.machine.contents;
     const [seen, now] = [this.#seen, [programs, programs.announcements, chain, chain?.version]];
@@ -185,7 +192,7 @@ export class Upkeep {
     }
   }
 
-  /** Sees to it that the next start runs as few calls again as it can: it may have another release. */
+  /** Takes a snapshot, so that the next start, which may run another release, replays as few calls as possible. */
   async prepareRestart(): Promise<void> {
     const { machine, node } = this.#parts;
     await this.#changingOver;
@@ -195,7 +202,7 @@ export class Upkeep {
 
   readonly #failed = (error: unknown): void => void (isRoutine(error) || this.#report(error));
 
-  /** The member tells the log nothing more, and still serves others. */
+  /** Stops housekeeping and rollback polling. The member still serves requests. */
   stop(): void {
     this.#housekeeping.close();
     this.#stopPolling?.();

@@ -4,8 +4,8 @@ import { isBytes } from '../../base/core/bytes.js';
 import { MalformedError } from '../../base/core/errors.js';
 
 /*
- * How commands and snapshots hold a value: a byte for its kind, and the value. Texts and bytes, of which there are most, have a form
- * of their own, which takes a third of the time of MessagePack.
+ * In commands and snapshots, a value is a type byte followed by its data. Strings and bytes are the most common, and
+ * have their own encoding, which is three times as fast as MessagePack.
  */
 const UNDEFINED = 0;
 const TEXT = 1;
@@ -14,7 +14,7 @@ const PACKED = 3;
 
 const codec = /* @__PURE__ */ messagePackCodec();
 
-/** @throws NotEncodableError for what is not plain data */
+/** @throws NotEncodableError if the value is not plain data */
 export function writeValue(writer: ByteWriter, value: unknown): void {
   if (typeof value === 'string') {
     writer.byte(TEXT);
@@ -31,7 +31,7 @@ export function writeValue(writer: ByteWriter, value: unknown): void {
   }
 }
 
-/** A value, whose bytes alias those that are read. @throws MalformedError */
+/** Reads a value. Byte arrays in it are views of the input. @throws MalformedError */
 export function readValue(reader: ByteReader): unknown {
   const kind = reader.byte();
   switch (kind) {
@@ -48,7 +48,7 @@ export function readValue(reader: ByteReader): unknown {
   }
 }
 
-/** Goes past a value without looking into it. @throws MalformedError */
+/** Skips a value without decoding it. @throws MalformedError */
 export function skipValue(reader: ByteReader): void {
   const kind = reader.byte();
   if (kind > PACKED) throw new MalformedError(`a value is of the unknown kind ${kind}`);

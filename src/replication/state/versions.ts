@@ -11,7 +11,7 @@ import { BATCHES, UPDATES, type ProgramFacts } from './programs.js';
 import type { Rollback } from './rollback.js';
 import { otherData, type LogKind } from './updates/log-kind.js';
 
-/** What {@link Versions} needs. */
+/** The dependencies of {@link Versions}. */
 export interface VersionsOptions {
   readonly id: NodeId;
   readonly definition: AnyState;
@@ -24,16 +24,17 @@ export interface VersionsOptions {
   readonly rollback?: Pick<Rollback, 'isRefused' | 'confirmed'> | undefined;
 }
 
-/** Sessions carry the reason of a failed migration to all members; a long one is cut. */
+/** The error of a failed migration is announced to all members, truncated to this length. */
 const MOST_FAILURE_CHARACTERS = 500;
 
 /**
- * The version of the data, and those of the members' programs. A member runs functions only on data of its own version. The data takes the
- * version that most voters have, so any majority has a member that can run them, and a single member can try a release and go back.
+ * Tracks the data version and the members' program versions. A member runs functions only on data of its own version.
+ * The data follows the version of most voters, so every majority has a member that can run functions, and a single
+ * member can try a release and roll back.
  */
 export class Versions {
   readonly #options: VersionsOptions;
-  /** That of this program. */
+  /** The version of this program. */
   readonly own: number;
   #failure: string | null = null;
 
@@ -42,18 +43,18 @@ export class Versions {
     this.own = options.definition.version ?? 1;
   }
 
-  /** That of the data; 0 while no program has used it. */
+  /** The version of the data; 0 while no program has used it. */
   get data(): number {
     return this.#options.machine.contents.chain?.version ?? 1;
   }
 
-  /** The commands that this member announces, with the kinds of entries that it takes. */
+  /** The commands that this member announces, including the markers for the entry formats that it supports. */
   get commands(): string[] {
     const { definition, kind } = this.#options;
     return [...Object.keys(definition.commands as object), BATCHES, ...(kind.wantsCalls ? [] : [UPDATES])];
   }
 
-  /** What else it announces. */
+  /** The version information that this member announces. */
   get facts(): ProgramFacts {
     const { definition, machine, rollback, revertTo: wanted = this.own } = this.#options;
     const origin = machine.contents.chain?.origin ?? null;
@@ -61,7 +62,7 @@ export class Versions {
     return { version: this.own, wanted, reverts, failure: this.#failure, origin };
   }
 
-  /** Whether the log has what this member announces. */
+  /** Whether this member's current announcement is in the log. */
   get isAnnounced(): boolean {
     const { id, machine } = this.#options;
     const [known, own] = [machine.programs.factsOf(id), this.facts];
@@ -72,12 +73,12 @@ export class Versions {
     );
   }
 
-  /** The migration of this member has thrown. It tries again when it is restarted. */
+  /** Records that this member's migration threw. It is retried after a restart. */
   failed(message: string): void {
-    this.#failure = wellFormed(message.slice(0, MOST_FAILURE_CHARACTERS)); // as the log has it
+    this.#failure = wellFormed(message.slice(0, MOST_FAILURE_CHARACTERS)); // must equal the logged form
   }
 
-  /** The version to which a member is to bring data of a version now; `null` for none. */
+  /** The version to which `member` should now migrate or revert the data; `null` if it should do neither. */
   migrationOf(member: NodeId, data = this.data): number | null {
     const { version, reverts, failure } = this.#factsOf(member, data);
     const agreed = failure !== null || data === 0 ? data : this.#agreed(data);
@@ -93,7 +94,7 @@ export class Versions {
     return this.#agreed(this.data) < this.data;
   }
 
-  /** The members that can run the functions, as far as they have said. */
+  /** The members that can run functions on the current data, according to their announcements. */
   get serving(): NodeId[] {
     const { data } = this;
     const { peers, kind } = this.#options;
@@ -101,15 +102,15 @@ export class Versions {
     return peers.all.filter((member) => fits(this.#factsOf(member, data).version) && !kind.isOutvoted(member));
   }
 
-  /** The members that can bring the data to the version that most have, if it has another. */
+  /** The members that can migrate the data to the majority's version; empty if it already has that version. */
   get migrating(): NodeId[] {
     return this.#options.peers.all.filter((member) => this.migrationOf(member) !== null);
   }
 
   /**
-   * Why this member must not run functions; `null` when it may.
+   * The reason why this member must not run functions; `null` if it may.
    *
-   * @param ahead - the data with the updates of a primary. Default: what is committed
+   * @param ahead - the data version including a primary's uncommitted updates. Default: the committed version
    */
   refusal(ahead?: { readonly version: number }): QuorateError | null {
     const { id, kind, machine } = this.#options;
@@ -122,23 +123,23 @@ export class Versions {
     return new QuorateError(isOutvoted ? 'not-deterministic' : this.differenceCode, `${message}; ${remedy}`);
   }
 
-  /** As {@link refusal}, for an encoded query. Those of parts run on data of any version. */
+  /** Like {@link refusal}, for an encoded query. Queries of built-in parts run on data of any version. */
   refusalOfQuery(call: Uint8Array): QuorateError | null {
     const refusal = this.refusal();
     return refusal === null || isOfPart(nameOfCall(call)) ? null : refusal;
   }
 
-  /** The code of errors that say why the program and the data differ. */
+  /** The error code for a version mismatch between the program and the data. */
   get differenceCode(): string {
     return this.#failedMember() === undefined ? 'version-differs' : 'migration-failed';
   }
 
-  /** Why the program and the data differ. */
+  /** Describes the version mismatch between the program and the data. */
   get difference(): MemberProblem {
     return { member: this.#options.id, reason: 'version-differs', ...this.#difference(this.data) };
   }
 
-  /** Whether the program and the data differ, and that may end without another restart of a member. */
+  /** Whether there is a version mismatch that may resolve without restarting any member. */
   get isSettling(): boolean {
     return this.#differs && this.#isChanging;
   }
@@ -151,7 +152,10 @@ export class Versions {
     return this.#options.machine.contents.chain === null || !this.isAnnounced || this.migrating.length > 0;
   }
 
-  /** As {@link refusal}, for a caller that sends its call again if another member can take it. */
+  /**
+   * Like {@link refusal}, but returns a retryable error if the mismatch is temporary, or another member can serve the
+   * call.
+   */
   refusalOfCall(ahead?: { readonly version: number }): QuorateError | null {
     const refusal = this.refusal(ahead);
     if (refusal === null || isClash(refusal)) return refusal;
@@ -159,7 +163,7 @@ export class Versions {
     return mayPass ? new QuorateError('transferring', refusal.message, { cause: refusal }) : refusal;
   }
 
-  /** Whether this member will not run functions, however the others are restarted, unless a program is changed. */
+  /** Whether the version mismatch can only be resolved by changing a program, not by restarting other members. */
   get isStuck(): boolean {
     const { data, own } = this;
     if (!this.#differs) return false;
@@ -203,13 +207,17 @@ export class Versions {
     );
   }
 
-  /** The highest version above that of the data which most voters have reached, else the lowest below it to which most have gone back. */
+  /**
+   * The majority's version: the highest version above `data` that most voters have reached, or else the lowest below it
+   * to which most have rolled back.
+   */
   #agreed(data: number, counted = this.#options.peers.voters): number {
     const { peers } = this.#options;
     const voters = peers.voters.filter((member) => this.#factsOf(member, data).version !== NO_STATE);
     const versions = voters.map((member) => {
       const { wanted, failure } = this.#factsOf(member, data);
-      // After a failed migration each new member tries its own. Otherwise it would be ready, and the rollout would go on.
+      // After a failed migration, each upgraded member tries the migration itself. Otherwise it would become ready, and
+      // the rollout would continue.
       const hasSay = failure === null || (wanted > data && !peers.lack('migration-turns'));
       return hasSay && counted.includes(member) ? wanted : data;
     });
@@ -218,7 +226,7 @@ export class Versions {
     return lower > data ? lower : Math.min(upper, data);
   }
 
-  /** A member that has said nothing counts as one of the version of the data. */
+  /** A member that has announced nothing is assumed to have the data's version. */
   #factsOf(member: NodeId, data: number): ProgramFacts {
     const { id, machine } = this.#options;
     if (member === id) return this.facts;
@@ -228,7 +236,7 @@ export class Versions {
   }
 }
 
-/** Whether a refusal is of the program itself, so that other members with it would refuse, too. */
+/** Whether a refusal is caused by the program itself, so that other members with the same program would refuse too. */
 export function isClash({ code }: QuorateError): boolean {
   return code === 'unknown-collection';
 }

@@ -1,6 +1,8 @@
 import { isBytes } from '../../base/core/bytes.js';
 
-/** A guarded field costs about a microsecond, so only the first runs of a command get them. */
+/**
+ * The budget of guarded fields per command. Each costs about a microsecond, so only a command's first runs are guarded.
+ */
 const GUARDED_FIELDS = 2000;
 
 /**
@@ -11,7 +13,7 @@ export class WriteGuard {
   readonly #copies = new WeakMap<object, object>();
   #fieldsLeft = GUARDED_FIELDS;
 
-  /** The same copy each time, or the value itself when the fields are used up. */
+  /** Returns a cached guarded copy, or the value itself once the budget is used up. */
   guarded<V>(value: V): V {
     if (typeof value !== 'object' || value === null || isBytes(value)) return value;
     if (this.#fieldsLeft > 0 && !this.#copies.has(value)) this.#copies.set(value, this.#copy(value));

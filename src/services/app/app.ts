@@ -91,7 +91,7 @@ export interface App<State extends AnyState = AnyState> extends AsyncDisposable 
   readonly close: () => Promise<void>;
 }
 
-/** What an engine gives to an app. */
+/** The parts that an engine provides to an app. */
 export interface AppEngine<State extends AnyState = AnyState> extends Pick<
   App<State>,
   'rateLimiter' | 'store' | 'jobs' | 'streams' | 'database' | 'member' | 'cluster'
@@ -101,6 +101,6 @@ export interface AppEngine<State extends AnyState = AnyState> extends Pick<
   readonly state?: App<State>['state'] | undefined;
   /** Missing on Redis. */
   readonly transactions?: TransactionStore;
-  /** Closes all parts, and then what they share. */
+  /** Closes all parts, then their shared resources. */
   close(): Promise<void>;
 }

@@ -1,6 +1,6 @@
 import type { AppEngine } from './app.js';
 
-/** Makes `close` of an engine. The store closes after the handlers have ended, since they may hold locks. */
+/** Creates an engine's `close` function. The store closes after the handlers have ended, since they may hold locks. */
 export function closerOf(
   { jobs, streams, store }: Pick<AppEngine, 'jobs' | 'streams' | 'store'>,
   closeShared?: () => Promise<void>,

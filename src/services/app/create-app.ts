@@ -11,20 +11,20 @@ import { COMMON_KEYS, type App, type AppEngine, type AppSettings } from './app.j
 import { closeSagas, drainApp } from './drain.js';
 import { untilAnswer } from './ready.js';
 
-/** With the default pauses, these outlast an outage of an hour. */
+/** With the default backoff, this many attempts outlast a one-hour outage. */
 const JOB_ATTEMPTS = 25;
 const RECORD_ATTEMPTS = 150;
 
-/** How many limiters an app remembers. One that is forgotten keeps working. */
+/** How many limiters an app caches. An evicted limiter keeps working. */
 const MAX_LIMITERS = 1000;
 
-/** What an app has opened so far. */
+/** The parts that an app has opened so far. */
 export interface AppParts {
   readonly engine: AppEngine;
   coordinator?: Coordinator;
   /** Set when the user's code has drained, and no more parts may open. */
   isDrained?: boolean;
-  /** By name and rule. */
+  /** The cached rate limiters, by name and rule. */
   readonly limiters: Map<string, { readonly name: string; readonly limiter: SharedRateLimiter }>;
 }
 
@@ -33,7 +33,7 @@ const opened = new WeakMap<object, AppParts>();
 /** The parts of an app, for inspection and metrics; `undefined` for any other object. */
 export const partsOf = (app: object): AppParts | undefined => opened.get(app);
 
-/** Makes an app of the parts of an engine, and starts its sagas. @throws InvalidOptionError */
+/** Creates an app from the parts of an engine, and starts its sagas. @throws InvalidOptionError */
 export function createApp<State extends AnyState>(engine: AppEngine<State>, settings: AppSettings): App<State> {
   const parts: AppParts = { engine: engine as unknown as AppEngine, limiters: new Map() };
   const holders = new Holders();

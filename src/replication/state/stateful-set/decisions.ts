@@ -4,18 +4,18 @@ import type { ReplicatedLogStatus } from '../../log/replicated-log.js';
 import { firstPods, hasMoved, isFounder, isMeantToVote, ordinalOf, type PodSet } from './set.js';
 import { clusterOf, type Founding, type Volume } from './volume.js';
 
-/* What the pods of a StatefulSet decide, as functions of what one of them knows. Decision 26 has the reasons. */
+/* The decisions of a StatefulSet pod, as pure functions of its view. Design decision 26 gives the reasons. */
 
-/** What another pod said last. */
+/** The status that another pod last reported. */
 export interface HeardPod {
   readonly id: NodeId;
   readonly volume: Volume;
   readonly leader: NodeId | null;
-  /** Whether that was a moment ago. */
+  /** Whether that report is recent. */
   readonly isUp: boolean;
 }
 
-/** What one pod knows of its set. */
+/** One pod's view of its StatefulSet. */
 export interface PodView {
   readonly set: PodSet;
   readonly id: NodeId;
@@ -24,8 +24,8 @@ export interface PodView {
 }
 
 /**
- * The cluster that the first pod may begin: if every founder says that it is blank, and no pod has told of a cluster. A founder that says
- * nothing may have the data.
+ * Returns the initial volumes if this is pod 0 and it may bootstrap a cluster: all initial members report blank
+ * volumes, and no pod has reported a cluster. A silent initial member blocks this, since it may have data.
  */
 export function newFounding({ set, id, volume, others }: PodView): Founding | null {
   if (ordinalOf(set, id) !== 0) return null;
@@ -36,12 +36,14 @@ export function newFounding({ set, id, volume, others }: PodView): Founding | nu
   return volumes.every((one) => one !== undefined) ? volumes : null;
 }
 
-/** The cluster that was begun with this very volume, which therefore has forgotten nothing. */
+/** Finds a cluster that was bootstrapped with this pod's current volume, which therefore has lost no data. */
 export function ownFounding({ volume, others }: PodView): Founding | null {
   return others.find((pod) => pod.volume.founding?.includes(volume.id) === true)?.volume.founding ?? null;
 }
 
-/** Whether another pod has a blank volume that the cluster was not begun with: it is new, or has lost the one before. */
+/**
+ * Whether another pod has a blank volume that was not part of the bootstrap: the pod is new, or has lost its volume.
+ */
 export function isNewcomer(founding: Founding, { volume }: HeardPod): boolean {
   return volume.founding === null && !founding.includes(volume.id);
 }
@@ -51,21 +53,27 @@ export function isStranger(founding: Founding, { volume }: Pick<HeardPod, 'volum
   return volume.founding !== null && clusterOf(volume.founding) !== clusterOf(founding);
 }
 
-/** What the leader does about one pod. */
+/** A membership change that the leader makes for one pod. */
 export type Step =
-  /** Remove the member of that name, if there is one, and then let the blank volume take part. */
+  /** Remove any member with that name, then admit the blank volume. */
   | { readonly type: 'welcome'; readonly id: NodeId; readonly volume: string }
   | { readonly type: 'remove'; readonly id: NodeId }
-  /** Add it, or change its role or address. */
+  /** Add the pod, or change its role or address. */
   | { readonly type: 'learner' | 'voter'; readonly id: NodeId };
 
-/** What the leader knows of another member. */
+/** The leader's view of another member. */
 export type Follower = Pick<FollowerStatus, 'id' | 'voter' | 'flow' | 'lag' | 'silentMs'>;
 
-/** A learner that lacks no more entries than a busy leader has under way is promoted; the log then waits for the rest. */
+/**
+ * A learner is promoted when it lags by no more entries than a busy leader has in flight. The log then waits for it to
+ * finish catching up.
+ */
 export const CAUGHT_UP_LAG = 4096;
 
-/** What the leader has to do now: first what takes dead voters out of the quorum, and founders before others. */
+/**
+ * The leader's pending steps: first those that remove dead voters from the quorum, and initial members before other
+ * pods.
+ */
 export function nextSteps(view: PodView, followers: readonly Follower[]): Step[] {
   const { set, volume, others } = view;
   const { founding } = volume;
@@ -86,7 +94,7 @@ export function nextSteps(view: PodView, followers: readonly Follower[]): Step[]
 
 const ORDER: readonly Step['type'][] = ['remove', 'welcome', 'learner', 'voter'];
 
-/** A silent founder stays: its name may be missing from DNS, or its restart slow. */
+/** A silent initial member is never removed: its name may be missing from DNS, or its restart may be slow. */
 function stepOfMember(set: PodSet, { id, voter, flow, lag, silentMs }: Follower): Step | null {
   if (silentMs >= set.removeAfterMs) return isFounder(set, id) ? null : { type: 'remove', id };
   if (!isMeantToVote(set, id)) return voter ? { type: 'learner', id } : null;

@@ -72,7 +72,7 @@ class GatedChannel implements Channel {
   #listener: ChannelListener | null = null;
   #stopListening: (() => void) | undefined;
 
-  /** @throws InvalidOptionError now, if the name will be too long with a cluster */
+  /** @throws InvalidOptionError if the name would be too long with a cluster suffix */
   constructor(name: string, channelOf: (cluster: string) => Channel) {
     this.name = name;
     this.supports = channelOf('0'.repeat(VOLUME_ID_LENGTH)).supports;

@@ -18,31 +18,32 @@ import { addressOf, firstPods, isFounder, ordinalOf, withinDomain, type PodSet }
 import { changeFor, isRoutine, type PodNode } from './steps.js';
 import { clusterOf, resumed, type Founding, type Volume, type VolumeStore } from './volume.js';
 
-/** What a pod is opened with. */
+/** Options of {@link openPod}. */
 export interface PodOptions extends ReportOptions {
   readonly set: PodSet;
-  /** Has the addresses of the founders. */
+  /** Must have the addresses of the initial members. */
   readonly transport: Transport;
   readonly group: string;
   readonly store: VolumeStore;
-  /** For the volume, should it need one. */
+  /** The id to use if the volume needs a new id. */
   readonly newVolumeId: string;
   readonly clock: Clock;
   readonly electionTimeoutMs: number;
 }
 
-/** Times, in election timeouts. */
+/** These durations are in election timeouts. */
 const HELLO_EVERY = 0.25;
 const UP_FOR = 2;
-/** Time for a pod with data to dial the founders again, before they take themselves for a new cluster. */
+/** Gives a pod with data time to redial the initial members, before they bootstrap a new cluster. */
 const FOUND_AFTER = 2;
 const STEP_WITHIN = 3;
 
 /**
- * Opens a node without members, and from then on founds, joins and changes its cluster as the pods of a StatefulSet come and go.
+ * Opens a node without members, then bootstraps, joins and changes its cluster as the pods of a StatefulSet come and
+ * go.
  *
  * @param openNode - opens the node on the transport that it gets
- * @throws InvalidOptionError for a node that is not of Raft or Zab
+ * @throws InvalidOptionError for a node that does not run Raft or Zab
  */
 export async function openPod<Node extends { close(): Promise<void> }>(
   options: PodOptions,
@@ -64,24 +65,24 @@ export async function openPod<Node extends { close(): Promise<void> }>(
   }
 }
 
-/** Talks with the other pods, and does what `decisions.ts` says. */
+/** Exchanges hellos with the other pods, and carries out the decisions from `decisions.ts`. */
 class Pod implements Steward {
   readonly #options: PodOptions;
   readonly #node: PodNode;
   readonly #gate: Gate;
   readonly #channel: Channel;
   readonly #report: Report;
-  /** The last hello of each pod, so 64 at most. */
+  /** The last hello from each pod; at most 64 entries. */
   readonly #heard = new Map<NodeId, Hello & { readonly at: number }>();
   readonly #end = new AbortController();
   readonly #pause: WakeablePause;
   readonly #stops: Cancel[];
   readonly #running: Promise<void>;
   #volume: Volume;
-  /** Whether the store has the volume. No other pod hears of it before. */
+  /** Whether the volume metadata is durable. No hello is sent until it is. */
   #isNoted: boolean;
   #welcomed: Volume | null = null;
-  /** Since when a new cluster could have begun. */
+  /** Since when the conditions for a bootstrap have held. */
   #foundableSince: number | null = null;
 
   constructor(options: PodOptions, node: PodNode, gate: Gate, noted: Volume | null) {
@@ -174,8 +175,8 @@ class Pod implements Steward {
   }
 
   /**
-   * Every pod dials the founders, and its node dials the members. One that waits also needs a leader above the founders, and the first pod
-   * looks there for data before it founds a cluster.
+   * Every pod dials the initial members, and its node dials the current members. A waiting pod also dials a leader with
+   * a higher ordinal, and pod 0 checks the higher ordinals for data before it bootstraps a cluster.
    */
   #dial(): void {
     const { set, transport } = this.#options;
@@ -190,7 +191,10 @@ class Pod implements Steward {
     }
   }
 
-  /** Lets a blank volume take part, as a founder or after a welcome. The note comes last, and the gate after it. */
+  /**
+   * Admits a blank volume, as an initial member or after a welcome. The order matters: bootstrap, store the metadata,
+   * then open the gate.
+   */
   async #enter(): Promise<void> {
     const founding = ownFounding(this.#view()) ?? this.#welcomed?.founding ?? this.#dueFounding();
     if (founding === null) return;
@@ -210,7 +214,9 @@ class Pod implements Steward {
     return clock.now() - (this.#foundableSince ?? Infinity) >= FOUND_AFTER * electionTimeoutMs ? founding : null;
   }
 
-  /** Whether the first entry is durable. It is not, if the pod ends first. */
+  /**
+   * Bootstraps the log, and waits until its first entry is durable. Returns `false` if the pod closes or fails first.
+   */
   async #found(founding: Founding): Promise<boolean> {
     const { set, clock, electionTimeoutMs } = this.#options;
     const { signal } = this.#end;

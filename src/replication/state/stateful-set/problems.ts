@@ -11,7 +11,7 @@ const NO_LEADER = `wait for the other pods; if most volumes are lost, restore fr
 const NO_NAME = `wait until the pod runs and DNS has its name; its headless Service needs publishNotReadyAddresses: true ${GUIDE}`;
 const NOT_UP = `a new cluster begins once all founders run; that needs podManagementPolicy: Parallel, and publishNotReadyAddresses: true on the headless Service ${GUIDE}`;
 
-/** What the node of a pod knows. */
+/** The status of a pod's node. */
 export interface NodeView {
   readonly membership: 'voter' | 'learner' | 'none';
   readonly leader: NodeId | null;
@@ -26,7 +26,10 @@ export function hasRole({ set, id, volume }: PodView, membership: NodeView['memb
   return membership === 'voter' || !isMeantToVote(set, id);
 }
 
-/** The problems of a pod, its own first. Those that its node has `found` advise steps by hand, and know nothing of volumes. */
+/**
+ * A pod's problems, with its own first. Adapts the node's problems (`found`), which recommend manual steps and know
+ * nothing about volumes.
+ */
 export function podProblems(view: PodView, node: NodeView, found: readonly MemberProblem[]): MemberProblem[] {
   const { founding } = view.volume;
   if (founding === null) return whileBlank(view, node);
@@ -77,7 +80,7 @@ function whileBlank({ set, id, others }: PodView, { peers }: NodeView): MemberPr
   return [{ member: id, reason: 'no-majority', message: why, remedy: NO_LEADER }, ...away];
 }
 
-/** A founder that a blank pod does not hear. */
+/** The problem of an initial member that does not answer a pod with a blank volume. */
 function awayProblem(member: NodeId, cause: PeerStatus['problem']): MemberProblem {
   const message = `the founder ${member} does not answer${cause === undefined ? '' : ` (${cause.message})`}`;
   const isAway = cause === undefined || ['unknown-host', 'not-listening', 'no-answer'].includes(cause.reason);

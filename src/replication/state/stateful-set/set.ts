@@ -1,19 +1,20 @@
 import type { NodeId } from '../../../base/core/node-id.js';
 import { MAX_MEMBERS, type Member } from '../../../io/driver/members.js';
 
-/** What all pods of a StatefulSet have in common. */
+/** The settings shared by all pods of a StatefulSet. */
 export interface PodSet {
   /** The name of the StatefulSet: its pods are `NAME-0`, `NAME-1` and so on. */
   readonly name: string;
   /** The DNS name of its headless Service. */
   readonly domain: string;
   readonly port: number;
+  /** The number of initial members. */
   readonly founders: number;
-  /** How long a pod above the founders may be silent, in milliseconds. */
+  /** How long a pod that is not an initial member may be silent before it is removed, in milliseconds. */
   readonly removeAfterMs: number;
 }
 
-/** What DNS leaves of a name after that of a pod. */
+/** The DNS name length limit, minus the longest pod name and its dot. */
 export const MAX_DOMAIN_LENGTH = 189;
 
 /** The ids of the pods with the lowest ordinals. */
@@ -21,18 +22,20 @@ export function firstPods({ name }: PodSet, count: number): NodeId[] {
   return Array.from({ length: count }, (_, ordinal) => `${name}-${ordinal}`);
 }
 
-/** `null` for an id that is not that of a pod of this set, such as a client's. */
+/** A pod's ordinal; `null` if the id is not a pod of this set, such as a client's id. */
 export function ordinalOf({ name }: Pick<PodSet, 'name'>, id: NodeId): number | null {
   const [, prefix, digits] = /^(.+)-(0|[1-9]\d?)$/.exec(id) ?? [];
   return prefix === name && Number(digits) < MAX_MEMBERS ? Number(digits) : null;
 }
 
-/** A name, never an IP address: a pod has another one at each start. */
+/** A pod's address. Always a DNS name, since its IP address changes on each start. */
 export function addressOf({ domain, port }: PodSet, id: NodeId): string {
   return `${id}.${domain}:${port}`;
 }
 
-/** Whether the log has a pod at another address than its set gives it: the volumes were moved or cloned. */
+/**
+ * Whether a pod's address in the log differs from its address in this set, because the volumes were moved or cloned.
+ */
 export function hasMoved(set: PodSet, { id, address }: Member): boolean {
   return ordinalOf(set, id) !== null && address !== addressOf(set, id);
 }
@@ -43,12 +46,15 @@ export function withinDomain(set: PodSet, stored: readonly Member[]): readonly M
   return stored.map(({ id }) => ({ id, address: ordinalOf(set, id) === null ? null : addressOf(set, id) }));
 }
 
-/** Whether a pod is one that scaling never stops. */
+/** Whether a pod is an initial member. Scaling down never stops these. */
 export function isFounder(set: PodSet, id: NodeId): boolean {
   return (ordinalOf(set, id) ?? Infinity) < set.founders;
 }
 
-/** Fewer other pods vote than founders do, so the founders keep the quorum when all others stop at once. */
+/**
+ * Whether a pod should vote. Initial members outnumber the other voters, so they keep a quorum if all other pods stop
+ * at once.
+ */
 export function isMeantToVote(set: PodSet, id: NodeId): boolean {
   return (ordinalOf(set, id) ?? Infinity) < 2 * set.founders - 1;
 }

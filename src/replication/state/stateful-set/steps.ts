@@ -3,27 +3,30 @@ import type { LeaderLogNode } from '../../consensus/leader-log/node/node.js';
 import type { Step } from './decisions.js';
 import { addressOf, type PodSet } from './set.js';
 
-/** What a pod needs of its node. Raft and Zab have it. */
+/** The node methods that a pod uses. Raft and Zab nodes have them. */
 export type PodNode = Pick<
   LeaderLogNode<unknown, string, never>,
   'status' | 'changeMembers' | 'read' | 'found' | 'steward'
 >;
 
-/** Makes the change of members that a step needs. After a welcome's, no decision depends on what a former volume has promised. */
+/**
+ * Makes the membership change for a step. After a `welcome` step, no decision depends on the votes of the pod's
+ * previous volume.
+ */
 export async function changeFor(step: Step, node: PodNode, set: PodSet, signal: AbortSignal): Promise<void> {
   const { type, id } = step;
   if (type === 'learner' || type === 'voter')
     return node.changeMembers({ type: 'add', member: { id, address: addressOf(set, id) }, role: type }, { signal });
-  // Also for one that is not listed: this waits until the configuration without it is committed.
+  // Even if the member is not listed: this waits until a configuration without it is committed.
   await node.changeMembers({ type: 'remove', member: id }, { signal });
-  // A leader that was replaced may list nobody of that name, while the present one does.
+  // Confirm leadership: a deposed leader may lack a member that the current leader lists.
   if (type === 'welcome') await node.read({ signal });
 }
 
-/** What elections, restarts and operators cause. The next round decides again. */
+/** Error codes that elections, restarts and operators normally cause. The next round retries. */
 const ROUTINE = 'not-leader proposal-lost transferring change-in-progress no-live-majority timeout closed node-failed';
 
-/** Whether a step failed for a reason that the problems of the pods show, if it lasts. */
+/** Whether a step's failure needs no report. If its cause persists, it appears among the pod's problems. */
 export function isRoutine(error: unknown): boolean {
   return isQuorateError(error) && ROUTINE.split(' ').includes(error.code);
 }

@@ -6,15 +6,21 @@ import type { Contents } from '../contents.js';
 import { encodeSnapshot } from '../snapshot.js';
 import type { Chain } from './update.js';
 
-/** What is left for a member to do when its log has changed from calls to updates, or back. */
+/** A member's follow-up work after its log has switched from calls to updates, or back. */
 export interface Changeover {
-  /** Whether a restart must not meet the entries before it: a later release would run the calls again, and an older one reads no updates. */
+  /**
+   * Whether a snapshot must cover the entries before the switch. On a restart, a later release would rerun the calls,
+   * and an older release cannot read updates.
+   */
   readonly needsSnapshot: boolean;
-  /** Steps of a millisecond or so. */
+  /** Incremental work, in steps of about a millisecond. */
   readonly work: Iterable<void>;
 }
 
-/** The log holds updates from an index on. Members that ran its calls may differ already, so each works out a checksum of its data there. */
+/**
+ * Handles the switch to updates at `index`. Members may already have diverged by running calls, so each computes a
+ * checksum of its data.
+ */
 export function beginChangeover({ store, chain }: Contents, index: number, hasRunCalls: boolean): Changeover {
   if (chain!.version === 0 && !hasRunCalls) return { needsSnapshot: false, work: [] };
   const collections = store.collections.sort((a, b) => (a.name < b.name ? -1 : 1));
@@ -31,16 +37,16 @@ function* noteOrigin(chain: Chain, index: number, blocks: Iterable<Uint8Array>):
   chain.origin = `${index} ${checksum}`;
 }
 
-/** @throws what the snapshot of the log throws */
+/** Runs the follow-up work, and takes a snapshot if needed. @throws the errors of the log's `snapshot` */
 export async function finishChangeover(
   { needsSnapshot, work }: Changeover,
   log: ReplicatedLog,
   clock: Clock,
 ): Promise<void> {
   const rest = (): Promise<void> => new Promise((resolve) => soon(clock, resolve));
-  await rest(); // the log counts the entry as applied when the state machine has returned
+  await rest(); // the entry counts as applied only after the state machine returns
   for (const _ of work) await rest();
   if (!needsSnapshot) return;
   const { appliedIndex } = log.status();
-  while ((await log.snapshot()) < appliedIndex); // it may join one that was begun before
+  while ((await log.snapshot()) < appliedIndex); // the call may join a snapshot that started earlier
 }

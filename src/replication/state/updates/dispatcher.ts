@@ -15,7 +15,7 @@ import type { LogKind } from './log-kind.js';
 import { SLOW_REMEDY, type SlowRun } from './lost-runs.js';
 import { Primary } from './primary.js';
 
-/** What a {@link Dispatcher} needs. */
+/** The dependencies of a {@link Dispatcher}. */
 export interface DispatcherOptions {
   readonly log: ReplicatedLog<Answer>;
   readonly machine: CollectionMachine;
@@ -23,7 +23,7 @@ export interface DispatcherOptions {
   readonly kind: LogKind;
   readonly peers: Peers;
   readonly clock: Clock;
-  /** Resolves when the time of this member may go into the log. */
+  /** Resolves once this member's time is confirmed, so that it may be written to the log. */
   readonly confirmTime: () => Promise<void> | null;
   readonly migrationFailed: (message: string) => void;
   readonly migrated: (from: number, to: number) => void;
@@ -32,46 +32,47 @@ export interface DispatcherOptions {
 
 /** The requests that members send each other. */
 export type MemberRequest =
-  /** The leader asks its deputy to run commands of sessions; with none, to go on as the primary. */
+  /** The leader asks its deputy to run session commands. An empty list only renews the deputy's role as primary. */
   | { readonly $run: readonly Uint8Array[] }
   /** The deputy asks the leader to propose an entry. */
   | { readonly $propose: Uint8Array }
-  /** A member has lost an update whose commands took so many milliseconds. */
+  /** A member failed to commit an update whose commands took `$slow` milliseconds. */
   | { readonly $slow: number; readonly run?: SlowRun | null };
 
-/** How often a member looks who should be the primary, and how long a deputy stays one without a word, in milliseconds. */
+/** How often the primary is chosen, and how long a deputy keeps its role without a renewal, in milliseconds. */
 const LOOK_EVERY_MS = 500;
 const DEPUTY_MS = 3 * LOOK_EVERY_MS;
 
-/** How long the leader waits for its deputy, and how long it then passes it over. */
+/** How long the leader waits for its deputy to answer. */
 const ANSWER_MS = 5000;
 
 /** A lost update is reported if it took this long. */
 const REPORTED_MS = 1000;
 
-/** How often a member tries to tell another of a slow command, which may have cost it its connections. */
+/** How many times a member tries to notify a peer of a slow command, which may have broken its connections. */
 const TELL_ATTEMPTS = 20;
 
-/** How long leaders leave commands to a deputy after a slow one. */
+/** How long the leader keeps delegating after a slow command. */
 const SLOW_FOR_MS = 60_000;
 
 /**
- * Takes commands to the primary. That is the leader, unless its program has another version than the data, or commands are so slow that
- * the others would elect a new leader while one runs. Then a follower is its deputy, and sends its updates through the leader.
+ * Routes commands to the primary, the member that runs them. That is the leader, unless its program version differs
+ * from the data's, or commands are so slow that they would trigger an election. Then the leader appoints a follower as
+ * its deputy, which proposes its updates through the leader.
  */
 export class Dispatcher {
-  /** How many requests went to a deputy. This member may apply what they changed after their answer. */
+  /** How many requests were sent to a deputy. Their answers may arrive before this member has applied their changes. */
   delegated = 0;
   readonly #options: DispatcherOptions;
   readonly #primary: Primary;
   readonly #stopLooking: Cancel;
-  /** On the leader. */
+  /** The current deputy; set only on the leader. */
   #deputy: NodeId | null = null;
   #isCallingDeputy = false;
-  /** Until when a member that did not answer is passed over. */
+  /** For each unresponsive member, until when it is not chosen as deputy. */
   readonly #silent = new Map<NodeId, number>();
   #slow = { ms: 0, until: -Infinity };
-  /** On a deputy: until when it is one. */
+  /** On a deputy: when its role expires. */
   #deputyUntil = -Infinity;
   #timer: { readonly at: number; readonly cancel: Cancel } | null = null;
   #isClosed = false;
@@ -100,7 +101,11 @@ export class Dispatcher {
     return leader !== id && leader !== null;
   }
 
-  /** Has commands of sessions run, and resolves with their answers. @throws NotLeaderError; what `Primary.submit` throws */
+  /**
+   * Runs session commands on the primary, and resolves with their answers.
+   *
+   * @throws NotLeaderError; the errors of `Primary.submit`
+   */
   submit(commands: readonly Uint8Array[]): Promise<readonly Answer[]> {
     const { peers } = this.#options;
     if (this.#follows) peers.refresh();
@@ -124,13 +129,13 @@ export class Dispatcher {
     this.look();
   }
 
-  /** To be called each time that something was applied. */
+  /** Call it after entries are applied. */
   applied(): void {
     this.#primary.applied();
     this.#wakeForAgenda();
   }
 
-  /** Chooses the primary, and has it do what no command asks for. */
+  /** Chooses the primary, and wakes it for background work such as migrations and expiries. */
   look(): void {
     const { peers, machine } = this.#options;
     if (this.#isClosed) return;
@@ -160,7 +165,7 @@ export class Dispatcher {
 
   async #callDeputy(deputy: NodeId): Promise<void> {
     this.#isCallingDeputy = true;
-    await this.#delegate(deputy, []).catch(() => {}); // it is passed over then, and callers hear of what fails
+    await this.#delegate(deputy, []).catch(() => {}); // an unresponsive deputy is skipped, and callers see their own errors
     this.#isCallingDeputy = false;
   }
 
@@ -188,7 +193,7 @@ export class Dispatcher {
     const { peers, report, migrationFailed } = this.#options;
     if (this.#isClosed) return;
     this.#noteSlow(ms, run);
-    // The others do not count the runs of a migration: they would refuse it in a corrected release, too.
+    // Peers do not count the runs of a migration, or they would refuse it even in a fixed release.
     for (const member of peers.others) this.#tell(member, { $slow: ms, run: wasMigration ? null : run }, TELL_ATTEMPTS);
     const found = `ran for ${Math.round(ms)} ms, and was not committed; ${SLOW_REMEDY}`;
     // Another attempt would stop the cluster again.

@@ -13,32 +13,35 @@ import { ANNOUNCEMENT } from '../programs.js';
 import { SLOW_MS, type LostRuns, type SlowRun } from './lost-runs.js';
 import { UpdateWriter, type Update } from './update.js';
 
-/** So many entries expire in one step. It takes up to four times as many, to keep those of one command together. */
+/**
+ * How many entries expire per step. A step may take up to four times as many, to keep the entries of one command
+ * together.
+ */
 const STEP_ENTRIES = 128;
 
-/** A scheduled command that this program lacks waits so long for another one, in milliseconds. */
+/** How long a scheduled command is postponed if this program lacks it, in milliseconds. */
 const UNKNOWN_WAITS_MS = 10_000;
 
-/** An update that was made, and what is to be told when it is committed. */
+/** An update that is ready to propose, with the results to report once it is committed. */
 export interface Made {
   readonly update: Update;
   readonly bytes: Uint8Array;
-  /** For each of its commands. */
+  /** One answer per command. */
   readonly answers: readonly Answer[];
-  /** Of scheduled commands. */
+  /** The errors of scheduled commands. */
   readonly failures: readonly QuorateError[];
   /** The version that the data had, if the update migrates or reverts it. */
   readonly migratedFrom: number | null;
-  /** Its slowest run, if any was slow. */
+  /** The slowest command run in the update, if any was slow. */
   readonly slowest: SlowRun | null;
 }
 
-/** The time for which one member is the primary: it runs commands ahead of the log, and makes updates of what they do. */
+/** One member's term as primary. Runs commands speculatively, and builds updates from their changes. */
 export class Epoch {
-  /** The index of its first entry. */
+  /** The log index of the epoch's first entry. */
   readonly index: number;
   readonly contents: Contents;
-  /** Of the data, with the updates that are not committed. */
+  /** The data version, including uncommitted updates. */
   version: number;
   #number: number;
   #time: number;
@@ -57,10 +60,10 @@ export class Epoch {
   #slowest: SlowRun | null = null;
   /** When the update began, or its last run ended. */
   #lapAt = 0;
-  /** The size of the agenda after the last step, if that left due entries behind. */
+  /** The scheduler's size after the last step, if that step left a backlog of due entries. */
   #sizeWithBacklog = Infinity;
 
-  /** Begins where the log stands, which must be its first entry. */
+  /** Starts from the applied state, which must be at the epoch's first entry. */
   constructor(machine: CollectionMachine, clock: Clock, lostRuns: LostRuns) {
     this.#clock = clock;
     this.#lostRuns = lostRuns;
@@ -73,7 +76,7 @@ export class Epoch {
     this.#sessions = machine.forkSessions((command) => this.#run(command));
   }
 
-  /** The next update begins, at this time unless that is before the last one. */
+  /** Begins the next update. Its time is never earlier than that of the previous update. */
   begin(time: number): void {
     this.contents.speculation.show();
     this.#time = Math.max(this.#time, time);
@@ -82,7 +85,7 @@ export class Epoch {
     this.#slowest = null;
   }
 
-  /** Brings the data to another version. Returns why that failed, or `null`. */
+  /** Migrates or reverts the data. Returns an error message, or `null` on success. */
   migrate(to: number): string | null {
     const [name, other] = to > this.version ? (['migrate', this.version] as const) : (['revert', to] as const);
     const { store } = this.contents;
@@ -97,17 +100,17 @@ export class Epoch {
     return null;
   }
 
-  /** Whether an entry is to expire by now, or a scheduled command to run. */
+  /** Whether an expiry or a scheduled command is due. */
   get hasDue(): boolean {
     return (this.contents.store.agenda.next?.[0] ?? Infinity) <= this.#time;
   }
 
-  /** Whether a scheduled command is to run by now. */
+  /** Whether a scheduled command is due. */
   get hasDueCall(): boolean {
     return (this.contents.store.agenda.nextCall?.[0] ?? Infinity) <= this.#time;
   }
 
-  /** Whether the next thing to do is to delete an expired entry. */
+  /** Whether the next due item is an expired entry. */
   get hasExpired(): boolean {
     const { next, nextCall } = this.contents.store.agenda;
     return this.hasDue && next !== nextCall;
@@ -127,7 +130,7 @@ export class Epoch {
       last = command;
       this.#take(agenda.next!);
     }
-    // Scheduled calls do not wait for it either.
+    // Scheduled calls do not wait for the backlog either.
     for (let count = 0; count < STEP_ENTRIES && runsCalls && goesOn() && this.hasExpired && this.hasDueCall; count++)
       this.#take(agenda.nextCall!);
     this.#sizeWithBacklog = this.hasDue ? agenda.size : Infinity;
@@ -145,7 +148,7 @@ export class Epoch {
     const { store } = this.contents;
     const what = `the scheduled command ${call.name} (id ${call.id})`;
     if (store.hasCommand(call.name)) {
-      // Its arguments are not frozen, as those of any call.
+      // Clone the stored arguments, so that they are mutable, as in any other call.
       const refusal = this.#keep(
         this.#runCall(structuredClone({ name: call.name, args: call.args }), ++this.#number, slot.join()),
       );
@@ -162,7 +165,7 @@ export class Epoch {
     this.#failures.push(new QuorateError('unknown-function', `this member lacks ${what}; ${remedy}`));
   }
 
-  /** Runs a call, unless it was given up as too slow. */
+  /** Runs a call, unless it was abandoned as too slow. */
   #runCall(call: StateCall, index: number, origin: Origin): CallResult {
     const error = this.#lostRuns.refusesAny ? this.#lostRuns.refusalOf(idOf(origin)) : undefined;
     if (error !== undefined) return this.#refuse(error);
@@ -183,13 +186,16 @@ export class Epoch {
       this.#slowest = { id: `${this.index} ${this.#number}`, call: idOf(origin), ms };
   }
 
-  /** Adds the changes of a command that has no caller. Returns why it has changed nothing, or `null`. */
+  /** Adds the changes of a command that has no caller. Returns its refusal, or `null` on success. */
   #keep(result: CallResult): Refusal | null {
     const kept = isRefused(result) ? result : this.#add(0, undefined);
     return isRefused(kept) ? kept.error : null;
   }
 
-  /** Adds the changes and the result of the last command. One that cannot be replicated is taken back, and gets another result. */
+  /**
+   * Adds the last command's changes and result to the update. If they cannot be replicated, rolls the command back and
+   * returns an error result.
+   */
   #add(place: number, result: CallResult): CallResult {
     const { store } = this.contents;
     try {
@@ -203,7 +209,7 @@ export class Epoch {
     }
   }
 
-  /** Runs commands of sessions, as the last thing of an update. */
+  /** Runs session commands. Must be the last step of an update. */
   runCommands(commands: Uint8Array[]): void {
     this.#commands = commands;
     this.#answers = this.#sessions(commands.map((data) => ({ index: ++this.#number, data })));
@@ -216,7 +222,7 @@ export class Epoch {
     if ('name' in call && call.name === ANNOUNCEMENT) return undefined; // each member applies it itself
     const command = this.#commands[place]!;
     this.#commands[place] = command.subarray(0, command.length - data.length);
-    if ('name' in call && !store.hasCommand(call.name)) return undefined; // it has a meaning only in a log of calls
+    if ('name' in call && !store.hasCommand(call.name)) return undefined; // an internal call, which only matters in a log of calls
     store.agenda.hideExpired(this.#time);
     const result = 'error' in call ? this.#refuse(call.error) : this.#runCall(call, index, command);
     return (this.#results[place] = this.#add(place, result));
@@ -254,7 +260,7 @@ export class Epoch {
 /** The id of a call, or the command of a session that holds the call. */
 type Origin = string | Uint8Array;
 
-/** The same each time that a client sends a command again. */
+/** A call id that stays the same when a client retries the command. */
 function idOf(origin: Origin): string {
   if (typeof origin === 'string') return origin;
   const command = parseSessionCommand(origin);

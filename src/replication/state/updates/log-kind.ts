@@ -4,7 +4,7 @@ import type { CollectionMachine } from '../machine.js';
 import type { Peers } from '../peers.js';
 import { UPDATES } from '../programs.js';
 
-/** When a log changes from calls to updates and back, and which members came out of the calls with other data. */
+/** Decides when the log switches between calls and updates, and finds members whose data had diverged by the switch. */
 export class LogKind {
   /** Whether this member asks for a log of calls. */
   readonly wantsCalls: boolean;
@@ -30,7 +30,10 @@ export class LogKind {
     return this.#machine.programs.members.filter((member) => this.#peers.others.includes(member));
   }
 
-  /** Whether a log of updates is to go back to calls. All must ask for it: the commands of the others need not be deterministic. */
+  /**
+   * Whether the log should switch back to calls. All members must ask for that, since the commands of any other member
+   * may be non-deterministic.
+   */
   goesBack(version: number): boolean {
     const { programs } = this.#machine;
     return (
@@ -40,7 +43,7 @@ export class LogKind {
     );
   }
 
-  /** What a log of calls cannot hold. */
+  /** The reason why the state cannot use a log of calls; `null` if it can. */
   #obstacle(version: number): string | null {
     const { agenda, foreign } = this.#machine.contents.store;
     if (version > 1) return `the data has version ${version}`;
@@ -48,7 +51,7 @@ export class LogKind {
     return foreign.length === 0 ? null : `the collection ${foreign[0]!.name} has data, and is not declared`;
   }
 
-  /** Whether a member had other data at the changeover than more members had that agree with each other. */
+  /** Whether a member's checksum at the changeover differs from a checksum that more members share. */
   isOutvoted(member: NodeId): boolean {
     const own = this.#originOf(member);
     if (own === null) return false;
@@ -82,7 +85,7 @@ export class LogKind {
   }
 }
 
-/** The problem of a member whose data differs from that of another one. */
+/** The problem of a member whose data has diverged from another member's. */
 export function otherData(member: NodeId, other: string): MemberProblem {
   const message = `${member} had different data from ${other} when the log switched from calls to updates`;
   const remedy =

@@ -14,17 +14,22 @@ export const SLOW_MS = 100;
 
 export const SLOW_REMEDY = 'split the work into several commands, or raise electionTimeoutMs and silenceTimeoutMs';
 
-/** A call is given up when two or more lost runs took this long together, in milliseconds. That leaves time to try a deputy. */
+/**
+ * A call is abandoned when two or more lost runs took this long together, in milliseconds. That leaves time to try a
+ * deputy.
+ */
 const MOST_LOST_MS = 20_000;
 
 const MOST_RUNS = 1024;
 
-/** The latest slow runs, of all members, that were not committed. Without them, each new primary would run the call again. */
+/**
+ * Recent slow runs on any member that failed to commit. Without this record, each new primary would run the call again.
+ */
 export class LostRuns {
   readonly #runs = new Map<string, SlowRun>();
   readonly #refusals = new Map<string, Refusal>();
 
-  /** Whether any call was given up. */
+  /** Whether any call was abandoned. */
   get refusesAny(): boolean {
     return this.#refusals.size > 0;
   }
@@ -43,13 +48,13 @@ export class LostRuns {
     this.#refusals.set(run.call, { code: 'too-slow', message: `${found}; ${SLOW_REMEDY}` });
   }
 
-  /** Why a call must not run again, if it was given up. */
+  /** The refusal for an abandoned call; `undefined` for other calls. */
   refusalOf(call: string): Refusal | undefined {
     return this.#refusals.get(call);
   }
 }
 
-/** The run in a message of another member; `null` if it has none. */
+/** Parses a slow run from a peer's message; `null` if it is missing or invalid. */
 export function parseSlowRun(value: unknown): SlowRun | null {
   const { id, call, ms } = Object(value) as Record<string, unknown>;
   return typeof id === 'string' && typeof call === 'string' && typeof ms === 'number' ? { id, call, ms } : null;

@@ -5,23 +5,26 @@ import { encodePart } from './update.js';
 
 const WINDOW_BYTES = 4 * 1024 ** 2;
 
-/** What fits into the log. Both shrink when it refuses something, since not all logs can say it beforehand. */
+/**
+ * Adaptive size limits for proposals. They shrink when the log refuses an entry, since not all logs publish their
+ * limits.
+ */
 export class Sizes {
-  /** Of one entry. */
+  /** The maximum size of one entry. */
   partBytes = 1024 ** 2;
-  /** Of all entries that are not committed. */
+  /** The maximum total size of uncommitted entries. */
   windowBytes = WINDOW_BYTES;
 }
 
-/** A log that takes less is of no use. */
+/** The limits never shrink below this size. */
 const LEAST_BYTES = 128;
 
-/** What an {@link Outbox} is made with. */
+/** Options of an {@link Outbox}. */
 export interface OutboxOptions {
   readonly epoch: number;
   readonly sizes: Sizes;
   readonly propose: (entry: Uint8Array) => Promise<Answer>;
-  /** Called when a part is committed, so there may be room for more. */
+  /** Called when a part is committed, which frees capacity. */
   readonly drained: () => void;
   /**
    * Called when the part with this sequence number may not have taken effect. If that part did not take effect, no
@@ -30,7 +33,7 @@ export interface OutboxOptions {
   readonly failed: (reason: unknown, sequence: number) => void;
 }
 
-/** Cuts the updates of an epoch into parts, and proposes them in order, a few megabytes at a time. */
+/** Splits the updates of an epoch into parts, and proposes them in order, a few megabytes at a time. */
 export class Outbox {
   readonly #options: OutboxOptions;
   /** The parts that were not proposed yet. */
@@ -42,7 +45,7 @@ export class Outbox {
     this.#options = options;
   }
 
-  /** Whether another update may be made. */
+  /** Whether another update may be added. */
   get hasRoom(): boolean {
     return this.#waiting.length === 0 && this.#openBytes < this.#options.sizes.windowBytes;
   }
@@ -60,7 +63,7 @@ export class Outbox {
     return this.#sequence;
   }
 
-  /** Proposes the parts for which there is room. */
+  /** Proposes as many queued parts as fit into the window. */
   send(): void {
     const { windowBytes } = this.#options.sizes;
     while (this.#waiting.length > 0) {
@@ -74,7 +77,7 @@ export class Outbox {
     const { propose, drained, failed } = this.#options;
     const openBytes = (this.#openBytes += entry.length);
     try {
-      // A copy of this entry may have counted, if it went through another member.
+      // If the entry was forwarded through another member, a duplicate of it may still have taken effect.
       if ((await propose(entry)).type !== 'done') throw lostError();
     } catch (error) {
       this.#waiting = [];
@@ -85,7 +88,7 @@ export class Outbox {
     drained();
   }
 
-  /** Returns what callers are told. */
+  /** Shrinks the limits if the log refused an entry, and returns the error for callers. */
   #learnFrom(error: unknown, bytes: number, openBytes: number): unknown {
     const { sizes } = this.#options;
     if (isQuorateError(error, 'overloaded'))

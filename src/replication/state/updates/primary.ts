@@ -12,29 +12,29 @@ import { LostRuns, SLOW_MS, type SlowRun } from './lost-runs.js';
 import { Outbox, Sizes } from './outbox.js';
 import { BEGINNING } from './update.js';
 
-/** What a {@link Primary} needs. */
+/** The dependencies of a {@link Primary}. */
 export interface PrimaryOptions {
   readonly id: string;
   readonly machine: CollectionMachine;
   readonly versions: Versions;
   readonly kind: LogKind;
   readonly clock: Clock;
-  /** Takes an entry into the log, and resolves with its answer. */
+  /** Proposes an entry, and resolves with its answer. */
   readonly propose: (entry: Uint8Array) => Promise<Answer>;
-  /** Resolves when this member has applied the entry with an index, and knows the time. */
+  /** Resolves when this member has applied the entry at `index`, and has confirmed its clock. */
   readonly prepare: (index: number) => Promise<void>;
-  /** An update was lost whose commands took so long, in milliseconds, that this may be why. */
+  /** Called when an update failed to commit, possibly because its commands took `ms` milliseconds. */
   readonly tooSlow: (ms: number, wasMigration: boolean, slowest: SlowRun | null) => void;
   /** A migration or revert of this member was committed. */
   readonly migrated: (from: number, to: number) => void;
-  /** Another member has begun as the primary. */
+  /** Another member has become the primary. */
   readonly displaced: () => void;
   /** The migration of this member has failed. */
   readonly migrationFailed: (message: string) => void;
   readonly report: Report;
 }
 
-/** Commands that came together. */
+/** Commands that were submitted together. */
 interface Request {
   readonly commands: readonly Uint8Array[];
   readonly bytes: number;
@@ -43,16 +43,16 @@ interface Request {
   readonly reject: (reason: unknown) => void;
 }
 
-/** What may wait for its turn, in bytes; each command counts for some more than it has. */
+/** The size limit of the command queue. Each command counts with a fixed overhead. */
 const MOST_WAITING_BYTES = 64 * 1024 ** 2;
 const COMMAND_BYTES = 256;
 
-/** An update takes no more requests from this size on, so that the event loop has its turn. */
+/** An update accepts no more requests once it has this size, so that the event loop is not blocked. */
 const STEP_BYTES = 128 * 1024;
 
 /**
- * Runs each command once, on the state with all earlier ones, and has the log replicate what it did. Any member can do that at any time:
- * the log lets only the updates of the one count that began last.
+ * Runs each command once, on top of all earlier commands, and replicates its changes through the log. It is safe for
+ * any member to act as primary, because only the updates of the latest epoch take effect.
  */
 export class Primary {
   readonly lostRuns = new LostRuns();
@@ -61,11 +61,17 @@ export class Primary {
   #current: { readonly epoch: Epoch; readonly outbox: Outbox } | null = null;
   #waiting: Request[] = [];
   #waitingBytes = 0;
-  /** The time at which the first so many requests run, after all scheduled calls that are due by then. */
+  /**
+   * The current round: the first `requests` queued requests run at `time`, after all scheduled calls that are due by
+   * then.
+   */
   #round: { readonly time: number; requests: number } | null = null;
   #isBeginning = false;
   #isStepping = false;
-  /** The uncommitted update that deletes expired entries. The next one waits for it, so that commands do not queue behind many. */
+  /**
+   * The uncommitted update that deletes expired entries. Only one is in flight at a time, so that commands do not queue
+   * behind many.
+   */
   #dueStep: Made | null = null;
 
   constructor(options: PrimaryOptions) {
@@ -73,9 +79,9 @@ export class Primary {
   }
 
   /**
-   * Runs commands of sessions, and resolves with their answers once these are committed.
+   * Runs session commands, and resolves with their answers once they are committed.
    *
-   * @throws what the log throws, and the machine for a command that it does not take
+   * @throws the log's errors; the machine's error for a command that it refuses
    */
   submit(commands: readonly Uint8Array[]): Promise<readonly Answer[]> {
     return new Promise((resolve, reject) => {
@@ -92,14 +98,14 @@ export class Primary {
     });
   }
 
-  /** Does what is to be done, also without a command: what is due, a migration, the way back to calls. */
+  /** Schedules a step. Even without commands, a step handles due entries, migrations and the switch back to calls. */
   wake(): void {
     if (this.#isStepping) return;
     this.#isStepping = true;
     queueMicrotask(this.#step);
   }
 
-  /** To be called each time that something was applied. */
+  /** Call it after entries are applied. Resigns if the epoch has ended. */
   applied(): void {
     const { contents } = this.#options.machine;
     const epoch = this.#current?.epoch;
@@ -108,13 +114,13 @@ export class Primary {
     this.#options.displaced();
   }
 
-  /** Rejects the commands that wait, and makes no more updates in this epoch. Those under way may still be committed. */
+  /** Rejects the queued commands, and ends this epoch. Updates in flight may still be committed. */
   resign(reason: unknown): void {
     this.#current = null;
     this.#rejectWaiting(reason);
   }
 
-  /** Rejects all that is open. */
+  /** Rejects all queued and uncommitted commands. */
   close(reason: QuorateError): void {
     this.resign(reason);
     this.#options.machine.contents.speculation.drop(reason);
@@ -125,7 +131,7 @@ export class Primary {
     const { machine, clock } = this.#options;
     const { contents } = machine;
     if (contents.chain === null) return this.#rejectWaiting(replacedError());
-    this.applied(); // a snapshot replaces the contents before anybody is told
+    this.applied(); // a snapshot replaces the contents before listeners are notified
     if (this.#current === null) return void this.#begin();
     const { epoch, outbox } = this.#current;
     if (!outbox.hasRoom) return;
@@ -176,7 +182,10 @@ export class Primary {
     return outbox;
   }
 
-  /** Makes the next update, and adds the requests that it answers to a list; `null` when there is nothing to do. */
+  /**
+   * Builds the next update, and appends the requests that it answers to `requests`. Returns `null` if there is nothing
+   * to do.
+   */
   #make(epoch: Epoch, requests: Request[]): Made | null {
     const { machine, versions, kind } = this.#options;
     const round = (this.#round ??= { time: machine.time.read(), requests: this.#waiting.length });

@@ -2,24 +2,24 @@ import { changesOf, redo, undo, visit, type ChangeLog, type Notes } from '../cha
 import type { Collection } from '../collections/collection.js';
 import type { Part, Update } from './update.js';
 
-/** An update that this member has made, and that is not committed yet. */
+/** A local update that is not committed yet. */
 export interface Pending extends Pick<Part, 'epoch' | 'sequence'> {
   readonly update: Update;
-  /** Takes its changes back. */
+  /** The recorded changes, for undo and redo. */
   notes: Notes;
   readonly committed: () => void;
   readonly dropped: (reason: unknown) => void;
 }
 
 /**
- * What the commands of a primary have changed ahead of the log. The collections show these changes to the next commands, and hide them from
- * queries and snapshots. To hide or show them costs as much as they did, and is done only when the other side has its turn.
+ * The uncommitted changes of a primary. They are visible to later commands, but hidden from queries and snapshots.
+ * Hiding or showing them costs as much as making them, so it is done only on demand.
  */
 export class Speculation {
   readonly #changes: ChangeLog;
-  /** The oldest first. */
+  /** Oldest first. */
   readonly #pending: Pending[] = [];
-  /** The changes that `hideOnly` has taken back, while all others are shown. */
+  /** The changes that `hideOnly` has undone, while all other changes are visible. */
   readonly #hiddenParts = new Map<Collection, Notes>();
   #isShown = false;
 
@@ -31,7 +31,7 @@ export class Speculation {
     return this.#pending.length === 0;
   }
 
-  /** From here on the collections hold all changes. */
+  /** Applies the uncommitted changes to the collections. */
   show(): void {
     this.#showParts();
     if (this.#isShown) return;
@@ -42,7 +42,7 @@ export class Speculation {
     }
   }
 
-  /** From here on the collections hold only what is committed. */
+  /** Undoes the uncommitted changes, so that the collections hold only committed data. */
   hide(): void {
     this.#showParts();
     if (!this.#isShown) return;
@@ -50,7 +50,7 @@ export class Speculation {
     for (let at = this.#pending.length - 1; at >= 0; at--) undo(this.#pending[at]!.notes);
   }
 
-  /** From here on these collections hold only what is committed. Cheaper than `hide` if they have few of the changes. */
+  /** Like `hide`, for some collections only. Cheaper if they have few of the changes. */
   hideOnly(collections: readonly Collection[]): void {
     for (const collection of this.#isShown ? collections : []) {
       if (this.#hiddenParts.has(collection)) continue;
@@ -71,7 +71,10 @@ export class Speculation {
     this.#pending.push(pending);
   }
 
-  /** The last part of an update is committed. If the update is the next one of this member, its changes stay, and it is returned. */
+  /**
+   * Called when the last part of an update is committed. If it is the oldest pending update, makes its changes
+   * permanent and returns it.
+   */
   confirm({ epoch, sequence }: Part): Pending | null {
     const [first] = this.#pending;
     if (first?.epoch !== epoch || first.sequence !== sequence) return null;
@@ -81,7 +84,7 @@ export class Speculation {
     return first;
   }
 
-  /** Gives up the updates that have a part from this sequence number on. Default: all */
+  /** Discards the updates that have a part at or after `sequence`; by default, all updates. */
   drop(reason: unknown, sequence = 0): void {
     this.hide();
     const from = this.#pending.findIndex((pending) => pending.sequence >= sequence);

@@ -13,13 +13,13 @@ import { decodePart, decodeUpdate, isBeginning, type Part, type Update } from '.
 
 const APPLIED: Answer = { type: 'done' };
 
-/** The answer to an entry that has changed nothing. Clients of all versions send their command again after it. */
+/** The answer to an entry that had no effect. It makes clients of all versions resend their command. */
 export const VOID: Answer = { type: 'refused', code: 'overloaded' };
 
-/** The parts of an update before its last one wait in this queue, so that snapshots have them. */
+/** The queue that buffers the parts of an incomplete update, so that snapshots include them. */
 const PARTS = '$parts';
 
-/** Applies a log of updates. No function of the user runs here, so any release comes to the same state. */
+/** Applies a log of updates. No user function runs here, so every release reaches the same state. */
 export class UpdateLog {
   readonly #parts: MachineParts;
 
@@ -27,7 +27,7 @@ export class UpdateLog {
     this.#parts = parts;
   }
 
-  /** Applies the beginning of a primary, which is answered with its epoch, or a part of an update. */
+  /** Applies a part of an update, or the start of an epoch, which is answered with the epoch's index. */
   apply({ index, data }: CommittedCommand): Answer {
     const contents = this.#parts.contents();
     const { store, speculation } = contents;
@@ -47,7 +47,7 @@ export class UpdateLog {
     return APPLIED;
   }
 
-  /** Applies the update that ends with a part. Returns `false` if it is none. */
+  /** Applies the update that `part` completes. Returns `false` if the update is malformed. */
   #complete(contents: Contents, part: Part): boolean {
     const { store, speculation } = contents;
     const earlier = takeParts(store);
@@ -65,7 +65,9 @@ export class UpdateLog {
     return true;
   }
 
-  /** The sessions decide as those of the primary did, and remember the results. */
+  /**
+   * Replays the commands through the sessions, which make the same decisions as on the primary, and cache the results.
+   */
   #applyCommands({ programs }: Contents, { number, commands, results }: Update): void {
     const first = number - commands.length + 1;
     const resultOf = ({ index, data }: CommittedCommand): CallResult => {
@@ -87,7 +89,7 @@ export class UpdateLog {
     contents.time = time;
     contents.chain!.version = version;
     if (!isLast) return;
-    contents.programs.beginBatches(); // so the numbers of commands go on
+    contents.programs.beginBatches(); // so that command numbers keep increasing
     contents.chain = null;
   }
 }
@@ -100,7 +102,10 @@ function takeParts(store: Store): Uint8Array[] {
   return parts;
 }
 
-/** All members pass over what no primary has written. That of a later version ends this one, since others may understand it. */
+/**
+ * Returns `null` for malformed data, which all members skip. Data of a later version still throws and stops this
+ * member, since other members may understand it.
+ */
 function unlessDamaged<Value>(read: () => Value): Value | null {
   try {
     return read();

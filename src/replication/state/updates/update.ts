@@ -10,41 +10,45 @@ import { checkStateKey, type StateKey } from '../collections/keys.js';
 import type { Store } from '../store.js';
 import { readValue, writeValue } from '../values.js';
 
-/** Where a log of updates stands. Plain data. */
+/** The current position in a log of updates. Plain data. */
 export interface Chain {
-  /** The index of the entry with which the last primary began; 0 before the first. */
+  /** The index of the entry that started the current epoch; 0 before the first epoch. */
   epoch: number;
-  /** How many of its parts were applied. */
+  /** How many parts of the current epoch were applied. */
   sequence: number;
   /** The version of the data; 0 while no program has used it. */
   version: number;
-  /** Where the log changed over from calls, and a checksum of this member's data there; `null` while that is not known. */
+  /**
+   * The index at which the log switched from calls, and a checksum of this member's data at that index; `null` if
+   * unknown.
+   */
   origin: string | null;
 }
 
-/** What some commands did. */
+/** The changes and results of a batch of commands. */
 export interface Update {
-  /** The number of the last command. Those of `commands` end with it. */
+  /** The number of the last command. `commands` are numbered consecutively up to it. */
   readonly number: number;
   readonly time: number;
-  /** The version of the data after it. */
+  /** The data version after this update. */
   readonly version: number;
-  /** Whether the log holds calls again after it. */
+  /** Whether the log switches back to calls after this update. */
   readonly isLast: boolean;
-  /** Commands of sessions. Those that ran lack their call. */
+  /** The session commands. The payload is stripped from commands that ran. */
   readonly commands: readonly Uint8Array[];
-  /** What each of them returned or threw. */
+  /** The result of each command. */
   readonly results: readonly CallResult[];
   readonly changes: Notes;
 }
 
 /*
- * The first byte of an entry stands where a call has the format of its stamp. A primary begins with BEGIN alone. Then it sends updates, each
- * cut into parts that fit into a message: PART or LAST_PART, its epoch, a sequence number, and bytes. A part counts only right behind the one
- * with the number before, so an update is never applied to another state than it was made on.
+ * The entry type, in the first byte, where a call has its stamp format. A primary starts its epoch with a lone BEGIN.
+ * It then sends updates, split into parts that fit into a message: PART or LAST_PART, the epoch, a sequence number, and
+ * bytes. A part takes effect only directly after its predecessor, so an update is always applied to the state on which
+ * it was computed.
  *
- * An update: its format; number, time and version; whether it is the last; its commands; the name and kind of each collection that it
- * changes; then to its end results (0, the place of the command, the result) and changes (the collection from 1, key, value).
+ * An update holds its format, number, time, version, `isLast` flag and commands, and the name and kind of each changed
+ * collection. The rest is results (0, command index, result) and changes (1-based collection index, key, value).
  */
 const BEGIN = 3;
 const PART = 4;
@@ -52,10 +56,10 @@ const LAST_PART = 5;
 const FORMAT = 1;
 const RESULT = 0;
 
-/** Members keep the parts of an update in memory until the last one is there. */
+/** The size limit of an update. Members buffer its parts in memory until the last part arrives. */
 const MOST_UPDATE_BYTES = 256 * 1024 ** 2;
 
-/** The entry with which a primary begins. */
+/** The entry that starts an epoch. */
 export const BEGINNING = /* @__PURE__ */ Uint8Array.of(BEGIN);
 
 /** One part of an update. Each part is one log entry. */
@@ -84,7 +88,7 @@ export function encodePart({ epoch, sequence, isLast, bytes }: Part): Uint8Array
   return joinBytes([head.written(), bytes]);
 }
 
-/** A part, whose bytes alias the entry. @throws MalformedError */
+/** Decodes a part. Its bytes are a view of the entry. @throws MalformedError */
 export function decodePart(entry: Uint8Array): Part {
   const reader = new ByteReader(entry);
   const isLast = reader.byte() === LAST_PART;
@@ -92,7 +96,7 @@ export function decodePart(entry: Uint8Array): Part {
   return { epoch, sequence, isLast, bytes: entry.subarray(entry.length - reader.left) };
 }
 
-/** Encodes updates while their commands run, so that the command which did something wrong is known. */
+/** Encodes an update one command at a time, so that an encoding error can be attributed to its command. */
 export class UpdateWriter {
   readonly #body = new ByteWriter();
   readonly #collections = new Map<Collection, number>();
@@ -103,9 +107,9 @@ export class UpdateWriter {
   }
 
   /**
-   * Adds what the last command of a store has changed, and its result.
+   * Adds the changes and the result of the store's last command.
    *
-   * @throws NotEncodableError, and QuorateError with code `too-large`: then nothing was added
+   * @throws NotEncodableError, or QuorateError with code `too-large`; nothing is added then
    */
   add(store: Store, place: number, result: CallResult, maxResultBytes = Infinity): void {
     const body = this.#body;
@@ -138,7 +142,7 @@ export class UpdateWriter {
     );
   };
 
-  /** The bytes of an update, whose results and changes were added. The next one begins. */
+  /** Returns the encoded update with the added results and changes, and resets the writer. */
   take(store: Store, { number, time, version, isLast, commands }: Update): Uint8Array {
     head.begin();
     head.byte(FORMAT);
@@ -179,9 +183,10 @@ function checkResultSize(result: CallResult, maxBytes: number): void {
 }
 
 /**
- * The update in bytes from another member, with the collections of a store. Changes nothing.
+ * Decodes another member's update against the store's collections, without applying it.
  *
- * @throws QuorateError with code `unknown-format` or `unknown-collection` for that of a later version; any other for what is none
+ * @throws QuorateError with code `unknown-format` or `unknown-collection` for an update of a later version; with
+ *   another code if it is malformed
  */
 export function decodeUpdate(bytes: Uint8Array, store: Store): Update {
   const reader = new ByteReader(bytes);

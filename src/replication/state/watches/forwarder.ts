@@ -7,7 +7,7 @@ import { SentRounds } from './rounds.js';
 
 type Ask = (request: WatchRequest | typeof READ, options: RequestOptions) => Promise<unknown>;
 
-/** A member that does not answer a probe counts as one that holds no requests. */
+/** A member that does not answer a probe is assumed to hold no requests. */
 const NO_ANSWER = { rounds: {} };
 
 /** Passes watch requests on to one other member, and probes that member while they wait, as a client does. */

@@ -10,7 +10,7 @@ import { writeValue } from '../values.js';
 import { checkWatchedCall, tooManyWatches, WAIT_MS, type WatchAnswer, type WatchRequest } from './protocol.js';
 import { Readers, ReadSet } from './readers.js';
 
-/** What a {@link WatchHub} needs. */
+/** Options of a {@link WatchHub}. */
 export interface WatchHubOptions {
   readonly id: string;
   readonly machine: CollectionMachine;
@@ -27,7 +27,7 @@ interface Group {
   readonly call: Uint8Array;
   readonly digest: string;
   readonly waiting: Set<Waiting>;
-  /** Forgets what its query has read. */
+  /** Unregisters the reads of the group's query. */
   forget: () => void;
   hasReadTime: boolean;
 }
@@ -37,23 +37,24 @@ interface Waiting {
   readonly answer: (answer: WatchAnswer) => void;
 }
 
-/** A query that reads the time may have another answer without a change, so it runs so often, in milliseconds. */
+/** How often a query that reads the time is rerun, since its answer can change without a write. In milliseconds. */
 const TIMED_EVERY_MS = 1000;
 
-/** After so much work for watches the event loop has a turn, in milliseconds. */
+/** How long to refresh watches before yielding to the event loop, in milliseconds. */
 const STEP_MS = 2;
 
 const writer = /* @__PURE__ */ new ByteWriter();
 
 /**
- * Answers the watches of a member: at once when the query has another answer, otherwise when it gets one. A query runs again only after a
- * change of what it has read. Keeps nothing for a watch that does not ask, so a slow reader costs nothing.
+ * Answers a member's watch requests (long polls): immediately if the query's answer differs from the client's, or else
+ * when it changes. A query reruns only after data that it read has changed. No state is kept between requests, so a
+ * slow reader costs nothing.
  */
 export class WatchHub implements Observer {
   readonly #options: WatchHubOptions;
   readonly #groups = new Map<string, Group>();
   readonly #readers = new Readers<Group>();
-  /** Whose queries are to run again. */
+  /** The groups whose queries must be rerun. */
   readonly #stale = new Set<Group>();
   readonly #deadlines: Deadlines<Waiting>;
   #count = 0;
@@ -82,7 +83,7 @@ export class WatchHub implements Observer {
   answer({ $watch: bytes, digest }: WatchRequest, signal?: AbortSignal): WatchAnswer | Promise<WatchAnswer> {
     const { id: member, maxWatches } = this.#options;
     signal?.throwIfAborted();
-    // A watch does not wait between two of its requests, and a new one must not take its place meanwhile.
+    // Existing watches get a higher limit, so that new watches cannot take their slots between two requests.
     if (this.#count >= (digest === null ? maxWatches : 2 * maxWatches))
       throw tooManyWatches(`member ${member}`, maxWatches);
     const id = `${digest} ${String.fromCharCode(...checkWatchedCall(bytes))}`;
@@ -109,7 +110,7 @@ export class WatchHub implements Observer {
 
   #noteReads(group: Group, reads: ReadSet): void {
     const { store } = this.#options.machine.contents;
-    // A collection that is not one of the library does not say what is read.
+    // Custom collections do not report their reads, so assume that everything was read.
     if (!store.canRedo) for (const { collection } of store.collections) reads.all(collection);
     group.forget = this.#readers.add(group, reads);
     group.hasReadTime = reads.hasReadTime;
@@ -181,7 +182,7 @@ export class WatchHub implements Observer {
     this.#noteReads(group, reads);
   }
 
-  /** Tells all that wait to ask again. */
+  /** Answers all waiting requests, so that their clients ask again. */
   close(): void {
     for (const { waiting, digest } of [...this.#groups.values()])
       for (const { answer } of [...waiting]) answer({ digest });

@@ -15,12 +15,15 @@ export interface Span<Item> {
 
 type Tree<Item> = Span<Item> | null;
 
-/** Finds the ranges that contain a key, in O(log n) for each. A treap by `from`, in which each node knows how far its subtree reaches. */
+/**
+ * Finds the ranges that contain a key, in O(log n) for each. A treap ordered by `from`, in which each node stores the
+ * highest `to` of its subtree.
+ */
 export class IntervalTree<Item> {
   #root: Tree<Item> = null;
   #count = 0;
 
-  /** Returns what {@link delete} takes. */
+  /** Adds a range, and returns a handle for {@link delete}. */
   add(from: StateKey, to: StateKey, item: Item): Span<Item> {
     const span = { from, to, item, number: ++this.#count, reach: to, left: null, right: null };
     const [lower, higher] = split(this.#root, span);
@@ -32,7 +35,7 @@ export class IntervalTree<Item> {
     this.#root = without(this.#root, span);
   }
 
-  /** Adds the items of all ranges with a key to a list. */
+  /** Appends the items of all ranges that contain `key` to `found`. */
   find(key: StateKey, found: Item[], tree = this.#root): void {
     for (; tree !== null && isBefore(key, tree.reach); tree = tree.right) {
       this.find(key, found, tree.left);
@@ -46,7 +49,7 @@ function precedes<Item>(a: Span<Item>, b: Span<Item>): boolean {
   return isBefore(a.from, b.from) || (!isBefore(b.from, a.from) && a.number < b.number);
 }
 
-/** As good as a random number, and the same in each run. */
+/** A pseudo-random but deterministic treap priority. */
 function priorityOf({ number }: Span<unknown>): number {
   const mixed = Math.imul(number ^ (number >>> 16), 0x85eb_ca6b);
   return Math.imul(mixed ^ (mixed >>> 13), 0xc2b2_ae35) >>> 0;

@@ -1,43 +1,45 @@
 import { QuorateError } from '../../../base/core/errors.js';
 import type { CallResult } from '../call-result.js';
 
-/** Asks a member for the answer of a query, as soon as that is not the one that the watch has. */
+/** A long poll: requests a query's answer as soon as it differs from the watch's last answer. */
 export interface WatchRequest {
-  /** The call. */
+  /** The encoded query call. */
   readonly $watch: Uint8Array;
-  /** That of the last answer; `null` before the first. */
+  /** The digest of the last answer; `null` before the first answer. */
   readonly digest: string | null;
   /** See `SentRounds`. */
   readonly round?: number;
 }
 
-/** With the digest of the request and no result, it says that the watch is to ask again. */
+/** The answer to a watch request. An unchanged digest with no result means that the watch should ask again. */
 export interface WatchAnswer {
   readonly digest: string | null;
   readonly result?: CallResult;
 }
 
-/** Asks a member to show that it takes part in the cluster, by a linearizable read. */
+/** A probe: asks a member to prove by a linearizable read that it is in contact with the cluster. */
 export const READ = '$read';
 
 /** The answer to {@link READ}; `null` from quorate 0.2, and when a member asks itself. */
 export type ReadAnswer = null | {
-  /** How many watch requests of the asker the member holds, by round. */
+  /** How many watch requests from this client the member holds, by round. */
   readonly rounds: Readonly<Record<number, number>>;
   /** See `ProgramFacts.wanted`. */
   readonly wanted: number;
 };
 
-/** How long a request waits on a member while nothing changes, in milliseconds. So that of a client which is gone ends. */
+/**
+ * How long a member holds a request while nothing changes, in milliseconds. This frees the requests of dead clients.
+ */
 export const WAIT_MS = 30_000;
 
-/** How long its client waits. */
+/** The client's timeout for a watch request. */
 export const WATCH_TIMEOUT_MS = WAIT_MS + 10_000;
 
-/** How often the member is probed while watches wait there, and how long it may take, in milliseconds. */
+/** The interval and timeout for probing a member that holds watch requests, in milliseconds. */
 export const PROBE_MS = 1500;
 
-/** Members keep the call of each watch. */
+/** The size limit of a watched call, which members keep in memory. */
 const MOST_CALL_BYTES = 4096;
 
 /** @throws QuorateError with code `too-large` */
@@ -47,7 +49,7 @@ export function checkWatchedCall(call: Uint8Array): Uint8Array {
   throw new QuorateError('too-large', `${found}; store them in the state, and pass their key`);
 }
 
-/** Code `too-many-watches`. */
+/** Creates the `too-many-watches` error. */
 export function tooManyWatches(whose: string, maxWatches: number): QuorateError {
   const remedy = 'end unused watches, or raise maxWatches';
   return new QuorateError('too-many-watches', `${whose} has reached its limit of ${maxWatches} watches; ${remedy}`);

@@ -4,10 +4,10 @@ import { BEHIND_ALL, checkStateKey, identityOf, intervalOf, type Range, type Sta
 import type { QueryReads } from '../machine.js';
 import { IntervalTree } from './interval-tree.js';
 
-/** A query that reads more keys and ranges counts as one that reads the whole collection of each further one. */
+/** After this many keys and ranges, each further read counts as a read of its whole collection. */
 const MOST_READS = 256;
 
-/** What one run of a query has read. */
+/** The collections, keys and ranges that one run of a query has read. */
 export class ReadSet implements QueryReads {
   readonly wholes = new Set<Collection>();
   readonly keys: (readonly [Collection, Key])[] = [];
@@ -38,7 +38,7 @@ export class ReadSet implements QueryReads {
       } as Range<StateKey>);
       this.ranges.push([collection, from ?? -Infinity, to ?? BEHIND_ALL]);
     } catch {
-      this.all(collection); // its limits are no keys
+      this.all(collection); // the bounds are not valid keys
     }
   }
 
@@ -48,18 +48,18 @@ export class ReadSet implements QueryReads {
   }
 }
 
-/** Who reads what of one collection. */
+/** The readers of one collection, indexed by their reads. */
 class CollectionReaders<Reader> {
   readonly ofWhole = new Set<Reader>();
   readonly ofKey = new Map<Key, Set<Reader>>();
   readonly ofRange = new IntervalTree<Reader>();
 }
 
-/** Finds those that have read what a change concerns. The others cost it a logarithm at most. */
+/** An index that finds the readers affected by a change. Unaffected readers add at most logarithmic cost. */
 export class Readers<Reader> {
   readonly #byCollection = new WeakMap<Collection, CollectionReaders<Reader>>();
 
-  /** Returns a function that forgets the reader. */
+  /** Registers a reader, and returns a function that removes it. */
   add(reader: Reader, { wholes, keys, ranges }: ReadSet): () => void {
     for (const collection of wholes) this.#of(collection).ofWhole.add(reader);
     for (const [collection, key] of keys) {
@@ -77,7 +77,7 @@ export class Readers<Reader> {
     };
   }
 
-  /** Those that a change of a key concerns, perhaps more than once. */
+  /** The readers affected by a change to `key`. May contain duplicates. */
   concerned(collection: Collection, key: StateKey | undefined): Reader[] {
     const readers = this.#byCollection.get(collection);
     if (readers === undefined) return [];

@@ -25,9 +25,9 @@ export class SentRounds {
   }
 
   /**
-   * Begins the next round, and aborts the rounds of which the member lacked a request.
+   * Begins the next round, and aborts each round for which the member was missing a request.
    *
-   * @param answer - the answer to the previous probe: answers that were under way then have arrived by now
+   * @param answer - the answer to the previous probe. Watch answers that were in flight then have arrived by now
    */
   next(answer: unknown): void {
     const probed = this.#round++;

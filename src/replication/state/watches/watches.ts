@@ -57,7 +57,7 @@ export type ArgumentsOf<
   Name extends keyof LocalQueries<State>,
 > = LocalQueries<State>[Name] extends (...args: infer Args) => unknown ? Readonly<PlainArguments<Args>> : never;
 
-/** What {@link Watches} need. */
+/** Options of {@link Watches}. */
 export interface WatchesOptions {
   readonly definition: AnyState;
   readonly clock: Clock;
@@ -65,13 +65,13 @@ export interface WatchesOptions {
   readonly callTimeoutMs: number;
   readonly maxWatches: number;
   readonly reporting: ReportOptions;
-  /** Asks a member once. */
+  /** Sends a request to a member, without retries. */
   readonly ask: (request: WatchRequest | typeof READ, options: RequestOptions) => Promise<unknown>;
-  /** The member that is asked now. */
+  /** The member to which requests currently go. */
   readonly asked: () => string;
-  /** Ends pauses: see `LeaderRoute.news`. */
+  /** Returns a signal that aborts when the route changes, which ends a backoff early. See `LeaderRoute`. */
   readonly news: () => AbortSignal;
-  /** Asks until there is an answer, within the time of a call. */
+  /** Retries a request until it is answered, or the call times out. */
   readonly repeated: <Value>(name: string, ask: () => Promise<Value>, signal: AbortSignal) => Promise<Value>;
 }
 
@@ -82,14 +82,14 @@ export class Watches {
   readonly #options: WatchesOptions;
   readonly #report: Report;
   readonly #open = new Set<Watch>();
-  /** Where requests wait. It aborts when they are to go to another member. */
+  /** The member that holds the open requests. `left` aborts when they must move to another member. */
   #place: { readonly member: string; readonly left: AbortController } | null = null;
   #stopProbing: Cancel = () => {};
   #isProbing = false;
   readonly #rounds = new SentRounds();
   /** The answer to the last probe; `undefined` if there was none. */
   #probed: unknown;
-  /** When a member last showed that it works, or an outage was reported. */
+  /** When a probe last succeeded, or an outage was last reported. */
   #quietSince = -Infinity;
   #isClosed = false;
 
@@ -155,7 +155,9 @@ export class Watches {
     throw new QuorateError('malformed', 'the member does not support watches; upgrade quorate on the members first');
   }
 
-  /** A member that is frozen or cut off closes no connection, and its watches would wait in vain. */
+  /**
+   * A frozen or partitioned member does not close its connections, so only a probe shows that its watches are stuck.
+   */
   async #probe(): Promise<void> {
     const { ask, asked } = this.#options;
     const place = this.#place;
@@ -185,14 +187,14 @@ export class Watches {
   }
 }
 
-/** Asks only while its reader waits. */
+/** One watch. It sends requests only while its consumer awaits `next`. */
 class Watch implements QueryWatch<unknown> {
   readonly #ask: (digest: string | null, over: AbortSignal) => Promise<WatchAnswer>;
   readonly #ended: () => void;
   readonly #over = new AbortController();
   readonly #unwatch: Cancel | undefined;
   #digest: string | null = null;
-  /** What the next read throws. */
+  /** The error that the next read throws. */
   #failure: { readonly reason: unknown } | null = null;
   #last: Promise<unknown> = Promise.resolve();
 

@@ -1,6 +1,6 @@
 import type { JobOptions, WithIsoTime } from '../../jobs/draft.js';
 
-// Declared here, so that programs without `quorate/app` can still make a context of their own.
+// Declared here, so that programs without `quorate/app` can build a `CommandContext` without `addJob`.
 declare module '../../../replication/state/context.js' {
   interface CommandContext {
     /**

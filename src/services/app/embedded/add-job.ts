@@ -6,7 +6,7 @@ import type { JobsState } from '../../jobs/embedded/state.js';
 import type { Link } from '../../jobs/link.js';
 import { rulesOf } from '../../jobs/rules.js';
 
-/** Lets the commands of a user add jobs to these queues. */
+/** Adds `context.addJob`, with which user commands can add jobs to these queues. */
 export function withAddJob(jobs: JobsState, { clock, reporting }: Pick<Link, 'clock' | 'reporting'>): JobsState {
   const addJob = (
     state: Writable,

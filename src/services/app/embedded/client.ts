@@ -29,7 +29,7 @@ export interface AppClient<State extends AnyState = AnyState, More = object> ext
 /**
  * Opens a client of all parts on a transport, which stays open when the client closes.
  *
- * @param more - makes further calls for operators
+ * @param more - creates additional administrative calls
  * @throws whatever `openClient` throws
  */
 export function openAppClient<State extends AnyState, More extends object = object>(

@@ -23,7 +23,7 @@ import { fitsReserve } from '../../engine-client/reserve.js';
 const collections = {
   /** When the bucket of each key is full again, in microseconds. */
   fullAt: /* @__PURE__ */ map<string, number>(),
-  /** The keys by that time. Charges delete the old ones: an expiry would make an idle member write. */
+  /** The keys ordered by `fullAt`. Charges delete old keys, because TTL expiry would make an idle member write. */
   byTime: /* @__PURE__ */ orderedMap<[fullAt: number, key: string], true>(),
   bytes: /* @__PURE__ */ counter(),
   /** The bytes of each limiter. A leader of version 0.3 does not update them. */
@@ -39,13 +39,13 @@ export type LimitsState = StateDefinition<
   object
 >;
 
-/** What a key takes in memory besides its text, roughly. */
+/** The approximate memory overhead of a key. */
 const KEY_BYTES = 200;
 
 /** Longer keys are stored as their hash. They may come from a request, and must not fill a command or the memory. */
 const MAX_KEY_LENGTH = 255;
 
-/** The most charges in one command. It also deletes up to twice as many full buckets. */
+/** The maximum number of charges per command. A command also deletes up to twice as many full buckets. */
 const BATCH_SIZE = 250;
 
 /** Defines the state. A command that would exceed `maxBytes` is refused, so the limiter follows `whenAway`. */
@@ -156,7 +156,7 @@ export class EmbeddedRateLimiter extends SharedRateLimiter {
         prefix,
         timeoutMs: 5000, // longer than an election
         batchSize: BATCH_SIZE,
-        isPooled: true, // one request at a time, which ends when it is given up
+        isPooled: true, // one request at a time, which is aborted when the limiter abandons it
         charge: async (charges, capacity, signal) =>
           calls(signal).charge(await withStoredKeys(prefix, charges), capacity),
       };

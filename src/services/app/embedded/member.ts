@@ -23,7 +23,7 @@ import { closerOf } from '../closer.js';
 import { partsOfState, type AppLimits, type EmbeddedParts, type OfApp } from './parts.js';
 import { appState, GROUP, sharesOf, STORE_GROUP, STREAMS_GROUP } from './state.js';
 
-/** What a member takes beyond the options of a replica. */
+/** The options of a member beyond those of a replica. */
 export type MemberSettings = AppLimits & StreamsLimits & Pick<ReplicaOptions, 'onWarning' | 'revertTo'>;
 
 /** Options of {@link openAppReplica}. */
@@ -50,7 +50,7 @@ type OpenHost<State extends AnyState> = (
   openNode: (parts: NodeParts) => Promise<Node>,
 ) => Promise<Replica<State>>;
 
-/** More than streams alone take, since each snapshot writes all jobs and keys again. */
+/** Higher than the default for streams alone, since each snapshot also rewrites all jobs and keys. */
 const SNAPSHOT_EVERY_BYTES = 256 * 1024 ** 2;
 
 /**
@@ -82,13 +82,13 @@ export async function openAppMemberBy<State extends AnyState>(
 }
 
 /**
- * The three replicas on the log of a member. The host has the user's state, jobs, sagas and rate limits. One guest has
- * the store, and the other the consumer groups. The records lie beside them.
+ * The three replicas that share a member's log. The host has the user's state, jobs, sagas and rate limits. One guest
+ * has the store, and the other the consumer groups. Stream records are stored separately.
  */
 class Replicas<State extends AnyState> {
   readonly #options: Options<State>;
   readonly #records: Records;
-  /** By the name under which clients reach them. */
+  /** The guest replicas, by the group name under which clients reach them. */
   readonly #guests = new Map<string, Guest>();
   #host: Replica<State> | undefined;
   #stopping: Promise<void> | undefined;
@@ -111,7 +111,9 @@ class Replicas<State extends AnyState> {
     return this.#partsOn(host);
   }
 
-  /** Each replica makes its machine and then asks for the node. The node needs all machines, so the calls are nested. */
+  /**
+   * Each replica creates its machine and then asks for the node. The node needs all machines, so the calls are nested.
+   */
   #openNode(parts: NodeParts): Promise<Node> {
     const shares = sharesOf(this.#options);
     const stateMachine = new SharedMachine(parts.stateMachine);
@@ -168,12 +170,12 @@ class Replicas<State extends AnyState> {
     return { ...parts, store, jobs, streams, member: host, close };
   }
 
-  /** Closing this store ends only its own sessions: the member goes on serving the other processes. */
+  /** Closing this store ends only its own sessions: the member keeps serving the other processes. */
   #storeOn({ access }: Guest): CoordinationStore {
     return createEmbeddedStore({ ...access, close: async () => {} }, this.#options);
   }
 
-  /** All at once, since without a majority each waits in vain for the end of its session. */
+  /** Stops all replicas concurrently, since without a majority each would time out while closing its session. */
   async #stop(): Promise<void> {
     await Promise.all([...Array.from(this.#guests.values(), ({ access }) => access.close()), this.#stopHost()]);
   }
