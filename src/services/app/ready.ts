@@ -8,7 +8,7 @@ import { READY_TIMEOUT_MS, type ReadyOptions } from '../../replication/log/ready
 import { BACK_OFF } from '../engine-client/link.js';
 import type { AppEngine, AppSettings } from './app.js';
 
-/** `ready` of an app that is not a member: reads a key until the engine answers. */
+/** Implements `ready` for an app that is not a member: reads a key until the engine answers. */
 export async function untilAnswer(
   { store, connectionProblems }: Pick<AppEngine, 'store' | 'connectionProblems'>,
   settings: AppSettings,

@@ -6,20 +6,20 @@ import type { RemoteLease } from './remote-lease.js';
 /** A write that has acquired a Lease. */
 export interface Acquired {
   readonly lease: Lease;
-  /** When it was sent. Rivals count the duration from a later moment. */
+  /** When the write was sent. Rivals start counting the lease duration later than this. */
   readonly sentAt: number;
 }
 
 /**
- * The writes of one call to a Lease, from the first attempt to the release. Each call has its own identity: two holders
- * with the same identity would both believe that they hold the Lease.
+ * One call's claim on a Lease, from the first attempt to the release. Each call has its own identity: two holders with
+ * the same identity would both believe that they hold the Lease.
  */
 export class Claim {
   readonly #remote: RemoteLease;
   readonly #identity: string;
   /** The newest version that is known to name this identity. */
   #written: Lease | null = null;
-  /** Also true after a write without an answer. */
+  /** Also `true` after a write whose outcome is unknown. */
   #mayHold = false;
   /** The wall clock minus the monotonic clock, when the Lease was acquired. */
   #wallOffset = 0;

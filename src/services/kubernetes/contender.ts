@@ -13,9 +13,9 @@ import type { RemoteLease } from './remote-lease.js';
 export class Contender {
   readonly #remote: RemoteLease;
   readonly #abortsOnRelease: boolean;
-  /** Between the attempts of the first call in line. A release in this object ends it. */
+  /** The delay between attempts of the first queued call. A local release cuts it short. */
   readonly #pause: WakeablePause;
-  /** One for each claim that is neither a grant yet, nor given back. */
+  /** A promise for each claim that has been neither granted nor released yet. */
   readonly #open = new Set<Promise<void>>();
 
   constructor(remote: RemoteLease, { abortsOnRelease = false } = {}) {
@@ -24,7 +24,11 @@ export class Contender {
     this.#pause = new WakeablePause(remote.settings.clock);
   }
 
-  /** Waits for the Lease, also while the API server is away. @param call - the public call, for the warning of an unknown option */
+  /**
+   * Waits for the Lease, even while the API server is unavailable.
+   *
+   * @param call - the public method's name, for warnings about unknown options
+   */
   acquire(call: string, options: LockOptions): Promise<LeaseGrant> {
     const { key, settings } = this.#remote;
     const wait = (signal = new AbortController().signal): Promise<LeaseGrant> => {
@@ -49,12 +53,15 @@ export class Contender {
     return whileHeld(this.#remote.settings.clock, taking);
   }
 
-  /** Resolves when the calls that are under way have ended, and have given back what they took and did not hand out. */
+  /** Resolves when the calls in flight have ended, and have released any Lease that they did not return as a grant. */
   async settled(): Promise<void> {
     await Promise.all(this.#open);
   }
 
-  /** A call that ends without a grant may have taken the Lease all the same. It is given back in the background. */
+  /**
+   * Runs `take` with a new claim. A call that returns no grant may still have acquired the Lease, which is then
+   * released in the background.
+   */
   #withClaim<Result extends LeaseGrant | null>(take: (claim: Claim) => Promise<Result>): Promise<Result> {
     const claim = new Claim(this.#remote);
     const taking = take(claim);

@@ -23,7 +23,7 @@ import type { LeaseHolder } from './lease.js';
 import { checkLeaseOptions, longestPollMs, pollMs, type LeaseOptions } from './options.js';
 import { RemoteLease } from './remote-lease.js';
 
-/** The time in which this candidate leads. */
+/** A period in which this candidate is the leader. */
 interface Term {
   readonly grant: LeaseGrant;
   /** Resolves when the work of `run` has stopped. */
@@ -139,7 +139,7 @@ export class LeaseElection implements AsyncDisposable {
       this.#contender.acquire('campaign', { ...options, signal }),
     );
     this.#term = { grant, stopped };
-    const ended = ends.find(({ aborted }) => aborted); // in the moment in which it was won
+    const ended = ends.find(({ aborted }) => aborted); // closed or resigned just as the campaign was won
     if (ended === undefined) return grant;
     await grant.release();
     throw ended.reason;

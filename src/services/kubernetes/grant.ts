@@ -13,13 +13,13 @@ import { tokenOf } from './lease.js';
 import { retryMs } from './options.js';
 import type { RemoteLease } from './remote-lease.js';
 
-/** What a {@link LeaseGrant} is made of. */
+/** The inputs of a {@link LeaseGrant}. */
 interface Won extends Acquired {
   readonly remote: RemoteLease;
   readonly claim: Claim;
   /** Whether the signal aborts on a release, too. */
   readonly abortsOnRelease: boolean;
-  /** Called when others can have the Lease again. */
+  /** Called after the Lease has been released. */
   readonly onReleased: () => void;
 }
 
@@ -36,7 +36,7 @@ export class LeaseGrant implements Grant {
   readonly #renewals = new AbortController();
   #validUntil = 0;
   #cancelExpiry: Cancel = () => {};
-  /** Since the last renewal that succeeded. */
+  /** The failure since the last successful renewal; `null` if there was none. */
   #outage: { readonly error: unknown; readonly report: Report } | null = null;
   #released: Promise<void> | null = null;
 
@@ -61,12 +61,12 @@ export class LeaseGrant implements Grant {
     if (!this.#isHeld()) throw this.#renewals.signal.reason;
   }
 
-  /** What a `Fence` checks. */
+  /** The fields that a `Fence` checks. */
   toJSON(): Fenced {
     return { engine: this.engine, token: String(this.token), isShared: this.isShared };
   }
 
-  /** Aborts the signal, but goes on renewing: the holder's work may need time to stop. */
+  /** Aborts the signal, but keeps renewing: the holder's work may need time to stop. */
   stopWork(reason: unknown): void {
     this.#work.abort(reason);
   }
@@ -76,7 +76,7 @@ export class LeaseGrant implements Grant {
     const { remote, claim, abortsOnRelease, onReleased } = this.#won;
     const retryUntil = this.#validUntil;
     if (this.#isHeld()) this.#stop(new ClosedError(`the Lease ${this.key}`));
-    // A listener of the signal may have released it, if the check above found it lost.
+    // If the check above found the Lease lost, an abort listener may already have called `release`.
     this.#released ??= whileHeld(remote.settings.clock, giveBack(remote, claim, retryUntil)).then(onReleased);
     if (abortsOnRelease) this.stopWork(this.#renewals.signal.reason);
     return this.#released;
@@ -86,7 +86,7 @@ export class LeaseGrant implements Grant {
     return this.release();
   }
 
-  /** Looks at the clock, since the timers of a process that was paused are late. */
+  /** Reads the clock, since timers fire late after a process pause. */
   #isHeld(): boolean {
     if (this.#won.remote.settings.clock.now() >= this.#validUntil) this.#expire();
     return !this.#renewals.signal.aborted;
@@ -116,7 +116,7 @@ export class LeaseGrant implements Grant {
         [dueAt, failures] = [sentAt + renewEveryMs, 0];
       } catch (error) {
         if (signal.aborted) return;
-        // The renewal was stored with a change, so rivals may not wait until the deadline.
+        // The server altered the stored renewal, so rivals might not wait until the deadline.
         if (isQuorateError(error, 'invalid-config')) return this.#lose(error.message, error);
         this.#noteFailure(error);
         dueAt = clock.now() + retryMs(remote.settings, ++failures);
@@ -124,7 +124,7 @@ export class LeaseGrant implements Grant {
     }
   }
 
-  /** A short outage is not reported. An error that will not pass by itself, such as a missing right, is reported at once. */
+  /** A short outage is not reported. A permanent error, such as a missing permission, is reported immediately. */
   #noteFailure(error: unknown): void {
     const { clock, report } = this.#won.remote.settings;
     const lasting = this.#outage?.report ?? whenLasting(clock, report, isPassing(error) ? undefined : 0);
@@ -159,7 +159,7 @@ function isPassing(error: unknown): boolean {
 }
 
 /**
- * Releases a claim: one attempt, and more until `retryUntil`. If none succeeds, that is reported, and the Lease expires by itself. Never
+ * Releases a claim, retrying until `retryUntil`. If that fails, reports the error and lets the Lease expire. Never
  * rejects, and does not keep the process alive.
  */
 export async function giveBack(remote: RemoteLease, claim: Claim, retryUntil: number): Promise<void> {

@@ -30,13 +30,19 @@ const quotaCollections = {
 type Collections = typeof transactionState.collections & typeof quotaCollections;
 type Sagas = CommandState<Collections>;
 
-/** The input and the events' values go last, because version 0.3 needs them to recognize a repeated `run` or `send`. */
+/**
+ * The compaction stages. Inputs and event values are dropped last, because version 0.3 needs them to recognize a
+ * repeated `run` or `send`.
+ */
 const [STEPS, PAYLOADS] = [0, 1];
 
 /** A checksum would save nothing on an input up to this length. */
 const SHORT_INPUT = 48;
 
-/** What a finished saga counts in place of `ROW_BYTES`. It is less than its heap, so that a week of ids fits. */
+/**
+ * The bytes charged for a finished saga instead of `ROW_BYTES`. Less than its real heap use, so that a week of ids
+ * fits.
+ */
 const ENDED_ROW_BYTES = 160;
 
 /** How many index entries one command adds or drops while it catches up. */
@@ -49,8 +55,8 @@ const REMEDY =
   'finish or abort open sagas, lower keepMs of the option coordinator, use smaller inputs and results, or raise maxBytes';
 
 /**
- * The state of sagas. At `maxBytes` it compacts finished sagas, and refuses new ones if that is not enough. Those that
- * have begun can always finish.
+ * The state of sagas. At `maxBytes` it compacts finished sagas, and refuses new ones if that is not enough. Sagas that
+ * have started can always finish.
  */
 export function sagasState(maxBytes: number): AnyState {
   const { collections, commands, queries } = transactionState;
@@ -85,7 +91,9 @@ export function sagasState(maxBytes: number): AnyState {
   );
 }
 
-/** What compaction would free. It is an estimate until the index has caught up with a leader of version 0.3. */
+/**
+ * The bytes that compaction would free. It is an estimate until the index has caught up with a leader of version 0.3.
+ */
 function freeableBytes(state: QueryState<Collections>): number {
   const { compactable, ended, indexedUntil } = state;
   const [unindexed] = ended.keys({ from: placeOf(indexedUntil.value + 1, '') });
@@ -174,7 +182,7 @@ function unindexDeleted(state: Sagas, limit: number): void {
   }
 }
 
-/** What a stage of compaction would change in a finished saga, and how many bytes that frees. */
+/** Plans one compaction stage of a finished saga: the changes, and the bytes that they free. */
 function plan({ rows, steps }: QueryState<Collections>, id: string, stage: number) {
   const { input, state } = rows.get(id)!;
   const dropsInput = stage === PAYLOADS && input.length > SHORT_INPUT;
@@ -193,8 +201,8 @@ function plan({ rows, steps }: QueryState<Collections>, id: string, stage: numbe
 }
 
 /**
- * What remains of a record, if anything. `send` needs the events of all runs to recognize a redelivery, and
- * `decisionOf` the failed branches of a committed saga.
+ * The compacted form of a record; `null` to delete it. `send` needs the events of all runs to recognize a redelivery,
+ * and `decisionOf` the failed branches of a committed saga.
  */
 function compactRecord(name: string, value: string, isCommitted: boolean): string | null {
   try {

@@ -20,7 +20,7 @@ export const STREAMS_GROUP = `${GROUP}/streams`;
 /** A small budget must not stop consumers from storing their positions. */
 const LEAST_GROUPS_BYTES = 1024 ** 2;
 
-/** Divides `maxBytes` into fixed shares, so that no part can take the room of another. @throws InvalidOptionError */
+/** Divides `maxBytes` into fixed shares, so that no part can use another part's capacity. @throws InvalidOptionError */
 export function sharesOf(limits: AppLimits): Record<'jobs' | 'sagas' | 'store' | 'groups' | 'limits', number> {
   const sixteenth = Math.ceil(checkMaxBytes(limits) / 16);
   return {
@@ -35,7 +35,7 @@ export function sharesOf(limits: AppLimits): Record<'jobs' | 'sagas' | 'store' |
 /**
  * The user's state, if there is one, together with jobs, sagas and rate limits.
  *
- * @param ledForMs - on a member: for how long the cluster has had its leader
+ * @param ledForMs - on a member: the time since the last leader change
  * @throws InvalidOptionError
  */
 export function appState<State extends AnyState>(

@@ -42,7 +42,9 @@ export function openMembers(place: MembersPlace, given: AppOptions): Promise<App
   return openAppMember({ ...options, members, id, directory: directory! });
 }
 
-/** The only member of a cluster in memory. A state needs a log, which it shares with the jobs that its commands add. */
+/**
+ * Opens a single-member cluster in memory. A state needs a log, which it shares with the jobs that its commands add.
+ */
 export function openMemoryMember(options: AppOptions): Promise<AppEngine> {
   return openAppReplica({
     ...pickOptions(options, `${LINK_KEYS} state maxBytes callTimeoutMs onWarning`),
@@ -62,7 +64,7 @@ export function tlsOf({ tls, tlsFiles }: MembersPlace): AppOptions['tls'] {
   );
 }
 
-/** @throws QuorateError with code `invalid-option` if other machines could connect without proving who they are */
+/** @throws QuorateError with code `invalid-option` if other machines could connect without authentication */
 export function requireProtection(members: MembersPlace['members'], options: AppOptions): void {
   const { secret, tls, listen, statefulSet } = options;
   if (secret || (tls && tls.clientCertificates !== false)) return;

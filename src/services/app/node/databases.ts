@@ -18,23 +18,23 @@ import { createPgPool } from './pg-pool.js';
 import { sqliteDrivers } from './sqlite.js';
 import { shownScheme, type UrlSource } from './url.js';
 
-/** A database with a pool of its own. */
+/** A database that owns its connection pool. */
 export interface OpenedDatabase extends Connections {
-  /** Ends its connections. */
+  /** Closes its connections. */
   readonly close: () => Promise<void>;
 }
 
 export interface PoolSettings extends ServerOptions {
   readonly source: UrlSource;
   readonly maxConnections: number;
-  /** Whether a missing file of SQLite is created, and set up for several processes. */
+  /** Whether to create a missing SQLite file, and set it up for use by several processes. */
   readonly creates: boolean;
 }
 
-/** Loads a driver, an optional peer, and opens a database by it. */
+/** Loads a driver (an optional peer dependency), and opens a database with it. */
 export type Open = (address: string, settings: PoolSettings) => Promise<OpenedDatabase>;
 
-/** How to open a database, by the names of the drivers; the first that is installed is used. */
+/** The open function of each driver, by package name. The first installed driver is used. */
 export type Drivers = Readonly<Record<string, Open>>;
 
 /** How long a server has to accept a connection. */
@@ -64,7 +64,7 @@ function withSearchPath(open: Open): Open {
     const options = `${parametersOf(url).get('options') ?? ''} -c search_path="${schema}",public`.trim();
     const opened = await open(`${url}${url.includes('?') ? '&' : '?'}options=${encodeURIComponent(options)}`, settings);
     const { database } = opened;
-    // Any other error comes again with the first statement.
+    // Any other error will recur on the first statement.
     const refusal = database.borrow(async () => '').catch(reasonOf);
     const reason = await waitAtMost({ clock: database.clock, timeoutMs: CONNECT_MS }, refusal);
     if (!/unsupported startup parameter|command-line options/i.test(reason ?? '')) return { ...opened, schema };
@@ -91,21 +91,21 @@ const mysqlDrivers: Drivers = {
   async mysql2(address, settings) {
     const { createPool } = await loadMysql();
     const tls = checkEngineTls(settings.tls);
-    // The driver's own forms: options as JSON, or the name of its one profile.
+    // Leave mysql2's own `ssl` formats to it: JSON options, or the name of its built-in profile.
     const isForDriver = tls === null && /^\s*(\{|"?Amazon RDS)/.test(parametersOf(address).get('ssl') ?? '');
     const { url, ssl } = isForDriver ? { url: address, ssl: undefined } : readUrlTls(address, tls);
     const pool = createPool({
       uri: url,
       connectionLimit: settings.maxConnections,
       connectTimeout: CONNECT_MS,
-      supportBigNumbers: true, // or a large BIGINT of the user's would be rounded
+      supportBigNumbers: true, // otherwise large BIGINT values in user queries would be rounded
       ...(typeof ssl === 'object' && { ssl }),
     });
     return { ...borrowed(mysqlDatabase(pool, pickOptions(settings, 'clock'))), close: () => pool.end() };
   },
 };
 
-/** The drivers by the first part of an address. */
+/** The drivers for each URL scheme. */
 export const drivers: Readonly<Record<string, Drivers>> = {
   'postgres:': postgresDrivers,
   'postgresql:': postgresDrivers,
@@ -119,7 +119,7 @@ export const drivers: Readonly<Record<string, Drivers>> = {
 /**
  * Opens the database at an address.
  *
- * @throws the error of the source
+ * @throws the error from `source.error` for an invalid address
  * @throws QuorateError with code `missing-package`
  */
 export async function openPool(address: string, settings: PoolSettings): Promise<OpenedDatabase> {
@@ -130,7 +130,7 @@ export async function openPool(address: string, settings: PoolSettings): Promise
   throw source.error(`${source.name} must begin with ${allowed}, found ${shownScheme(address)}`);
 }
 
-/** Opens a database by the first driver that is installed. @throws QuorateError with code `missing-package` */
+/** Opens a database with the first driver that is installed. @throws QuorateError with code `missing-package` */
 export async function openByFirst(
   candidates: Drivers,
   address: string,
@@ -144,7 +144,7 @@ export async function openByFirst(
       if ((error as NodeJS.ErrnoException).code === 'ERR_INVALID_URL')
         throw source.error(`${source.name} is not a valid address`);
       if (!isQuorateError(error, 'missing-package')) throw error;
-      // One that is installed and does not load needs another remedy.
+      // A driver that is installed but fails to load needs a different fix, so keep its error.
       if (!name.startsWith('node:') && !isNotInstalled(name, error.cause)) throw error;
     }
   }

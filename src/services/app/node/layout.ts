@@ -1,4 +1,4 @@
-/** Where the tables of an app are in a database, and which kind of store it has. */
+/** Determines which schemas hold an app's tables, and which kind of store the app uses. */
 import { QuorateError } from '../../../base/core/errors.js';
 import { warn, type LogOptions } from '../../../base/core/report.js';
 import { END_IF_SILENT } from '../../../io/sql/access.js';
@@ -13,7 +13,7 @@ import { creation } from '../../coordination/postgres/schema.js';
 import { storeSchemaOf } from '../../coordination/sql/tables.js';
 import { tablesOf, type ServerPlace } from './place.js';
 
-/** What the user said about the place of an app. */
+/** The schema and table prefix that the user configured. */
 export interface Naming {
   readonly schema: string | undefined;
   readonly prefix: string | undefined;
@@ -30,21 +30,21 @@ export type Part = keyof ReturnType<typeof tablesOf>;
 export interface Layout {
   /** The schema that has the tables of a part, or will get them. SQLite has none. */
   readonly schemaOf: (part: Part) => string | undefined;
-  /** Whether the store is that of `connectPostgres`, in the schema that is named like the prefix. */
+  /** Whether the app uses a `connectPostgres` store, in a schema named after the prefix. */
   readonly hasStoreSchema: boolean;
 }
 
-/** What the catalog of PostgreSQL says about one schema. */
+/** One schema, as described by the PostgreSQL catalog. */
 interface Schema {
   readonly name: string;
-  /** Its index in the search path. */
+  /** The schema's index in the search path; `null` if it is not on the path. */
   readonly position: number | null;
   readonly writable: boolean;
-  /** Whether a role has its name, and so has it first in the default search path. */
+  /** Whether a role has the same name, which puts the schema first in that role's default search path. */
   readonly personal: boolean;
-  /** Whether it has the store of `connectPostgres`. */
+  /** Whether the schema holds a `connectPostgres` store. */
   readonly store: boolean;
-  /** The parts of this app that have tables in it, separated by spaces. */
+  /** The parts of this app that have tables in the schema, separated by spaces. */
   readonly parts: string | null;
 }
 
@@ -55,7 +55,7 @@ const SCHEMAS = `SELECT nspname::text AS name, array_position(current_schemas(fa
       JOIN pg_class ON relname = value::name AND relnamespace = n.oid) AS parts
   FROM pg_namespace n ORDER BY position, name`;
 
-/** Whether the schema `$1` can take a store without changing what any name means to the user's own statements. */
+/** Whether a store can be created in the schema `$1` without changing name resolution for the user's statements. */
 const IS_FREE = `SELECT 1 WHERE to_regrole(quote_ident($1)) IS NULL AND current_setting('search_path') !~* ('\\m' || $1 || '\\M')
   AND COALESCE((SELECT has_schema_privilege(n.oid, 'CREATE') AND NOT EXISTS (SELECT FROM pg_class WHERE relnamespace = n.oid)
     FROM pg_namespace n WHERE nspname = $1), has_database_privilege(current_database(), 'CREATE'))`;
@@ -103,9 +103,9 @@ interface Survey {
   readonly placeOf: (part: Part) => Schema;
   /** `undefined` if the app has no store yet. */
   readonly store: 'tables' | 'schema' | undefined;
-  /** The other schemas that have an app with this prefix. */
+  /** The other schemas that hold an app with this prefix. */
   readonly others: readonly Schema[];
-  /** The one among them that this process would use if `home` had no tables. */
+  /** The schema in `others` that this process would use if `home` had no tables. */
   readonly hidden: Schema | undefined;
 }
 
@@ -126,7 +126,7 @@ async function survey(database: Database, query: Query, { schema, prefix = 'quor
   if (first === undefined) throw noSchema(schema);
   const path = schema === undefined ? onPath : [first, ...all.filter(({ name }) => name === 'public')];
   const ofStore = named(prefix)?.store === true ? named(prefix) : undefined;
-  // By creating the store's schema, version 0.3.0 may have put it in front of the app.
+  // The store schema that version 0.3.0 created may precede the app's schema in the search path.
   const isInFront = schema === undefined && first === ofStore;
   const behind = isInFront ? path.find((each) => each !== first && hasApp(each)) : named(located['inherited']);
   const home = isInFront && !has(first, 'jobs') ? (behind ?? first) : first;

@@ -9,13 +9,16 @@ import { forcesVerification, parametersOf, readUrlTls } from '../../../io/sql/ur
 function hasDriverTls(url: string): boolean {
   const { ssl, sslmode, sslrootcert, sslcert, sslkey, sslnegotiation } = Object.fromEntries(parametersOf(url));
   if ([sslmode, sslrootcert, sslcert, sslkey].some(Boolean)) return true;
-  if (ssl !== undefined) return /^(true|1|0|no-verify)$/.test(ssl); // it cannot connect with other values
+  if (ssl !== undefined) return /^(true|1|0|no-verify)$/.test(ssl); // `pg` cannot connect with other values
   return (
     sslnegotiation === 'direct' || /^(prefer|require|verify-(ca|full)|no-verify)$/.test(process.env['PGSSLMODE'] ?? '')
   );
 }
 
-/** Creates a pool of `pg`, with two things that this driver lacks: several hosts, and other clients' TLS parameters. */
+/**
+ * Creates a `pg` pool, and adds two features that the driver lacks: multi-host URLs, and the TLS parameters of other
+ * clients.
+ */
 export function createPgPool(pg: typeof Pg, given: string, tls: EngineTls | null, config: Pg.PoolConfig): Pg.Pool {
   const isForDriver = tls === null && !forcesVerification(given) && hasDriverTls(given);
   const { url, ssl } = isForDriver ? { url: given, ssl: undefined } : readUrlTls(given, tls);
@@ -47,7 +50,7 @@ export function createPgPool(pg: typeof Pg, given: string, tls: EngineTls | null
   return new FailoverPool(options);
 }
 
-/** Connections that have been checked. One whose server is demoted later is closed by its next write. */
+/** Connections known to be on a primary. If its server is demoted later, a connection is closed by its next write. */
 const onPrimary = new WeakSet<Pg.PoolClient>();
 
 async function requirePrimary(client: Pg.PoolClient): Promise<void> {

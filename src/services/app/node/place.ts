@@ -18,9 +18,9 @@ export interface MembersPlace {
 /** A database, or Redis. */
 export interface ServerPlace {
   readonly engine: 'sql' | 'redis';
-  /** As its driver takes it. */
+  /** The URL in the form that the driver accepts. */
   readonly url: string;
-  /** Replaces `quorate` in the names of tables, and `quorate:` in keys of Redis. */
+  /** Replaces `quorate` in table names, and `quorate:` in Redis keys. */
   readonly prefix: string | undefined;
   readonly tls: EngineTlsOptions | undefined;
 }
@@ -33,12 +33,16 @@ export interface DatabasePlace {
   readonly prefix: string | undefined;
 }
 
-/** Where the data of an app is. */
+/** Where an app stores its data. */
 export type AppPlace = { readonly engine: 'memory' } | MembersPlace | ServerPlace;
 
 const FORMS = 'memory:, quorate://a=HOST:PORT, sqlite:FILE, postgres://, mysql://, mariadb:// or redis://';
 
-/** Reads the URL of an app, and the files that it names. No error shows a secret. @throws the error of the source */
+/**
+ * Reads the URL of an app, and the files that it names. Errors never include secrets.
+ *
+ * @throws the error from `source.error`
+ */
 export async function readAppUrl(given: unknown, source = ARGUMENT): Promise<AppPlace> {
   if (typeof given !== 'string' || given === '') {
     const found = given === '' ? 'an empty string' : typeof given;
@@ -61,7 +65,7 @@ export async function readAppUrl(given: unknown, source = ARGUMENT): Promise<App
   return { engine: isRedis ? 'redis' : 'sql', url: driverUrl(url), prefix, tls: url.tls };
 }
 
-/** @param given - the option `prefix` @throws InvalidOptionError */
+/** The location of an app in the user's database. @param input - the option `prefix` @throws InvalidOptionError */
 export function placeIn(database: Database, given: string | undefined): DatabasePlace {
   const [, schema, prefix] = /^(?:([\w-]+)\.)?([a-z][a-z\d_]{0,23})$/.exec(given ?? '') ?? [];
   if (given !== undefined && (prefix === undefined || (schema !== undefined && database.dialect === 'sqlite'))) {

@@ -12,7 +12,7 @@ import { closerOf } from '../closer.js';
 import type { AppOptions } from './options.js';
 import type { ServerPlace } from './place.js';
 
-/** Opens all parts that Redis can keep. */
+/** Opens all parts that Redis supports. */
 export async function openRedis(place: ServerPlace, options: AppOptions): Promise<AppEngine> {
   const { url, prefix = 'quorate:', tls = false } = place;
   const link = { ...pickOptions(options, LINK_KEYS), url, prefix, tls };
@@ -45,7 +45,7 @@ function limitsOn(Redis: RedisClient, settings: ScriptSettings): Pick<AppEngine,
   const redis = {
     async eval(script: string, keyCount: number, ...args: (string | number)[]): Promise<unknown> {
       if (isClosed) throw new ClosedError('the app');
-      // The client puts a key of its own first, by which it finds the server in a cluster.
+      // The client prepends its own key for routing in Redis Cluster, so the script drops the first key.
       client ??= new ScriptClient(Redis, settings, `local KEYS = {unpack(KEYS, 2)}\n${script}`, [keyPrefix]);
       return client.run(args.slice(keyCount), undefined, args.slice(0, keyCount).map(String));
     },

@@ -24,11 +24,11 @@ import { tablesOf, type DatabasePlace, type ServerPlace } from './place.js';
 import { betweenUserStatements } from './sqlite.js';
 import { ARGUMENT } from './url.js';
 
-/** One for sagas, one for renewals, and two for all other calls. */
+/** One connection for sagas, one for renewals, and two for all other calls. */
 const MIN_CONNECTIONS = 4;
 const POOL_SIZE = 10;
 
-/** Opens all parts on a pool of their own. */
+/** Opens all parts on a new pool, which the app owns. */
 export async function openSql(place: ServerPlace, options: AppOptions): Promise<AppEngine> {
   const maxConnections = checkNumber('poolSize', options.poolSize ?? POOL_SIZE, { min: MIN_CONNECTIONS });
   const settings = { ...pickOptions(options, COMMON_KEYS), tls: place.tls ?? false, maxConnections };
@@ -89,7 +89,7 @@ function openParts(pool: Connections, naming: Naming, options: AppOptions): Prom
   });
 }
 
-/** For a table that not every app needs. Its first user tries again, and reports a failure. */
+/** Creates an optional table, and ignores errors. The table's first user retries, and reports any failure. */
 function createIfAllowed(database: Database, schema: readonly string[]): Promise<void> {
   return prepareTables(forCall(database), schema).catch(() => {});
 }

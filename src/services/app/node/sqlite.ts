@@ -13,7 +13,7 @@ import type { DriverQuery } from '../../../io/sql/query.js';
 import { sqliteQuery } from '../../../io/sql/sqlite-query.js';
 import type { Drivers, Open, OpenedDatabase } from './databases.js';
 
-/** Opening a handle touches neither the file nor its log. */
+/** Forces a read, since opening a handle touches neither the file nor its write-ahead log. */
 const FIRST_READ = 'SELECT count(*) FROM sqlite_master';
 
 /** SQLite blocks the event loop while it waits for a lock. So an app waits briefly, and retries the transaction. */
@@ -62,8 +62,9 @@ function sqliteDriver(name: string, className = 'default'): Open {
 const inodeOf = (path: string): bigint | undefined => statSync(path, { bigint: true, throwIfNoEntry: false })?.ino;
 
 /**
- * Opens the file again when its write-ahead log was deleted. Another copy of SQLite in this process does not see our locks, so
- * when it closes, it checkpoints the log and deletes it. Commits to the deleted log would end with the process.
+ * Opens the file again when its write-ahead log was deleted. Another copy of SQLite in this process does not see our
+ * locks, so when it closes, it checkpoints the log and deletes it. Commits to the deleted log would be lost when the
+ * process exits.
  */
 function reopening(database: Database, first: Handle, open: (file: string) => Handle): OpenedDatabase {
   const [{ file }] = first.prepare('PRAGMA database_list').all() as [{ readonly file: string }];
@@ -107,9 +108,9 @@ function reopening(database: Database, first: Handle, open: (file: string) => Ha
 }
 
 /**
- * The user's database for the app's own statements, which must not mix with those that the user runs on the same handle. They
- * wait while the user has a transaction open. They also begin in a new turn of the event loop, and await nothing but SQLite,
- * so no code of the user runs before they end.
+ * Wraps the user's database so that the app's statements never interleave with the user's statements on the same
+ * handle. They wait while the user has a transaction open. They also begin in a new turn of the event loop, and await
+ * nothing but SQLite, so no code of the user runs before they end.
  */
 export function betweenUserStatements(database: Database): Database {
   return database.through(async () => {

@@ -12,15 +12,15 @@ export interface UrlSource {
   readonly error: (message: string) => Error;
 }
 
-/** The first argument of `openApp`. */
+/** The source of a URL that was passed to `openApp`. */
 export const ARGUMENT: UrlSource = { name: 'the URL', error: (message) => new QuorateError('invalid-option', message) };
 
-/** The URL of an engine. `URL` cannot read it: it may have several hosts. */
+/** A parsed engine URL. The `URL` class cannot parse it, since it may have several hosts. */
 export interface StoreUrl {
   /** Such as `etcd`. */
   readonly scheme: string;
   readonly hosts: readonly string[];
-  /** With its first slash; `''` for none. */
+  /** Includes the leading slash; `''` if there is no path. */
   readonly path: string;
   readonly username: string | undefined;
   readonly password: string | undefined;
@@ -29,19 +29,19 @@ export interface StoreUrl {
   readonly tlsFiles: TlsFiles;
   /** The contents of each `secret-file`, if the engine takes `secret`. */
   readonly secrets: readonly string[];
-  /** Those that the engine was said to take, each also from its `NAME-file`. */
+  /** The engine's known parameters. Each may also be read from a file, with `NAME-file`. */
   readonly parameters: Readonly<Record<string, string | undefined>>;
-  /** The parameters that are left, as they were written. */
+  /** The remaining parameters, unparsed. */
   readonly others: readonly string[];
 }
 
 const PARTS = /^([a-z+]+):\/\/(?:([^:@/?]*)(?::([^/?]*))?@)?([^/?@]*)(\/[^?]*)?(?:\?(.*))?$/s;
 
 /**
- * Reads the address of a store, and the files that it names. No error shows a password or a token.
+ * Parses a store URL, and reads the files that it names. Errors never include a password or token.
  *
- * @param known - the parameters of this engine, beside those for TLS and the password
- * @throws the error of the source
+ * @param known - the engine's parameters, other than those for TLS and the password
+ * @throws the error from `source.error`
  */
 export async function readStoreUrl(url: string, known: readonly string[], source = ARGUMENT): Promise<StoreUrl> {
   const [, scheme, user, secret, hosts, path = '', query = ''] = PARTS.exec(url) ?? [];
@@ -61,14 +61,14 @@ export async function readStoreUrl(url: string, known: readonly string[], source
   return { scheme, hosts: hosts!.split(','), path, ...security, parameters, others: given.left };
 }
 
-/** The address for a driver that reads it itself, without the parameters that were taken. */
+/** Rebuilds the URL for a driver, without the parameters that quorate consumed. */
 export function driverUrl({ scheme, username = '', password, hosts, path, others }: StoreUrl): string {
   const user = [username, ...(password === undefined ? [] : [password])].map(encodeURIComponent).join(':');
   const query = others.length === 0 ? '' : `?${others.join('&')}`;
   return `${scheme}://${user === '' ? '' : `${user}@`}${hosts.join(',')}${path}${query}`;
 }
 
-/** All that an error shows of an address with an unknown scheme: the rest may have a password. */
+/** The scheme of an address, for error messages. The rest may contain a password. */
 export function shownScheme(address: string): string {
   return /^[\w+.-]{1,32}:\/\//.exec(address)?.[0] ?? 'none of them';
 }
@@ -83,7 +83,7 @@ async function tlsOf(given: Parameters, source: UrlSource): Promise<EngineTlsOpt
 }
 
 class Parameters {
-  /** Those that nobody has taken, as `name=value`. */
+  /** The parameters that have not been consumed yet, as `name=value`. */
   readonly left: string[];
   /** The absolute paths of the files that were read, by name. */
   readonly paths: Record<string, string> = {};
@@ -99,7 +99,7 @@ class Parameters {
     return at < 0 ? undefined : decoded(this.left.splice(at, 1)[0]!.slice(name.length + 1), this.#source);
   }
 
-  /** The text of the file that `NAME-file` names, without the end of its last line. */
+  /** Reads the file that `NAME-file` names, without trailing newlines. */
   async takeFile(name: string): Promise<string | undefined> {
     const path = this.take(`${name}-file`);
     if (path === undefined) return undefined;
