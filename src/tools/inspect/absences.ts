@@ -7,15 +7,17 @@ import type { ReplicatedLogStatus } from '../../replication/log/replicated-log.j
 import { isBlind, stopsMember } from './cluster.js';
 import type { PartEvent } from './part.js';
 
-/** How often the node is asked, and how long an absence lasts before it is an event: an election has shorter ones. */
+/**
+ * The poll interval, and how long a member must be away before an event is emitted. Elections cause shorter absences.
+ */
 const LOOK_MS = 1000;
 
 interface Status extends ReplicatedLogStatus {
-  /** On leaders: how long ago each other member was heard, or this node was elected if that is later. */
+  /** Leader only: the time since each peer's last message, or since this node's election if that is more recent. */
   readonly peers?: readonly { readonly id: NodeId; readonly silentMs: number }[];
 }
 
-/** What {@link Absences} reads. */
+/** The dependencies of an {@link AbsenceTracker}. */
 export interface AbsenceSources {
   readonly node: { status(): Status };
   readonly transport: Pick<Transport, 'status'> | null;
@@ -23,31 +25,37 @@ export interface AbsenceSources {
 }
 
 interface Absence {
-  /** When it began, on the monotonic clock and as in ISO 8601. */
+  /** When the absence began, on the monotonic clock. `since` is the same time in ISO 8601. */
   readonly began: number;
   readonly since: string;
   reason: MemberProblem['reason'];
   isTold: boolean;
 }
 
-/** Since when other members are away, as one node sees them. Nodes say only how things are now, so it asks again and again. */
+/**
+ * Tracks when each peer became unavailable, as seen by one node. It polls, because a node reports only its current
+ * state.
+ */
 export class Absences {
   readonly #sources: AbsenceSources;
   readonly #away = new Map<NodeId, Absence>();
   #tell: (event: PartEvent) => void = () => {};
-  /** The first look at which the node led, of those in a row. */
+  /** The time of the first poll in this node's current leadership; `null` if it is not the leader. */
   #ledAt: number | null = null;
 
   constructor(sources: AbsenceSources) {
     this.#sources = sources;
   }
 
-  /** Tells one listener who goes away and who returns. Returns a function that ends it. */
+  /**
+   * Starts polling, and emits `member-away` and `member-back` to a single listener. Returns a function that stops
+   * polling.
+   */
   follow(listener: (event: PartEvent) => void): Cancel {
     const { clock } = this.#sources;
     const look = (): void => {
       cancel = clock.after(LOOK_MS, look);
-      // The page shows the error of a `status()` that throws.
+      // Ignore errors from `status()` here: the page already shows them.
       unlessThrown(() => this.#look());
     };
     let cancel = clock.after(LOOK_MS, look);
@@ -55,7 +63,7 @@ export class Absences {
     return () => cancel();
   }
 
-  /** Since when each member is away that is away now, as in ISO 8601. */
+  /** For each unavailable member, the time at which its absence began, in ISO 8601. */
   since(): Record<NodeId, string> {
     this.#look();
     return Object.fromEntries(Array.from(this.#away, ([id, { since }]) => [id, since]));
@@ -88,7 +96,10 @@ export class Absences {
     this.#tell({ name: 'member-away', message: message.startsWith(member) ? message : `${member}: ${message}` });
   }
 
-  /** That alone is no sign of life: a new leader gives everybody time, and a follower asks nobody. */
+  /**
+   * Handles a member with no reported problem. The member may still be down: a new leader gives its peers a grace
+   * period, and a follower does not probe them.
+   */
   #hasNoProblem(member: NodeId, leader: NodeId | null, heardAt: number): void {
     const absence = this.#away.get(member);
     if (absence === undefined || (this.#ledAt !== null && heardAt <= this.#ledAt)) return;

@@ -14,14 +14,14 @@ import type { PartCommand } from './part.js';
 import type { PeerAnswer, PeerRequest, Peers } from './peers.js';
 import { toJson, type Json } from './to-json.js';
 
-/** What the {@link Api} answers from. */
+/** The dependencies of the {@link Api}. */
 export interface ApiParts {
   readonly parts: ReadonlyMap<string, NamedPart>;
   readonly tokens: Tokens;
   readonly commands: Commands;
   readonly events: EventLog;
   readonly clock: Clock;
-  /** The other members; `null` where there is no transport to ask them by. */
+  /** The client for other members; `null` if there is no transport. */
   peers(): Peers | null;
 }
 
@@ -30,24 +30,24 @@ interface Answer {
   readonly json: unknown;
 }
 
-/** All parts of this process. */
+/** The status of all parts of this process. */
 interface Status {
   readonly member: NodeId | null;
   readonly parts: Json;
 }
 
-/** What another member says of itself. */
+/** Another member's response to `/status`. */
 interface PeerStatus {
   readonly parts: Json;
   readonly events: readonly MemberEvent[];
 }
 
-/** A status that is asked for elsewhere, such as of a disk, has this long. */
+/** The timeout for a part's `status()`, which may do I/O. */
 const STATUS_WITHIN_MS = 500;
 
 const outcomes = { done: 200, failed: 409, unknown: 504 } as const satisfies Record<CommandRecord['outcome'], number>;
 
-/** What is answered as JSON: to programs, to the page and to other members. */
+/** The JSON API, used by scripts, the status page and other members. */
 export class Api {
   readonly #given: ApiParts;
 
@@ -55,7 +55,7 @@ export class Api {
     this.#given = given;
   }
 
-  /** @param isFromPeer - whether another member passed the request on */
+  /** @param isFromPeer - whether another member forwarded the request */
   async answer(request: PeerRequest, isFromPeer = false): Promise<PeerAnswer> {
     try {
       const { status, json } = await this.#route(request, isFromPeer);
@@ -86,7 +86,7 @@ export class Api {
   }
 
   /**
-   * Whose token it is; `null` where there are no tokens.
+   * Returns the name of the token's owner, or `null` if no tokens are configured.
    *
    * @throws QuorateError with code `unauthorized`
    */
@@ -119,7 +119,11 @@ export class Api {
     return { status, json: JSON.parse(body) };
   }
 
-  /** Without a transport, only the status of a part says which member this is. @throws QuorateError */
+  /**
+   * Checks that `member` is this process. Without a transport, the id is only in a part's status.
+   *
+   * @throws QuorateError
+   */
   async #requireOwnId(member: NodeId): Promise<void> {
     const statuses = Array.from(this.#given.parts.values(), (part) => this.#statusOf(part).catch(() => null));
     const ids = (await Promise.all(statuses)).map((status) => (Object(status) as { readonly id?: Json }).id);
@@ -128,7 +132,7 @@ export class Api {
     throw new QuorateError('not-found', `${problem}; set the option transport, or ask that member directly`);
   }
 
-  /** Parts, by default all, with what operators can have them do. */
+  /** Returns the status and the available commands of the given parts, or of all parts by default. */
   async #status(named: Iterable<NamedPart> = this.#given.parts.values()): Promise<Status> {
     const parts = Array.from(named, async (part) => [part.name, await this.#describe(part)]);
     return { member: this.#given.peers()?.id ?? null, parts: Object.fromEntries(await Promise.all(parts)) as Json };
@@ -156,7 +160,7 @@ export class Api {
     return toJson(await withLimit(limit, () => named.require().status()));
   }
 
-  /** How each cluster is that a part belongs to, and all parts. For the page, since a request costs more than its answer. */
+  /** Returns the health of each cluster and the status of all parts. One combined response saves the page a request. */
   async #overview(
     authorization: string | null,
   ): Promise<{ readonly clusters: ClusterView[]; readonly status: Status }> {
@@ -164,7 +168,7 @@ export class Api {
     const before = (await this.#status(logs)).parts;
     const members = logs.flatMap(({ name }) => Object.keys(readLogStatus(before, name)?.addresses ?? {}));
     const others = await this.#ask([...new Set(members)], { method: 'GET', path: '/status', authorization, body: '' });
-    const status = await this.#status(); // it may have changed while the others were asked
+    const status = await this.#status(); // read again: it may have changed while the peers were queried
     const clusters = logs.flatMap(({ name }) => {
       const own = readLogStatus(status.parts, name);
       if (own === null) return [];
@@ -174,7 +178,7 @@ export class Api {
     return { clusters, status };
   }
 
-  /** What the other members say, as far as they answer: why one does not, the leader knows. */
+  /** Fetches the status of the other members. Skips any that fail, because the leader's status has the reason. */
   async #ask(members: readonly NodeId[], request: PeerRequest): Promise<readonly PeerStatus[]> {
     const peers = this.#given.peers();
     if (peers === null) return [];
@@ -194,7 +198,7 @@ function found(json: unknown): Answer {
   return { status: 200, json };
 }
 
-/** What can be said of commands, with the values that their arguments may have now. */
+/** Describes the available commands, with the current choices for their arguments. */
 function describe(commands: Readonly<Record<string, PartCommand>>): Json {
   const available = Object.entries(commands).filter(([, { isAvailable }]) => isAvailable?.() !== false);
   const described = available.map(([name, { description, args = {} }]) => {
@@ -217,7 +221,7 @@ function parseBody(text: string): unknown {
   }
 }
 
-/** 502 for what is known to have failed at another member, such as one that is not there. */
+/** Maps an error to an HTTP status. A definite failure at another member, such as an unreachable peer, is 502. */
 function statusOf(error: unknown): number {
   if (!isQuorateError(error)) return 500;
   return meaningOf(error).inspection ?? (error.outcome === 'failed' ? 502 : 504);

@@ -22,7 +22,7 @@ export type Inspected =
       >
     >;
 
-/** Replaces each app by its parts. Those of a named app get its name as a prefix. */
+/** Replaces each app with its parts. The parts of a named app are prefixed with the app's name. */
 export function spreadApps(given: Inspected): PartsOrEngines {
   const app = partsOf(given);
   if (app !== undefined) return shownOf(app);
@@ -37,7 +37,7 @@ export function spreadApps(given: Inspected): PartsOrEngines {
 
 function shownOf({ engine: { member, store, jobs, streams }, coordinator, limiters }: AppParts): PartsOrEngines {
   return {
-    ...(member && { member: store as CoordinationStore & Part }), // it has the member's status, and also its own size
+    ...(member && { member: store as CoordinationStore & Part }), // the store's status includes the member's status and the store's size
     jobs,
     streams,
     ...(coordinator && { sagas: coordinator }),

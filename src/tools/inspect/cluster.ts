@@ -80,7 +80,7 @@ export interface ClusterView extends Verdict {
   readonly events?: readonly MemberEvent[];
 }
 
-/** What is read of the status of a member; that of another one comes from outside. */
+/** The fields of a member's status that the cluster view uses. A remote member's status is untrusted input. */
 export interface LogStatus {
   readonly id: NodeId;
   readonly leader: NodeId | null;
@@ -88,44 +88,44 @@ export interface LogStatus {
   readonly learners: readonly NodeId[];
   readonly addresses: Readonly<Record<NodeId, string | null>>;
   readonly problems: readonly MemberProblem[];
-  /** Whether it is on its way from one set of voters to another. */
+  /** Whether a change of the voter set is in progress. */
   readonly isChanging: boolean;
-  /** Of a primary and its backups, which need no majority: who is in sync, and how many of these may fail. */
+  /** Primary-backup only, which needs no majority: the in-sync members, and how many of them may fail. */
   readonly inSync?: { readonly members: readonly NodeId[]; readonly mayFail: number };
-  /** Of Multi-Paxos with quorums of its own: those of both phases. Otherwise none. */
+  /** The quorum systems of both phases, for Multi-Paxos with custom quorums. Otherwise empty. */
   readonly quorums: readonly QuorumSystem[];
-  /** On leaders: how many entries each other one lacks, and whether it is sent a snapshot. */
+  /** Leader only: each peer's lag in entries, and whether it is receiving a snapshot. */
   readonly peers: ReadonlyMap<NodeId, { readonly lag: number; readonly getsSnapshot: boolean }>;
   readonly version: string | null;
-  /** Since when it misses other members, in milliseconds since the Unix epoch. */
+  /** When this member lost contact with each unavailable peer, in milliseconds since the Unix epoch. */
   readonly awaySince: ReadonlyMap<NodeId, number>;
   readonly store: StoreView | null;
   readonly capacity?: readonly Capacity[];
-  /** All parts of that member. */
+  /** The status of all of the member's parts. */
   readonly parts: Json;
 }
 
-/** How many more members may fail, so that a majority of all is left. */
+/** How many more voters may fail before the majority is lost. */
 export function howManyMayFail(well: number, voters: number): number {
   return Math.max(well - (Math.floor(voters / 2) + 1), 0);
 }
 
 /**
- * Puts together how a cluster is.
+ * Builds the health view of a cluster from its members' statuses.
  *
- * @param own - what this member says of itself
- * @param others - what the others say, as far as they answered
+ * @param own - the status of this member
+ * @param others - the statuses of the peers that responded
  */
 export function viewOf(part: string, own: LogStatus, others: readonly LogStatus[]): ClusterView {
   const all = [own, ...others];
   const seeing = all.filter((status) => !isBlind(status));
   const leader = leaderOf(all);
-  // The leader hears of all members, a follower only of the leader.
+  // Prefer the leader's view: it is in contact with every member, while a follower sees only the leader.
   const seen = seeing.find(({ id }) => id === leader) ?? seeing[0] ?? own;
   const ids = [...new Set([...Object.keys(seen.addresses), ...seen.voters, ...seen.learners])].sort();
   const members = ids.map((id) => memberOf(id, leader, seen, all));
   const well = members.filter(({ id, state }) => seen.voters.includes(id) && state === 'well').map(({ id }) => id);
-  const { quorums } = own; // all members have the same, and those from outside are not checked
+  const { quorums } = own; // the same on all members, and remote copies are not validated
   const mayFail = leader === null || seen.isChanging ? 0 : mayFailOf({ ...seen, quorums }, members, well);
   const store = seen.store ?? own.store;
   const verdict = isBlind(seen)
@@ -146,7 +146,7 @@ function hasQuorum({ quorums, voters }: LogStatus, well: readonly NodeId[]): boo
   return quorums.length === 0 ? 2 * well.length > voters.length : quorums.every((system) => isQuorum(system, well));
 }
 
-/** What is left of a system in which these members are a quorum. */
+/** Restricts a quorum system to the healthy members, which must form a quorum. */
 function among({ threshold, parts, weights }: QuorumSystem, well: readonly NodeId[]): QuorumSystem {
   const isLeft = parts.map((part) => (isSystem(part) ? isQuorum(part, well) : well.includes(part)));
   const left = parts.filter((_, at) => isLeft[at]).map((part) => (isSystem(part) ? among(part, well) : part));
@@ -158,7 +158,7 @@ function among({ threshold, parts, weights }: QuorumSystem, well: readonly NodeI
 }
 
 function mayFailIn(system: QuorumSystem, well: readonly NodeId[]): number {
-  // It throws if the system is too complex to analyse.
+  // `resilience` throws if the system is too complex to analyse.
   return unlessThrown(() => (isQuorum(system, well) ? resilience(among(system, well)) : 0)) ?? 0;
 }
 
@@ -173,7 +173,10 @@ function mayFailOf(
   return Math.max(inSync.mayFail - missing.length, 0);
 }
 
-/** Whether a node has stopped looking at the others: it is not a member, or is over. Then its silence about them means nothing. */
+/**
+ * Whether a node no longer monitors its peers, because it has failed or is not a member. Such a node reports no
+ * problems about them even if they are down.
+ */
 export function isBlind({ id, problems }: Pick<LogStatus, 'id' | 'problems'>): boolean {
   return problems.some(({ member, reason }) => member === id && blinding.includes(reason));
 }
@@ -189,7 +192,7 @@ function fromOutside({ id }: LogStatus, { level, verdict }: Verdict): Verdict {
   return { level: level === 'well' ? 'warning' : level, verdict: `${id} is not a member. ${verdict}` };
 }
 
-/** Whom most of them follow; nobody, if that one says that it does not lead. */
+/** The leader that most members follow; `null` if that node itself reports that it is not the leader. */
 function leaderOf(all: readonly LogStatus[]): NodeId | null {
   const named = new Map<NodeId, number>();
   for (const { leader } of all.filter((status) => !isBlind(status)))
@@ -200,10 +203,10 @@ function leaderOf(all: readonly LogStatus[]): NodeId | null {
   return itself === undefined || itself.leader === leader ? leader : null;
 }
 
-/** What a member says of itself, and means the cluster by. */
+/** Problems that a member reports under its own id, but that affect the whole cluster. */
 const ofAll: readonly string[] = ['no-majority', 'no-leader'];
 
-/** A member with these problems takes part all the same. */
+/** Problems that do not stop a member from participating. */
 const differences: readonly string[] = ['clock-differs', 'state-differs', 'version-differs', 'journal-reverted'];
 
 /** Whether a problem keeps its member from taking part. */
@@ -242,7 +245,7 @@ interface Findings extends Pick<ClusterView, 'leader' | 'mayFail' | 'members'> {
   readonly seen: LogStatus;
   readonly all: readonly LogStatus[];
   readonly store: StoreView | null;
-  /** The voters that are well. */
+  /** The healthy voters. */
   readonly well: readonly NodeId[];
 }
 

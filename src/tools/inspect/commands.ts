@@ -31,10 +31,10 @@ export interface CommandRecord {
   readonly error?: { readonly code: string; readonly message: string };
 }
 
-/** People give commands: more at a time are a mistake. */
+/** The limit on concurrent commands. Operators run them by hand, so more than this indicates a mistake. */
 export const MAX_RUNNING = 16;
 
-/** Runs commands one by one as they come, and has each written down. */
+/** Runs operator commands as they arrive, and writes an audit record for each. */
 export class Commands {
   readonly #clock: Clock;
   readonly #events: EventLog;
@@ -77,7 +77,7 @@ export class Commands {
     this.#onCommand(record);
   }
 
-  /** Tells commands that run to give up. */
+  /** Aborts the running commands. */
   close(): void {
     this.#over.abort(new QuorateError('closed', 'the inspection was closed', { outcome: 'unknown' }));
   }
@@ -89,7 +89,7 @@ async function end(command: PartCommand, args: CommandArguments, signal: AbortSi
   try {
     return { outcome: 'done', result: toJson(await command.run(args, signal)) };
   } catch (error) {
-    // What is not ours says nothing of what has happened.
+    // An error from outside the library does not say whether the command took effect.
     const outcome = isQuorateError(error) ? error.outcome : 'unknown';
     return { outcome, error: failureOf(error), result: null };
   }
@@ -110,7 +110,7 @@ function checkArguments({ args = {} }: PartCommand, given: unknown): CommandArgu
   return Object.fromEntries(checked.filter(([, value]) => value !== undefined)) as CommandArguments;
 }
 
-/** The longest text of an argument: names and addresses. */
+/** The maximum length of a string argument, which is usually a name or an address. */
 const MAX_TEXT = 1024;
 
 /** @throws InvalidOptionError */

@@ -4,20 +4,23 @@ import { encoder } from '../../base/core/utf8.js';
 import { onAbort } from '../../base/waiting/index.js';
 import type { EventLog, InspectedEvent } from './events.js';
 
-/** Browsers and people are few; each stream holds a connection. */
+/** The limit on open streams. Each holds a connection, and only a few operators watch at a time. */
 export const MAX_STREAMS = 32;
 
-/** How many events wait for a reader that is slow. Then its stream ends, and it comes back with the last id that it has. */
+/**
+ * How many events are buffered for a slow reader. At the limit the stream closes, and the reader reconnects with its
+ * last event id.
+ */
 export const MAX_QUEUED = 256;
 
-/** Proxies close connections on which nothing is said for a minute or less. */
+/** The keep-alive interval. Proxies close idle connections after a minute or less. */
 const SIGN_OF_LIFE_MS = 15_000;
 
-/** Event streams (`text/event-stream`) that are being read. */
+/** The open server-sent event streams (`text/event-stream`). */
 export class EventStreams {
   readonly #log: EventLog;
   readonly #clock: Clock;
-  /** By what ends them. */
+  /** The close function of each open stream. */
   readonly #open = new Set<() => void>();
 
   constructor(log: EventLog, clock: Clock) {
@@ -25,12 +28,12 @@ export class EventStreams {
     this.#clock = clock;
   }
 
-  /** Whether there are as many as there may be. */
+  /** Whether {@link MAX_STREAMS} has been reached. */
   get isFull(): boolean {
     return this.#open.size >= MAX_STREAMS;
   }
 
-  /** A stream with what came after an event, and all that comes from now on. */
+  /** Opens a stream that replays the events after `lastId`, and then delivers new events. */
   open(lastId: number, signal: AbortSignal): ReadableStream<Uint8Array> {
     let end = (): void => {};
     return new ReadableStream(
@@ -45,7 +48,7 @@ export class EventStreams {
     );
   }
 
-  /** Returns what ends the stream. */
+  /** Starts writing events to the stream. Returns a function that closes it. */
   #write(controller: ReadableStreamDefaultController<Uint8Array>, lastId: number, signal: AbortSignal): () => void {
     const write = (text: string): void => {
       controller.enqueue(encoder.encode(text));
@@ -66,12 +69,12 @@ export class EventStreams {
     };
     const unwatch = onAbort(signal, end);
     this.#open.add(end);
-    live(); // at once, so that the reader gets the head of the answer
+    live(); // write immediately, to flush the response headers
     for (const event of this.#log.after(lastId)) write(textOf(event));
     return end;
   }
 
-  /** Ends all. */
+  /** Closes all streams. */
   close(): void {
     for (const end of this.#open) end();
   }
@@ -81,7 +84,7 @@ function textOf(event: InspectedEvent): string {
   return `id: ${event.id}\ndata: ${JSON.stringify(event)}\n\n`;
 }
 
-/** A stream that its reader has cancelled is closed already. */
+/** Closes a stream, unless its reader has already cancelled it. */
 function close(controller: ReadableStreamDefaultController): void {
   // It throws if the stream is closed already.
   unlessThrown(() => controller.close());

@@ -12,15 +12,15 @@ export interface InspectedEvent extends PartEvent {
   readonly part: string;
 }
 
-/** How many events are kept for those who come later. */
+/** How many recent events are retained for readers that connect later. */
 export const KEPT_EVENTS = 200;
 
-/** The longest text of an event: it may have that of an error, which can be of any length. */
+/** The maximum length of an event's message, which may include an error message of any length. */
 const MAX_TEXT = 500;
 
 type Listener = (event: InspectedEvent) => void;
 
-/** The last events of all parts, and who follows them. */
+/** Retains the recent events of all parts, and delivers new events to subscribers. */
 export class EventLog {
   readonly #clock: Clock;
   readonly #kept: InspectedEvent[] = [];
@@ -39,14 +39,14 @@ export class EventLog {
   }
 
   /**
-   * The events that are kept and came after another one, the oldest first. With an id that is yet to come, which an earlier run of this
-   * process gave, all of them.
+   * Returns the retained events after `id`, oldest first. An id beyond the latest dates from before a restart, so all
+   * events are returned.
    */
   after(id: number): readonly InspectedEvent[] {
     return id > this.#lastId ? [...this.#kept] : this.#kept.filter((event) => event.id > id);
   }
 
-  /** Returns a function that ends it. */
+  /** Adds a listener, and returns a function that removes it. */
   follow(listener: Listener): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
@@ -58,7 +58,7 @@ export interface MemberEvent extends InspectedEvent {
   readonly member: NodeId;
 }
 
-/** How many events a member sends with its status: more than happen between two looks of the page. */
+/** How many events a member sends with its status: more than normally occur between two polls by the page. */
 export const SHARED_EVENTS = 20;
 
 /** The events that another member sent with its status. Older versions send none. */

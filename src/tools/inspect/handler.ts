@@ -11,7 +11,7 @@ import { pageFile } from './page/files.js';
 import { failureOf } from './parts.js';
 import type { CheckResult, Probe, Probes } from './probes.js';
 
-/** What the {@link Handler} answers from. */
+/** The dependencies of the {@link Handler}. */
 export interface HandlerParts {
   readonly settings: Settings;
   readonly api: Api;
@@ -20,7 +20,7 @@ export interface HandlerParts {
   readonly streams: EventStreams;
 }
 
-/** No script or style but our own files, and nobody shows the page in a frame. */
+/** Allows only the page's own scripts and styles, and forbids embedding it in a frame. */
 const POLICY =
   "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; img-src 'self' data:; " +
   "base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
@@ -58,7 +58,7 @@ export class Handler {
     const { hosts } = this.#given.settings;
     const host = hostOf(request);
     const isOurs = hosts.allow(host);
-    // Those who run containers ask by any name, and get no more than yes or no.
+    // Orchestrators may probe under any host name. An unknown host gets only pass or fail, with no details.
     if (isProbe(path))
       return this.#probe(path.slice(1) as Probe, isOurs ? request.headers.get('accept') : null, isOurs);
     if (!isOurs) {
@@ -91,7 +91,7 @@ export class Handler {
     return answer(200, contentType, body);
   }
 
-  /** As a stream for those who ask for one, else those that are kept. */
+  /** Serves an event stream if the client accepts one, and otherwise the retained events as JSON. */
   async #events({ headers, signal }: Request): Promise<Response> {
     const { api, events, streams } = this.#given;
     try {
@@ -130,7 +130,8 @@ export class Handler {
 export const MAX_BODY_BYTES = 16 * 1024;
 
 /**
- * The body of a request that may change something. A browser asks first before it sends JSON for another site, and gets no leave.
+ * Reads the body of a state-changing request. Requiring JSON prevents CSRF: a cross-site JSON request needs a CORS
+ * preflight, which is never approved.
  *
  * @throws QuorateError
  */
@@ -147,7 +148,7 @@ function isProbe(path: string): boolean {
   return path === '/livez' || path === '/readyz' || path === '/startupz';
 }
 
-/** In the form of the draft "Health Check Response Format for HTTP APIs". */
+/** Formats check results according to the IETF draft "Health Check Response Format for HTTP APIs". */
 function health(checks: readonly CheckResult[]): object {
   const statusOf = (isWell: boolean): string => (isWell ? 'pass' : 'fail');
   const entries = checks.map(({ part, problem }) => {

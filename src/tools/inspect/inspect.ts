@@ -39,7 +39,7 @@ export function inspect(parts: Parts | PartsOrEngines | Inspected, options: Insp
   return inspectParts(spreadApps(parts), parts, options);
 }
 
-/** As {@link inspect}. Shows `parts`, and serves the metrics of the apps in `given`. */
+/** Like {@link inspect}, but shows `parts` and serves the metrics of the apps in `inspected`. */
 export function inspectParts(parts: PartsOrEngines, given: Inspected, options: InspectOptions): Inspection {
   const checked = checkInspectOptions(options);
   const closed = new AbortController();
@@ -78,7 +78,7 @@ export function inspectParts(parts: PartsOrEngines, given: Inspected, options: I
   return Object.assign((request: Request) => handler.answer(request), { close, [Symbol.asyncDispose]: close });
 }
 
-/** That of a part, such as a member of a cluster. */
+/** Returns a part's transport if it has one, as a cluster member does. */
 function transportOf(part: object): Transport | null {
   const { transport } = part as { readonly transport?: unknown };
   return hasMethods<Transport>(transport, 'channel', 'setAddress') ? transport : null;

@@ -12,7 +12,7 @@ const listOf = (value: unknown): readonly unknown[] => (Array.isArray(value) ? v
 const idsOf = (value: unknown): NodeId[] => listOf(value).filter(isNodeId);
 
 /**
- * What a member says of itself, as JSON, of any version; `null` when it has no such part, or that is not a replicated log.
+ * Parses the JSON status of a member of any version. Returns `null` if the part is missing or is not a replicated log.
  *
  * @param parts - all parts of the member by name
  */

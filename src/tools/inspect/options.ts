@@ -39,7 +39,7 @@ export interface InspectOptions extends ReportOptions {
    * @defaultValue `''`
    */
   readonly path?: string;
-  /** The metrics to serve at `/metrics`. @defaultValue those of the apps that are shown */
+  /** The metrics to serve at `/metrics`. @defaultValue the metrics of the apps that are shown */
   readonly metrics?: MetricsSource;
   /**
    * Called with a record of each command, whatever its outcome. Write it to a durable log.

@@ -27,7 +27,7 @@ export type Parts = Readonly<Record<string, Part | Promise<Part>>>;
 /** Like {@link Parts}, but also accepts the `Jobs` from `quorate/jobs` and the `Streams` from `quorate/stream`. */
 export type PartsOrEngines = Readonly<Record<string, Part | Jobs | Streams | Promise<Part | Jobs | Streams>>>;
 
-/** A {@link Part} with all that the library has for its kind. */
+/** A {@link Part} extended with the built-in support for its kind. */
 export interface CompletePart extends Part, Pick<Additions, 'details'> {
   readonly kind: string;
   readonly commands: NonNullable<Part['commands']>;
@@ -45,7 +45,11 @@ const kinds: readonly Kind[] = [
   shardsKind,
 ];
 
-/** Adds to a part what the library has for its kind, where it has nothing of its own. @throws InvalidOptionError */
+/**
+ * Adds the built-in checks, commands and events for a part's kind, unless the part defines its own.
+ *
+ * @throws InvalidOptionError
+ */
 function complete(name: string, part: Part | Jobs | Streams, clock: Clock): CompletePart {
   if (isJobs(part)) return completed(jobsPart(part, clock), {});
   if (isStreams(part)) return completed(streamsPart(part, clock), {});
@@ -74,13 +78,13 @@ function completed(part: Part, found: Partial<CompletePart>): CompletePart {
   };
 }
 
-/** What a part says of itself. */
+/** The optional fields that a part defines itself. */
 function ownOf({ kind, commands, checks, events, verdict }: Part): Omit<Part, 'status'> {
   const own = { kind, commands, checks, events, verdict };
   return Object.fromEntries(Object.entries(own).filter(([, value]) => value !== undefined));
 }
 
-/** Whom a {@link NamedPart} tells what becomes of it. */
+/** The dependencies and lifecycle callbacks of a {@link NamedPart}. */
 interface PartListeners {
   readonly clock: Clock;
   readonly events: EventLog;
@@ -88,12 +92,12 @@ interface PartListeners {
   readonly failed: Report<[part: string]>;
 }
 
-/** A part by its name: it may be yet to come. */
+/** A part and its name. The part may still be opening. */
 export class NamedPart {
   readonly name: string;
-  /** What there is to look at; `null` until it is open. */
+  /** `null` until the part is open. */
   part: CompletePart | null = null;
-  /** Why there will be none. */
+  /** The error, if the part failed to open. */
   failure: Error | null = null;
   #unfollow = (): void => {};
   #isClosed = false;
@@ -117,7 +121,7 @@ export class NamedPart {
     });
   }
 
-  /** @throws QuorateError with code `opening`, or why it will not be there */
+  /** @throws QuorateError with code `opening`, or the error with which the part failed to open */
   require(): CompletePart {
     if (this.part !== null) return this.part;
     if (this.failure !== null) throw this.failure;
@@ -130,21 +134,25 @@ export class NamedPart {
   }
 }
 
-/** The member of an embedded engine that a part is, if it is one. */
+/** Returns the cluster member behind a `Jobs` or `Streams` on the embedded engine, or else `undefined`. */
 export function memberOf(part: unknown): Part | undefined {
   const { member } = isJobs(part) || isStreams(part) ? (part as { readonly member?: unknown }) : {};
   return hasMethods<Part>(member, 'status') ? member : undefined;
 }
 
-/** The parts of an app have different objects for their one member. */
+/** Also compares `node`, because the parts of an app wrap the same member in different objects. */
 function isSameMember(member: object, other: unknown): boolean {
   return other === member || ('node' in member && member.node === (Object(other) as { node?: unknown }).node);
 }
 
-/** Names are parts of URLs. */
+/** Part names appear in URLs, so they must be URL-safe. */
 const NAME = /^[\w.-]{1,64}$/;
 
-/** Adds all parts to `named`, in their order, and `NAME.member` for queues and streams that this process keeps. @throws InvalidOptionError */
+/**
+ * Adds all parts to `named` in order, plus `NAME.member` for queues and streams stored in this process.
+ *
+ * @throws InvalidOptionError
+ */
 export function openParts(parts: PartsOrEngines, named: Map<string, NamedPart>, listeners: PartListeners): void {
   const entries = checkRecord('parts', parts, 'an object of named parts, such as { member }');
   for (const [name] of entries) {
@@ -162,7 +170,7 @@ export function openParts(parts: PartsOrEngines, named: Map<string, NamedPart>, 
   for (const [name, part] of entries) add(name, part);
 }
 
-/** What is told of an error. */
+/** The error fields that are reported to clients. */
 export function failureOf(error: unknown): { readonly code: string; readonly message: string } {
   const code = isQuorateError(error) ? error.code : 'error';
   return { code, message: reasonOf(error) };

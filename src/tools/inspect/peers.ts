@@ -4,35 +4,35 @@ import type { NodeId } from '../../base/core/node-id.js';
 import type { Transport } from '../../base/core/transport.js';
 import { openRequests, type Requests } from '../../io/requests/request.js';
 
-/** A request that one member passes on to another: what of it the other one looks at. */
+/** The fields of an HTTP request that one member forwards to another. */
 export interface PeerRequest {
   readonly method: string;
-  /** From the root of the inspection, such as `/status/member`. */
+  /** The path relative to the inspection's root, such as `/status/member`. */
   readonly path: string;
-  /** The header `Authorization`: the other one checks it by its own tokens. */
+  /** The `Authorization` header. The receiving member checks it against its own tokens. */
   readonly authorization: string | null;
   readonly body: string;
 }
 
-/** What came of it. */
+/** The response to a {@link PeerRequest}. */
 export interface PeerAnswer {
   readonly status: number;
-  /** JSON. */
+  /** The response body, as JSON. */
   readonly body: string;
 }
 
-/** The same on all members. */
+/** The transport channel, which must be the same on all members. */
 const CHANNEL = 'inspect';
 
-/** How long another member has to say how it is: people wait for the page. */
+/** The timeout for a peer's status. It is short because an operator is waiting for the page. */
 const STATUS_WITHIN_MS = 700;
 
-/** Commands such as adding a member take as long as they take; this is longer than people wait. */
+/** The timeout for a forwarded command. It is generous because commands such as adding a member can be slow. */
 const COMMAND_WITHIN_MS = 60_000;
 
 /**
- * The inspections of the other members, by the transport that the members have in common: so nobody needs to know where they listen, and
- * who is not let in there does not get in here.
+ * Sends requests to the inspections of other members over the cluster's transport. Their HTTP addresses are therefore
+ * not needed, and the transport's access control applies.
  */
 export class Peers {
   readonly #requests: Requests;
@@ -45,7 +45,7 @@ export class Peers {
     this.#requests = openRequests(transport.channel(CHANNEL), { clock, handler, maxPending: 256, maxServing: 64 });
   }
 
-  /** @throws as `request` of `openRequests` */
+  /** @throws the same errors as `Requests.request` */
   async ask(member: NodeId, request: PeerRequest): Promise<PeerAnswer> {
     const timeoutMs = request.method === 'GET' ? STATUS_WITHIN_MS : COMMAND_WITHIN_MS;
     const { status, body } = Object(

@@ -8,22 +8,22 @@ import { failureOf, type NamedPart } from './parts.js';
  */
 export type Probe = 'livez' | 'readyz' | 'startupz';
 
-/** What came of the check of a part. */
+/** The result of one part's health check. */
 export interface CheckResult {
   readonly part: string;
-  /** Why it failed; `null` if it did not. */
+  /** The reason for the failure, or `null` if the check passed. */
   readonly problem: string | null;
 }
 
-/** Kubernetes waits for one second. A check is told a little before to give up, so that it can say why. */
+/** Kubernetes probes time out after one second. A check is aborted slightly earlier, so that it can report a reason. */
 const READY_WITHIN_MS = 800;
 const GIVEN_UP_AFTER_MS = 900;
 
-/** Asks all parts. Live and startup look at this process alone. */
+/** Runs the health checks of all parts. Liveness and startup checks use only local state. */
 export class Probes {
   readonly #parts: ReadonlyMap<string, NamedPart>;
   readonly #clock: Clock;
-  /** Those who ask at the same time get one answer: a check may ask the other members. */
+  /** The readiness check in flight. Concurrent probes share it, because it may contact other members. */
   #ready: Promise<CheckResult[]> | null = null;
 
   constructor(parts: ReadonlyMap<string, NamedPart>, clock: Clock) {
@@ -60,7 +60,7 @@ export class Probes {
   }
 }
 
-/** A part that is being opened is alive: a restart would begin that again. */
+/** A part that is still opening counts as alive, because a restart would only make it start over. */
 function checkLive({ part, failure }: NamedPart): void {
   if (failure !== null) throw failure;
   part?.checks.live?.();

@@ -5,15 +5,16 @@ import { isQuorateError } from '../../base/core/errors.js';
 /** A value that `JSON.stringify` writes without loss. */
 export type Json = string | number | boolean | null | readonly Json[] | { readonly [name: string]: Json };
 
-/** How many values one answer has at most: a status is for people, and what is larger would hold up the process. */
+/** The maximum number of values to convert. More would be unreadable, and would block the event loop. */
 const MAX_VALUES = 100_000;
 
-/** Stands for what is left out: a value that holds itself, and what comes after {@link MAX_VALUES}. */
+/** The placeholder for circular references and for values beyond {@link MAX_VALUES}. */
 const LEFT_OUT = '…';
 
 /**
- * Any value as JSON: a `bigint`, `Infinity` and `NaN` as text, bytes as base64, a `Map` as an object, a `Set` as a list, a date as in ISO 8601, an
- * error as an object with `name`, `message`, and `code` and `outcome` where it has them. Functions and `undefined` are left out.
+ * Converts any value to JSON. `bigint`, `Infinity` and `NaN` become strings, bytes base64, a `Map` an object, a `Set`
+ * an array, and a date ISO 8601. An error keeps `name`, `message`, and any `code`, `outcome` and `cause`. Functions and
+ * `undefined` are omitted.
  */
 export function toJson(value: unknown): Json {
   return new Conversion().convert(value) ?? null;

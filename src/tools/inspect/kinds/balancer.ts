@@ -46,7 +46,7 @@ export function balancerPart(balancer: Pick<Balancer, 'nodes' | 'add' | 'remove'
   };
 }
 
-/** Servers that requests are spread over: `balancedFetch`, `reverseProxy`. */
+/** A load-balanced pool of servers: `balancedFetch` or `reverseProxy`. */
 interface Pool {
   status(): ServerStatus[];
   drain(server: string): Promise<void>;

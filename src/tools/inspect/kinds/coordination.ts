@@ -7,11 +7,11 @@ import type { Part } from '../part.js';
 /** How many entries of each kind are read. */
 const MOST = 1000;
 
-/** Who has a lock, or leads, and how many wait for it. */
+/** The holder of a lock or the winner of an election, and the number of waiters. */
 interface LockView {
   /** `locks/NAME`, or `elections/NAME`. */
   readonly name: string;
-  /** What the holder calls itself: its option `owner`. */
+  /** The holder's `owner` option. */
   readonly owner: string;
   readonly waiting: number;
 }
@@ -32,7 +32,7 @@ export function coordinationPart(store: Pick<CoordinationStore, 'list'>): Part {
   };
 }
 
-/** Places in a queue are below its name; the one that was taken first has the lock. */
+/** Groups queue entries by their key prefix, which is the lock's name. The oldest entry holds the lock. */
 function queuesIn(entries: readonly Entry[]): LockView[] {
   const queues = grouped(entries, (entry) => entry.key.slice(0, entry.key.lastIndexOf('/')));
   return Array.from(queues, ([name, places]) => {

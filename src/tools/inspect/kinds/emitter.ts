@@ -1,22 +1,24 @@
 import { reasonOf } from '../../../base/core/reason.js';
 import type { Part, PartEvent } from '../part.js';
 
-/** What is followed of a node that emits events. */
+/** The event emitter methods that the inspection needs from a node. */
 export interface Emits {
   on(event: string, listener: (...values: never[]) => void): unknown;
   off(event: string, listener: (...values: never[]) => void): unknown;
   listenerCount(event: string): number;
-  /** Reports an error to which the program does not listen. Nodes without it throw those that are fatal. */
+  /**
+   * Reports an error for which the application has no listener. Nodes without this method throw fatal errors instead.
+   */
   unheard?(error: unknown): void;
 }
 
-/** For each event of a node the words for people; `null` for what is not worth telling. */
+/** Maps each event of a node to a function that formats it for operators, or returns `null` to skip it. */
 export type Words = Readonly<Record<string, (...values: never[]) => PartEvent | null>>;
 
-/** Calls a listener for each event. Returns a function that ends it. */
+/** Subscribes a listener to a part's events, and returns a function that unsubscribes it. */
 export type Events = NonNullable<Part['events']>;
 
-/** Follows a node. */
+/** Adapts a node's events to part events, using the given formatters. */
 export function eventsOf(node: Emits, words: Words): Events {
   return joined(
     ...Object.entries(words).map(([name, say]): Events => (listener) => {
@@ -31,8 +33,8 @@ export function eventsOf(node: Emits, words: Words): Events {
 }
 
 /**
- * As {@link eventsOf}, for an event that must not be lost: when only the inspection listens, the node goes on
- * as if nobody did.
+ * Like {@link eventsOf}, for an error event that must not be swallowed. If the inspection is the only listener, the
+ * error is treated as unhandled.
  */
 export function failuresOf(node: Emits, event: string, say: (reason: string) => PartEvent, isFatal = true): Events {
   return (listener) => {
@@ -47,7 +49,7 @@ export function failuresOf(node: Emits, event: string, say: (reason: string) => 
   };
 }
 
-/** Several as one. */
+/** Merges several event sources into one. */
 export function joined(...sources: readonly Events[]): Events {
   return (listener) => {
     const ends = sources.map((follow) => follow(listener));

@@ -29,10 +29,10 @@ import type { CommandArguments, Part, PartArgument, PartCommand } from '../part.
 import { hasMethods } from './kind.js';
 import { cut, sentence, Survey, type EngineView } from './survey.js';
 
-/** How many queues are shown, and how many jobs of each state in all. */
+/** The maximum number of queues shown, and of jobs per state across all queues. */
 const MAX_SHOWN = 50;
 
-/** How many jobs of each state, and how many schedules, are shown of one queue. */
+/** The maximum number of jobs per state, and of schedules, shown for one queue. */
 const MAX_OF_QUEUE = 10;
 
 /** The status of a `Jobs`. */
@@ -76,12 +76,12 @@ export interface DeadLetter extends Pick<JobInfo, 'id' | 'key' | 'attempts' | 'f
 
 type Found = Omit<JobsView, keyof EngineView>;
 
-/** By what it can do: a program may have two copies of the package. */
+/** Uses duck typing, not `instanceof`, because an application may load two copies of the package. */
 export function isJobs(part: unknown): part is Jobs {
   return hasMethods<Jobs>(part, 'queue', 'queues') && hasMethods<Jobs['engine']>(part.engine, 'counts');
 }
 
-/** The queues of a `Jobs`. The engine is asked only while somebody looks. */
+/** Shows the queues of a `Jobs`. The engine is queried only when the status is requested. */
 export function jobsPart(jobs: Jobs, clock: Clock): Part {
   const survey = new Survey<Found>(
     {

@@ -2,16 +2,19 @@ import type { Clock } from '../../../base/core/clock.js';
 import type { Part } from '../part.js';
 import type { Json } from '../to-json.js';
 
-/** What a {@link Kind} adds to a part. */
+/** The checks, commands and events that a {@link Kind} adds to a part. */
 export interface Additions extends Partial<Omit<Part, 'kind'>> {
-  /** What `/status` has beside the status of the part. */
+  /** Extra fields that `/status` returns next to the part's status. */
   readonly details?: () => Readonly<Record<string, Json>>;
 }
 
-/** What the library has for parts of one kind, found by what they can do: a program may have two copies of the package. */
+/**
+ * Built-in support for one kind of part. Parts are recognised by duck typing, because an application may load two
+ * copies of the package.
+ */
 export interface Kind {
   readonly kind: string;
-  /** What is added to the part; `null` when it is of another kind. */
+  /** Returns the extensions for a part, or `null` if the part is of another kind. */
   complete(part: object, clock: Clock): Additions | null;
 }
 
@@ -22,7 +25,7 @@ export function hasMethods<Shape extends object>(value: unknown, ...names: reado
     : false;
 }
 
-/** The check `live` of a part that says in its status when it has failed for good. */
+/** Creates the liveness check for a part whose status reports a permanent failure in `failed`. */
 export function liveUnlessFailed(part: { status(): { readonly failed: Error | null } }): () => void {
   return () => {
     const { failed } = part.status();

@@ -12,18 +12,21 @@ import { VERSION } from '../version.js';
 import { eventsOf, failuresOf, joined, type Emits, type Events, type Words } from './emitter.js';
 import { hasMethods, liveUnlessFailed, type Kind } from './kind.js';
 
-/** A node of a replicated log; all but `MultiPaxosNode` can hand over, too. */
+/** A node of a replicated log. All nodes except `MultiPaxosNode` can also transfer leadership. */
 interface LogNode extends Omit<ReplicatedLog, 'read'> {
-  /** An asynchronous primary and its backups have only `ready`. */
+  /** Missing in asynchronous primary-backup replication, which has only `ready`. */
   read?(options?: CallOptions): Promise<void>;
-  /** Of a pod in a StatefulSet. */
+  /** The membership manager, if the node is a pod in a StatefulSet. */
   readonly steward?: Steward | null;
-  /** Of a primary and its backups. */
+  /** Primary-backup only: makes this backup the primary. */
   promote?(options: CallOptions & { readonly force: boolean }): Promise<number>;
   transferLeadership?(to: NodeId | null, options?: CallOptions): Promise<NodeId>;
 }
 
-/** A member of a cluster: `RaftNode`, `ZabNode`, `MultiPaxosNode`, a replica of a state, a member of a store, or a log of your own. */
+/**
+ * A member of a cluster: `RaftNode`, `ZabNode`, `MultiPaxosNode`, a replica of a state, a member of a store, or a
+ * custom log.
+ */
 export const logKind: Kind = {
   kind: 'log',
   complete(part, clock) {
@@ -81,7 +84,7 @@ const words: Words = {
   }),
 };
 
-/** As etcd asks: alive by what this process knows alone, ready by a linearizable read. */
+/** As in etcd, liveness uses only local state, and readiness requires a linearizable read. */
 function checksOf(node: LogNode): PartChecks {
   return {
     live: liveUnlessFailed(node),

@@ -4,10 +4,10 @@ import type { PartEvent } from '../part.js';
 import { eventsOf, failuresOf, joined, type Emits, type Words } from './emitter.js';
 import { hasMethods, liveUnlessFailed, type Kind } from './kind.js';
 
-/** A group may have thousands; the page is for people. */
+/** The maximum number of members shown. A group may have thousands, which is too many to read. */
 const MAX_SHOWN = 500;
 
-/** A group of many processes: `Membership`. */
+/** Inspection support for a gossip `Membership`. */
 export const membershipKind: Kind = {
   kind: 'membership',
   complete(part) {

@@ -17,13 +17,13 @@ import { parseFrom } from '../stream-place.js';
 import { hasMethods, type Kind } from './kind.js';
 import { cut, sentence, Survey, type EngineView } from './survey.js';
 
-/** How many streams are shown, how many groups, and how many dead letters in all. */
+/** The maximum number of streams, of groups and of dead letters shown in total. */
 const MAX_SHOWN = 50;
 
-/** How many dead letters, and how many partitions, are shown of one group. */
+/** The maximum number of dead letters, and of partitions, shown for one group. */
 const MAX_OF_GROUP = 10;
 
-/** From when on a partition that does not move is a warning, in milliseconds. */
+/** How long a partition may make no progress before it causes a warning. */
 const STALLED_MS = 60_000;
 
 /** The status of a `Streams`. */
@@ -53,12 +53,12 @@ export interface GroupView extends GroupStatus {
 
 type Found = Omit<StreamsView, keyof EngineView>;
 
-/** By what it can do: a program may have two copies of the package. */
+/** Uses duck typing, not `instanceof`, because an application may load two copies of the package. */
 export function isStreams(part: unknown): part is Streams {
   return hasMethods<Streams>(part, 'stream', 'streams') && hasMethods<Streams['engine']>(part.engine, 'bounds');
 }
 
-/** The streams and groups of a `Streams`. The engine is asked only while somebody looks. */
+/** Shows the streams and groups of a `Streams`. The engine is queried only when the status is requested. */
 export function streamsPart(streams: Streams, clock: Clock): Part {
   const survey = new Survey<Found>(
     {
@@ -151,7 +151,7 @@ function commandsOf(streams: Streams, changed: () => void): Readonly<Record<stri
   };
 }
 
-/** One process of a group. */
+/** Inspection support for one `Consumer` of a group. */
 export const consumerKind: Kind = {
   kind: 'consumer',
   complete(part) {
@@ -172,7 +172,7 @@ function verdictOf(consumer: Consumer): Verdict | null {
   return stalled ? { level: 'warning', verdict: `${who} is stalled in partition ${stalled.partition}.` } : null;
 }
 
-/** A set of shards, by member: a list of 1,024 owners tells people little. */
+/** Inspection support for `Shards`. Shows a count per member, which is easier to read than a list of 1,024 owners. */
 export const shardsKind: Kind = {
   kind: 'shards',
   complete(part) {

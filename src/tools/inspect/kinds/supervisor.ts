@@ -1,12 +1,12 @@
 import type { Verdict } from '../part.js';
 import { hasMethods, type Kind } from './kind.js';
 
-/** What is read of the status of an agent of `quorate/supervisor`, or of a fleet of them. */
+/** The status fields that the inspection reads from an agent or a fleet of `quorate/supervisor`. */
 interface SupervisorStatus {
   readonly problem: string | null;
-  /** Of an agent. */
+  /** Agent only: the supervised programs. */
   readonly programs?: readonly { readonly name: string; readonly state: string }[];
-  /** Of a fleet: members that are not ready. */
+  /** Fleet only: the members that are not ready. */
   readonly missing?: readonly string[];
   readonly rollout: { readonly to: string; readonly phase: string; readonly reason: string | null } | null;
   /** The last change of the options of programs. */
@@ -19,7 +19,7 @@ interface Supervisor {
   deploy(version: string): unknown;
 }
 
-/** Programs that are kept running: an `Agent`, or a fleet. They have commands and events of their own. */
+/** Inspection support for a supervisor `Agent` or fleet. Both provide their own commands and events. */
 export const supervisorKind: Kind = {
   kind: 'agent',
   complete(part) {
@@ -28,7 +28,6 @@ export const supervisorKind: Kind = {
   },
 };
 
-/** States in which a program does what it should. */
 const fine = ['ready', 'stopped', 'exited'];
 
 function judge(status: SupervisorStatus | null): Verdict | null {

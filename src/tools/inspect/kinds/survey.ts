@@ -3,19 +3,19 @@ import { reasonOf } from '../../../base/core/reason.js';
 import { waitAtMost, withLimit } from '../../../base/waiting/index.js';
 import type { Verdict } from '../part.js';
 
-/** A status has 500 ms. An engine that takes longer is read on, for the next look. */
+/** Below the 500 ms status timeout. A slower read continues in the background, and the next request gets its result. */
 const WAIT_MS = 400;
 const READ_WITHIN_MS = 10_000;
 
-/** After a slow read, the engine is left alone for so many times as long. */
+/** After a slow read, the engine is not queried for this multiple of the read's duration. */
 const REST = 4;
 
-/** Older counts are from an earlier visit, and not shown. */
+/** Counts older than this are left over from an earlier visit to the page, and are not shown. */
 const MAX_AGE_MS = (REST + 2) * READ_WITHIN_MS;
 
 const NOT_YET = 'it has not answered yet';
 
-/** How many characters of a user's text are shown. */
+/** The maximum number of characters shown of a user-supplied string. */
 const MAX_TEXT = 2000;
 
 /** The state of the engine, in the status of jobs and of streams. */
@@ -27,21 +27,23 @@ export interface EngineView {
   readonly ageMs: number;
 }
 
-/** What a {@link Survey} reads. */
+/** Describes how an {@link EngineReader} reads and summarises an engine's counts. */
 interface Subject<Found> {
-  /** Such as `jobs`. */
+  /** The name of the counted items in messages, such as `jobs`. */
   readonly what: string;
   readonly engine: string;
-  /** Is shown while there are no counts. */
+  /** The placeholder data, shown while there are no counts. */
   readonly nothing: Found;
   readonly read: (signal: AbortSignal) => Promise<Found>;
-  /** A sentence for each thing that is wrong. */
+  /** Returns one sentence per problem. */
   readonly warnings: (found: Found) => readonly string[];
-  /** The sentence for no warnings. */
+  /** The verdict when there are no warnings. */
   readonly well: string;
 }
 
-/** Reads an engine once for all who look at the same time. */
+/**
+ * Reads an engine's counts on demand. Concurrent requests share one read, and a slow read is followed by a cooldown.
+ */
 export class Survey<Found> {
   readonly #subject: Subject<Found>;
   readonly #clock: Clock;
@@ -98,13 +100,15 @@ export class Survey<Found> {
   }
 }
 
-/** A sentence about some queues or groups, such as `2 queues are paused.`; none for none. */
+/**
+ * Formats a warning about queues or groups, such as `2 queues are paused.` Returns an empty array if `names` is empty.
+ */
 export function sentence(noun: string, names: readonly string[], ofOne: string, ofMany: string): string[] {
   if (names.length === 0) return [];
   return [names.length === 1 ? `The ${noun} ${names[0]} ${ofOne}.` : `${names.length} ${noun}s ${ofMany}.`];
 }
 
-/** As much of a user's text as is shown. */
+/** Truncates a user-supplied string for display. */
 export function cut(text = ''): string {
   return text.length > MAX_TEXT ? `${text.slice(0, MAX_TEXT)}…` : text;
 }

@@ -16,7 +16,7 @@ const MAX_OVERDUE_MS = 60_000;
 /** The open transactions in the store of a coordinator. */
 export interface TransactionsView extends EngineView {
   readonly counts: readonly TransactionCount[];
-  /** Stuck ones first, and then the oldest. Input and output may be private. */
+  /** Stuck transactions first, then the oldest. Input and output are omitted because they may be private. */
   readonly transactions: readonly Omit<TransactionRecord, 'input' | 'output'>[];
 }
 
@@ -25,7 +25,7 @@ type Found = Omit<TransactionsView, keyof EngineView>;
 const id: PartArgument = { type: 'text', description: 'the id of the transaction' };
 const reason: PartArgument = { type: 'text', description: 'the reason, for waiting callers and for the record' };
 
-/** Sagas: a `Coordinator`. */
+/** Inspection support for a saga `Coordinator`. */
 export const transactionsKind: Kind = {
   kind: 'transactions',
   complete(part, clock) {
@@ -85,7 +85,7 @@ function warnings({ counts }: Found): string[] {
   ];
 }
 
-/** Atomic commitment: a `CommitNode`. */
+/** Inspection support for an atomic commit `CommitNode`. */
 export const commitKind: Kind = {
   kind: 'commit',
   complete(part) {

@@ -2,9 +2,9 @@ import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http
 import { fetchListener } from '../../../traffic/http/node/fetch-listener.js';
 import type { Inspection } from '../inspect.js';
 
-/** What Express and others like it add to a request. */
+/** A request with the fields that Express and similar frameworks add. */
 interface MountedRequest extends IncomingMessage {
-  /** The path before they cut off where the listener is mounted. */
+  /** The URL before the framework removed the mount path. */
   readonly originalUrl?: string;
 }
 
@@ -16,7 +16,7 @@ export function inspectionListener(inspection: Inspection): RequestListener {
   const listener = fetchListener(inspection);
   return (incoming: MountedRequest, outgoing: ServerResponse) => {
     const [mount = ''] = incoming.originalUrl?.split('?') ?? [];
-    // The page names its files relative to itself, so its path must end with a slash.
+    // The page loads its files by relative URLs, so its path must end with a slash.
     if (incoming.url?.split('?')[0] === '/' && mount !== '' && !mount.endsWith('/')) {
       outgoing.writeHead(308, { location: `${mount.slice(mount.lastIndexOf('/') + 1)}/` }).end();
     } else {

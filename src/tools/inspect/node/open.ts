@@ -35,13 +35,13 @@ export interface OpenInspection extends AsyncDisposable {
   close(): Promise<void>;
 }
 
-/** With `path`, which is of no use here: a program may have one object of options for `inspect`, too. */
+/** Includes the unused `path`, so that an application can pass the same options to `inspect`. */
 const KEYS = `port host ${INSPECT_KEYS}` as const;
 
-/** Requests have a token at most; what is longer does not come from our page. */
+/** The header size limit. The page sends no large headers, only a token. */
 const MAX_HEADER_BYTES = 8 * 1024;
 
-/** People and a few programs ask. */
+/** The only clients are operators and a few monitoring tools. */
 const MAX_CONNECTIONS = 128;
 
 /**
@@ -65,7 +65,7 @@ export async function openInspection(
     throw new InvalidOptionError('token', token, `set, because other machines can reach the inspection at ${host}`);
   }
   const named = spreadApps(parts);
-  const { process = processPart(), disks = disksPart(named) } = named; // the program may have parts of these names
+  const { process = processPart(), disks = disksPart(named) } = named; // the application's own parts with these names take precedence
   const inspection = inspectParts({ ...named, process, disks }, parts, pickOptions(options, INSPECT_KEYS));
   try {
     const server = await listen(fetchListener(inspection, pickOptions(options, 'onError log')), host, port);

@@ -28,7 +28,7 @@ export function processPart(): Part {
 /** Shows the disks that hold the journals of the parts: their size, and the space available to this process. */
 export function disksPart(parts: Parts | PartsOrEngines): Part {
   const opened: unknown[] = Object.values(parts);
-  // The inspection reports a part that cannot be opened.
+  // Ignore rejections here: the inspection itself reports a part that fails to open.
   for (const [i, given] of opened.entries()) {
     const keep = (part: unknown): unknown => (opened[i] = part);
     Promise.resolve(given).then(keep, () => keep(null));

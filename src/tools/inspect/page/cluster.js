@@ -9,11 +9,11 @@ const roles = { leader: 'leads', follower: 'follows', learner: 'learns' };
 const states = { behind: 'Catching up', away: 'Away' };
 const columns = ['Member', 'State', 'Version', 'Behind', 'Waiting writes', 'Disk', 'Heap', ''];
 
-/** What each member ran when it last answered. @type {Map<string, readonly string[]>} */
+/** The versions that each member last reported. @type {Map<string, string[]>} */
 const versions = new Map();
 
 /**
- * Who leads, and how many members are needed: one dot for each voter.
+ * Renders the leader and the quorum size, with one dot per voter.
  *
  * @param {ClusterView} cluster
  */
@@ -41,7 +41,7 @@ export function votersOf({ members, leader, mayFail }) {
 }
 
 /**
- * How much a store holds, beside its limit.
+ * Renders the store's size against its limit.
  *
  * @param {ClusterView} cluster
  */
@@ -58,7 +58,7 @@ export function storeOf({ store }) {
 }
 
 /**
- * The leader's quotas that are in use. The heap and the disk are in the rows of the members.
+ * Renders the leader's quotas that are in use, except heap and disk, which are in the member rows.
  *
  * @param {ClusterView} cluster
  */
@@ -77,7 +77,7 @@ export function quotasOf({ part, members, leader, store }) {
 }
 
 /**
- * The members, one in each row.
+ * Renders the table of members.
  *
  * @param {ClusterView} cluster
  */
@@ -145,7 +145,8 @@ function stateCell({ state, role, problem, awaySince, isUnknown }, leader, uptim
 }
 
 /**
- * That of the program, if a supervisor runs it, and that of the library. Of a member that does not answer, the last ones.
+ * Renders the library version and, under a supervisor, the program version. An unreachable member shows its last known
+ * versions.
  *
  * @param {MemberView} member
  * @param {string | undefined} program
@@ -164,7 +165,7 @@ function lagOf({ lag, role, state }) {
 }
 
 /**
- * A cell; one without a value is left out where the columns are below each other.
+ * Renders a table cell. Empty cells are hidden on narrow screens, where the columns are stacked.
  *
  * @param {string} label
  * @param {import('./dom.js').Child | 0} value
@@ -174,7 +175,7 @@ function cell(label, value) {
 }
 
 /**
- * How full something is, as a bar up to its limit.
+ * Renders a bar of the bytes used against their limit.
  *
  * @param {number | undefined} value
  * @param {number | undefined} limit

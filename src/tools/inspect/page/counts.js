@@ -5,11 +5,11 @@ import { duration, moment, round } from './words.js';
 /** @typedef {import('./dom.js').Child} Child */
 /** @typedef {(command: string, values: Record<string, string>) => HTMLElement | null} Offer */
 
-/** Counts that are older say so. */
+/** Counts older than this are shown with their age. */
 const FRESH_MS = 2000;
 
 /**
- * What was counted on an engine, or why nothing was.
+ * Renders an engine's counts, or the reason why there are none.
  *
  * @param {import('../kinds/survey.js').EngineView} status
  * @param {string} what - such as `queues`
@@ -24,7 +24,7 @@ export function countedOf({ engine, problem, ageMs }, what, count, content) {
 }
 
 /**
- * Makes the buttons of a part; none without a token.
+ * Returns a factory for a part's command buttons. It returns `null` if commands are disabled (no token is set).
  *
  * @param {string} name
  * @param {object | undefined} commands
@@ -55,7 +55,7 @@ export function momentOf(at) {
   return at === null ? '–' : moment(new Date(at).toISOString());
 }
 
-/** @param {string} text - shown whole under the pointer */
+/** @param {string} text - shown in full in a tooltip */
 export function shortened(text) {
   return element('bdi', { class: 'short', title: text }, text);
 }

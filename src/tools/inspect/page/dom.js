@@ -3,7 +3,7 @@
  */
 
 /**
- * An element, with attributes as in HTML: `true` for one without a value, and none for `null`, `false` and `undefined`.
+ * Creates an element. An attribute set to `true` has no value; `null`, `false` and `undefined` omit it.
  *
  * @template {keyof HTMLElementTagNameMap} Tag
  * @param {Tag} tag
@@ -22,7 +22,7 @@ export function element(tag, attributes = {}, ...children) {
 }
 
 /**
- * Makes what is shown equal to new children, and leaves alone what is equal already: so the focus stays, and a selection too.
+ * Updates an element to match the new children. Unchanged nodes are kept, which preserves focus and selection.
  *
  * @param {Element} shown
  * @param {...(Child | readonly Child[])} children
@@ -56,7 +56,7 @@ function patch(shown, next) {
     if (shown.nodeValue !== next.nodeValue) shown.nodeValue = next.nodeValue;
     return;
   }
-  // Whether a part is unfolded is up to the reader.
+  // Preserve `open`: the user decides whether a section is expanded.
   const own = shown instanceof HTMLDetailsElement ? ['open'] : [];
   for (const { name } of [...shown.attributes]) {
     if (!next.hasAttribute(name) && !own.includes(name)) shown.removeAttribute(name);

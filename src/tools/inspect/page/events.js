@@ -1,29 +1,29 @@
 /** @typedef {import('../events.js').InspectedEvent} InspectedEvent */
 /** @typedef {import('../events.js').MemberEvent} MemberEvent */
 
-/** How many events the page has. */
+/** The maximum number of events that the page keeps. */
 export const KEPT = 100;
 
-/** Members that say the same within this time speak of one event, such as a new leader. */
+/** Identical messages from several members within this window are merged into one event, such as a leader change. */
 const SAME_MS = 2000;
 
-/** Those of other members, which stay when a member is gone. @type {MemberEvent[]} */
+/** Events from other members, kept even after the member goes down. @type {MemberEvent[]} */
 let heard = [];
 
 const newestFirst = (/** @type {InspectedEvent} */ a, /** @type {InspectedEvent} */ b) =>
   Date.parse(b.at) - Date.parse(a.at) || b.id - a.id;
 
-/** @param {readonly MemberEvent[]} events - of other members; some came before */
+/** @param {readonly MemberEvent[]} events - events from other members, which may repeat earlier ones */
 export function remember(events) {
   const all = new Map([...heard, ...events].map((event) => [`${event.member} ${event.id} ${event.at}`, event]));
   heard = [...all.values()].sort(newestFirst).slice(0, KEPT);
 }
 
 /**
- * The events of all members, the newest first, each with the members that reported it.
+ * Merges the events of all members, newest first, each with the members that reported it.
  *
- * @param {readonly InspectedEvent[]} own
- * @param {string} member - whose those are
+ * @param {InspectedEvent[]} own
+ * @param {string} member - the id of the local member
  */
 export function joined(own, member) {
   /** @type {(InspectedEvent & { members: string[] })[]} */

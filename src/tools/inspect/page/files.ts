@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 
-/** The build writes the text of the file here, so that the package needs no file system for its page. */
+/** The build replaces each call with the file's contents, so the package can serve the page without a file system. */
 const read = (name: string): string => readFileSync(new URL(name, import.meta.url), 'utf8');
 
 const SCRIPT = 'text/javascript; charset=utf-8';
@@ -22,7 +22,7 @@ const files: Readonly<Record<string, { readonly type: string; readonly text: str
   '/dom.js': { type: SCRIPT, text: read('./dom.js') },
 };
 
-/** The file at a path; `null` for other paths. */
+/** Returns the static file for a URL path, or `null` if there is none. */
 export function pageFile(path: string): (typeof files)[string] | null {
   return Object.hasOwn(files, path) ? files[path]! : null;
 }

@@ -6,7 +6,7 @@ import { capital, duration, round } from './words.js';
 /** @typedef {import('./counts.js').Offer} Offer */
 
 /**
- * The queues of a `Jobs`, with their problems, schedules, jobs and dead letters.
+ * Renders the queues of a `Jobs`, with their problems, schedules, jobs and dead letters.
  *
  * @param {string} name
  * @param {{ status: import('../kinds/jobs.js').JobsView, commands?: object }} part

@@ -10,14 +10,14 @@ import { moment, time } from './words.js';
 /** @typedef {import('../events.js').InspectedEvent} InspectedEvent */
 /** @typedef {{ member: string | null, parts: Record<string, any> }} Status */
 
-/** Figures change all the time; what happens comes as events. */
+/** The poll interval for the figures. Events arrive separately, over a stream. */
 const REFRESH_MS = 2000;
 
-/** Each look takes time from the members. So after this many that found all well, with no event between them, the page looks less often. */
+/** Polling puts load on the members, so the page slows down after this many healthy polls with no event in between. */
 const CALM_LOOKS = 30;
 const CALM_REFRESH_MS = 5000;
 
-/** How many events the page shows until a click asks for all. */
+/** How many events are shown until the user expands the list. */
 const NEWEST = 8;
 
 const levels = /** @type {const} */ (['well', 'warning', 'down']);
@@ -29,7 +29,7 @@ let last = null;
 /** @type {ReturnType<typeof setTimeout> | undefined} */
 let timer;
 let calmLooks = 0;
-/** Ends when the page is hidden. */
+/** Aborts when the page is hidden. */
 let visible = new AbortController();
 
 const byId = (/** @type {string} */ id) => /** @type {HTMLElement} */ (document.getElementById(id));
@@ -67,7 +67,8 @@ function render() {
 }
 
 /**
- * Those of all clusters, and of other parts that say something of themselves: only what is wrong with those, where there is a cluster.
+ * Returns the verdicts of all clusters and other parts. If there is a cluster, the other parts contribute only their
+ * problems.
  *
  * @param {{ clusters: readonly ClusterView[], status: Status }} seen
  * @returns {import('../part.js').Verdict[]}
@@ -80,7 +81,7 @@ function verdictsOf({ clusters, status }) {
 }
 
 /**
- * The one place that screen readers tell of by themselves.
+ * Updates the headline, the page's only live region for screen readers.
  *
  * @param {string} level
  * @param {string} headline
@@ -89,7 +90,7 @@ function verdictsOf({ clusters, status }) {
 function announce(level, headline, more) {
   document.body.dataset['level'] = level;
   document.title = `${{ warning: '! ', down: '!! ' }[level] ?? ''}${headline}`;
-  const heading = element('h1', {}, headline.replace(/-(?=\S)/g, '-\u2060')); // an id stays on one line
+  const heading = element('h1', {}, headline.replace(/-(?=\S)/g, '-\u2060')); // the word joiner prevents line breaks inside an id
   show(byId('verdict'), heading, more && element('p', {}, more));
 }
 
@@ -105,7 +106,7 @@ function clusterOf(cluster) {
   );
 }
 
-/** Whether an event is of something else than the only cluster. @param {string} part */
+/** Whether an event needs its part's name: always, unless the part is the only cluster. @param {string} part */
 function isOther(part) {
   const clusters = last?.clusters ?? [];
   return clusters.length !== 1 || clusters[0]?.part !== part;
@@ -141,14 +142,14 @@ function eventList() {
 }
 
 /**
- * The parts that are not shown as a cluster.
+ * Renders the parts that are not shown as a cluster.
  *
  * @param {Status} status
  * @param {readonly ClusterView[]} clusters
  */
 function others({ parts }, clusters) {
   const isShown = (/** @type {string} */ name, /** @type {{ kind: string, status: unknown }} */ { kind, status }) => {
-    if (clusters.length > 0 && ['process', 'disks'].includes(kind)) return false; // the rows of the members have them
+    if (clusters.length > 0 && ['process', 'disks'].includes(kind)) return false; // already shown in the member rows
     const isEmpty = Array.isArray(status) && status.length === 0;
     return !isEmpty && !clusters.some(({ part }) => part === name);
   };
@@ -162,7 +163,7 @@ function others({ parts }, clusters) {
     });
 }
 
-/** The server does not answer: what is shown is old. */
+/** Warns that the server is unreachable and that the data shown is stale. */
 function renderAbsence() {
   const more = last === null ? '' : `What you see is from ${time(last.at)}. See the page of another member.`;
   announce('away', `${last?.status.member ?? 'This server'} does not answer.`, more);
@@ -187,7 +188,10 @@ function askForToken() {
   input.focus();
 }
 
-/** Looks, and follows the events, for as long as the page is seen: a browser has few connections to a server. */
+/**
+ * Starts polling and streaming events. Both stop when the page is hidden, because browsers limit connections per
+ * server.
+ */
 function start() {
   visible.abort();
   visible = new AbortController();
@@ -196,10 +200,10 @@ function start() {
   const hear = (/** @type {InspectedEvent} */ event) => {
     events.unshift(event);
     events.length = Math.min(events.length, KEPT);
-    if (event.name === 'snapshot') return; // frequent under load, and no reason to look sooner
+    if (event.name === 'snapshot') return; // frequent under load, and not worth an early refresh
     calmLooks = 0;
     clearTimeout(timer);
-    timer = setTimeout(refresh, 100); // several come together
+    timer = setTimeout(refresh, 100); // debounce, because events arrive in bursts
   };
   void follow(hear, visible.signal, events[0]?.id ?? 0);
 }

@@ -1,15 +1,15 @@
 /** @typedef {import('../events.js').InspectedEvent} InspectedEvent */
 
-/** The server wants another token than the page has. */
+/** The server rejected the page's token, or the page has none. */
 export class Unauthorized extends Error {}
 
-/** Of this page alone: another inspection on the same server may have another one. */
+/** The token's storage key. It includes the path, because inspections on one server may have different tokens. */
 const KEY = `quorate token ${location.pathname}`;
 
-/** How long to wait before the events are followed again. */
+/** The delay before the event stream reconnects. */
 const AGAIN_MS = 2000;
 
-/** Takes the token from the address, where it must not stay: people copy that. */
+/** Moves the token from the URL to session storage, so that it does not leak when the URL is shared. */
 export function takeToken() {
   const given = new URLSearchParams(location.hash.slice(1)).get('token');
   if (given === null) return;
@@ -40,11 +40,12 @@ export async function read(path) {
 }
 
 /**
- * Gives a command.
+ * Sends a command to the server.
  *
  * @param {string} path
  * @param {object} args
- * @returns {Promise<{ outcome: 'done' | 'failed' | 'unknown', result?: unknown, error?: { code?: string, message: string } }>}
+ * @returns {Promise<{ outcome: 'done' | 'failed' | 'unknown', result?: unknown, error?: { code?: string, message:
+ *   string } }>}
  */
 export async function give(path, args) {
   const headers = { ...authorization(), 'content-type': 'application/json' };
@@ -57,7 +58,7 @@ export async function give(path, args) {
 }
 
 /**
- * Follows the events until the signal aborts. Not by `EventSource`, which sends no token.
+ * Streams events until the signal aborts. Uses `fetch`, because `EventSource` cannot send the token.
  *
  * @param {(event: InspectedEvent) => void} listener
  * @param {AbortSignal} signal
@@ -75,7 +76,7 @@ export async function follow(listener, signal, lastId) {
         listener(event);
       }
     } catch {
-      // The server is away, or the page is hidden.
+      // The server is unreachable, or the page is hidden.
     }
     if (!signal.aborted) await new Promise((resolve) => setTimeout(resolve, AGAIN_MS));
   }

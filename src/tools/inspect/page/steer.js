@@ -12,8 +12,10 @@ import { capital, inWords } from './words.js';
 
 /** @typedef {{ type: string, description: string, optional?: boolean, choices?: string[], min?: number, max?: number, overrides?: string }} Argument */
 
-/** What can be steered, by the name that its button has; found again at each look at the cluster.
- * @type {Map<string, { parts: Record<string, any>, path: string }>} */
+/**
+ * The command targets, keyed by the name on their button. Updated on each refresh.
+ * @type {Map<string, { parts: Record<string, any>, path: string }>}
+ */
 const targets = new Map();
 
 const outcomes = {
@@ -23,11 +25,11 @@ const outcomes = {
 };
 
 /**
- * A button that opens the commands of some parts; none where there are none.
+ * Renders a button that lists the commands of the given parts, or returns `null` if they have no commands.
  *
  * @param {string} name
  * @param {Record<string, any>} parts
- * @param {string} path - where the member is that has them, from this page
+ * @param {string} path - the URL of the member that owns the parts, relative to this page
  */
 export function steerButton(name, parts, path) {
   const hasAny = Object.values(parts).some((part) => Object.keys(part?.commands ?? {}).length > 0);
@@ -53,7 +55,7 @@ export function commandButton(name, command, values) {
   );
 }
 
-/** Opens the dialog for the buttons that are there, and for those to come. */
+/** Installs one delegated click handler that opens the dialog for all current and future command buttons. */
 export function steerByButtons() {
   const dialog = /** @type {HTMLDialogElement} */ (document.getElementById('steer'));
   document.addEventListener('click', ({ target }) => {
@@ -68,7 +70,7 @@ export function steerByButtons() {
 }
 
 /**
- * Shows what can be done.
+ * Lists a target's commands in the dialog.
  *
  * @param {HTMLDialogElement} dialog
  * @param {string} name
@@ -94,7 +96,7 @@ function choose(dialog, name) {
 }
 
 /**
- * Says what will happen, and asks once.
+ * Shows a command's description and arguments, and runs it when the user confirms.
  *
  * @param {HTMLDialogElement} dialog
  * @param {string} name
@@ -163,7 +165,7 @@ function overridesOf(form, args, go) {
   for (const { box } of boxes) {
     const label = /** @type {HTMLElement} */ (box.closest('label'));
     label.classList.add('override');
-    go.parentElement?.before(label); // below the refusal
+    go.parentElement?.before(label); // below the error message
   }
   form.addEventListener('input', ({ target }) =>
     boxes.some(({ box }) => box === target) ? nameButton() : offer(undefined),
@@ -186,7 +188,7 @@ function field([name, { type, description, optional = false, choices, min, max, 
     element('small', {}, optional && !overrides ? `${description} (optional)` : description),
   );
   if (choices !== undefined) {
-    const isChosen = !optional && choices.length === 1; // else a click too many would hit the first one
+    const isChosen = !optional && choices.length === 1; // otherwise a stray click could run the command on the first choice
     const options = (isChosen ? choices : ['', ...choices]).map((choice) => element('option', {}, choice));
     return element('label', {}, label, element('select', { name, required: !optional }, options));
   }

@@ -5,7 +5,7 @@ import { duration, round } from './words.js';
 /** @typedef {import('../kinds/transactions.js').TransactionsView} TransactionsView */
 
 /**
- * The open transactions of a store: how many there are, which need attention, and what the oldest wait for.
+ * Renders a store's open transactions: totals per saga, then the stuck and the oldest transactions.
  *
  * @param {string} name
  * @param {{ status: { store: TransactionsView }, commands?: object }} part

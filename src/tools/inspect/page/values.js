@@ -4,14 +4,14 @@ import { streamsOf } from './streams.js';
 import { transactionsOf } from './transactions.js';
 import { capital, inWords, named, round, time } from './words.js';
 
-/** How many rows of a list are shown: the others are at `/status`. */
+/** The maximum number of rows shown per table. `/status` has the full list. */
 const MAX_ROWS = 50;
 
-/** Values of the library whose keys are ids: of members, programs, servers and errors. */
+/** Status fields whose keys are ids (of members, programs, servers or errors), not field names. */
 const BY_ID = ['addresses', 'roundTripSeconds', 'perMember', 'from', 'targets', 'errors'];
 
 /**
- * The heading of a part: a name that is made of words is written as such, and others are ids.
+ * Returns a part's heading. A camelCase name is split into words; any other name is treated as an id and left as is.
  *
  * @param {string} name
  * @param {{ kind: string }} part
@@ -24,7 +24,7 @@ export function headingOf(name, { kind }, all) {
 }
 
 /**
- * The status of a part, below its heading.
+ * Renders the status of a part, below its heading.
  *
  * @param {string} name
  * @param {{ kind: string, status: any }} part
@@ -42,7 +42,7 @@ export function statusOf(name, part) {
     return tables.length > 0 ? element('div', {}, tables) : element('p', { class: 'none' }, 'There are none.');
   }
   if (!isObject(status) || !Array.isArray(status[name]) || !status[name].some(isObject)) return valueOf(status);
-  const { [name]: rows, ...rest } = status; // the heading has said what they are
+  const { [name]: rows, ...rest } = status; // the heading already names these rows
   return element('div', {}, valueOf(rows), valueOf(rest));
 }
 
@@ -50,7 +50,7 @@ export function statusOf(name, part) {
  * Shows any value: a list of objects as a table, an object as names and values.
  *
  * @param {unknown} value
- * @param {string} [name] - what it is called in the object around it
+ * @param {string} [name] - the value's key in its parent object
  * @returns {HTMLElement}
  */
 function valueOf(value, name = '') {
@@ -68,11 +68,11 @@ function isObject(value) {
 }
 
 /**
- * What a key is shown as, and the name of its value: none for an id. JSON does not tell ids from names of fields, so no key gets a capital
- * letter, and only one in camel case is written in words.
+ * Returns a key's label, and the field name that selects its value's format (empty for an id). JSON does not
+ * distinguish ids from field names, so keys are never capitalised, and only camelCase keys are split into words.
  *
  * @param {string} key
- * @param {string} within - the name of its object
+ * @param {string} within - the name of the object that contains the key
  */
 function keyOf(key, within) {
   if (BY_ID.includes(within)) return { label: key, name: '' };
@@ -81,7 +81,7 @@ function keyOf(key, within) {
 
 /**
  * @param {Record<string, unknown>} object
- * @param {string} within - its name
+ * @param {string} within - the object's name
  */
 function listOf(object, within) {
   const rows = Object.entries(object).map(([key, value]) => {
@@ -110,7 +110,7 @@ function tableOf(rows) {
 }
 
 /**
- * A value in a few words.
+ * Formats a value as a short string.
  *
  * @param {string} name
  * @param {unknown} value

@@ -1,5 +1,5 @@
 /**
- * Bytes as people read them: `1.5 MiB`.
+ * Formats a byte count, such as `1.5 MiB`.
  *
  * @param {number} bytes
  */
@@ -10,7 +10,7 @@ export function bytes(bytes) {
 }
 
 /**
- * A duration as people read it: `3 min`.
+ * Formats a duration, such as `3 min`.
  *
  * @param {number} ms
  */
@@ -32,7 +32,7 @@ export function round(value) {
 }
 
 /**
- * The name of a value in words, and how it is written: `queuedBytes` is "queued", in bytes.
+ * Derives a label and a number format from a field name: `queuedBytes` is "queued", in bytes.
  *
  * @param {string} name
  * @returns {{ label: string, write: (value: number) => string }}
@@ -47,7 +47,7 @@ export function named(name) {
 }
 
 /**
- * `addMember` and `add-member` as "add member".
+ * Converts `addMember` or `add-member` to "add member".
  *
  * @param {string} name
  */
@@ -69,7 +69,7 @@ export function time(at) {
 }
 
 /**
- * A time, with its day unless that is today.
+ * Formats a time, with the date unless it is today.
  *
  * @param {string} at
  */

@@ -43,7 +43,7 @@ export function appMetrics(app: Pick<App, 'store' | 'jobs' | 'streams'>, options
   ] as Collector[]);
 }
 
-/** Has no values until the app first uses `sagas`. */
+/** Collects saga metrics. Reports no values until the app first uses `sagas`. */
 function sagaMetrics(parts: AppParts): Collector {
   let opened = parts.coordinator && transactionMetrics(parts.coordinator);
   const { metrics } = transactionMetrics(undefined as never) as Collector; // only `read` uses the coordinator
