@@ -26,10 +26,10 @@ export interface LeaseHolder {
   readonly identity: string;
 }
 
-/** The API server takes no larger `leaseTransitions`. */
+/** The largest `leaseTransitions` that the API server accepts. */
 const MAX_INT32 = 0x7fff_ffff;
 
-/** How our identities end, and those of Kubernetes' own controllers. */
+/** The random suffix of an identity, in our format or in the format of Kubernetes' own controllers. */
 const RANDOM_PART = /_(?:[\da-f]{16}|[\da-f]{8}-[\da-f-]{27})$/;
 
 /** Checks an answer of the API server. @throws MalformedError */
@@ -55,7 +55,8 @@ export function parseLease(key: string, answer: unknown): Lease {
 }
 
 /**
- * Checks that a write was stored as it was sent. Admission may change it, and rivals go by what is stored. A longer duration does no harm.
+ * Checks that a write was stored as it was sent. An admission controller may change it, and rivals act on the stored
+ * values. A longer duration does no harm.
  *
  * @throws QuorateError with code `invalid-config`
  */
@@ -77,7 +78,10 @@ export function holderOf({ spec }: Lease): LeaseHolder | null {
   return identity === '' ? null : { owner: identity.replace(RANDOM_PART, ''), identity };
 }
 
-/** A text that changes with each renewal, but not with labels or annotations: those do not show that the holder is alive. */
+/**
+ * A fingerprint that changes with each renewal. It ignores labels and annotations, which do not show that the holder is
+ * alive.
+ */
 export function recordOf({ metadata, spec }: Lease): string {
   const { holderIdentity, leaseDurationSeconds, acquireTime, renewTime, leaseTransitions } = spec;
   return JSON.stringify([metadata.uid, holderIdentity, leaseDurationSeconds, acquireTime, renewTime, leaseTransitions]);
@@ -87,7 +91,8 @@ export function recordOf({ metadata, spec }: Lease): string {
 export const TOKEN = /^[1-9]\d{0,19}$/;
 
 /**
- * The fencing token of the write that acquired a Lease. `leaseTransitions` cannot serve: it starts again after a delete.
+ * The fencing token of the write that acquired a Lease. `leaseTransitions` is unsuitable, because it resets when the
+ * Lease is deleted.
  *
  * @throws QuorateError with code `no-fencing`
  */
@@ -98,12 +103,12 @@ export function tokenOf(key: string, { metadata: { resourceVersion } }: Lease): 
   throw new QuorateError('no-fencing', `${found}, but a fencing token needs a number of up to 20 digits; ${remedy}`);
 }
 
-/** A time as the API server wants it: with exactly six decimals. */
+/** Formats a time as the API server requires: with exactly six decimals. */
 function microTime(wallMs: number): string {
   return dateAt(wallMs).toISOString().replace('Z', '000Z');
 }
 
-/** Whether client-go takes this time for the `renewTime` that the Lease has: it compares whole seconds. */
+/** Whether client-go would consider `wallMs` equal to the Lease's `renewTime`. It compares whole seconds. */
 export function isSameSecond({ spec }: Lease, wallMs: number): boolean {
   return spec.renewTime?.startsWith(microTime(wallMs).slice(0, -'.000000Z'.length)) === true;
 }

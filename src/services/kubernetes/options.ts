@@ -66,13 +66,13 @@ const MAX_NAME_LENGTH = 253;
 /** client-go sees only one renewal in each second. */
 const MIN_RENEW_EVERY_MS = 1000;
 
-/** As in client-go: the share of the retry period that a pause may be longer, and the least room for a renewal. */
+/** As in client-go, in retry periods: the maximum jitter of a poll, and the minimum renew deadline. */
 const JITTER = 1.2;
 
-/** Clocks of two machines may differ in speed by so much. */
+/** The assumed maximum rate difference between the clocks of two machines. */
 const CLOCK_DRIFT = 0.01;
 
-/** @param call - the public class @throws InvalidOptionError */
+/** @param call - the public class name, for error messages @throws InvalidOptionError */
 export function checkLeaseOptions(
   call: string,
   client: KubernetesClient,
@@ -116,7 +116,9 @@ function checkTimes(options: LeaseOptions): Pick<LeaseSettings, keyof LeaseSetti
   return { ttlMs, renewDeadlineMs, retryPeriodMs, renewEveryMs: Math.max(retryPeriodMs, MIN_RENEW_EVERY_MS) };
 }
 
-/** The pause between two reads of a candidate or an observer. The `Retry-After` of a failure makes it longer, by less than `ttlMs`. */
+/**
+ * The delay between two polls by a candidate or observer. A failure's `Retry-After` extends it by less than `ttlMs`.
+ */
 export function pollMs({ retryPeriodMs, ttlMs, random }: LeaseSettings, failure?: unknown): number {
   const askedMs = Math.min(retryAfterOf(failure) ?? 0, ttlMs);
   return Math.max(askedMs - retryPeriodMs, 0) + retryPeriodMs * (1 + JITTER * random());
@@ -127,7 +129,7 @@ export function longestPollMs({ retryPeriodMs }: LeaseSettings): number {
   return retryPeriodMs * (1 + JITTER);
 }
 
-/** The pause of a holder after so many writes in a row have failed. */
+/** A holder's backoff after `failures` consecutive failed writes. */
 export function retryMs({ retryPeriodMs, random }: LeaseSettings, failures: number): number {
   return backOffMs({ backoffMs: retryPeriodMs / 4, maxBackoffMs: retryPeriodMs }, failures, random);
 }

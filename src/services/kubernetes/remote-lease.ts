@@ -7,7 +7,7 @@ import { Revisions } from '../coordination/revisions.js';
 import { checkStored, holderOf, parseLease, recordOf, TOKEN, type Lease, type LeaseHolder } from './lease.js';
 import type { LeaseSettings } from './options.js';
 
-/** What a read has found. */
+/** The result of reading a Lease. */
 export interface Reading {
   /** `null` if there is no such object. */
   readonly lease: Lease | null;
@@ -20,8 +20,8 @@ type Verb = 'get' | 'create' | 'update';
 const LEASES = { group: 'coordination.k8s.io', version: 'v1', plural: 'leases' };
 
 /**
- * The answers that are a part of the protocol, by their reason: the 404 of a proxy has none, and says nothing of the Lease. A `create` that
- * finds nothing lacks its namespace, which is an error.
+ * The error reasons that are a normal part of the protocol. A proxy's 404 has no reason, so it is not mistaken for a
+ * missing Lease. `NotFound` on `create` means that the namespace is missing, which is a real error.
  */
 const EXPECTED: Readonly<Record<Verb, readonly string[]>> = {
   get: ['NotFound'],
@@ -49,8 +49,8 @@ export class RemoteLease {
   }
 
   /**
-   * A Lease has expired when its record has not changed for its own duration. The times in it come from other clocks, and are never
-   * compared with ours.
+   * Reads the Lease. It has expired when its record has not changed for its own duration. The times in it come from
+   * other clocks, and are never compared with ours.
    */
   async read(signal: AbortSignal | undefined): Promise<Reading> {
     const { clock, name, ttlMs } = this.settings;
@@ -81,9 +81,9 @@ export class RemoteLease {
   }
 
   /**
-   * Whether it is worth waiting after an error of {@link read} or {@link write}. A verb that is refused from the start shows a wrong setup.
-   * One that has worked before may work again, and a standby that has run for weeks should not end over it. The token and the way to the
-   * server have worked once any verb has.
+   * Whether to retry after an error from {@link read} or {@link write}. A verb that never worked indicates a
+   * misconfiguration. A verb that worked before may recover, and a standby that has run for weeks should not exit over
+   * it. Authentication and connection errors are retried once any verb has worked.
    */
   mayPass(error: unknown): boolean {
     return isTemporary(error) || this.#errorsOfWhatWorked.has(error as object);
@@ -94,7 +94,7 @@ export class RemoteLease {
     signal: AbortSignal | undefined,
   ): Promise<Lease | null> {
     const { namespace, renewDeadlineMs } = this.settings;
-    // A request that hangs leaves time for another one.
+    // Use at most half the deadline, so that a hung request leaves time for a retry.
     const limit = { signal, timeoutMs: Math.min(renewDeadlineMs / 2, this.#client.timeoutMs), letsProcessEnd: true };
     const see = this.#revisions.expect();
     let lease: Lease | null = null;

@@ -13,7 +13,7 @@ import { Topology, type Problem } from './topology.js';
 
 const FILTERED = 'so reads there can miss writes; remove the filter, or read only tables that it replicates';
 
-/** Polls the servers, and lets calls wait until the routing has a server for them. */
+/** Polls the servers, and queues calls until a server can be chosen for them. */
 export class Cluster {
   readonly topology: Topology;
   readonly routing: Routing;
@@ -49,12 +49,12 @@ export class Cluster {
     }
   }
 
-  /** Resolves once the primary is known. Rejects if there is none, or if a server is not what the options say. */
+  /** Resolves once the primary is known. Rejects if there is none, or if a server does not match the options. */
   async start(): Promise<void> {
     const { clock, timeoutMs } = this.#settings;
     const pollers = [...this.#pollers.values()];
     await whileHeld(clock, Promise.all(pollers.map((poller) => poller.poll())));
-    // Once more, so that a replica which is ahead of the primary is known to be a stranger.
+    // Poll the primary again, so that a replica that is still ahead of it is known to have a different history.
     if (this.topology.primary !== undefined) await this.sample(this.topology.primary.name);
     for (const poller of pollers) void poller.run(this.#closing.signal);
     const servers = [...this.topology.servers.values()];
@@ -69,7 +69,7 @@ export class Cluster {
     this.#changed();
   }
 
-  /** The server for a call: at once if there is one. */
+  /** Chooses the server for a call; synchronously if a server is available. */
   route(need: Need, timeoutMs: number, signal?: AbortSignal): Route | Promise<Route> {
     signal?.throwIfAborted();
     const { waitMs, maxWaiting } = this.#settings;
@@ -81,13 +81,13 @@ export class Cluster {
     return this.#wait(need, patientMs, timeoutMs, signal);
   }
 
-  /** Ends a call. */
+  /** Releases a route when its call has ended. */
   release(route: Route, failed: boolean): void {
     route.done({ failed });
     if (route.kind === 'fallback') this.waiting.check();
   }
 
-  /** An answer of a server to a poll that starts after this call; `undefined` if it gives none. */
+  /** Polls a server, and returns a sample taken after this call began; `undefined` if it does not answer. */
   async sample(name: string): Promise<Sample | undefined> {
     const { clock } = this.#settings;
     const now = clock.now();
@@ -97,7 +97,7 @@ export class Cluster {
     return server.sample !== before && server.sample!.sentAt >= now ? server.sample : undefined;
   }
 
-  /** Stops the use of a server until it answers a poll. */
+  /** Marks a server as unavailable until it answers a poll. */
   fail(name: string, error: unknown): void {
     this.topology.fail(name, error);
     this.#changed();

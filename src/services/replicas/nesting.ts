@@ -1,7 +1,7 @@
 import { createAsyncStorage } from '../../base/core/system.js';
 import type { Fallback } from './routing.js';
 
-/** Finds the fallback read whose work makes a call. It finds none on a platform without `AsyncLocalStorage`. */
+/** Tracks which fallback read the current call is nested in. Finds none on platforms without `AsyncLocalStorage`. */
 export class Nesting {
   readonly #storage = createAsyncStorage<Fallback>();
   #running = 0;

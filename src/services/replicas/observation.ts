@@ -1,7 +1,7 @@
 import type { Query } from '../../io/sql/query.js';
 
 /**
- * A place in a log of changes, and who wrote it. Indexes of one log can be compared only within one history.
+ * A position in a replication log, and its writer. Indexes of one log can be compared only within one history.
  *
  * |            | `log`             | `writer`          | `index`            |
  * | ---------- | ----------------- | ----------------- | ------------------ |
@@ -15,31 +15,33 @@ export interface Mark {
   readonly index: number;
 }
 
-/** What one poll learns of a server. */
+/** The result of polling a server. */
 export interface Observation {
   readonly isWritable: boolean;
-  /** The writer in the marks of its own writes. */
+  /** The `writer` id of this server's own writes. */
   readonly writer: string;
-  /** PostgreSQL only. A standby may be on a later one than it can tell. */
+  /** PostgreSQL only. A standby may be on a later timeline than it reports. */
   readonly timeline?: number;
-  /** One mark for each log. A replica shows all changes up to there, and a primary shows none beyond. */
+  /** One mark per log. A replica has at least these changes; a primary has no later changes. */
   readonly position: readonly Mark[];
-  /** Of a writable server: the last mark that it has of each writer, as far as it knows. */
+  /** For a writable server: its last known mark from each writer. */
   readonly history: readonly Mark[];
   /** The server's own clock, read before the position. */
   readonly serverTimeMs: number;
 }
 
-/** An observation, and when it was asked for and received by the clock of this process. */
+/** An observation with the local times of its request and response. */
 export interface Sample extends Observation {
   readonly sentAt: number;
   readonly answeredAt: number;
 }
 
-/** Queries the replication position of one server. Needs no special rights, and leaves no state on the connection. */
+/**
+ * Queries the replication position of one server. Needs no special privileges, and leaves no state on the connection.
+ */
 export type Probe = (query: Query) => Promise<Observation>;
 
-/** The last mark that a primary has of the log and writer of `mark`. */
+/** The primary's last mark with the same log and writer as `mark`. */
 export function endOf(primary: Observation, mark: Mark): Mark | undefined {
   return primary.history.find(({ log, writer }) => log === mark.log && writer === mark.writer);
 }
@@ -54,12 +56,12 @@ export function mayInclude(primary: Observation, mark: Mark): boolean {
   return mark.writer === primary.writer || includes(primary, mark);
 }
 
-/** Whether a replica has applied these changes. It and they must be of one history. */
+/** Whether a replica has applied these changes. The replica and the marks must share one history. */
 export function hasReached(replica: Observation, marks: readonly Mark[]): boolean {
   return marks.every((mark) => replica.position.some(({ log, index }) => log === mark.log && index >= mark.index));
 }
 
-/** Whether marks are of another cluster: the primary knows none of their logs. */
+/** Whether marks are from another cluster: the primary knows none of their logs. */
 export function areForeign(primary: Observation, marks: readonly Mark[]): boolean {
   return marks.length > 0 && !marks.some((mark) => primary.history.some(({ log }) => log === mark.log));
 }
@@ -69,7 +71,7 @@ export function marksBy(writer: string, server: Observation): Mark[] {
   return server.position.filter((mark) => mark.writer === writer);
 }
 
-/** A mark for messages. */
+/** Formats a mark for error messages. */
 export function describeMark({ log, writer, index }: Mark): string {
   return `position ${index} (log ${log}, timeline or server ${writer})`;
 }

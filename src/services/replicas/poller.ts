@@ -4,10 +4,10 @@ import { Batch, WakeablePause, withLimit, type Limit } from '../../base/waiting/
 import type { Database } from '../../io/sql/database.js';
 import type { Probe, Sample } from './observation.js';
 
-/** The pause between polls while calls wait for them, in milliseconds. */
+/** The poll interval while calls are waiting, in milliseconds. */
 const HURRIED_MS = 4;
 
-/** After so many failures in a row a server is no longer hurried: each poll would be another attempt to connect. */
+/** After this many consecutive failures, fast polling stops, since each poll would be a new connection attempt. */
 const MAX_HURRIED_FAILURES = 2;
 
 interface PollerOptions {
@@ -28,7 +28,9 @@ export class Poller {
   readonly #limit: Limit & { readonly what: string };
   readonly #pause: WakeablePause;
   readonly #polls = new Batch<undefined>(Infinity, () => this.#poll());
-  /** Whether a poll that has timed out may still wait for its connection: a pool cannot cancel that. */
+  /**
+   * Whether a poll is in flight. It may still wait for a connection after its timeout, since pools cannot cancel that.
+   */
   #isAsking = false;
   #failures = 0;
 
@@ -39,7 +41,7 @@ export class Poller {
     this.#pause = new WakeablePause(clock);
   }
 
-  /** Polls after each pause, until the signal aborts. */
+  /** Polls periodically until the signal aborts. */
   async run(signal: AbortSignal): Promise<void> {
     const { pollMs, isHurried } = this.#options;
     for (;;) {
@@ -50,12 +52,12 @@ export class Poller {
     }
   }
 
-  /** Ends the present pause. */
+  /** Starts the next poll immediately, unless the server keeps failing. */
   hurry(): void {
     if (this.#failures < MAX_HURRIED_FAILURES) this.#pause.wake();
   }
 
-  /** Resolves when a poll that starts after this call has ended, in whatever way. Callers share polls. */
+  /** Resolves when a poll that started after this call has succeeded or failed. Concurrent callers share a poll. */
   poll(): Promise<void> {
     return this.#polls.add(undefined);
   }
@@ -65,11 +67,11 @@ export class Poller {
     await withLimit(this.#limit, () => this.#ask()).catch(this.#options.onFailure);
   }
 
-  /** An answer counts also if its connection came too late for the poll. */
+  /** Queries the server. The answer is used even if the connection arrived after the poll timed out. */
   async #ask(): Promise<void> {
     const { database, probe, clock, onSample, onFailure } = this.#options;
     this.#isAsking = true;
-    this.#failures++; // until it has answered
+    this.#failures++; // reset when the server answers
     const asked = database.borrow(async (query, discard) => {
       const sentAt = clock.now();
       try {

@@ -2,18 +2,18 @@ import { isQuorateError } from '../../base/core/errors.js';
 import { fullReasonOf } from '../../io/sql/errors.js';
 import { includes, marksBy, type Sample } from './observation.js';
 
-/** What the polls have shown of one server. */
+/** The polled state of one server. */
 export interface Server {
   readonly name: string;
-  /** Whether the user has ruled out that it becomes the primary. */
+  /** Whether the server is listed in `replicaOnly`. */
   readonly isReplicaOnly: boolean;
-  /** Its last answer. It stays when the server fails. */
+  /** The last successful poll. It is kept when the server fails. */
   sample: Sample | undefined;
-  /** Why it has not answered since. */
+  /** The error since that poll; `undefined` if there is none. */
   failure: unknown;
-  /** Since when it answers in its present role without a failure. */
+  /** Since when the server has answered in its current role without a failure. */
   steadySince: number;
-  /** Since when all its answers say that it takes writes, if the last one does. */
+  /** Since when the server has been writable. Meaningful only if its last sample is writable. */
   writableSince: number;
 }
 
@@ -23,7 +23,9 @@ export type KnownServer = Server & { readonly sample: Sample };
 /** A poll that timed out may only have waited for a connection of a busy pool. */
 export const isSlow = ({ failure }: Server): boolean => isQuorateError(failure, 'timeout');
 
-/** Finds the primary among the servers of one cluster, or says why there is none. It never guesses between two. */
+/**
+ * Returns the primary of a cluster, or a message that explains why there is none. Never guesses between two candidates.
+ */
 export function findPrimary(servers: readonly KnownServer[]): KnownServer | string {
   const eligible = servers.filter(({ isReplicaOnly, sample }) => !isReplicaOnly || !sample.isWritable);
   const timeline = Math.max(...eligible.map(({ sample }) => sample.timeline ?? 0));
@@ -46,7 +48,7 @@ export function findPrimary(servers: readonly KnownServer[]): KnownServer | stri
   return `${found.name} takes writes, but ${successor.name} took over from it and now fails (${fullReasonOf(successor.failure)}); restart ${successor.name}`;
 }
 
-/** Whether a server began to take writes after another one, and has written what that one lacks. */
+/** Whether a server became writable after `earlier`, and has writes that `earlier` lacks. */
 function hasSucceeded({ sample, writableSince }: KnownServer, earlier: KnownServer): boolean {
   if (writableSince <= earlier.writableSince) return false;
   return marksBy(sample.writer, sample).some((mark) => !includes(earlier.sample, mark));

@@ -14,7 +14,7 @@ import type { Route } from './routing.js';
 import { NOTHING_SEEN, SessionEntries, sessionOf, type Seen } from './session-entries.js';
 import { describeServers, type ReplicaRouterStatus } from './status.js';
 
-/** How often `read` and `write` run their work when servers fail under it. */
+/** How many times `read` and `write` run their work if servers fail during it. */
 const MAX_ATTEMPTS = 3;
 
 /**
@@ -117,7 +117,7 @@ class Router<Name extends string> implements ReplicaRouter<Name> {
 
   session(token?: string | null): Session {
     const session = sessionOf(token);
-    this.#entries.seenBy(session); // refuses what a call would refuse
+    this.#entries.seenBy(session); // validates the token, as a call would
     return session;
   }
 
@@ -220,7 +220,7 @@ class Router<Name extends string> implements ReplicaRouter<Name> {
       result = await (route.fallback ? this.#nesting.run(route.fallback, () => work(route)) : work(route));
     } catch (error) {
       const isRepeated = attempt < MAX_ATTEMPTS && isWorthRepeating(route, error) && mayRepeat();
-      if (session !== undefined && !isRepeated) this.#noteRead(session, route, seen); // an error can tell of data too, or follow a commit
+      if (session !== undefined && !isRepeated) this.#noteRead(session, route, seen); // an error can also reveal data, or occur after a commit
       this.#failed(route, error);
       if (!isRepeated) throw error;
       return this.#call(kind, work, options, mayRepeat, attempt + 1);
@@ -232,7 +232,10 @@ class Router<Name extends string> implements ReplicaRouter<Name> {
     return result;
   }
 
-  /** A write can wait long for a connection, a lock or a frozen server. What it commits on a former primary is lost. */
+  /**
+   * Throws after a failover. A write can wait long for a connection, a lock or a frozen server, and a commit on a
+   * former primary is lost.
+   */
   #checkStillPrimary({ node, sample }: Route): void {
     if (sample.writer === this.#cluster.topology.latest!.writer) return;
     throw new QuorateError(
@@ -272,7 +275,7 @@ class Router<Name extends string> implements ReplicaRouter<Name> {
     else if (marks.length > 0) {
       this.#entries.addMarks(session, marks, topology.latest!);
       this.#entries.dropWrite(session, writer, before);
-    } else this.#entries.addRead(session, { by: server!, timeMs }, NOTHING_SEEN, false); // it has never written anything
+    } else this.#entries.addRead(session, { by: server!, timeMs }, NOTHING_SEEN, false); // the server has never written anything
   }
 }
 

@@ -6,20 +6,20 @@ import { isSlow, type KnownServer } from './primary.js';
 import type { Seen } from './session-entries.js';
 import type { Follower, Topology } from './topology.js';
 
-/** What a call asks of its server. */
+/** The requirements that a call places on its server. */
 export interface Need {
   readonly startedAt: number;
   readonly seen: Seen;
   /** How old the data of a replica may be when the call starts; `undefined` if it needs the primary. */
   readonly maxAgeMs: number | undefined;
-  /** The fallback read whose work makes this call. */
+  /** The fallback read in which this call is nested. */
   readonly outer?: Fallback | undefined;
 }
 
 /** A read that went to the primary because no replica could serve it. */
 export interface Fallback {
   isRunning: boolean;
-  /** How many fallback reads its work is running now. */
+  /** How many nested fallback reads are running. */
   nested: number;
 }
 
@@ -40,9 +40,12 @@ interface RoutingOptions {
   readonly nearMs: number;
 }
 
-/** Chooses the server of each call by what the polls have shown. It has no clock, and does no I/O. */
+/** Chooses the server of each call from the poll results. It has no clock, and does no I/O. */
 export class Routing {
-  /** How many reads that found no replica run now, by server: those that hang on a former primary take no room on the new one. */
+  /**
+   * The running fallback reads, counted per server so that reads that hang on a former primary use no slots on the new
+   * primary.
+   */
   readonly #fallbacks = new Map<string, number>();
   readonly #topology: Topology;
   readonly #options: RoutingOptions;
@@ -55,9 +58,10 @@ export class Routing {
   }
 
   /**
-   * @param isPatient - whether a read would rather wait for a replica that is nearly there than go to the primary
-   * @returns `undefined` if the call must wait for a poll, or for room on the primary
-   * @throws QuorateError with code `session-lost`, `wrong-cluster` or `no-primary` for a session that the primary cannot serve
+   * @param isPatient - whether a read should wait for a nearly caught-up replica instead of using the primary
+   * @returns `undefined` if the call must wait for a poll, or for a slot on the primary
+   * @throws QuorateError with code `session-lost`, `wrong-cluster` or `no-primary` for a session that the primary
+   *   cannot serve
    */
   choose(need: Need, isPatient: boolean): Route | undefined {
     const { primary, latest, followers, servers } = this.#topology;
@@ -90,14 +94,14 @@ export class Routing {
     return new QuorateError('replica-behind', `${problem}; look at the replicas in status(), or raise maxFallbacks`);
   }
 
-  /** Says why there is no primary, with the error of each server that fails. */
+  /** Builds the `no-primary` error, which includes the error of each failing server. */
   noPrimary(why = this.#topology.whyNoPrimary): QuorateError {
     const failing = [...this.#topology.servers.values()].filter(({ failure }) => failure !== undefined);
     const reasons = failing.map(({ name, failure }) => ` (${name}: ${fullReasonOf(failure)})`).join('');
     return new QuorateError('no-primary', `the primary is not known: ${why}${reasons}`, { cause: failing[0]?.failure });
   }
 
-  /** A read that waits for nested reads lends them its place, one at a time. Otherwise all places could wait for each other. */
+  /** A read lends its slot to its nested reads, one at a time. Otherwise reads that hold all slots could deadlock. */
   #fallBack(primary: KnownServer, outer: Fallback | undefined): Route | undefined {
     const mayBorrow = outer?.isRunning === true && outer.nested === 0;
     if (!mayBorrow && this.#fallbacksOn(primary) >= this.#options.maxFallbacks) return undefined;
@@ -128,7 +132,7 @@ export class Routing {
       const { node, done } = balancer.pick();
       return { node, kind: 'replica', sample: find(node)!.reached, done };
     } catch (error) {
-      if (isQuorateError(error, 'no-node')) return undefined; // those that are fit have weight 0
+      if (isQuorateError(error, 'no-node')) return undefined; // all eligible replicas have weight 0
       throw error;
     }
   }
@@ -136,8 +140,8 @@ export class Routing {
   #canServe({ server, reached, lagMs }: Follower, { seen, startedAt }: Need, maxAgeMs: number): boolean {
     if (maxAgeMs === Infinity ? lagMs > this.#options.maxLagMs : reached.sentAt < startedAt - maxAgeMs) return false;
     if (!hasReached(server.sample, seen.marks)) return false;
-    if (reached.sentAt > startedAt) return true; // it has all from before the call, whatever times the token claims
-    // A server does not go back on what it showed, unless it was restarted.
+    if (reached.sentAt > startedAt) return true; // the replica has everything from before the call, whatever times the token claims
+    // Reads on one server are monotonic, unless it has restarted.
     const steadyMs = this.#topology.primaryTimeAt(server.steadySince);
     return (
       seen.reads.every(
@@ -161,7 +165,8 @@ export class Routing {
     if (mark === undefined) return lost("the primary failed before it reported the position of this session's write");
     const has = `the session has seen ${describeMark(mark)}`;
     const down = [...this.#topology.servers.values()].filter(({ failure }) => failure !== undefined);
-    // With GTIDs a mark names its server. One that was a replica when it last answered may have been promoted since.
+    // With GTIDs a mark names its server. A server that was a replica when it last answered may have been promoted
+    // since.
     const author = down.find((one) => one.sample?.isWritable === false && one.sample.writer === mark.writer);
     if (author !== undefined && sample.timeline === undefined)
       return this.noPrimary(

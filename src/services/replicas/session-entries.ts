@@ -2,22 +2,22 @@ import { MalformedError } from '../../base/core/errors.js';
 import { Session, type Position, type SessionToken } from '../../replication/session-token/token.js';
 import { includes, type Mark, type Observation } from './observation.js';
 
-/** What a cookie has room for. */
+/** The size limit of a cookie. */
 const MAX_TOKEN_LENGTH = 4096;
 
 /** How many entries of one router a token may have. */
 export const MAX_ENTRIES = 64;
 
-/** Something that happened on a server, no later than `timeMs` by the primary's clock. */
+/** A read or write on a server, no later than `timeMs` by the primary's clock. */
 interface Visit {
-  /** The name of the server for a read, and its writer for a write. */
+  /** The server name for a read, or the writer id for a write. */
   readonly by: string;
   readonly timeMs: number;
 }
 
-/** What a session has seen of one cluster. */
+/** The positions, reads and writes that a session has recorded for one cluster. */
 export interface Seen {
-  /** The token that says so. */
+  /** The token from which these entries were parsed. */
   readonly token: SessionToken;
   readonly marks: readonly Mark[];
   /** A read may see more than the last poll of its server did, so only its time bounds what it saw. */
@@ -31,7 +31,8 @@ export const NOTHING_SEEN: Seen = { token: {}, marks: [], reads: [], writes: [] 
 const MARK = /^([\w-]{1,80})\.([\da-f]{1,10})$/;
 
 /**
- * Keeps what sessions have seen of one cluster in their tokens, as shards with these names and the epoch 0. Other shards stay as they are.
+ * Stores a session's history for one cluster in its token, as shards with these names and the epoch 0. Other shards
+ * stay as they are.
  *
  * | shard               | index                       |
  * | ------------------- | --------------------------- |
@@ -65,7 +66,10 @@ export class SessionEntries {
     return { token, marks, reads, writes };
   }
 
-  /** Adds marks. Each replaces the earlier marks of its log that the primary has: a lost one stays, to be reported. */
+  /**
+   * Adds marks. Each replaces earlier marks of the same log that the primary has. A mark lost in a failover stays, so
+   * that the loss is reported.
+   */
   addMarks(session: Session, marks: readonly Mark[], primary: Observation): void {
     for (const mark of marks) {
       const isRaised = raise(session, this.#shardOf(mark), mark.index);
@@ -77,7 +81,10 @@ export class SessionEntries {
     }
   }
 
-  /** Adds a read that has ended. It replaces the reads in `covered`, which its server had; and the writes, if that was a replica. */
+  /**
+   * Records a finished read. It replaces the reads in `covered`, which its server had caught up with. On a replica it
+   * replaces the writes in `covered` too.
+   */
   addRead(session: Session, { by, timeMs }: Visit, covered: Seen, isOnReplica: boolean): void {
     const [reads, writes] = [`${this.#prefix}r.`, `${this.#prefix}w.`];
     drop(
@@ -93,7 +100,10 @@ export class SessionEntries {
     raise(session, `${this.#prefix}w.${by}`, timeMs);
   }
 
-  /** Drops the write without a position that `covered` has of a writer, once the session has a later mark of that writer. */
+  /**
+   * Drops a writer's write of unknown position, if it is unchanged since `covered`. Call it once the session has a
+   * later mark from that writer.
+   */
   dropWrite(session: Session, writer: string, covered: SessionToken): void {
     const shard = `${this.#prefix}w.${writer}`;
     if (shard in covered) drop(session, (one, position) => one === shard && position === covered[shard]);
@@ -104,7 +114,7 @@ export class SessionEntries {
   }
 }
 
-/** Returns whether the session was behind. */
+/** Raises the session's index for a shard. Returns whether it changed. */
 function raise(session: Session, shard: string, index: number): boolean {
   if ((session.seen[shard]?.index ?? -1) >= index) return false;
   session.seen = { ...session.seen, [shard]: { epoch: 0, index } };
@@ -116,7 +126,7 @@ function drop(session: Session, isDropped: (shard: string, position: Position) =
   session.seen = Object.fromEntries(entries.filter(([shard, position]) => !isDropped(shard, position)));
 }
 
-/** The session of a token from outside, which may be percent-encoded as in a cookie. @throws MalformedError */
+/** Restores a session from an untrusted token, which may be percent-encoded as in a cookie. @throws MalformedError */
 export function sessionOf(token: unknown): Session {
   const session = new Session();
   if (token === undefined || token === null) return session;

@@ -8,13 +8,13 @@ export const MAX_SAMPLES = 256;
 /** A replica that answers, and follows the history of the primary. */
 export interface Follower {
   readonly server: KnownServer;
-  /** The newest sample of the primary that it has reached. */
+  /** The newest sample of the primary that this replica has caught up with. */
   readonly reached: Sample;
-  /** How much older that is than the newest of all, in milliseconds. */
+  /** How much older `reached` is than the primary's latest sample, in milliseconds. */
   readonly lagMs: number;
 }
 
-/** Why a server is not used. `isWrong`: it is not what the options say, and time will not mend that. */
+/** Why a server is not used. `isWrong` marks a misconfiguration, which waiting will not fix. */
 export interface Problem {
   readonly kind: 'unreachable' | 'writable' | 'foreign' | 'former-primary' | 'diverged' | 'other-timeline';
   readonly error: unknown;
@@ -23,7 +23,10 @@ export interface Problem {
 
 const hasAnswered = (server: Server): server is KnownServer => server.sample !== undefined;
 
-/** What the polls say of a cluster: which server is the primary, and how far each replica is. It has no clock, and does no I/O. */
+/**
+ * The cluster as seen by the polls: which server is the primary, and how far each replica lags. It has no clock, and
+ * does no I/O.
+ */
 export class Topology {
   readonly servers: ReadonlyMap<string, Server>;
   /** `undefined` while there is none; {@link whyNoPrimary} says why. */
@@ -34,7 +37,7 @@ export class Topology {
   failovers = 0;
   /** Samples of the last primary, the oldest first. */
   #samples: Sample[] = [];
-  /** Of each replica that seems ahead of the primary: its oldest answer that no sample of the primary has confirmed. */
+  /** For each replica that seems ahead of the primary: its oldest sample that the primary has not confirmed. */
   readonly #unconfirmed = new Map<Server, Sample>();
 
   constructor(names: readonly string[], replicaOnly: readonly string[] = []) {
@@ -42,12 +45,12 @@ export class Topology {
     this.servers = new Map(names.map((name) => [name, { name, isReplicaOnly: replicaOnly.includes(name), ...blank }]));
   }
 
-  /** The newest sample of the primary, or of the last one that there was. */
+  /** The newest sample of the current or most recent primary. */
   get latest(): Sample | undefined {
     return this.#samples.at(-1);
   }
 
-  /** Takes in the answer to a poll. */
+  /** Records the result of a poll. */
   observe(name: string, sample: Sample): void {
     const server = this.servers.get(name)!;
     const isNewRole = server.sample?.isWritable !== sample.isWritable;
@@ -58,13 +61,13 @@ export class Topology {
     this.#update();
   }
 
-  /** Stops the use of a server until it answers a poll. */
+  /** Marks a server as unavailable until it answers a poll. */
   fail(name: string, failure: unknown): void {
     this.servers.get(name)!.failure = failure ?? new Error('it failed without a reason');
     this.#update();
   }
 
-  /** A time that the primary's clock had not passed at this time of ours. All processes can compare such times. */
+  /** An upper bound on the primary's clock at the local time `now`. Such times are comparable across processes. */
   primaryTimeAt(now: number): number {
     const { serverTimeMs, sentAt } = this.latest!;
     return Math.ceil(serverTimeMs + (now - sentAt)) + 1; // the server's time is rounded down
@@ -115,7 +118,7 @@ export class Topology {
   #update(): void {
     const known = [...this.servers.values()].filter(hasAnswered);
     const ours = known.filter(({ sample }) => !this.#isForeign(sample));
-    const found = findPrimary(ours.length > 0 ? ours : known); // all were replaced, if none is ours
+    const found = findPrimary(ours.length > 0 ? ours : known); // if all servers are foreign, the whole cluster was replaced
     this.primary = typeof found === 'string' ? undefined : found;
     if (typeof found === 'string') this.whyNoPrimary = found;
     else if (found.sample !== this.latest) this.#keep(found.sample);
@@ -131,7 +134,10 @@ export class Topology {
     else if (isConfirmed(this.#unconfirmed.get(server))) this.#unconfirmed.set(server, server.sample);
   }
 
-  /** A change that a replica has and the primary has not. To be ahead of an earlier poll of the primary is normal. */
+  /**
+   * Finds a change that a replica has and the primary lacks. Being ahead of an older poll of the primary is normal, and
+   * does not count.
+   */
   #strayMarkOf(server: Server, latest: Sample): Mark | undefined {
     const early = this.#unconfirmed.get(server);
     if (early !== undefined && early.answeredAt < latest.sentAt)

@@ -43,7 +43,7 @@ export type KeyedClient<M extends Methods> = {
   ) => Promise<CheckedOutputOf<M[Name]>>;
 };
 
-/** Between attempts at the same owner. A new owner is tried at once. */
+/** The backoff between attempts at the same owner. A new owner is tried immediately. */
 const PAUSES = { backoffMs: 10, maxBackoffMs: 500 };
 
 /** How often an idempotent call may reach a handler. */
@@ -88,7 +88,7 @@ export class ShardClient implements AsyncDisposable {
     return Object.freeze(Object.fromEntries(keyed)) as KeyedClient<M>;
   }
 
-  /** Only the store says who gets a call. @internal */
+  /** Does nothing: only the store decides where calls go. @internal */
   serverLeaves(): void {}
 
   /**
@@ -108,7 +108,7 @@ export class ShardClient implements AsyncDisposable {
 
   async #dialMembers(addresses: MemberAddresses): Promise<void> {
     for await (const { members, owners } of this.#statuses) {
-      // A member that leaves is still an owner.
+      // Include the owners, since a leaving member still owns shards.
       const all = new Map([...owners, ...members].flatMap((one) => (one === null ? [] : [[one.id, one.address]])));
       addresses.add(Array.from(all, ([id, address]) => ({ id, address, role: 'voter' })));
       addresses.keep([...all.keys()]);
@@ -151,7 +151,10 @@ export class ShardClient implements AsyncDisposable {
     }
   }
 
-  /** A transport does not reach its own node. Values are copied all the same, so that no caller shares memory with a handler. */
+  /**
+   * Calls the owner. A local owner is called directly, since a transport cannot reach its own node. Values are still
+   * copied, so that callers share no memory with handlers.
+   */
   async #request(owner: ShardOwner, input: unknown, call: OutgoingCall, leftMs: number): Promise<unknown> {
     const { signal, metadata } = call;
     const timeoutMs = Math.min(Math.max(1, Math.ceil(leftMs)), Number.MAX_SAFE_INTEGER);
@@ -170,7 +173,7 @@ export class ShardClient implements AsyncDisposable {
   }
 }
 
-/** Whether no handler has seen the call, or it was cut and may be repeated. */
+/** Whether to retry: the call never reached a handler, or it was interrupted and is safe to repeat. */
 function mayRepeat(error: unknown, isRepeatable: boolean): boolean {
   const { kind, outcome } = meaningOf(error);
   if (outcome === 'failed') return kind === 'not-taken';

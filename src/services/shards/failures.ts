@@ -5,7 +5,7 @@ import { doubled } from '../../base/waiting/index.js';
 const MIN_FAILURES = 3;
 const MIN_FAILING_MS = 5000;
 
-/** Two failures that are further apart are not in a row. */
+/** Failures further apart than this do not count as consecutive. */
 const MAX_GAP_MS = 60_000;
 
 /** How long a shard is declined. The time doubles while the process keeps failing. */
@@ -57,7 +57,7 @@ export class Failures {
     return [...this.#streaks].filter(([, { declinedUntil }]) => now < declinedUntil);
   }
 
-  /** After a pause the process may get other shards than before, so the pauses of all shards count. */
+  /** The backoff is shared across shards, since the process may get different shards once it has ended. */
   #newStreak(now: number): Streak {
     let pauseMs = FIRST_PAUSE_MS;
     for (const earlier of this.#streaks.values())

@@ -30,7 +30,7 @@ export interface OwnedShard extends Guard {
   requireValid(): void;
 }
 
-/** What a {@link Holding} does with its shard. */
+/** Options of a {@link ShardOwnership}. */
 export interface HoldingRules {
   readonly run: (shard: OwnedShard) => unknown;
   readonly drainMs: number;
@@ -40,10 +40,10 @@ export interface HoldingRules {
   readonly failed: () => void;
 }
 
-/** How long a shard whose `run` has failed rests, in milliseconds. */
+/** The delay before a shard is released after its `run` has failed, in milliseconds. */
 const REST_MS = 1000;
 
-/** One ownership of one shard, from the start of `run` to the end of all work. */
+/** One period of owning a shard, from the start of `run` until all its work has ended. */
 export class Holding {
   readonly owned: OwnedShard;
   /** Resolves when the shard may go to the next owner. */
@@ -68,12 +68,12 @@ export class Holding {
     this.ended = this.#hold(rules).finally(unwatch);
   }
 
-  /** Whether new work may begin. Looks at the clock. */
+  /** Whether new work may begin. Checks the session against the clock. */
   get isOpen(): boolean {
     return this.#isValid() && !this.#releasing.signal.aborted;
   }
 
-  /** Does work that a handover waits for. @throws RequestError with code `shard-moved`; what the work throws */
+  /** Runs work that a handover must wait for. @throws RequestError with code `shard-moved`; any error of `work` */
   async call<Result>(work: (shard: OwnedShard) => Result | PromiseLike<Result>): Promise<Result> {
     const { shard, signal } = this.owned;
     return this.#counted(async () => {
@@ -135,12 +135,12 @@ export class Holding {
     const isDrained = await waitAtMost({ clock, timeoutMs: drainMs, letsProcessEnd: true }, this.#drained.promise);
     if (isDrained === undefined) report(new TimeoutError(`the request to stop the work on shard ${shard}`, drainMs));
     this.#over.abort(releasing.reason);
-    await this.#rest.wait(REST_MS); // skipped unless it was a failure of `run` alone that ended it
+    await this.#rest.wait(REST_MS); // waits only if the ownership ended because `run` failed
   }
 
   async #run({ run, report, failed }: HoldingRules): Promise<void> {
     const { releasing } = this.owned;
-    await Promise.resolve(); // `run` finds its shard in `owned`
+    await Promise.resolve(); // defer, so that `Shards.owned` already has this shard when `run` starts
     try {
       if (this.isOpen) await run(this.owned);
       else this.#stop();

@@ -13,14 +13,17 @@ export interface ShardMember {
   readonly address: string | null;
 }
 
-/** What the key of a member and those of its shards hold. `term` is new for each session, so two processes may have one id. */
+/**
+ * The value stored in a member's key and in the keys of its shards. `term` is unique per session, so two processes may
+ * share an id.
+ */
 export interface Tenure extends ShardMember {
   readonly term: string;
-  /** Only in the key of a member, and not from release 0.2.0. */
+  /** Present only in a member's key. Release 0.2.0 does not write it. */
   readonly prefers?: Preferences | undefined;
 }
 
-/** The name of {@link shardOf} in what is stored, so that a later version can refuse or keep it. */
+/** The stored name of the hash that {@link shardOf} uses, so that a later version can keep or reject it. */
 export const HASH = 'murmur3';
 
 /** The shard of a key: the same in all processes and versions. */
@@ -28,12 +31,14 @@ export function shardOf(key: string, count: number): number {
   return count === 1 ? 0 : hashKey32(key) % count;
 }
 
-/** The keys of one set of shards: `layout`, and `members/TERM` and `owners/SHARD`, which live with the session of their member. */
+/**
+ * The key prefix of a shard set. Below it are `layout`, and the session-bound keys `members/TERM` and `owners/SHARD`.
+ */
 export function prefixOf(name: string): string {
   return `shards/${checkName(name)}/`;
 }
 
-/** What all processes of one set of shards must agree on. */
+/** The settings that all processes of a shard set must agree on. */
 export interface Layout {
   readonly name: string;
   readonly count: number;
@@ -64,11 +69,11 @@ export async function agreeOnLayout(store: CoordinationStore, layout: Layout, op
   }
 }
 
-/** What a store says of one set of shards. */
+/** A local copy of a shard set's keys in the store. */
 export class ShardView {
-  /** By term. */
+  /** The members, by term. */
   readonly members = new Map<string, Tenure & { readonly revision: bigint }>();
-  /** By shard. */
+  /** The owner of each shard. */
   readonly owners = new Map<number, Tenure & { readonly token: bigint }>();
   layout: string | undefined;
   readonly #prefix: string;
@@ -77,7 +82,7 @@ export class ShardView {
     this.#prefix = prefixOf(name);
   }
 
-  /** As it is now. */
+  /** Reads the current view from the store. */
   static async read(store: CoordinationStore, name: string, options: CallOptions): Promise<ShardView> {
     const view = new ShardView(name);
     view.apply({ type: 'resync', ...(await store.list(prefixOf(name), options)) });
@@ -112,7 +117,10 @@ function preferencesOf(stored: unknown): Preferences | undefined {
   return typeof declines === 'object' && declines !== null ? (stored as Preferences) : undefined;
 }
 
-/** A value that we did not write is of no term: it is not a member, and blocks a shard until it is deleted. */
+/**
+ * Parses a stored record. A foreign value matches no term: it is not a member, and blocks its shard until it is
+ * deleted.
+ */
 function tenureOf({ text }: Entry): Tenure {
   try {
     const { id, address, term, prefers } = JSON.parse(text) as Partial<Record<keyof Tenure, unknown>>;

@@ -1,8 +1,8 @@
-/** What a member asks of the plan. It is stored in the member's key. */
+/** A member's preferences for shard assignment, stored in its key. */
 export interface Preferences {
   /** The shards that keep failing in this member, each with the time of its first failure. */
   readonly declines: Readonly<Record<number, number>>;
-  /** Whether it stays out of the plan while all shards have an owner. */
+  /** Whether the member takes no shards while all shards have an owner, during `joinDelayMs`. */
   readonly waits: boolean;
   /** As in {@link plan}. */
   readonly spreads: boolean;
@@ -11,21 +11,22 @@ export interface Preferences {
 type Owners = (string | undefined)[];
 
 /**
- * Who is to own each shard: as evenly as can be, and with as few moves. All members compute this from the same lists, and get the same.
- * A step towards the result never changes it, so members that have seen more or fewer steps still agree.
+ * Assigns shards to members as evenly as possible, with the fewest moves. All members compute the same result from the
+ * same input. A move towards the result never changes it, so members that have seen different numbers of moves still
+ * agree.
  *
- * @param owners - by shard; `undefined` for one that is free
- * @param members - those who take shards. An owner that is not among them is leaving
- * @param spreads - gives the larger shares by the members' names alone. Names are random, so many small sets of shards
- * spread over the processes, and do not all stay with the first
- * @returns by shard; `undefined` while there are no members
+ * @param owners - the current owner of each shard; `undefined` if it is free
+ * @param members - the members that accept shards. Any other owner is leaving
+ * @param spreads - assigns the larger shares by member name alone. Names are random, so many small shard sets spread
+ *   over the processes instead of all staying with the first
+ * @returns the planned owner of each shard; `undefined` while there are no members
  */
 export function plan(owners: Owners, members: readonly string[], spreads = false): Owners {
   const counts = new Map(members.map((member) => [member, 0]));
   for (const owner of owners) if (owner !== undefined && counts.has(owner)) counts.set(owner, counts.get(owner)! + 1);
   const [share, larger] = [Math.floor(owners.length / members.length), owners.length % members.length];
   const byName = [...members].sort();
-  // The larger shares go first to those who have one already.
+  // Members that already have a larger share keep it.
   const ranked = spreads
     ? byName
     : [...byName].sort((a, b) => Number(counts.get(b)! > share) - Number(counts.get(a)! > share));
@@ -41,8 +42,8 @@ export function plan(owners: Owners, members: readonly string[], spreads = false
 }
 
 /**
- * As {@link plan}, with the preferences of the members. They count only if all members state some: release 0.2.0 knows
- * none, and members with different plans would leave shards without an owner.
+ * As {@link plan}, with the preferences of the members. These apply only if all members have published preferences:
+ * release 0.2.0 does not support them, and members with different plans would leave shards without an owner.
  */
 export function planPreferred(
   owners: Owners,

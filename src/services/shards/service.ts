@@ -27,7 +27,7 @@ export type KeyedHandlers<M extends Methods> = {
   ) => OutputOf<M[Name]> | Promise<OutputOf<M[Name]>>;
 };
 
-/** The metadata that has the key of a call, percent-encoded. */
+/** The metadata field that carries a call's key, percent-encoded. */
 export const KEY_FIELD = 'shard-key';
 
 /**
@@ -42,7 +42,7 @@ export function implementSharded<M extends Methods>(
   handlers: KeyedHandlers<M>,
 ): Implementation {
   checkShards(shards);
-  implement(checkUnary(service), handlers as unknown as Handlers<M>); // checks that none is missing
+  implement(checkUnary(service), handlers as unknown as Handlers<M>); // checks that no handler is missing
   const owned = (name: string) => (input: unknown, context: CallContext) => {
     const key = keyOf(context);
     return shards.runOwned(key, (shard): unknown => handlers[name]!(input as never, { key, shard, context }));

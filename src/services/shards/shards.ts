@@ -88,7 +88,7 @@ export interface OwnerOptions extends CallOptions {
 const MAX_SHARDS = 1024;
 const OPEN_WITHIN_MS = 30_000;
 
-/** The pause between two sessions, in milliseconds. */
+/** The delay between two sessions, in milliseconds. */
 const REST_MS = 100;
 
 /**
@@ -134,7 +134,7 @@ export async function joinShards(store: CoordinationStore, options: ShardsOption
   return new Shards(rules, member, owns ? ttlMs : null);
 }
 
-/** A text that no process has had. */
+/** Generates a random, unique id. */
 export function labelOf(store: CoordinationStore): string {
   const random = randomOf(store);
   return random === undefined ? systemLabel().slice(0, 20) : Math.floor(random() * 2 ** 52).toString(36);
@@ -268,7 +268,12 @@ export class Shards implements AsyncDisposable {
     return this.close();
   }
 
-  /** Never this process, nor an earlier one at its address, unless it takes work now: a redirect to that would loop. @internal */
+  /**
+   * The current owner of a shard. Never returns this process, or a predecessor at its address, unless it can serve the
+   * shard now: a redirect there would loop.
+   *
+   * @internal
+   */
   ownerNow(shard: number): ShardOwner | undefined {
     const owner = this.#rules.view.owners.get(shard);
     if (owner === undefined || owner.term === '') return undefined;
@@ -317,7 +322,7 @@ export class Shards implements AsyncDisposable {
     for (const feed of this.#feeds) feed.end();
   }
 
-  /** Is a member for as long as one session lives. */
+  /** Runs as a member for the lifetime of one session. */
   async #serve(ttlMs: number): Promise<void> {
     const { store, report } = this.#rules;
     const { signal } = this.#closing;

@@ -11,7 +11,7 @@ import { Holding, type HoldingRules } from './holding.js';
 import { prefixOf, requireLayout, type Layout, type ShardView, type Tenure } from './layout.js';
 import { planPreferred } from './plan.js';
 
-/** What all terms of a member share. */
+/** The settings shared by all terms of a member. */
 export interface TermRules extends Omit<HoldingRules, 'failed'>, Layout {
   readonly store: CoordinationStore;
   readonly view: ShardView;
@@ -19,12 +19,16 @@ export interface TermRules extends Omit<HoldingRules, 'failed'>, Layout {
   readonly waitsUntil?: number;
   /** As in `Preferences`. */
   readonly spreads?: boolean;
-  /** Called when the view or the holdings may have changed. */
+  /** Called when the view or the owned shards may have changed. */
   readonly changed: () => void;
   readonly logging?: LogOptions;
 }
 
-/** Keeps the view up to date, and says when it has changed. @throws the reason of the signal; QuorateError with code `layout-differs` */
+/**
+ * Keeps the view up to date, and calls `changed` after each change.
+ *
+ * @throws the reason of the signal; QuorateError with code `layout-differs`
+ */
 export async function followStore(rules: TermRules, signal: AbortSignal, changed: () => void): Promise<void> {
   const { store, name, view, report } = rules;
   for await (const event of store.watch(prefixOf(name), { signal, onError: report })) {
@@ -44,8 +48,8 @@ const WRITE_WITHIN_MS = 5000;
 const BACK_OFF = { backoffMs: 50, maxBackoffMs: 2000 };
 
 /**
- * A member for as long as one session lives. It acts only on what its watch shows, again and again, so a write whose answer is lost
- * needs no care of its own.
+ * Membership in a shard set for the lifetime of one session. It is a reconciliation loop that acts only on the watched
+ * view, so a write whose answer is lost needs no special handling.
  */
 export class Term {
   readonly tenure: Tenure;
@@ -54,7 +58,7 @@ export class Term {
   readonly #session: Session;
   readonly #prefix: string;
   readonly #pause: WakeablePause;
-  /** By shard, the last token that was held or given back. Its key may be gone though the view still shows it. */
+  /** The last token that was used or released for each shard. Its key may be gone although the view still shows it. */
   readonly #spentTokens = new Map<number, bigint>();
   readonly #failures: Failures;
   #isLeaving = false;
@@ -68,7 +72,7 @@ export class Term {
     this.#failures = new Failures(rules.clock);
   }
 
-  /** Takes and gives shards until the session ends. @throws what ends the watch */
+  /** Acquires and releases shards until the session ends. @throws the error that ends the watch */
   async run(): Promise<void> {
     const { signal } = this.#session;
     let steering: Promise<void> | undefined;
@@ -107,7 +111,7 @@ export class Term {
     this.#pause.wake();
   }
 
-  /** An operator has deleted a key, or a failover has lost it. */
+  /** Stops work on shards whose key was deleted by an operator, or lost in a failover. */
   #dropLost(): void {
     for (const [shard, holding] of this.holdings) {
       const owner = this.#rules.view.owners.get(shard);
@@ -132,7 +136,7 @@ export class Term {
     }
   }
 
-  /** Starts and stops work as the view demands, and says which writes are missing. */
+  /** Starts and stops work to match the plan, and returns the store writes that are still needed. */
   #follow(): Write[] {
     const { count, view, changed } = this.#rules;
     const { term } = this.tenure;

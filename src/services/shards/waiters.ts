@@ -16,7 +16,7 @@ export class Waiters {
     this.#what = what;
   }
 
-  /** Waits until `look` finds something. Resolves with `undefined` when the time is up. @throws OverloadedError; ClosedError */
+  /** Waits until `look` returns a value. Resolves with `undefined` on timeout. @throws OverloadedError; ClosedError */
   async until<Found>(look: () => Found | undefined, limit: Omit<Limit, 'clock'>): Promise<Found | undefined> {
     if (this.isClosed) throw new ClosedError(this.#what);
     const now = look();

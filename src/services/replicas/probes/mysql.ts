@@ -9,9 +9,10 @@ const SHARED = { time: `${MICROS.mysql} DIV 1000`, readonly: '@@global.read_only
 const FILTERS = ['do_db', 'ignore_db', 'do_table', 'ignore_table', 'wild_do_table', 'wild_ignore_table'];
 
 /**
- * Makes the probe of one MariaDB or MySQL server. It detects the kind of server on its first call, and after each error.
+ * Creates the probe of one MariaDB or MySQL server. It detects the kind of server on its first call, and after each
+ * error.
  *
- * @param onFilter - gets the rules of the server's replication filter, if they are new at those times
+ * @param onFilter - called with the server's replication filter, if detection finds new rules
  */
 export function mysqlProbe(onFilter?: (rules: string) => void): Probe {
   let probe: Probe | undefined;
@@ -20,7 +21,7 @@ export function mysqlProbe(onFilter?: (rules: string) => void): Probe {
     try {
       if (probe === undefined) {
         const isMariadb = /MariaDB/i.test((await textsOf(query, { version: 'VERSION()' })).version);
-        const rules = await filterOf(query, isMariadb).catch(() => ''); // in MySQL, the user may lack the right
+        const rules = await filterOf(query, isMariadb).catch(() => ''); // in MySQL, the user may lack the privilege
         if (rules !== '' && rules !== known) onFilter?.((known = rules));
         probe = isMariadb ? askMariadb : askMysql;
       }
@@ -57,7 +58,7 @@ async function askMariadb(query: Query): Promise<Observation> {
   });
   const isWritable = !isOn(readonly);
   if (isWritable && !isOn(binlog)) throw withoutGtids('it takes writes and has no binary log', 'log_bin');
-  // A replica logs a change before it shows it, so its log does not count.
+  // A replica logs a change before it becomes visible, so its binary log is ignored.
   const marks = parseGtids(isWritable ? `${copied},${logged}` : applied);
   const history = isWritable ? highestOf(marks, ({ log, writer }) => `${log}-${writer}`) : [];
   return { isWritable, writer: id, position: highestOf(marks, ({ log }) => log), history, serverTimeMs: Number(time) };
@@ -90,7 +91,7 @@ async function askMysql(query: Query): Promise<Observation> {
   return { isWritable, writer, position, history, serverTimeMs: Number(time) };
 }
 
-/** A UUID folded to 32 bits. Tokens have the whole of it as the log. */
+/** Folds a UUID to 32 bits. Tokens still carry the full UUID, as the log name. */
 function writerOf(uuid: string): string {
   const words = uuid.replaceAll('-', '').match(/.{8}/g) ?? [];
   return words.reduce((sum, word) => (sum * 31 + parseInt(word, 16)) % 2 ** 32, 0).toString(16);

@@ -29,18 +29,18 @@ const FROM = 'FROM pg_is_in_recovery() AS standby';
 /** The bytes of the header of a WAL page, and of the first page of a segment. */
 const [PAGE_HEADER, SEGMENT_HEADER] = [24, 40];
 
-/** How many timelines are remembered, and how many earlier ones of each. */
+/** The maximum number of cached timelines, and of ancestors per timeline. */
 const MAX_TIMELINES = 100;
 
-/** After how many milliseconds WAL that is still not flushed counts as left behind. */
+/** How long WAL may stay unflushed before the probe forces a flush, in milliseconds. */
 const UNFLUSHED_MS = 50;
 
 type Answer = Record<keyof typeof COLUMNS, string>;
 
-/** The ends of the timelines before a timeline, by cluster and timeline. The probes of all servers share it. */
+/** Where each ancestor of a timeline ended, by cluster and timeline. Shared by the probes of all servers. */
 export type Timelines = Map<string, readonly Mark[]>;
 
-/** Makes the probe of one PostgreSQL server. */
+/** Creates the probe of one PostgreSQL server. */
 export function postgresProbe(timelines: Timelines): Probe {
   const flushLeftovers = flusher();
   let highestShown = 1;
@@ -62,7 +62,9 @@ function parseLsn(text: string): number {
   return parseInt(high, 16) * 2 ** 32 + parseInt(low, 16);
 }
 
-/** On an empty page the insert position is behind the header, where no standby gets before the next record. */
+/**
+ * On an empty page, the insert position is after the header, which no standby reaches until the next record is written.
+ */
 function endOfLastRecord({ inserted, page, segment }: Answer): number {
   const lsn = parseLsn(inserted);
   if (lsn % Number(segment) === SEGMENT_HEADER) return lsn - SEGMENT_HEADER;
@@ -84,9 +86,10 @@ function flusher(): (query: Query, inserted: number, flushed: number, timeMs: nu
 }
 
 /**
- * Where the timelines before that of a primary ended, as far as that can be learnt.
+ * Finds where the ancestors of a primary's timeline ended, as far as possible.
  *
- * @param highestShown - the highest timeline in its earlier answers. A promotion skips the numbers that other servers have taken
+ * @param highestSeen - the highest timeline that this server reported before. A promotion skips numbers that other
+ *   servers have used
  */
 async function earlierTimelines(
   query: Query,
@@ -112,7 +115,7 @@ async function earlierTimelines(
   return ends;
 }
 
-/** `undefined` if the user may not read it. */
+/** Reads a timeline's history file; `undefined` if the user lacks the permission. */
 async function readHistoryFile(query: Query, log: string, timeline: number): Promise<Mark[] | undefined> {
   const file = `pg_wal/${timeline.toString(16).toUpperCase().padStart(8, '0')}.history`;
   try {

@@ -1,7 +1,9 @@
 import { QuorateError } from '../../../base/core/errors.js';
 import type { Query } from '../../../io/sql/query.js';
 
-/** Runs a query for one row, and gives its values as texts, whatever types the driver makes of them. NULL is the empty text. */
+/**
+ * Queries one row, and returns its values as strings, whatever types the driver uses. NULL becomes the empty string.
+ */
 export async function textsOf<Column extends string>(
   query: Query,
   columns: Readonly<Record<Column, string>>,
