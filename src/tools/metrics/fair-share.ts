@@ -1,8 +1,8 @@
 import type { MetricFamily } from './family.js';
 
 /**
- * How many series each family may show, so that all together have at most `room`. The groups get equal shares, and within a group the
- * families; what a small one does not need goes to the others. So the largest are cut, whichever came first.
+ * Divides a budget of series among metric families with max-min fairness: first among the groups, then among each
+ * group's families. Unused shares are redistributed, so the largest families are truncated, regardless of order.
  */
 export function shareSeries(groups: readonly (readonly MetricFamily[])[], room: number): Map<MetricFamily, number> {
   const sizeOf = ({ samples }: MetricFamily): number => samples.length;

@@ -19,10 +19,10 @@ export interface MetricFamily extends Pick<Metric, 'type' | 'name' | 'help'> {
 }
 
 /**
- * The values that a metric has now.
+ * Reads a metric's current samples, skipping invalid rows.
  *
- * @param failed - gets the error of the first row that is left out
- * @throws what its `read` throws
+ * @param failed - called with the error of the first invalid row
+ * @throws any error from the metric's `read`
  */
 export function readFamily<Source>(
   metric: Metric<Source>,
@@ -54,7 +54,7 @@ function labelsOf(names: readonly string[], row: readonly unknown[], constant: L
   return all;
 }
 
-/** The series of a sample: one, or the buckets, sum and count of a histogram. */
+/** Expands a sample into series: one for a number, or the buckets, sum and count for a histogram. */
 export function* seriesOf(
   name: string,
   { labels, value }: MetricSample,

@@ -2,13 +2,16 @@ import type { HistogramStatus } from '../../base/core/histogram.js';
 import { wellFormed } from '../../base/core/key.js';
 import type { Metric } from './metric.js';
 
-/** A metric, as far as its names depend on it. */
+/** The fields of a metric that determine its series names. */
 export type Named = Pick<Metric, 'name' | 'type'>;
 
-/** How metrics are written. */
+/** A text exposition format for metrics. */
 export interface Format {
   readonly contentType: string;
-  /** Makes a function that gives name and type for the lines before the samples of one of these metrics. */
+  /**
+   * Given all metrics of a scrape, returns a function that gives a metric's name and type for its `HELP` and `TYPE`
+   * lines.
+   */
   heads(all: readonly Named[]): (metric: Named) => { readonly name: string; readonly type: string };
   helpText(help: string): string;
   /** Whether `_sum` and `_count` are written. */
@@ -17,7 +20,7 @@ export interface Format {
   readonly end: string;
 }
 
-/** The text format of Prometheus, version 0.0.4, which all scrapers take. */
+/** The text format of Prometheus, version 0.0.4, which all scrapers accept. */
 const textFormat: Format = {
   contentType: 'text/plain; version=0.0.4; charset=utf-8',
   heads:
@@ -33,18 +36,19 @@ const openMetricsFormat: Format = {
   contentType: 'application/openmetrics-text; version=1.0.0; charset=utf-8',
   heads(all) {
     const kept = new Set(['', ...all.flatMap(namesKept)]);
-    // As a counter, `jobs_total` would be a second family `jobs` beside a gauge of that name. Without a type it has the same series.
+    // A counter `jobs_total` has the family name `jobs`, which would collide with a gauge `jobs`. Type `unknown` avoids
+    // that and yields the same series.
     return (metric) =>
       metric.type === 'counter' && kept.has(familyName(metric))
         ? { name: metric.name, type: 'unknown' }
         : { name: familyName(metric), type: metric.type };
   },
   helpText: escapeText,
-  hasSum: ({ limits: [lowest = 0], sum }) => lowest >= 0 && sum >= 0, // a sum is a counter there
+  hasSum: ({ limits: [lowest = 0], sum }) => lowest >= 0 && sum >= 0, // OpenMetrics treats `_sum` as a counter
   end: '# EOF\n',
 };
 
-/** What OpenMetrics calls a metric. */
+/** A metric's family name in OpenMetrics. */
 export function familyName({ name, type }: Named): string {
   return type === 'counter' ? name.replace(/_total$/, '') : name;
 }
@@ -55,28 +59,30 @@ const ENDINGS: Readonly<Record<string, readonly string[]>> = {
   summary: ['', '_sum', '_count', '_created'],
 };
 
-/** The names that OpenMetrics keeps for the samples of a metric. */
+/** The names that OpenMetrics reserves for the samples of a metric. */
 export function namesKept(metric: Named): string[] {
   return (ENDINGS[metric.type] ?? ['']).map((ending) => familyName(metric) + ending);
 }
 
-/** A label as both formats write it. */
+/** Formats a label as `name="value"`. Both formats use this syntax. */
 export function labelText(name: string, value: string): string {
   const text = wellFormed(String(value));
   return `${name}="${/["\\\n]/.test(text) ? escapeText(text) : text}"`;
 }
 
-/** Backslashes first: those that are put in front of others must stay. */
+/** Escapes backslashes first, so that the backslashes added afterwards are not escaped again. */
 function escapeText(text: string): string {
   return text.replaceAll('\\', '\\\\').replaceAll('\n', '\\n').replaceAll('"', '\\"');
 }
 
-/** A number as both formats write it. */
+/** Formats a number, with `+Inf` and `-Inf` for infinities, as both formats require. */
 export function numberText(value: number): string {
   return Number.isFinite(value) || Number.isNaN(value) ? String(value) : value > 0 ? '+Inf' : '-Inf';
 }
 
-/** A limit of a histogram. It always has a point, as Prometheus stores it: so all formats give the same series. */
+/**
+ * Formats a bucket bound. Integers get `.0`, as Prometheus stores them, so that all formats produce the same series.
+ */
 export function limitText(limit: number): string {
   return Number.isSafeInteger(limit) ? `${limit}.0` : numberText(limit);
 }
@@ -96,8 +102,8 @@ export function histogramText(name: string, labels: string, histogram: Histogram
 }
 
 /**
- * The format that a scraper prefers, by its header `Accept`. OpenMetrics only goes to those that name it: others, such as browsers, would
- * not know what to do with it.
+ * Chooses the format from the `Accept` header. OpenMetrics must be requested by name, because other clients, such as
+ * browsers, cannot handle it.
  */
 export function chooseFormat(accept: string | null | undefined): Format {
   const wanted = (accept ?? '').split(',').map((range) => {

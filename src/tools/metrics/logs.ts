@@ -55,7 +55,7 @@ export function logEvents(
 ): void;
 export function logEvents(node: object, logger: Logger): void {
   const log = toLog(logger);
-  const events = node as Pick<RaftNode, 'on'>; // all have these
+  const events = node as Pick<RaftNode, 'on'>; // all node types have these events
   events.on('leader', (leader) => log(leader === null ? 'warn' : 'info', 'leader changed', { leader }));
   events.on('snapshotFailed', (error) => log('warn', 'snapshot failed', { error }));
   events.on('tooLarge', (entry) => log('warn', 'entry too large for a member', { ...entry }));

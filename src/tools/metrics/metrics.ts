@@ -45,13 +45,13 @@ export interface MetricsOptions extends ReportOptions {
   readonly maxSeries?: number;
 }
 
-/** A collector and the labels that tell it from others of its kind. */
+/** A collector and the labels that distinguish it from similar collectors. */
 interface Entry {
   readonly collector: Collector;
   readonly labels: Labels;
 }
 
-/** Gets all metrics by their names. It may throw to refuse new ones. */
+/** Receives all metrics by name whenever collectors change. It may throw to reject a new collector. */
 type Follower = (metrics: ReadonlyMap<string, Omit<MetricFamily, 'samples'>>) => void;
 
 /** The metrics of {@link Metrics} itself. */
@@ -71,7 +71,7 @@ export const ownMetrics: readonly Metric<{ readonly errors: number; readonly mis
  */
 export class Metrics {
   readonly #entries = new Set<Entry>();
-  /** For each name, the first metric, and the labels of all collectors that have it. */
+  /** For each metric name: its first definition, and the label sets of all collectors that define it. */
   readonly #named = new Map<string, { readonly metric: Metric; readonly keys: Set<string> }>();
   readonly #followers = new Set<Follower>();
   readonly #labels: Labels;
@@ -129,7 +129,7 @@ export class Metrics {
     };
   }
 
-  /** @internal Calls a function now and whenever collectors change, until the returned one is called. */
+  /** @internal Calls a listener now and whenever collectors change. Returns a function that removes the listener. */
   follow(follower: Follower): () => void {
     this.#tell([follower]);
     this.#followers.add(follower);
@@ -168,7 +168,7 @@ export class Metrics {
       kind: collector.metrics[0]?.name,
       families: this.#read(collector, labels),
     }));
-    const kinds = new Map<string | undefined, MetricFamily[]>(); // a thousand caches count as one collector
+    const kinds = new Map<string | undefined, MetricFamily[]>(); // collectors of one kind, such as 1,000 caches, get a single share
     for (const { kind, families } of read) {
       if (!kinds.has(kind)) kinds.set(kind, []);
       for (const family of families) kinds.get(kind)!.push(family);
@@ -196,7 +196,7 @@ export class Metrics {
     this.#report(error);
   };
 
-  /** One metric that cannot be read takes no other with it. */
+  /** Reads a collector. A metric that throws is skipped without affecting the others. */
   #read({ read, metrics }: Collector, labels: Labels): MetricFamily[] {
     const attempt = (job: () => MetricFamily[]): MetricFamily[] => {
       try {
@@ -215,10 +215,13 @@ export class Metrics {
 
 const NAME = /^[a-zA-Z_][a-zA-Z0-9_]*$/;
 
-/** Endings that parsers of OpenMetrics keep for samples. */
+/** Suffixes that OpenMetrics reserves for sample names. */
 const RESERVED = /_(total|created|bucket|count|sum)$/;
 
-/** @throws InvalidOptionError when Prometheus would refuse the name of a metric or of its labels, or take it for another one */
+/**
+ * @throws InvalidOptionError when Prometheus would refuse the name of a metric or of its labels, or confuse it with
+ *   another metric
+ */
 function checkMetric({ type, name, help, labels }: Metric): void {
   if (typeof help !== 'string') throw new InvalidOptionError('help', help, `a sentence about ${name}`);
   if (!NAME.test(name)) throw new InvalidOptionError('name', name, 'letters, digits and _, and not start with a digit');

@@ -27,7 +27,7 @@ export function registerMetrics(metrics: Metrics, registry: PromClientRegistry):
   if (typeof (registry as Partial<PromClientRegistry> | undefined)?.registerMetric !== 'function')
     throw new InvalidOptionError('registry', registry, 'a Registry of prom-client, such as its export register');
   let scrape: Promise<Scrape> | undefined;
-  // The registry asks for all its metrics in one turn.
+  // The registry reads all its metrics in the same tick, so they share one collection.
   const read = (): Promise<Scrape> =>
     (scrape ??= Promise.resolve().then(() => {
       scrape = undefined;
@@ -36,7 +36,7 @@ export function registerMetrics(metrics: Metrics, registry: PromClientRegistry):
       return { families, format, headOf: format.heads([...families.values()]) };
     }));
   const show = (wanted: ReadonlyMap<string, Described>): void => {
-    // Only the registry knows what it has: the program may have cleared it.
+    // Query the registry each time, because the application may have cleared it.
     const all = registry.getMetricsAsArray() as readonly (Named & { readonly owner?: Metrics })[];
     const ours = new Set(all.filter(({ owner }) => owner === metrics).map(({ name }) => name));
     const added = [...wanted.values()].filter(({ name }) => !ours.has(name));
@@ -56,7 +56,7 @@ export function registerMetrics(metrics: Metrics, registry: PromClientRegistry):
 
 type Described = Omit<MetricFamily, 'samples'>;
 
-/** All values at one time, and how the registry writes them. */
+/** The values of one scrape, and the registry's output format. */
 interface Scrape {
   readonly families: ReturnType<typeof joinFamilies>;
   readonly format: Format;
@@ -74,7 +74,7 @@ function checkNames(added: readonly Named[], others: readonly Named[]): void {
   }
 }
 
-/** What a registry takes for a metric of its own. */
+/** Wraps a metric in an object that a registry accepts as a `prom-client` metric. */
 function standIn(metric: Described, owner: Metrics, read: () => Promise<Scrape>): object {
   const { name, help, type } = metric;
   const valuesOf = ({ families }: Scrape, format?: Format): { metricName?: string; labels: Labels; value: number }[] =>
@@ -92,7 +92,7 @@ function standIn(metric: Described, owner: Metrics, read: () => Promise<Scrape>)
     get name() {
       return name;
     },
-    // For OpenMetrics the registry cuts `_total` from the name of a counter, for good.
+    // Ignore writes: for OpenMetrics, the registry would permanently strip `_total` from a counter's name.
     set name(_) {},
     get: async () => ({ name, help, type, aggregator: 'sum', values: valuesOf(await read()) }),
     async getForPromString() {

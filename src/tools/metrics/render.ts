@@ -32,12 +32,15 @@ export function renderMetrics(families: Iterable<MetricFamily>, accept?: string 
   return { contentType: format.contentType, body: body + format.end };
 }
 
-/** All samples of a name, by the text of their labels. */
+/** All samples of one metric name, keyed by their formatted labels. */
 interface JoinedFamily extends Omit<MetricFamily, 'samples'> {
   readonly samples: Map<string, MetricSample>;
 }
 
-/** One family for each name. A series that comes twice would make Prometheus refuse all: the first one counts. */
+/**
+ * Merges families with the same name. Keeps only the first of duplicate series, which would make Prometheus reject the
+ * scrape.
+ */
 export function joinFamilies(families: Iterable<MetricFamily>): ReadonlyMap<string, JoinedFamily> {
   const byName = new Map<string, JoinedFamily>();
   for (const family of families) {
@@ -47,7 +50,7 @@ export function joinFamilies(families: Iterable<MetricFamily>): ReadonlyMap<stri
     for (const sample of family.samples) {
       let own = '';
       for (const label in sample.labels) own += `${own === '' ? '' : ','}${labelText(label, sample.labels[label]!)}`;
-      if (!samples.has(own) && (sample.value as unknown) !== null) samples.set(own, sample); // JSON has null for Infinity
+      if (!samples.has(own) && (sample.value as unknown) !== null) samples.set(own, sample); // JSON turns Infinity into null
     }
   }
   return byName;

@@ -2,10 +2,10 @@ import { InvalidOptionError } from '../../base/core/errors.js';
 import type { HistogramStatus } from '../../base/core/histogram.js';
 import type { Metric } from './metric.js';
 
-/** As database drivers give counts and sums. */
+/** A numeric string, as database drivers return for counts and sums. */
 const DECIMAL = /^\s*[-+]?(?:\d+\.?\d*|\.\d+)(?:e[-+]?\d+)?\s*$/i;
 
-/** What a metric shows of a value; nothing for `null` and `undefined`. @throws InvalidOptionError */
+/** Validates and converts a metric's value. Returns `undefined` for a nullish value. @throws InvalidOptionError */
 export function checkedValue(
   { type, name }: Pick<Metric, 'type' | 'name'>,
   value: unknown,
@@ -19,10 +19,14 @@ export function checkedValue(
   throw new InvalidOptionError(name, value, '0 or more; use a gauge for a number that can fall');
 }
 
-/** A scrape does not wait. @throws InvalidOptionError for a promise, whose rejection then does not end the process */
+/**
+ * Rejects promises, because a scrape is synchronous. The promise is marked as handled, so it cannot crash the process.
+ *
+ * @throws InvalidOptionError
+ */
 export function checkNotPromised<Value>(name: string, value: Value): Value {
   if (typeof (value as Partial<PromiseLike<unknown>> | null | undefined)?.then !== 'function') return value;
-  // Other thenables, such as the queries of an ORM, would start now.
+  // Native promises only: attaching a handler would start a lazy thenable, such as an ORM query.
   if (Object.prototype.toString.call(value) === '[object Promise]') (value as Promise<unknown>).catch(() => {});
   throw new InvalidOptionError(
     name,
@@ -43,7 +47,7 @@ function checkedHistogram(name: string, value: object & { status?: () => unknown
     !Number.isNaN(sum);
   if (!isValid)
     throw new InvalidOptionError(name, value, 'a Histogram or its status(), with ascending limits and counts');
-  // The bucket +Inf is always written.
+  // Drop an explicit +Inf bucket, because rendering always adds one.
   const end = limits.at(-1) === Infinity ? -1 : limits.length;
   return { limits: limits.slice(0, end), within: within.slice(0, end), count, sum };
 }

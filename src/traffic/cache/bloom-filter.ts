@@ -2,7 +2,7 @@ import { InvalidOptionError } from '../../base/core/errors.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
 import { hashText } from './hash-key.js';
 
-/** Half a gigabyte. */
+/** The maximum filter size: 512 MiB. */
 const MOST_BITS = 2 ** 32;
 
 /** Options of {@link BloomFilter}. */
@@ -79,7 +79,7 @@ export class BloomFilter {
     return { bits, bitsPerKey, falsePositiveRate: (this.#ones / bits) ** bitsPerKey };
   }
 
-  /** Two hashes give all the places (Kirsch & Mitzenmacher 2006). */
+  /** Derives all of a key's bit positions from two hashes (Kirsch & Mitzenmacher 2006). */
   #bitsOf(key: string): number[] {
     if (typeof key !== 'string') throw new InvalidOptionError('key', key, 'a string, such as String(id)');
     const [first, step] = [hashText(key, 1), hashText(key, 2) | 1];

@@ -16,10 +16,13 @@ import {
   type Settings,
 } from './options.js';
 
-/** The time to live of one value: negative if it has expired already. */
+/** The valid range for one value's TTL. A negative TTL means that the value has already expired. */
 export const TIME_LEFT = { min: -Infinity, max: Infinity, integer: false };
 
-/** After so many uses, a reading of the clock ends at the next `await`: a loop of awaited hits never ends its turn. */
+/**
+ * After this many uses, the cached time is refreshed in a microtask, because a loop of awaited hits never yields to the
+ * event loop.
+ */
 const USES_OF_TIME = 64;
 
 /**
@@ -89,7 +92,7 @@ export class Cache<Key, Value> {
   async fetch(key: Key, options?: FetchOptions): Promise<Value | undefined> {
     const signal = checkSignal(checkOptionKeys('fetch', options, 'signal', this.#options)?.signal);
     const entry = this.#entries.get(key);
-    const value = entry?.value as Value | undefined; // a loader may change the cache, and the entry with it
+    const value = entry?.value as Value | undefined; // read now: a loader may modify the cache and this entry
     const staleMs = this.#staleMsOf(entry);
     if (entry !== undefined && staleMs < this.#settings.staleWhileRevalidateMs) {
       this.#hits++;
@@ -107,7 +110,7 @@ export class Cache<Key, Value> {
       load = this.#join(key, value);
       return await this.#loads!.wait(load, signal);
     } catch (error) {
-      const old = this.#entries.get(key); // not one that was deleted meanwhile
+      const old = this.#entries.get(key); // look it up again: it may have been deleted meanwhile
       if (old === undefined || signal?.aborted || this.#staleMsOf(old) >= this.#settings.staleIfErrorMs) throw error;
       this.#staleOnError++;
       this.#reportOnce(error, key, load);
@@ -137,12 +140,12 @@ export class Cache<Key, Value> {
     return entry !== undefined;
   }
 
-  /** The entry of a key, which does not count as used. @internal */
+  /** Returns a key's entry without counting it as a use. @internal */
   entryOf(key: Key): Entry | undefined {
     return this.#entries.get(key);
   }
 
-  /** Forgets all keys. */
+  /** Removes all keys. */
   clear(): void {
     this.#loads?.voidAll();
     this.#entries.clear();
@@ -166,7 +169,7 @@ export class Cache<Key, Value> {
     };
   }
 
-  /** For how long it has been out of date; negative while it is fresh. */
+  /** How long ago the entry expired; negative while it is fresh. */
   #staleMsOf(entry: Entry | undefined): number {
     if (entry === undefined) return Infinity;
     return entry.freshUntil === null ? -Infinity : this.#time.now() - entry.freshUntil;
@@ -190,14 +193,14 @@ export class Cache<Key, Value> {
     }
   }
 
-  /** @param load - none if there were too many */
+  /** @param load - `undefined` if the load never started because of `maxLoads` */
   #reportOnce(error: unknown, key: Key, load: Load<Key, Value> | undefined): void {
     if (load?.isReported === true) return;
     if (load !== undefined) load.isReported = true;
     this.#report(error, key);
   }
 
-  /** The load has succeeded, even if `ttlMs` or `sizeOf` fails for its value. */
+  /** Caches a loaded value. An error from `ttlMs` or `sizeOf` is reported, but does not fail the load. */
   #storeLoaded(key: Key, value: Value | undefined, loadMs: number): void {
     try {
       this.#store(key, value, loadMs);
@@ -229,7 +232,10 @@ export class Cache<Key, Value> {
     }
   }
 
-  /** A new entry, for which others are given up. The last of them is used again: to collect old ones would take longer than all the rest. */
+  /**
+   * Evicts entries until a new one fits, and returns it. Reuses the last evicted object, because garbage collection
+   * would dominate the cost.
+   */
   #makeRoom(key: Key, size: number): Entry {
     const { maxBytes, maxEntries } = this.#settings;
     let entry: Entry | undefined;
@@ -250,7 +256,7 @@ export class Cache<Key, Value> {
     const { sizeOf } = this.#options;
     if (value === undefined || sizeOf === undefined) return 1;
     const size = checkNumber('sizeOf(value)', sizeOf(value, key), { min: 0, integer: false });
-    return Math.max(1, Math.ceil(size)); // 0 is that of an empty text
+    return Math.max(1, Math.ceil(size)); // an empty string has size 0
   }
 
   #evict(): Entry {
@@ -272,16 +278,16 @@ export class Cache<Key, Value> {
 }
 
 /**
- * Whether to load a value again although it is still fresh for `leftMs`: XFetch (Vattani et al. 2015). Callers draw for themselves, so the first
- * of them begins about as long before the end as a load takes.
+ * Whether to refresh a value that is still fresh for `leftMs`: XFetch (Vattani et al. 2015). Each caller decides at
+ * random, so the first refresh starts roughly one load duration before expiry.
  */
 function isDueEarly(leftMs: number, loadMs: number, eagerness: number, random: () => number): boolean {
   return -loadMs * eagerness * Math.log(random()) >= leftMs;
 }
 
 /**
- * The time, read once in each turn of the event loop, where the clock says when that is over: to ask the platform takes as long as all the
- * rest of a hit.
+ * Caches the time for one event loop turn, if the clock supports `soon`. Reading the system clock would double the cost
+ * of a hit.
  */
 class TurnTime {
   readonly #clock: Clock;
@@ -303,21 +309,20 @@ class TurnTime {
     this.#now = this.#clock.now();
     this.#uses = 0;
     if (this.#isKnown) return this.#now;
-    // A clock that a test moves by hand cannot say when its turn ends.
+    // A manual test clock cannot signal the end of a turn, so its time is never cached.
     this.#isKnown = 'soon' in this.#clock;
     if (this.#isKnown) soon(this.#clock, () => (this.#isKnown = false));
     return this.#now;
   }
 }
 
-/** One load of a key, for all who wait for it, and the context that the loader sees. */
+/** One load of a key, shared by all waiting callers. It is also the context passed to the loader. */
 class Load<Key, Value> implements LoadContext {
   readonly key: Key;
   readonly previous: Value | undefined;
-  /** When it began. */
   readonly began: number;
   readonly result = deferred<Value | undefined>();
-  /** How many wait for it. */
+  /** The number of callers waiting for the result. */
   waiters = 0;
   /** Whether its failure was reported. */
   isReported = false;
@@ -330,7 +335,7 @@ class Load<Key, Value> implements LoadContext {
     this.began = began;
   }
 
-  /** Made when a loader first asks for it: many never do. */
+  /** Created lazily, because many loaders never use it. */
   get signal(): AbortSignal {
     if (this.#controller === null) {
       this.#controller = new AbortController();
@@ -345,29 +350,29 @@ class Load<Key, Value> implements LoadContext {
   }
 }
 
-/** What {@link Loads} works with. */
+/** Options of {@link SharedLoads}. */
 interface LoadsOptions<Key, Value> {
   readonly load: Loader<Key, Value>;
   readonly timeoutMs: number;
   readonly maxLoads: number;
   readonly clock: Clock;
-  /** Keeps what was loaded, unless its key was deleted or set meanwhile. */
+  /** Caches a loaded value. Not called if the key was deleted or set during the load. */
   readonly store: (key: Key, value: Value | undefined, tookMs: number) => void;
 }
 
 /**
- * Loads each key once for all who ask for it meanwhile. A load belongs to all of them: it is aborted when the last one leaves, and the next
- * caller begins another one.
+ * Coalesces concurrent loads of the same key. A load is aborted when its last caller cancels, and the next caller
+ * starts a new load.
  */
 class Loads<Key, Value> {
-  /** How many were begun. */
+  /** The number of loads started. */
   begun = 0;
-  /** How many failed or took too long. */
+  /** The number of loads that failed or timed out. */
   failed = 0;
   readonly #options: LoadsOptions<Key, Value>;
-  /** What one who asks for a key joins. */
+  /** The load that new callers join, for each key. */
   readonly #current = new Map<Key, Load<Key, Value>>();
-  /** All that are under way: also those whose key was deleted or set since. */
+  /** All running loads, including invalidated loads. */
   readonly #underWay = new Set<Load<Key, Value>>();
   readonly #deadlines: Deadlines<Load<Key, Value>>;
 
@@ -385,24 +390,24 @@ class Loads<Key, Value> {
     });
   }
 
-  /** How many are under way. */
+  /** The number of running loads. */
   get size(): number {
     return this.#underWay.size;
   }
 
-  /** Whether one who asks for this key joins others. */
+  /** Whether the key has a running load that a new caller would join. */
   has(key: Key): boolean {
     return this.#current.has(key);
   }
 
-  /** Joins the load of a key, which begins unless it is under way. @throws OverloadedError */
+  /** Joins the key's running load, or starts one. @throws OverloadedError */
   join(key: Key, previous: Value | undefined): Load<Key, Value> {
     const load = this.#current.get(key) ?? this.#begin(key, previous);
     load.waiters++;
     return load;
   }
 
-  /** Waits for a load that was joined, and keeps the process alive. @throws its error; the reason of the signal */
+  /** Waits for a joined load, and keeps the process alive. @throws the load's error, or the signal's reason */
   wait(load: Load<Key, Value>, signal: AbortSignal | undefined): Promise<Value | undefined> {
     return new Promise((resolve, reject) => {
       const leave = (reason: unknown): void => {
@@ -411,17 +416,17 @@ class Loads<Key, Value> {
       };
       let unwatch: Cancel = () => {};
       load.result.promise.then(resolve, reject).finally(() => unwatch());
-      if (signal?.aborted === true) leave(signal.reason); // by the loader itself
+      if (signal?.aborted === true) leave(signal.reason); // the loader itself aborted the signal
       else unwatch = watchLimit({ clock: this.#options.clock, signal }, () => {}, leave);
     });
   }
 
-  /** What is being loaded for this key may be out of date: those who wait get it, and it is not kept. */
+  /** Marks the key's running load as stale. Its waiters still get the result, but the result is not cached. */
   void(key: Key): void {
     this.#current.delete(key);
   }
 
-  /** The same for all keys. */
+  /** Marks all running loads as stale. */
   voidAll(): void {
     this.#current.clear();
   }
@@ -458,7 +463,7 @@ class Loads<Key, Value> {
     load.result.reject(error);
   }
 
-  /** Whether it was still under way. */
+  /** Unregisters a load, and returns whether it was still running. */
   #end(load: Load<Key, Value>): boolean {
     if (this.#current.get(load.key) === load) this.#current.delete(load.key);
     return this.#underWay.delete(load);

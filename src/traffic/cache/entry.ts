@@ -45,37 +45,40 @@ export interface EvictionPolicy {
  */
 export type EvictionPolicyClass = new (random: () => number) => EvictionPolicy;
 
-/** Entries in an order, the oldest first. An entry is in one list at a time. Every call takes O(1). */
+/**
+ * An intrusive, circular, doubly linked list of entries, oldest first. An entry is in at most one list. All operations
+ * are O(1).
+ */
 export class EntryList {
-  /** Stands between the last and the first. */
+  /** The sentinel node between the last and the first entry. */
   readonly #end = new Entry();
   size = 0;
 
-  /** The first one; `undefined` when there is none. */
+  /** The oldest entry; `undefined` if the list is empty. */
   get first(): Entry | undefined {
     return this.size === 0 ? undefined : this.#end.after;
   }
 
-  /** The one after this one, and after the last one the first. */
+  /** Returns the next entry, wrapping around from the last to the first. */
   next(entry: Entry): Entry {
     const { after } = entry;
     return after === this.#end ? after.after : after;
   }
 
-  /** Puts an entry last that is in no list. */
+  /** Appends an entry, which must not be in any list. */
   append(entry: Entry): void {
     linkBefore(this.#end, entry);
     this.size++;
   }
 
-  /** Takes an entry of this list out. */
+  /** Removes an entry, which must be in this list. */
   remove(entry: Entry): void {
     unlink(entry);
-    entry.before = entry.after = entry; // else what is gone would keep others in memory
+    entry.before = entry.after = entry; // so that a removed entry does not retain its neighbours
     this.size--;
   }
 
-  /** Puts an entry of this list last. */
+  /** Moves an entry of this list to the end. */
   moveToEnd(entry: Entry): void {
     if (entry.after === this.#end) return;
     unlink(entry);

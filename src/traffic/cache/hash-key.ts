@@ -1,11 +1,11 @@
-/** Spreads what tells two numbers apart over all 32 bits. */
+/** Mixes an integer so that each input bit affects all 32 output bits. */
 export function mix(bits: number): number {
   let hash = Math.imul(bits ^ (bits >>> 16), 0x7feb_352d);
   hash = Math.imul(hash ^ (hash >>> 15), 0x846c_a68b);
   return (hash ^ (hash >>> 16)) >>> 0;
 }
 
-/** A hash of a text: an unsigned 32-bit number. Two seeds give two that have nothing to do with each other. Not for secrets. */
+/** Hashes a string to an unsigned 32-bit integer. Different seeds give independent hashes. Not cryptographic. */
 export function hashText(text: string, seed: number): number {
   let hash = mix(seed ^ text.length);
   for (let i = 0; i < text.length; i++) {

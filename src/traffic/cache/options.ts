@@ -18,7 +18,7 @@ export interface LoadContext {
  * Loads the value of a key; return `undefined` if the key does not exist. `previous` is the expired value, if it is
  * still cached. Return it if the source reports no change.
  */
-// Its own parameter, since a context with the type of the value would keep the compiler from inferring that type.
+// `previous` is a separate parameter, because putting `Value` in the context type would break type inference.
 export type Loader<Key, Value> = (
   key: Key,
   context: LoadContext,
@@ -110,9 +110,9 @@ export interface CacheOptions<Key, Value> extends LogOptions {
    * @defaultValue none: the errors go to `log`
    */
   readonly onError?: (error: unknown, key: Key) => void;
-  /** Tells the time. @defaultValue `systemClock` */
+  /** The time source. @defaultValue `systemClock` */
   readonly clock?: Clock;
-  /** Draws numbers in [0, 1), for early refreshes and `WTinyLfu`. @defaultValue `systemRandom` */
+  /** Returns random numbers in [0, 1), for early refreshes and `WTinyLfu`. @defaultValue `systemRandom` */
   readonly random?: () => number;
 }
 
@@ -158,11 +158,11 @@ export interface CacheStatus {
   readonly failedLoads: number;
 }
 
-/** A `Map` that changes all the time has room for twice as many. */
+/** Half the maximum size of a `Map`, which needs twice the capacity under constant inserts and deletes. */
 const MOST_ENTRIES = 2 ** 23;
 const DURATION = { min: 0, max: Infinity, integer: false };
 
-/** The options of a cache, checked, with their defaults. */
+/** The validated cache options, with defaults applied. */
 export type Settings<K, V> = Required<Omit<CacheOptions<K, V>, 'load' | 'mayExist' | 'onError' | 'log' | 'sizeOf'>>;
 
 /** @throws InvalidOptionError */

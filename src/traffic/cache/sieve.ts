@@ -11,7 +11,7 @@ const [UNUSED, USED] = [0, 1];
  */
 export class Sieve implements EvictionPolicy {
   readonly #entries = new EntryList();
-  /** Where the next search begins; `undefined` is at the oldest one. */
+  /** The entry at which the next eviction sweep starts; `undefined` means the oldest. */
   #hand: Entry | undefined;
 
   add(entry: Entry): void {
@@ -31,7 +31,7 @@ export class Sieve implements EvictionPolicy {
     let entry = this.#hand ?? this.#entries.first!;
     for (; entry.mark === USED; entry = this.#entries.next(entry)) entry.mark = UNUSED;
     this.#hand = entry;
-    this.remove(entry); // moves the hand on
+    this.remove(entry); // advances the hand
     return entry;
   }
 }

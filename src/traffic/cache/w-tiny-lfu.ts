@@ -4,7 +4,10 @@ import { hashText, mix } from './hash-key.js';
 const [WINDOW, PROBATION, PROTECTED] = [0, 1, 2];
 const WINDOW_SHARE = 0.01;
 const PROTECTED_SHARE = 0.8;
-/** From this count on a newcomer may win a tie, once in so many times: keys chosen to share a victim's counts would else keep it out. */
+/**
+ * A candidate with at least this frequency is occasionally admitted without beating the victim. Otherwise keys crafted
+ * to collide with the victim's counters could block all admissions.
+ */
 const TIE_COUNT = 6;
 const TIE_CHANCE = 1 / 128;
 
@@ -91,32 +94,35 @@ export class WTinyLfu implements EvictionPolicy {
 }
 
 const MAX_COUNT = 15;
-/** Bytes for each entry of the cache, so that few keys share all of their counts. */
+/** Sketch bytes per cache entry: enough that few keys collide on all their counters. */
 const BYTES_PER_ENTRY = 16;
-/** Counts stand in blocks of 64 bytes, which processors fetch together: a row of 16 for each of a key's four. */
+/**
+ * Counters are grouped in 64-byte blocks, the size of a CPU cache line. A block has four rows of 16, and a key uses one
+ * counter per row.
+ */
 const BLOCK_BITS = 6;
 /**
- * After how many uses for each block all counts are halved, so that what was popular once is forgotten: 20 for each entry. Earlier, keys
- * that are used equally often would differ by one, and push each other out.
+ * All counters are halved after this many uses per block (20 per entry), so that old popularity decays. With earlier
+ * halving, equally popular keys would differ by one and evict each other.
  */
 const USES_PER_BLOCK = 80;
 
 /**
- * Counts how often keys were used lately, also keys that were evicted. A count-min sketch: a count can be too high, never too low.
- * Takes 16 to 32 bytes for each entry of the cache.
+ * Estimates how often keys were used recently, including evicted keys. A count-min sketch: a count can be too high,
+ * never too low. Takes 16 to 32 bytes for each entry of the cache.
  */
 export class FrequencySketch {
-  /** There are 2 to the power of it. */
+  /** The base-2 logarithm of the number of blocks. */
   #blockBits = 4;
   #counts = new Uint8Array(1 << (this.#blockBits + BLOCK_BITS));
   #uses = 0;
 
-  /** Makes room for the keys of so many entries. Counts stay. */
+  /** Grows the sketch to fit this many entries, preserving the counts. */
   reserve(entries: number): void {
     while (BYTES_PER_ENTRY * entries > this.#counts.length) {
       const counts = this.#counts;
       this.#counts = new Uint8Array(2 * counts.length);
-      // What was in one block is in the block at twice its place now, or in the next one.
+      // Block i splits into blocks 2i and 2i + 1, so copy its counters to both.
       for (let place = 0; place < counts.length; place += 1 << BLOCK_BITS) {
         const block = counts.subarray(place, place + (1 << BLOCK_BITS));
         this.#counts.set(block, 2 * place);
@@ -134,7 +140,7 @@ export class FrequencySketch {
     const block = this.#blockOf(hash);
     for (let row = 0; row < 4; row++) {
       const place = block + placeIn(row, hash);
-      if (counts[place] === least) counts[place]++; // larger ones were raised by other keys
+      if (counts[place] === least) counts[place]++; // higher counters were raised by colliding keys
     }
     if (++this.#uses >= USES_PER_BLOCK << this.#blockBits) this.#halve();
   }
@@ -161,7 +167,7 @@ export class FrequencySketch {
   }
 }
 
-/** Four bits of the hash say which count of a row. */
+/** The offset of a key's counter within its block. Each row uses four different bits of the hash. */
 function placeIn(row: number, hash: number): number {
   return (row << 4) | ((hash >>> (row << 2)) & 15);
 }

@@ -3,13 +3,13 @@ import { Deadlines, linkAbort } from '../../base/waiting/index.js';
 import { ANSWERED, resultOf } from '../balancer/layers/attempts.js';
 import type { Turn } from './server.js';
 
-/** How long a server counts as busy while nobody reads its answer. The body stays there to be read. */
+/** How long an unread response keeps its server counted as busy. The body remains readable afterwards. */
 const UNREAD_MS = 10_000;
 
-/** On a response: its attempt, which ends when the body was read. */
+/** The response property that holds its attempt, which ends when the body has been read. */
 const ATTEMPT = Symbol('attempt');
 
-/** On a response: another one that has the body in its place, once somebody has asked for the stream. */
+/** The response property that holds a substitute response, which takes over the body once `body` is accessed. */
 const SUBSTITUTE = Symbol('substitute');
 
 interface Answered extends Response {
@@ -17,23 +17,25 @@ interface Answered extends Response {
   [SUBSTITUTE]?: Response;
 }
 
-/** What reads all of a body. */
+/** The `Response` methods that consume the whole body. */
 const READERS = ['arrayBuffer', 'blob', 'bytes', 'formData', 'json', 'text'] as const;
 
 /** One call of the platform's `fetch`, from its start to the end of its body. */
 export class FetchAttempt {
   readonly turn: Turn;
   readonly controller = new AbortController();
-  /** Whether somebody has begun to read the body. */
+  /** Whether the caller has started reading the body. */
   isRead = false;
   /** Whether the server is known to have answered with a redirect. */
   isRedirected = false;
-  /** Whether its only redirect asked for the same request at another URL, as 307 does. */
+  /** Whether there was just one redirect, and it repeated the same request at another URL, as 307 does. */
   isOnlyMoved = false;
   readonly #signal: AbortSignal | undefined;
   #unlink: Cancel | undefined;
 
-  /** @param signal - of the caller; it is followed only while the attempt is in use, since it may live much longer */
+  /**
+   * @param signal - the caller's signal. It is linked only while the attempt is active, since it may live much longer
+   */
   constructor(turn: Turn, signal: AbortSignal | undefined) {
     this.turn = turn;
     turn.abort = (error) => this.controller.abort(error);
@@ -50,7 +52,7 @@ export class FetchAttempt {
     this.#unlink = undefined;
   }
 
-  /** The body was read to its end, or it broke off with an error. */
+  /** Ends the attempt, after the body has been fully read or has failed. */
   end(failure?: { readonly error: unknown }): void {
     this.unfollow();
     this.turn.done(failure === undefined ? ANSWERED : resultOf(failure.error, this.#signal, true));
@@ -58,12 +60,12 @@ export class FetchAttempt {
 }
 
 /**
- * Notices when the bodies of responses were read. A response stays the object that `fetch` has made, with another prototype, which
- * listens: see `docs/decisions/0017-watching-responses.md`.
+ * Detects when response bodies have been read. It keeps the object that `fetch` returned, and replaces its prototype:
+ * see `docs/decisions/0017-watching-responses.md`.
  */
 export class AnswerWatch {
   readonly #clock: Clock;
-  /** Answers of which nobody is reading anything, each with the time at which its server stops counting as busy. */
+  /** Responses that are not being read, each with the time at which its server stops counting as busy. */
   readonly #unread = new Map<FetchAttempt, number>();
   readonly #deadlines: Deadlines<FetchAttempt>;
   /** The prototype of the last response and its wrapper, cached for the next. */
@@ -80,7 +82,7 @@ export class AnswerWatch {
     });
   }
 
-  /** Ends the turn when the body was read or cancelled, or nobody has read any of it for a while. */
+  /** Releases the server when the body has been read or cancelled, or has gone unread for {@link UNREAD_MS}. */
   watch(response: Response, attempt: FetchAttempt): Response {
     if (response.body === null) {
       attempt.end();
@@ -93,14 +95,14 @@ export class AnswerWatch {
     return watched(response, attempt, this.#listening);
   }
 
-  /** The time in which somebody should read begins, or begins again. */
+  /** Starts or restarts the timer for an unread body. */
   awaitReader(attempt: FetchAttempt): void {
     const deadline = this.#clock.now() + UNREAD_MS;
     this.#unread.set(attempt, deadline);
     this.#deadlines.add(attempt, deadline);
   }
 
-  /** Somebody is reading the body, or it has ended. */
+  /** Stops the timer, because the body is being read or has ended. */
   forget(attempt: FetchAttempt): void {
     this.#unread.delete(attempt);
   }
@@ -119,12 +121,12 @@ export class AnswerWatch {
 }
 
 function watched(response: Response, attempt: FetchAttempt, prototype: object | null): Response {
-  // First: after a change of prototype V8 would make a new hidden class for each response.
+  // Set the property first. After a prototype change, V8 would create a new hidden class for each response.
   (response as Answered)[ATTEMPT] = attempt;
   return Object.setPrototypeOf(response, prototype) as Response;
 }
 
-/** The attempt of a response whose body somebody begins to read. */
+/** Marks a response's body as being read, and returns its attempt. */
 function reading(response: Answered): FetchAttempt {
   const attempt = response[ATTEMPT];
   attempt.isRead = true;
@@ -132,12 +134,12 @@ function reading(response: Answered): FetchAttempt {
   return attempt;
 }
 
-/** Compatibility: callers get the very `Response` of `fetch`, so this prototype is what notices the end of its body. */
+/** Compatibility: callers get the original `Response` from `fetch`, so this prototype detects the end of its body. */
 function listening(original: Response, answers: AnswerWatch): object {
   const prototype = {
     get body(): ReadableStream | null {
       const response = this as unknown as Answered;
-      // A reader such as `text` has locked the stream, and ends the turn itself.
+      // A method such as `text` has locked the stream, and releases the server itself.
       if (response[SUBSTITUTE] === undefined && response.bodyUsed) return Reflect.get(original, 'body', response);
       response[SUBSTITUTE] ??= substituteFor(response, original, answers);
       return response[SUBSTITUTE].body;
@@ -149,7 +151,7 @@ function listening(original: Response, answers: AnswerWatch): object {
     clone(this: Answered): Response {
       const substitute = this[SUBSTITUTE];
       if (substitute !== undefined) return substitute.clone();
-      return watched(original.clone.call(this), this[ATTEMPT], prototype); // all has come when either was read
+      return watched(original.clone.call(this), this[ATTEMPT], prototype); // reading either copy consumes the whole body
     },
   };
   for (const name of READERS) {
@@ -190,14 +192,14 @@ function substituteFor(response: Answered, original: Response, answers: AnswerWa
     async pull(controller) {
       answers.forget(attempt); // a reader is waiting, however long the server stays quiet
       let next = await reader.read();
-      while (next.value?.byteLength === 0) next = await reader.read(); // a stream of bytes takes no empty pieces
+      while (next.value?.byteLength === 0) next = await reader.read(); // a byte stream rejects empty chunks
       if (!next.done) {
         answers.awaitReader(attempt);
         return controller.enqueue(next.value);
       }
       end();
       controller.close();
-      controller.byobRequest?.respond(0); // or who reads into a buffer would wait for ever
+      controller.byobRequest?.respond(0); // otherwise a BYOB reader would wait forever
     },
     async cancel(reason) {
       end();
@@ -208,7 +210,7 @@ function substituteFor(response: Answered, original: Response, answers: AnswerWa
   return new SameClass(stream, { headers: response.headers });
 }
 
-/** Frees the connection of an answer that nobody wants. */
+/** Cancels an unwanted response, to free its connection. */
 export function discard(response: Response): void {
-  response.body?.cancel().catch(() => {}); // it is gone anyway
+  response.body?.cancel().catch(() => {}); // an error means that the body is already closed
 }

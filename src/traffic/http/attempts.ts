@@ -7,26 +7,24 @@ import { mayRepeatCall, parseErrorField } from './failed-calls.js';
 import type { ServerPool } from './server-pool.js';
 import type { Turn } from './server.js';
 
-/** Methods that do the same when they are done twice (RFC 9110, section 9.2.2). */
+/** The idempotent methods (RFC 9110, section 9.2.2). */
 const IDEMPOTENT: ReadonlySet<string> = new Set(['GET', 'HEAD', 'OPTIONS', 'TRACE', 'PUT', 'DELETE']);
 
-/** What must be known of a request to repeat it. */
+/** The request fields that decide whether a retry is safe. */
 export interface Repeatable extends HttpRequest {
   readonly url: string;
-  /** In capitals. */
+  /** The HTTP method, in upper case. */
   readonly method: string;
-  /** Whether all of it can be sent again. */
+  /** Whether the whole request, including its body, can be sent again. */
   readonly canRepeat: boolean;
 }
 
-/** Whether a request can be sent again although a server may have done what it asks. */
+/** Whether a request is safe to retry even if a server may already have processed it. */
 export function isRepeatable({ canRepeat, method }: Repeatable): boolean {
   return canRepeat && IDEMPOTENT.has(method);
 }
 
-/**
- * What of a request may be repeated after its first attempt has failed, and what the caller is told when none succeeds.
- */
+/** The retry state of a request whose first attempt failed. Decides whether to retry, and builds the final error. */
 export class Attempts {
   readonly #pool: ServerPool;
   readonly #request: Repeatable;
@@ -36,7 +34,7 @@ export class Attempts {
   readonly #tooSlow = new Set<string>();
   #mayHaveHappened = false;
 
-  /** @param deadline - when the time of the request is up, by the clock of the pool */
+  /** @param deadline - when the request times out, by the pool's clock */
   constructor(pool: ServerPool, request: Repeatable, deadline: number, first: Turn, balancer = pool.balancer) {
     const { budget, maxAttempts, defaults, clock } = pool;
     this.#pool = pool;
@@ -51,11 +49,11 @@ export class Attempts {
   }
 
   /**
-   * An attempt has failed without an answer. Returns a server for the next one if that is safe: one that was not tried,
-   * or any when there is no other; but a server that was too slow is not given the same work twice.
+   * Records an attempt that got no response, and returns the next server if a retry is safe. Prefers untried servers,
+   * and never picks a server that timed out on this request.
    *
-   * @param notSent - whether it is known that the server saw nothing of it
-   * @param signal - ends the wait for a free server, if the pool has a queue
+   * @param notSent - whether the request certainly never reached the server
+   * @param signal - cancels the wait for a free server, if the pool has a queue
    */
   afterError(
     turn: Turn,
@@ -74,8 +72,8 @@ export class Attempts {
   }
 
   /**
-   * A server has answered with this status. Returns another server if it says that this one cannot answer now, and it is safe to ask
-   * another. An RPC server says so by its error, others by 502, 503 or 504.
+   * Returns another server if the response signals a temporary failure and a retry is safe. An RPC server signals this
+   * with its error code, other servers with 502, 503 or 504.
    *
    * @param errorField - the `ERROR_FIELD` of the answer
    */
@@ -91,12 +89,14 @@ export class Attempts {
     return this.#another(() => this.#nodes.tryOther());
   }
 
-  /** The `ERROR_FIELD` of the last answer, as the caller gets it: an earlier attempt may have had an effect. */
+  /**
+   * Returns the last response's `ERROR_FIELD`, with the outcome `unknown` if an earlier attempt may have taken effect.
+   */
   errorField(last: string): string {
     return this.#mayHaveHappened ? last.replace(/; failed$/, '; unknown') : last;
   }
 
-  /** What the caller is told when there is no answer. Without the query, which may hold secrets. */
+  /** The error to throw if no server responded. It omits the query string, which may contain secrets. */
   error(): NoAnswerError {
     const request = `${this.#request.method} ${this.#request.url.split('?', 1)[0]}`;
     return new NoAnswerError(request, this.#failed, this.#mayHaveHappened ? 'unknown' : 'failed');

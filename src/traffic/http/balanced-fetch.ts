@@ -26,7 +26,7 @@ import type { ServerStatus, Turn } from './server.js';
 /** A function that sends requests: the global `fetch`, or one with the same signature. */
 export type Fetch = (input: string | URL | Request, init?: RequestInit) => Promise<Response>;
 
-/** That of the platform, as it is at each call: programs replace it, for instance in tests. */
+/** Looks up the global `fetch` on each call, because applications may replace it, for example in tests. */
 const platformFetch: Fetch = (input, init) => fetch(input, init);
 
 /** The header or cookie that identifies a session. Requests with the same value go to the same server. */
@@ -72,7 +72,7 @@ export class BalancedFetch implements AsyncDisposable {
   /** Attempts that wait for an answer, each with its timeout in milliseconds. */
   readonly #open = new Map<FetchAttempt, number>();
   readonly #deadlines: Deadlines<FetchAttempt>;
-  /** Where the warning of an unseen redirect goes; undefined once it was given. */
+  /** The log for the one-time warning about a hidden redirect; `undefined` after that warning. */
   #warnTo: LogOptions | undefined;
 
   /** @throws InvalidOptionError */
@@ -128,7 +128,7 @@ export class BalancedFetch implements AsyncDisposable {
         if (response.redirected && !attempt.isRedirected) this.#warnOfRedirect(request);
         if (response.status < 400) return this.#answers.watch(response, attempt);
         const errorField = response.headers.get(ERROR_FIELD);
-        if (isFailure(response.status, errorField)) attempt.turn.done(FAILED); // many never read the body of an error
+        if (isFailure(response.status, errorField)) attempt.turn.done(FAILED); // callers often leave error bodies unread
         attempts ??= new Attempts(pool, request, until, attempt.turn);
         const mayHaveRun = response.redirected && !attempt.isOnlyMoved && !isRepeatable(request);
         turn = mayHaveRun ? undefined : attempts.afterAnswer(attempt.turn, response.status, errorField);
@@ -163,7 +163,7 @@ export class BalancedFetch implements AsyncDisposable {
     tell(() => warn(to, 'invalid-option', UNSEEN_REDIRECT));
   }
 
-  /** One attempt. Rejects when there is no answer in time, also if `fetch` ignores its signal. */
+  /** Sends one attempt. Rejects on timeout, even if `fetch` ignores its signal. */
   async #send(attempt: FetchAttempt, request: BalancedRequest, leftMs: number): Promise<Response> {
     const { url: path, init } = request;
     const { clock } = this.#pool;
@@ -183,7 +183,7 @@ export class BalancedFetch implements AsyncDisposable {
         : this.#fetch(inputFor(url, request), { ...init, signal });
       return await unlessAborted(answer, signal);
     } catch (error) {
-      if (signal.aborted) answer?.then(discard, () => {}); // what comes too late
+      if (signal.aborted) answer?.then(discard, () => {}); // discard a late response
       throw error;
     } finally {
       this.#open.delete(attempt);
@@ -192,9 +192,9 @@ export class BalancedFetch implements AsyncDisposable {
   }
 
   /**
-   * Whether a server saw nothing of a request. An error of TLS names no host, and a refused connection only an IP
-   * address. So they may come from the target of a redirect, after the server has done its work. If that decides whether
-   * the request is repeated, a harmless request checks that the server itself fails in this way.
+   * Whether the request certainly never reached the server. A TLS error names no host, and a refused connection only an
+   * IP address, so either may come from a redirect target after the server processed the request. If a retry depends on
+   * this, an `OPTIONS` probe checks that the server itself fails the same way.
    */
   async #wasNotSent(error: unknown, server: string, request: BalancedRequest, timeoutMs: number): Promise<boolean> {
     if (!wasNotSent(error, server)) return isShortage(error) && !hasField(error, 'syscall');
@@ -295,7 +295,11 @@ export function balancedFetch(options: BalancedFetchOptions): BalancedFetch {
   return new BalancedFetch(options);
 }
 
-/** Ends an attempt without an answer. @throws what ends the call as well: the caller gave up, or has asked wrongly */
+/**
+ * Ends an attempt that got no response.
+ *
+ * @throws if the whole call must fail: the caller aborted, or the request is invalid
+ */
 function failed(attempt: FetchAttempt, error: unknown, request: BalancedRequest, isFirst: boolean): void {
   const { signal } = request;
   const { turn } = attempt;
@@ -310,7 +314,7 @@ function failed(attempt: FetchAttempt, error: unknown, request: BalancedRequest,
   signal?.throwIfAborted();
 }
 
-/** The answer to the last attempt, with the outcome of all of them. */
+/** Returns the last response, with its error header corrected to reflect the outcome of all attempts. */
 function afterAttempts(response: Response, attempts: Attempts): Response {
   const field = response.headers.get(ERROR_FIELD);
   if (field === null || attempts.errorField(field) === field) return response;
@@ -333,7 +337,7 @@ function stickyKey(sticky: StickyBy): (request: HttpRequest) => string | undefin
   return header === undefined ? cookieKey(cookie!) : headerKey(header);
 }
 
-/** A server is well when it answers with a status from 200 to 299. */
+/** Creates a health check that passes if the server responds with a 2xx status. */
 function checkBy(fetch: Fetch, path: string): HealthCheck {
   return async (server, { signal }) => {
     const response = await fetch(server + path, { signal, redirect: 'manual' });

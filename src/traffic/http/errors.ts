@@ -46,7 +46,7 @@ export class NoServerError extends QuorateError {
   }
 }
 
-/** What `fetch` rejects with says only that it failed; the reason is its cause. */
+/** Unwraps the generic `TypeError` of `fetch` to the cause that explains the failure. */
 export function innermost(error: unknown): unknown {
   const causes = causesOf(error);
   return causes.find((cause) => !(cause instanceof TypeError)) ?? causes.at(-1) ?? error;

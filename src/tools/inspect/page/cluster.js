@@ -9,7 +9,7 @@ const roles = { leader: 'leads', follower: 'follows', learner: 'learns' };
 const states = { behind: 'Catching up', away: 'Away' };
 const columns = ['Member', 'State', 'Version', 'Behind', 'Waiting writes', 'Disk', 'Heap', ''];
 
-/** The versions that each member last reported. @type {Map<string, string[]>} */
+/** The versions that each member last reported. @type {Map<string, readonly string[]>} */
 const versions = new Map();
 
 /**

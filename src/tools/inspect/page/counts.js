@@ -3,7 +3,7 @@ import { commandButton } from './steer.js';
 import { duration, moment, round } from './words.js';
 
 /** @typedef {import('./dom.js').Child} Child */
-/** @typedef {(command: string, values: Record<string, string>) => HTMLElement | null} Offer */
+/** @typedef {(command: string, values: Record<string, string>) => HTMLElement | null} ButtonFactory */
 
 /** Counts older than this are shown with their age. */
 const FRESH_MS = 2000;
@@ -24,11 +24,12 @@ export function countedOf({ engine, problem, ageMs }, what, count, content) {
 }
 
 /**
- * Returns a factory for a part's command buttons. It returns `null` if commands are disabled (no token is set).
+ * Returns a factory for a part's command buttons. The factory returns `null` if commands are disabled (no token is
+ * set).
  *
  * @param {string} name
  * @param {object | undefined} commands
- * @returns {Offer}
+ * @returns {ButtonFactory}
  */
 export function offerOf(name, commands) {
   return (command, values) => (commands === undefined ? null : commandButton(name, command, values));

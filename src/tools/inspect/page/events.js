@@ -22,7 +22,7 @@ export function remember(events) {
 /**
  * Merges the events of all members, newest first, each with the members that reported it.
  *
- * @param {InspectedEvent[]} own
+ * @param {readonly InspectedEvent[]} own
  * @param {string} member - the id of the local member
  */
 export function joined(own, member) {

@@ -3,7 +3,7 @@ import { countedOf, momentOf, moreOf, offerOf, shortened, tableOf } from './coun
 import { capital, duration, round } from './words.js';
 
 /** @typedef {import('../kinds/jobs.js').QueueView} QueueView */
-/** @typedef {import('./counts.js').Offer} Offer */
+/** @typedef {import('./counts.js').ButtonFactory} ButtonFactory */
 
 /**
  * Renders the queues of a `Jobs`, with their problems, schedules, jobs and dead letters.
@@ -31,7 +31,7 @@ export function jobsOf(name, { status, commands }) {
 
 /**
  * @param {QueueView} queue
- * @param {Offer} offer
+ * @param {ButtonFactory} offer
  */
 function rowOf({ name, isPaused, waiting, delayed, oldestMs, oldestDueMs = oldestMs, running, done, dead }, offer) {
   return [
@@ -46,7 +46,7 @@ function rowOf({ name, isPaused, waiting, delayed, oldestMs, oldestDueMs = oldes
 
 /**
  * @param {QueueView} queue
- * @param {Offer} offer
+ * @param {ButtonFactory} offer
  */
 function listOf({ name: queue, jobs = [], running, waiting, done }, offer) {
   if (jobs.length === 0) return null;
@@ -70,7 +70,7 @@ function listOf({ name: queue, jobs = [], running, waiting, done }, offer) {
 
 /**
  * @param {readonly QueueView[]} queues
- * @param {Offer} offer
+ * @param {ButtonFactory} offer
  */
 function schedulesOf(queues, offer) {
   const rows = queues.flatMap(({ name: queue, schedules, moreSchedules }) => [
@@ -91,7 +91,7 @@ function schedulesOf(queues, offer) {
 
 /**
  * @param {QueueView} queue
- * @param {Offer} offer
+ * @param {ButtonFactory} offer
  */
 function deadLettersOf({ name: queue, dead, deadLetters }, offer) {
   const letters = deadLetters.map(({ id, key, attempts, finishedAt, input, error, stack }) => {

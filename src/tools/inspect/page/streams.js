@@ -41,7 +41,7 @@ function streamRow({ name, versioned, partitions, records, bytes: size, maxBytes
 
 /**
  * @param {GroupView} status
- * @param {import('./counts.js').Offer} offer
+ * @param {import('./counts.js').ButtonFactory} offer
  */
 function groupRow({ group, stream, isPaused, isTrimmed, members, lag, dead }, offer) {
   const states = [isPaused && 'paused', isTrimmed && 'trimmed'].filter(Boolean).join(', ');

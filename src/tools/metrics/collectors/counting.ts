@@ -18,25 +18,24 @@ export interface CountingOptions extends ReportOptions {
 
 export const COUNTING_KEYS = 'everyMs signal clock onError log';
 
-/** What is counted. */
+/** Describes a count that runs in the background. */
 interface Subject<Counts> {
-  /** The function that takes the options. */
+  /** The name of the public function, for errors about its options. */
   readonly call: string;
-  /** Such as `jobs`. */
+  /** The name of the counted items in messages, such as `jobs`. */
   readonly what: string;
   readonly engine: string;
   readonly count: (signal: AbortSignal) => Promise<Counts>;
-  /** Lengthens the pause after a costly count. */
+  /** Returns a minimum interval, so that expensive counts run less often. */
   readonly minPauseMs?: (counts: Counts) => number;
 }
 
-/** How long the engine has for one count. */
 const COUNT_WITHIN_MS = 20_000;
 
 /**
  * Counts in the background, since a scrape cannot wait for an engine.
  *
- * @returns what reads the last counts; `null` while there are none that can be trusted
+ * @returns a function that returns the latest counts, or `null` if the count failed or is stale
  * @throws InvalidOptionError
  */
 export function keepCounting<Counts>(
@@ -66,11 +65,11 @@ export function keepCounting<Counts>(
   run().catch(() => (last = null));
   return () => {
     const ageMs = last === null ? Infinity : clock.now() - last.at;
-    return ageMs > pauseMs + 2 * COUNT_WITHIN_MS ? null : { ...last!.counts, ageMs }; // older only after a freeze
+    return ageMs > pauseMs + 2 * COUNT_WITHIN_MS ? null : { ...last!.counts, ageMs }; // counts only get this old if the process was frozen
   };
 }
 
-/** Whether there are counts, and how old they are. */
+/** The gauges that report whether counts are available, and their age. */
 export function countingMetrics(what: string): Metric<{ readonly ageMs: number } | null>[] {
   return [
     gauge(`quorate_${what}_up`, `Whether the ${what} could be counted.`, (reading) => reading !== null),

@@ -75,10 +75,10 @@ function countStore(coordinator: Coordinator): () => Reading['store'] {
         if (coordinator.lifetime.isClosed) throw new ClosedError('the coordinator');
         return { counts: await coordinator.operator.count() };
       },
-      // A count may read each open transaction.
+      // A count may read every open transaction, so the interval grows with their number.
       minPauseMs: ({ counts }) => counts.reduce((sum, { open }) => sum + open, 0),
     },
-    // The coordinator itself reports a store that fails.
+    // Ignore errors: the coordinator already reports store failures.
     { clock: coordinator.lifetime.clock, onError: () => {} },
   );
   return () => (coordinator.lifetime.isClosed ? undefined : read());

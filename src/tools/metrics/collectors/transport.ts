@@ -4,7 +4,7 @@ import { counter, gauge, type Metric, type MetricRow } from '../metric.js';
 
 type PeerNumber = 'connected' | 'sent' | 'sentBytes' | 'dropped' | 'received' | 'receivedBytes' | 'queuedBytes';
 
-/** What peers sent and got. @param prefix - before each name */
+/** The per-peer traffic metrics. @param prefix - the prefix of each metric name */
 export function peerMetrics<Source>(
   prefix: string,
   peersOf: (source: Source) => readonly PeerStatus[],

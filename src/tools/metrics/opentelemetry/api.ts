@@ -48,16 +48,19 @@ export interface OpenTelemetryOptions extends LogOptions {
   readonly onWarning?: (message: string) => void;
 }
 
-/** What OpenTelemetry calls the kinds of spans. */
+/** The values of OpenTelemetry's `SpanKind`. */
 export const SPAN_KINDS = { internal: 0, server: 1, client: 2, producer: 3, consumer: 4 };
 
 /** The status of a span that has failed. */
 export const ERROR = 2;
 
-/** What the copies of the package share. */
+/** The global key under which all copies of `@opentelemetry/api` share their state. */
 const SHARED = Symbol.for('opentelemetry.js.api.1');
 
-/** The package with its types. Warns when what is recorded goes nowhere, since the package itself is silent then. */
+/**
+ * Validates the API package and returns it typed. Warns if telemetry would be discarded, which the package does
+ * silently.
+ */
 export function checkOpenTelemetry(
   given: OpenTelemetryApi,
   signal: 'metrics' | 'trace',
@@ -82,7 +85,11 @@ export function checkOpenTelemetry(
   return api;
 }
 
-/** Subscribes to a channel of `node:diagnostics_channel`, where there is that module. @returns a function that ends it */
+/**
+ * Subscribes to a `node:diagnostics_channel` channel, if the runtime has that module.
+ *
+ * @returns a function that unsubscribes
+ */
 export function subscribe(name: string, listener: (message: never) => void): () => void {
   const { process } = globalThis as { readonly process?: Partial<NodeJS.Process> };
   const channel = process?.getBuiltinModule?.('node:diagnostics_channel').channel(name);

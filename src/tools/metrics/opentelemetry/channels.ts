@@ -18,7 +18,7 @@ import {
   type UsedSpan,
 } from './api.js';
 
-/** What is used of the package here, and not elsewhere. */
+/** The additional parts of `@opentelemetry/api` that only this file uses. */
 type TracingApi = UsedApi & {
   readonly ROOT_CONTEXT: unknown;
   readonly trace: {
@@ -30,20 +30,20 @@ type TracingApi = UsedApi & {
 
 type Around = NonNullable<TracedWork['around']>;
 
-/** What is said of a span before it begins. */
+/** The settings for a new span. */
 interface SpanPlan {
   readonly name: string;
   readonly kind: keyof typeof SPAN_KINDS;
   readonly attributes: Attributes;
-  /** The context of its parent. */
+  /** The parent context. */
   readonly parent: unknown;
-  /** Gets its `traceparent`, to take it to another process. */
+  /** Receives the span's `traceparent`, for propagation to another process. */
   readonly carrier?: { traceparent?: string | undefined };
-  /** Whether it gets the message and the stack of an error, too. */
+  /** Whether the span also records an error's message and stack. */
   readonly tellsError?: boolean;
 }
 
-/** The requests of `quorate/rpc`, whose spans are those of `callSpans`. */
+/** The channel of `quorate/rpc`. It is skipped here because `callSpans` traces it. */
 const RPC = 'rpc';
 
 /**
@@ -93,7 +93,10 @@ function messaging(operation: string): Attributes {
   };
 }
 
-/** Says for each kind of work what it runs in; `undefined` for work that gets no span. */
+/**
+ * Creates the span wrapper for each kind of traced operation. A method returns `undefined` if the operation needs no
+ * span.
+ */
 class Spans {
   readonly #api: TracingApi;
   readonly #tracer: ReturnType<UsedApi['trace']['getTracer']>;
@@ -116,7 +119,7 @@ class Spans {
     return this.#span({ name: `request ${channel}`, kind: 'client', attributes, parent, carrier: request });
   }
 
-  /** A request without a trace is served outside all traces. */
+  /** A request without a `traceparent` is served in the root context, with no span. */
   serve({ channel, from, traceparent }: TracedService): Around | undefined {
     if (channel === RPC) return undefined;
     const parent = this.#from(traceparent);
@@ -125,7 +128,10 @@ class Spans {
     return this.#span({ name: `serve ${channel}`, kind: 'server', attributes, parent });
   }
 
-  /** What a proposal sets off serves all proposals, so it runs outside the trace. Thus an entry that commands share gets no further span. */
+  /**
+   * Runs the proposal in the root context, because the work that it triggers is shared with other proposals. A batched
+   * log entry therefore gets no second span.
+   */
   propose({ bytes }: TracedProposal): Around | undefined {
     const { context, ROOT_CONTEXT } = this.#api;
     const parent = context.active();
@@ -189,13 +195,16 @@ class Spans {
     return this.#span({ name: `process ${destination}`, kind: 'consumer', attributes, parent, tellsError: true });
   }
 
-  /** Timers and sockets keep the context in which they were made: a span that has ended is not why they do something now. */
+  /**
+   * Whether the context has a live or remote span. Timers and sockets keep the context in which they were created, so
+   * an ended span is not the cause of their current work.
+   */
   #isUnderWay(context: unknown): boolean {
     const span = this.#api.trace.getSpan(context);
     return span !== undefined && (span.isRecording() || span.spanContext().isRemote === true);
   }
 
-  /** The context that came from another process. The active one is that of a socket or a loop, and has nothing to do with it. */
+  /** Extracts the remote context. The active context is ignored, because it belongs to an unrelated socket or loop. */
   #from(traceparent: string | undefined): unknown {
     const { propagation, ROOT_CONTEXT } = this.#api;
     return typeof traceparent === 'string' ? propagation.extract(ROOT_CONTEXT, { traceparent }) : ROOT_CONTEXT;

@@ -21,7 +21,7 @@ export interface CallSpansOptions extends OpenTelemetryOptions {
   readonly clock?: Clock;
 }
 
-/** The limits that the conventions of OpenTelemetry advise, in seconds. */
+/** The bucket bounds that the OpenTelemetry conventions recommend, in seconds. */
 const BUCKETS = [0.005, 0.01, 0.025, 0.05, 0.075, 0.1, 0.25, 0.5, 0.75, 1, 2.5, 5, 7.5, 10];
 
 interface Meter {

@@ -3,21 +3,21 @@ import { checkNumber } from '../../../base/core/options.js';
 import { Cache, TIME_LEFT } from '../cache.js';
 import type { CacheOptions, FetchOptions, LoadContext } from '../options.js';
 
-/** What the owner of a key answers. */
+/** The response of a key's owner to a fetch. */
 export interface Answer<Value> {
   /** Missing if the key does not exist. */
   readonly value?: Value | undefined;
-  /** How long a value with a lifetime of its own may still be used. Members of 0.2.0 neither send nor read it. */
+  /** The remaining lifetime of a value that has its own TTL. Version 0.2.0 neither sends nor reads this field. */
   readonly leftMs?: number | undefined;
 }
 
 interface Copy<Value> extends Answer<Value> {
   readonly value: Value;
-  /** From this time on, it is not used even while the owner is asked again. */
+  /** The hard expiry time. After it, the copy is not served even during revalidation. */
   until: number;
 }
 
-/** What {@link Copies} works with: the options of the member's own cache, and these. */
+/** The options that {@link HotCache} needs in addition to those of the member's main cache. */
 interface CopiesOptions<Value> {
   readonly clock: Clock;
   readonly hotTtlMs: number | undefined;
@@ -25,10 +25,13 @@ interface CopiesOptions<Value> {
   readonly ask: (key: string, context: LoadContext) => Promise<Answer<Value>>;
 }
 
-/** Room for what came from others, beside that for what this member loaded. */
+/** The hot cache's capacity, as a fraction of the main cache's and in addition to it. */
 const HOT_SHARE = 1 / 8;
 
-/** A member's copies of the values that others own. Unless `hotTtlMs` is set, `ttlMs` limits their use. */
+/**
+ * Caches short-lived copies of values that other members own. Unless `hotTtlMs` is set, `ttlMs` also limits their
+ * lifetime.
+ */
 export class Copies<Value> {
   readonly cache: Cache<string, Copy<Value>>;
   readonly #clock: Clock;
@@ -51,10 +54,10 @@ export class Copies<Value> {
         return Math.min(freshMs, leftMs);
       },
       notFoundTtlMs: freshMs,
-      // An owner that hangs keeps callers waiting once, not each time.
+      // Serve stale copies while revalidating, so that a hung owner blocks callers only once.
       staleWhileRevalidateMs: Math.min(ownerTimeoutMs, fixedMs + graceMs - freshMs),
       staleIfErrorMs: 0,
-      loadTimeoutMs: ownerTimeoutMs + 2 * loadTimeoutMs, // the owner may fail at the end of its load
+      loadTimeoutMs: ownerTimeoutMs + 2 * loadTimeoutMs, // the owner's load may fail late, and then this member loads
       load: async (key, context) => {
         const { value, leftMs } = await ask(key, context);
         return value === undefined ? undefined : { value, leftMs, until: Infinity };
@@ -65,7 +68,7 @@ export class Copies<Value> {
   async fetch(key: string, options?: FetchOptions): Promise<Value | undefined> {
     const entry = this.cache.entryOf(key);
     const until = (entry?.value as Copy<Value> | undefined)?.until ?? Infinity;
-    // Unlike a delete, this lets the caller join a request that is under way.
+    // Expire the entry instead of deleting it, so that the caller can join a request in flight.
     if (until < Infinity && until <= this.#clock.now()) entry!.freshUntil = -Infinity;
     return (await this.cache.fetch(key, options))?.value;
   }

@@ -4,38 +4,38 @@ import { isQuorateError } from '../../../base/core/errors.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import { backOffMs } from '../../../base/waiting/index.js';
 
-/** Beyond so many a member forgets everything instead. */
+/** A member that missed more deletes than this clears its whole cache instead. */
 const MOST_KEYS = 1000;
-/** How many guests, and how many former members, are remembered. */
+/** The maximum number of unlisted peers, and of former members, to track. */
 const MOST_UNLISTED = 100;
-/** How long a caller waits for a member that has timed out before: enough for a nearby one that is back. */
+/** The shorter timeout for a member that has timed out before. It is enough for a nearby member that has recovered. */
 const SILENT_WAIT_MS = 50;
-/** Pauses do not grow: a member that comes back serves deleted values until it is asked again. */
+/** The backoff is constant, because a recovered member serves deleted values until the next retry. */
 const BACK_OFF = { backoffMs: 1000, maxBackoffMs: 1000 };
 
-/** What {@link Deletes} works with. */
+/** Options of {@link Invalidator}. */
 interface DeletesOptions {
   readonly clock: Clock;
   readonly random: (() => number) | undefined;
-  /** Asks a member to forget keys, `null` for all, and waits until it did. */
+  /** Asks a member to delete keys (`null` for all), and resolves when the member confirms. */
   readonly tell: (member: NodeId, keys: readonly string[] | null, timeoutMs?: number) => Promise<unknown>;
   readonly onError: (error: unknown) => void;
 }
 
-/** Makes every member forget what was deleted. A member that does not confirm is asked again within a second. */
+/** Propagates deletes to every member. An unconfirmed delete is retried within a second. */
 export class Deletes {
   readonly #options: DeletesOptions;
-  /** What members have not confirmed; `null` stands for all keys. */
+  /** The unconfirmed keys of each member; `null` means all keys. */
   readonly #missed = new Map<NodeId, Set<string> | null>();
   /** Members that have timed out, and sent nothing since. */
   readonly #silent = new Set<NodeId>();
   #members: ReadonlySet<NodeId> = new Set();
-  /** Unlisted processes that have sent a request: by their own lists they may own keys. */
+  /** Peers that sent a request but are not in this member's list. They may own keys according to their own lists. */
   readonly #guests = new Set<NodeId>();
-  /** The last keys that this member has deleted, and how many it has deleted in all. */
+  /** The keys that this member deleted most recently. `#count` is the total number of deletes. */
   readonly #recent: string[] = [];
   #count = 0;
-  /** That count at the time when a member left the list, if it had confirmed all. */
+  /** The value of `#count` when each former member left, if it had confirmed every delete. */
   readonly #leftAt = new Map<NodeId, number>();
   #cancel: Cancel | null = null;
   #closed = false;
@@ -44,12 +44,12 @@ export class Deletes {
     this.#options = options;
   }
 
-  /** The members that have not confirmed all. */
+  /** The members with unconfirmed deletes. */
   get behind(): readonly NodeId[] {
     return [...new Set([...this.#missed.keys(), ...this.#silent])];
   }
 
-  /** Sets the other members. Those that are new or back get what was deleted without them. */
+  /** Sets the list of other members. New and returning members are sent the deletes that they missed. */
   list(members: readonly NodeId[]): void {
     const before = this.#members;
     this.#members = new Set(members);
@@ -64,13 +64,13 @@ export class Deletes {
     evictOldest(this.#leftAt, MOST_UNLISTED);
   }
 
-  /** A process has sent a request. */
+  /** Records that a peer has sent a request, and so is alive. */
   meet(id: NodeId): void {
     this.#silent.delete(id);
     if (!this.#members.has(id)) evictOldest(this.#guests.add(id), MOST_UNLISTED);
   }
 
-  /** Keeps a delete for later members, and sends it to each guest once. `null` stands for all keys. */
+  /** Records a delete for future members, and sends it once to each unlisted peer. `null` means all keys. */
   record(key: string | null): void {
     this.#count += key === null ? MOST_KEYS + 1 : 1;
     if (key !== null && this.#recent.push(key) > MOST_KEYS) this.#recent.shift();
@@ -78,7 +78,7 @@ export class Deletes {
     for (const id of this.#guests) this.#options.tell(id, keys).catch(() => this.#guests.delete(id));
   }
 
-  /** Resolves when the member has confirmed, or could not. */
+  /** Sends a delete to a member. Resolves when the member confirms or the attempt fails. */
   tell(member: NodeId, keys: ReadonlySet<string> | null): Promise<void> {
     if (!this.#silent.has(member)) return this.#send(member, keys);
     return this.#send(member, keys, SILENT_WAIT_MS);

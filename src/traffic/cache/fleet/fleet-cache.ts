@@ -87,11 +87,11 @@ export interface FleetCacheStatus {
   readonly behind: readonly NodeId[];
 }
 
-/** How long a member may be away before the process is warned, in milliseconds. */
+/** How long a member may be unreachable before a process warning is emitted. */
 const RESTART_MS = 10_000;
 /** An id that is also an address: `host:port`, or a URL. */
 const ADDRESS = /:\d+$|:\/\//;
-/** A request without effect, which members of all versions answer. */
+/** A no-op request that members of all versions answer. */
 const PING = { type: 'forget', keys: [] };
 
 /**
@@ -120,7 +120,7 @@ export class FleetCache<Value> implements AsyncDisposable {
   readonly #following = new AbortController();
   readonly #clock: Clock;
   readonly #warnsOnly: boolean;
-  /** Since when owners have not answered. */
+  /** When each unreachable owner first failed to respond. */
   readonly #awaySince = new Map<NodeId, number>();
   readonly #onError: (error: unknown) => void;
   #ownersAway = 0;
@@ -193,9 +193,9 @@ export class FleetCache<Value> implements AsyncDisposable {
    */
   async delete(key: string): Promise<void> {
     const owner = this.#ownerOf(key);
-    const text = String(key); // members refuse a number, with all keys in its request
+    const text = String(key); // members reject a whole request if one of its keys is a number
     const keys = new Set([text]);
-    // The owner first: else another could ask it again before it knows, and keep the old value.
+    // Delete at the owner first. Otherwise another member could fetch the old value from it and cache it again.
     if (owner !== this.#id) await this.#deletes.tell(owner, keys);
     this.#forget([text]);
     this.#deletes.record(text);
@@ -238,7 +238,7 @@ export class FleetCache<Value> implements AsyncDisposable {
     return this.close();
   }
 
-  /** This member while no list has come yet. */
+  /** Returns the key's owner, or this member if no member list has arrived yet. */
   #ownerOf(key: string): NodeId {
     return this.#ring.get(key) ?? this.#id;
   }
@@ -285,7 +285,7 @@ export class FleetCache<Value> implements AsyncDisposable {
     }
   }
 
-  /** A member that starts or restarts is not worth a warning of the process. */
+  /** Whether the owner has been unreachable only briefly. A start or restart should not cause a process warning. */
   #mayBeRestarting(owner: NodeId, error: unknown): boolean {
     if (!isQuorateError(error, 'unreachable') && !isQuorateError(error, 'connection-lost')) return false;
     const now = this.#clock.now();
@@ -296,7 +296,10 @@ export class FleetCache<Value> implements AsyncDisposable {
     return now - this.#awaySince.get(owner)! < RESTART_MS;
   }
 
-  /** Never asks another member, also for keys of which this one is not the owner: members may disagree about that for a while. */
+  /**
+   * Handles a peer's request. Never forwards it, even for another member's key, because members may temporarily
+   * disagree about ownership.
+   */
   async #serve(body: unknown, context: RequestContext): Promise<unknown> {
     const request = parseRequest(body);
     this.#deletes.meet(context.from);
@@ -311,7 +314,10 @@ export class FleetCache<Value> implements AsyncDisposable {
     }
   }
 
-  /** Sends the answer as it is, or returns what to send instead. Only values that the codec refuses are searched for dates. */
+  /**
+   * Tries to send the response as is. If the codec rejects it, returns a copy with packed dates, so only such values
+   * are scanned for dates.
+   */
   #reply(context: RequestContext, answer: Answer<Value>): object {
     try {
       this.#requests.tryReply(context, answer);
@@ -321,11 +327,11 @@ export class FleetCache<Value> implements AsyncDisposable {
     }
   }
 
-  /** A value of this member's own cache, with the rest of its lifetime. */
+  /** Fetches a value from this member's main cache, with its remaining lifetime. */
   async #answer(key: string, signal: AbortSignal): Promise<Answer<Value>> {
     const { ttlMs, staleWhileRevalidateMs = 0, staleIfErrorMs = 0 } = this.#options;
     const fetched = this.#own.fetch(key, { signal });
-    const before = { ...this.#own.entryOf(key) }; // a refresh in the background may replace it at once
+    const before = { ...this.#own.entryOf(key) }; // copied, because a background refresh may overwrite the entry
     const value = await fetched;
     if (value === undefined) return {};
     if (typeof ttlMs !== 'function') return { value };
@@ -374,7 +380,7 @@ function readMembers(
   return checkList('members', members as readonly NodeId[], 'ids').map((id) => ({ id, address: null }));
 }
 
-/** What members ask each other: the value of a key, or to forget keys; `null` stands for all. */
+/** A request between members: fetch a key's value, or delete keys (`null` for all). */
 type FleetRequest =
   | { readonly type: 'fetch'; readonly key: string; readonly readsDates: boolean }
   | { readonly type: 'forget'; readonly keys: readonly string[] | null };
@@ -396,7 +402,7 @@ function parseAnswer(body: unknown): Answer<unknown> {
   throw new MalformedError("the key's owner sent an invalid answer; give the cache its own channelName");
 }
 
-/** A key as a string and as a number, if it is an id that programs have in both forms. */
+/** Returns a numeric key as both a string and a number, because applications use ids in both forms. */
 function formsOf(key: unknown): readonly unknown[] {
   if (typeof key === 'number') return [key, String(key)];
   return typeof key === 'string' && String(Number(key)) === key ? [key, Number(key)] : [key];
