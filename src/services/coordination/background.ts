@@ -11,7 +11,7 @@ export interface StoreOptions extends ReportOptions {
 }
 
 interface Background extends StoreOptions {
-  /** By event. Shared, so that a thousand locks do not print a thousand warnings. */
+  /** One reporter per event, shared so that a thousand locks do not print a thousand warnings. */
   readonly reporters: Map<string, Report<never>>;
   news?: (() => AbortSignal) | undefined;
 }
@@ -25,38 +25,42 @@ export function keepOptions(store: CoordinationStore, { onError, log, random }: 
   reporterOf(store, {}, SESSION_FAILED); // checks onError and log
 }
 
-/** The event of a session that cannot renew, or is lost. */
+/** The log message for a session that cannot renew or is lost. */
 export const SESSION_FAILED = 'a session of the store failed';
 
-/** The event of a watch that cannot reach its store. */
+/** The log message for a watch that cannot reach its store. */
 export const WATCH_FAILED = 'a watch of the store failed and is retried';
 
-/** The `random` that a store was made with. */
+/** Returns the store's `random` option. */
 export function randomOf(store: CoordinationStore): (() => number) | undefined {
   return backgrounds.get(store)?.random;
 }
 
-/** The `log` that a store was made with. */
+/** Returns the store's `log` option. */
 export function logOf(store: CoordinationStore): StoreOptions['log'] {
   return backgrounds.get(store)?.log;
 }
 
-/** Where a store warns, or a recipe on it with these options. */
+/** Returns the log options for warnings: the recipe's if it has a `log`, otherwise the store's. */
 export function loggingOf(store: CoordinationStore, { log }: LogOptions = {}): LogOptions {
   return log ? { log } : (backgrounds.get(store) ?? {});
 }
 
-/** Has news end the pauses of the calls of a store: see `RetryOptions.news`. */
+/** Sets the source of signals that end the store's retry backoff early. See `RetryOptions.news`. */
 export function keepNews(store: CoordinationStore, news: (() => AbortSignal) | undefined): void {
   backgrounds.get(store)!.news = news;
 }
 
-/** What {@link keepNews} got. */
+/** Returns the function that was passed to {@link setRouteSignal}. */
 export function newsOf(store: CoordinationStore): (() => AbortSignal) | undefined {
   return backgrounds.get(store)?.news;
 }
 
-/** Reports to `onError` or `log` of a recipe or call, else to those of its store. @throws InvalidOptionError */
+/**
+ * Returns a reporter that uses the `onError` or `log` of a recipe or call, or else the store's.
+ *
+ * @throws InvalidOptionError
+ */
 export function reporterOf<Details extends readonly unknown[] = []>(
   store: CoordinationStore,
   { onError, log }: ReportOptions,
@@ -75,7 +79,7 @@ export function reporterOf<Details extends readonly unknown[] = []>(
   return reporters.get(event) as Report<Details>;
 }
 
-/** For a request that nothing depends on. Sessions and watches report outages; this reports all else. */
+/** Returns an error handler for best-effort requests. It skips outages, which sessions and watches already report. */
 export function unlessAway(report: Report): (error: unknown) => undefined {
   return (error) => {
     const isOver = isQuorateError(error, 'closed') || isQuorateError(error, 'session-lost');

@@ -5,7 +5,7 @@ import type { CoordinationStore, Guard, PutOptions, WriteOptions } from './store
 
 type Limits = Pick<CoordinationStore, 'engine' | 'caps'>;
 
-/** Texts that become the same when they are encoded must not be two keys. */
+/** Lone surrogates all encode to the same UTF-8 bytes, so distinct keys would collide. */
 const LONE_SURROGATE = /\p{Surrogate}/u;
 
 /** @throws QuorateError with code `invalid-key` */
@@ -38,7 +38,7 @@ function checkKeyText(engine: string, maxBytes: number, key: string): string {
   throw new QuorateError('invalid-key', message);
 }
 
-/** @throws QuorateError with code `too-large`; InvalidOptionError for what is neither a text nor bytes */
+/** @throws QuorateError with code `too-large`; InvalidOptionError if the value is neither a string nor bytes */
 export function checkValue({ engine, caps }: Limits, value: string | Uint8Array): string | Uint8Array {
   if (typeof value !== 'string') checkBytes('value', value);
   const bytes = byteLength(value);
@@ -50,7 +50,7 @@ export function checkValue({ engine, caps }: Limits, value: string | Uint8Array)
   );
 }
 
-/** @throws InvalidOptionError; SessionLostError for a session that is over */
+/** @throws InvalidOptionError; SessionLostError if the session has ended */
 export function checkWriteOptions(store: Limits, options: PutOptions): PutOptions {
   const { ifRevision, session, guard } = options;
   if (ifRevision !== undefined) checkRevision('ifRevision', ifRevision);
@@ -82,19 +82,23 @@ export function requireFencing({ engine, caps }: CoordinationStore, unsafe: bool
   throw new QuorateError('no-fencing', `${engine} gives no fencing tokens: ${why}; ${remedy}`);
 }
 
-/** A name as a part of a key, so that the keys of `a` and `a/b` are apart. @throws InvalidOptionError */
+/** Escapes a name for use in a key, so that the keys of `a` and `a/b` do not overlap. @throws InvalidOptionError */
 export function checkName(name: string): string {
   if (typeof name === 'string' && name !== '' && !LONE_SURROGATE.test(name)) return encodeURIComponent(name);
   throw new InvalidOptionError('name', name, 'a non-empty string');
 }
 
-/** Who uses an engine. */
+/** The credentials for logging in to an engine. */
 export interface User {
   readonly name: string;
   readonly password: string;
 }
 
-/** The user in options; `null` for none. @throws InvalidOptionError, without the password */
+/**
+ * Returns the credentials in the options, or `null` if there are none.
+ *
+ * @throws InvalidOptionError, which omits the password
+ */
 export function checkUser(options: { readonly username?: string; readonly password?: string }): User | null {
   const { username, password } = options;
   if (username === undefined && password === undefined) return null;

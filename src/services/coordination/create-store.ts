@@ -53,7 +53,7 @@ export function createStore(engine: StoreEngine, options: StoreOptions = {}): Co
   return store;
 }
 
-/** About how many keys a folder without subfolders has; `undefined` when the engine cannot count them without a listing. */
+/** Returns the approximate number of keys under a flat prefix, or `undefined` if the engine would have to list them. */
 export async function countKeys(store: CoordinationStore, prefix: string): Promise<number | undefined> {
   return store instanceof EngineStore ? EngineStore.count(store, prefix) : undefined;
 }
@@ -125,7 +125,7 @@ class EngineStore implements CoordinationStore {
     return this.#engine.get(key, this.#begin(checkOptionKeys('get', options, 'signal', loggingOf(this))));
   }
 
-  /** Not async, which would cost each put a frame and a promise. */
+  /** Not `async`, to save a stack frame and a promise per put. */
   put(key: string, value: string | Uint8Array, options: PutOptions = {}): Promise<bigint> {
     try {
       checkKey(this, key);
@@ -208,7 +208,7 @@ class EngineStore implements CoordinationStore {
     try {
       over.signal.throwIfAborted();
       for await (const event of eventsOf({ store: this, engine: this.#engine, prefix, signal: over.signal, report })) {
-        release(); // the reader may never ask again
+        release(); // the consumer may never call next() again
         yield event;
         release = this.#holdProcess();
       }
@@ -218,7 +218,10 @@ class EngineStore implements CoordinationStore {
     }
   }
 
-  /** Keeps the process alive while it waits for other processes: an engine that polls or connects again has nothing open. */
+  /**
+   * Keeps the process alive while it waits for other processes: an engine that is polling or reconnecting has no open
+   * handle.
+   */
   #holdProcess(): Cancel {
     return this.#engine.isInProcess === true ? () => {} : holdProcess(this.clock);
   }
@@ -239,7 +242,7 @@ class EngineStore implements CoordinationStore {
     }
   }
 
-  /** The signal of a call that may begin. @throws its reason; ClosedError */
+  /** Checks that a call may start, and returns its signal. @throws the signal's reason; ClosedError */
   #begin(options: CallOptions): AbortSignal | undefined {
     if (this.#closing !== null) throw new ClosedError(`the store (${this.engine})`);
     return checkSignal(checkOptions('options', options).signal);
@@ -260,7 +263,7 @@ class EngineStore implements CoordinationStore {
   }
 }
 
-/** The error of a write may bring the news that its session is over. */
+/** Marks the session as lost if a write failed with `session-lost`. Returns the error. */
 function heeded(error: unknown, session: Session | undefined): unknown {
   if (session !== undefined && isQuorateError(error, 'session-lost')) loseSession(session);
   return error;

@@ -39,7 +39,11 @@ export function notHeldError({ key, token }: Guard, options?: QuorateErrorOption
   return new QuorateError('not-held', message, options);
 }
 
-/** Takes the answer of an engine whose own functions check the conditions of a write. @throws QuorateError when they did not hold */
+/**
+ * Checks the reply of an engine that evaluates write conditions on the server.
+ *
+ * @throws QuorateError if a condition failed
+ */
 export function requireWritten(refusal: unknown, key: string, { ifRevision, guard }: WriteConditions): void {
   if (refusal === 'conflict') throw conflictError(key, ifRevision!);
   if (refusal === 'not-held') throw notHeldError(guard!);

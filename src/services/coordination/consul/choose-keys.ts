@@ -5,8 +5,8 @@ import type { ConsulClient } from './client.js';
 import { isLiteral, Keys } from './keys.js';
 
 /**
- * The prefix is stored encoded, as keys are. An operator writes a policy for the prefix as it reads, though: a token that may do more
- * there keeps its keys there.
+ * Chooses how to store the prefix. By default it is encoded, like keys. But operators write ACL policies for the
+ * literal prefix, so that form is used if the token has more permissions on it.
  */
 export async function chooseKeys(client: ConsulClient, prefix: string, report: Report): Promise<Keys> {
   const [encoded, literal] = [new Keys(prefix, true), new Keys(prefix, false)];

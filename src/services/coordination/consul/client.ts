@@ -10,60 +10,60 @@ import { Lane } from './lane.js';
 
 /** The settings of a store on Consul. */
 export interface ConsulSettings extends HttpSettings {
-  /** `''` for none. */
+  /** The ACL token, or `''` for none. */
   readonly token: string;
   readonly minTtlMs: number;
-  /** Not given: as the rights of the token suggest. */
+  /** If `undefined`, the token's permissions decide. */
   readonly encodePrefix: boolean | undefined;
-  /** Gets what is unsafe about the rights of the token. Unlike `report`, it leaves nothing out. */
+  /** Receives warnings about missing token permissions. Unlike `report`, it filters nothing out. */
   readonly warn: Report;
 }
 
-/** A request, and what is made of its answer. */
+/** An HTTP request and the decoder for its response. */
 export interface ConsulRequest<Result> {
-  /** Below `/v1/`. */
+  /** The path relative to `/v1/`. */
   readonly path: string;
-  /** What is sent by PUT. */
+  /** The JSON body. A request with a body uses PUT. */
   readonly body?: object;
   /**
-   * A `wait` is a blocking query. `upkeep` of a session never queues, and a `deletion` only behind others: load must not cost a lock, or
-   * keep it from being released. All but a `write` and a `deletion` may be repeated.
+   * A `wait` is a blocking query. Session maintenance (`upkeep`) is never queued, and a `deletion` queues only behind
+   * other deletions, so that load cannot expire a lock or delay its release. Every kind except `write` and `deletion`
+   * may be retried.
    *
    * @defaultValue `write` with a body, otherwise `read`
    */
   readonly kind?: 'read' | 'write' | 'deletion' | 'wait' | 'upkeep';
   readonly signal?: AbortSignal | undefined;
-  /** Statuses besides 200 that are answers, too. */
+  /** An HTTP status to accept in addition to 200. */
   readonly accept?: number;
   readonly decode: (answer: unknown, response: Response) => Result;
 }
 
-/** An entry as Consul has it. */
+/** A key-value pair in Consul's format. */
 export interface Pair {
   readonly Key: string;
   readonly Value: string | null;
   readonly ModifyIndex: number;
 }
 
-/** The answer to a transaction. */
 interface Committed {
   readonly Results: readonly { readonly KV?: Pair }[] | null;
   readonly Errors: readonly { readonly OpIndex: number; readonly What: string }[] | null;
 }
 
-/** What a transaction has read and written, or the first of its operations that failed. */
+/** The pairs that a transaction read and wrote, or its first failed operation. */
 export interface Transacted {
   readonly pairs: readonly Pair[];
   readonly failure: { readonly OpIndex: number; readonly What: string } | undefined;
 }
 
-/** How long Consul holds back an answer while nothing changes, in milliseconds. Platforms give up after 300,000. */
+/** How long a blocking query waits for a change, in milliseconds. Runtimes time out requests after 300,000. */
 export const WAIT_MS = 60_000;
 
-/** The same at the most: Consul adds up to a sixteenth. */
+/** The longest duration of a blocking query: Consul adds up to a sixteenth of `WAIT_MS` as jitter. */
 export const MAX_WAIT_MS = 64_000;
 
-/** Requests to the HTTP API of Consul. */
+/** A client for Consul's HTTP API. */
 export class ConsulClient {
   readonly #options: ConsulSettings;
   readonly #endpoints: Endpoints;
@@ -89,7 +89,11 @@ export class ConsulClient {
     return lane.run(request.signal, () => this.#send(request, kind === 'read'));
   }
 
-  /** All operations happen, or none does. @throws QuorateError for a failure that is not about the data, such as a missing right */
+  /**
+   * Runs the operations atomically.
+   *
+   * @throws QuorateError for a failure unrelated to the data, such as a missing permission
+   */
   async transact(
     operations: readonly object[],
     { signal, kind = 'write' }: Pick<ConsulRequest<never>, 'signal' | 'kind'> = {},
@@ -100,7 +104,7 @@ export class ConsulClient {
     };
     const path = kind === 'read' ? 'txn?consistent' : 'txn';
     const transacted = await this.ask({ path, body: operations, kind, signal, accept: 409, decode });
-    // Without the key, which may have any words in it.
+    // Strip the key from the message first: its name could match an error pattern.
     const error = errorInWords(transacted.failure?.What.replace(/key "[^"]*"/, 'the key') ?? '');
     if (error !== null) throw error;
     return transacted;
@@ -131,7 +135,7 @@ export class ConsulClient {
     );
   }
 
-  /** Newer versions of Consul say so; 1.7 does not. */
+  /** Warns once if ACLs filtered keys out of a response. Newer Consul versions send this header, but 1.7 does not. */
   #noteHiddenKeys({ headers }: Response): void {
     if (this.#hidesKeys || headers.get('x-consul-results-filtered-by-acls') !== 'true') return;
     this.#hidesKeys = true;
@@ -139,7 +143,7 @@ export class ConsulClient {
     this.#options.warn(new QuorateError('unauthorized', `${found}; deny nothing below the prefix`));
   }
 
-  /** Rejects calls under way, and later ones. */
+  /** Rejects in-flight and future calls. */
   close(): void {
     this.#calls.close();
     this.#waits.close();

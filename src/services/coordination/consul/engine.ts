@@ -13,23 +13,23 @@ import { Reader } from './reader.js';
 import { Sessions } from './sessions.js';
 import { Waits } from './waits.js';
 
-/** A step of a transaction, and what it means when it is a condition that does not hold. */
+/** One operation of a transaction. For a condition, `unmet` creates the error to throw if it fails. */
 interface Step {
   readonly operation: object;
   readonly unmet?: (() => Error) | undefined;
 }
 
-/** The words of Consul for a condition that does not hold. */
+/** Matches Consul's error messages for a failed condition. */
 const UNMET = /doesn't exist|" exists|current modify index/;
 
 const CAPS: StoreCapabilities = {
   ...USUAL_CAPS,
-  maxValueBytes: 375_000, // a transaction has 512 KiB, in base64
+  maxValueBytes: 375_000, // a transaction is limited to 512 KiB, with values in base64
 };
 
 const CAPS_ON_AGENT: StoreCapabilities = { ...CAPS, keepsTtl: false };
 
-/** Says that a key was not there to be deleted. */
+/** A sentinel: the key to delete did not exist. */
 const ABSENT = new Error('absent');
 
 /** A store on Consul. */
@@ -55,7 +55,7 @@ export class ConsulEngine implements StoreEngine {
     this.#revisions = new Revisions(this.name, settings.report);
   }
 
-  /** Asks Consul only if the prefix can be stored in two ways. */
+  /** Creates the engine. Contacts Consul only if it must choose between the encoded and the literal prefix. */
   static async open(settings: ConsulSettings): Promise<ConsulEngine> {
     const { prefix, encodePrefix, warn } = settings;
     const client = new ConsulClient(settings);
@@ -108,7 +108,7 @@ export class ConsulEngine implements StoreEngine {
     };
     return this.#commit('write', signal, [
       ...this.#conditions(key, conditions),
-      this.#step(key, { Verb: 'delete' }), // else the key would stay with the session that it has
+      this.#step(key, { Verb: 'delete' }), // otherwise the key would stay attached to its current session
       this.#step(key, write),
     ]).then(this.#revisions.expect());
   }
@@ -140,7 +140,11 @@ export class ConsulEngine implements StoreEngine {
     return { operation: { KV: { Key: this.#keys.encode(key), ...operation } }, unmet };
   }
 
-  /** All steps happen, or none does: then the first one that failed says why. @returns the revision of the last step */
+  /**
+   * Runs the steps atomically, and throws the error of the first step that fails.
+   *
+   * @returns the revision of the last step
+   */
   async #commit(kind: 'write' | 'deletion', signal: AbortSignal | undefined, steps: readonly Step[]): Promise<bigint> {
     const operations = steps.map(({ operation }) => operation);
     const { pairs, failure } = await this.#client.transact(operations, { kind, signal });

@@ -2,7 +2,10 @@ import { QuorateError } from '../../../base/core/errors.js';
 import { asRefusal, unavailableError } from '../../../io/client/errors.js';
 import { SessionLostError } from '../errors.js';
 
-/** What the words of Consul mean, whatever the status is: it sends most errors with 500, and those of a transaction with 409. */
+/**
+ * Classifies an error by its message. The status is no help: Consul sends most errors with 500, and transaction errors
+ * with 409.
+ */
 export function errorInWords(words: string): QuorateError | null {
   const why = `Consul refuses the request: ${words}`;
   if (/permission denied|acl not found/i.test(words)) return unauthorizedError(why);
@@ -14,7 +17,7 @@ export function errorInWords(words: string): QuorateError | null {
   return /rate limit exceeded|no known consul servers/i.test(words) ? turnedAway() : null;
 }
 
-/** The error for a status that is not an answer. One that nobody has sorted passes: proxies send many. */
+/** Maps an unexpected HTTP status to an error. Unrecognized statuses count as temporary, because proxies send many. */
 export function refusalOf(status: number, text: string, url: string): QuorateError {
   const words = shortened(text);
   const why = `Consul refuses the request: ${words}`;
@@ -27,7 +30,7 @@ export function refusalOf(status: number, text: string, url: string): QuorateErr
   return errorInWords(words) ?? unavailableError('Consul', `${url} (status ${status}): ${words}`, { outcome });
 }
 
-/** The error for an answer that is not of Consul. */
+/** The error for a response that did not come from Consul. */
 export function wrongServerError(status: number, text: string, url: string): QuorateError {
   const answer = `status ${status}: ${JSON.stringify(shortened(text))}`;
   const remedy = 'check the endpoints: they must name the HTTP API of an agent, by default at port 8500';

@@ -4,11 +4,11 @@ import { decoder } from '../entry.js';
 const SLASH = 0x2f;
 const PLAIN = /[\w-]/;
 
-/** How the keys of a store are named in Consul. */
+/** Maps store keys to Consul keys and back. */
 export class Keys {
   readonly #prefix: string;
   readonly #encodedLength: number;
-  /** What all keys in Consul begin with. */
+  /** The prefix as it is stored in Consul. */
   readonly stored: string;
 
   constructor(prefix: string, encodesPrefix: boolean) {
@@ -18,17 +18,17 @@ export class Keys {
     this.stored = encodesPrefix ? encoded : prefix;
   }
 
-  /** The name in Consul of a key, or of the beginning of keys. */
+  /** Returns the Consul name of a key or key prefix. */
   encode(key: string): string {
     return this.stored + encodeKey(this.#prefix + key).slice(this.#encodedLength);
   }
 
-  /** The same as a part of a URL. */
+  /** Returns the Consul name of a key, escaped for a URL path. */
   path(key: string): string {
     return this.encode(key).split('/').map(encodeURIComponent).join('/');
   }
 
-  /** The key that {@link Keys.encode} was given. */
+  /** The inverse of {@link Keys.encode}. */
   decode(name: string): string {
     const encoded = name.slice(this.stored.length);
     if (!encoded.includes('.')) return encoded;
@@ -39,14 +39,14 @@ export class Keys {
   }
 }
 
-/** Whether a prefix can stand in a URL as it is: empty parts, `.` and `..` are removed on the way. */
+/** Whether a prefix survives URL normalization, which removes empty segments, `.` and `..`. */
 export function isLiteral(prefix: string): boolean {
   return !/^\/|\/\/|(^|\/)\.{1,2}(\/|$)|\p{Surrogate}/u.test(prefix);
 }
 
 /**
- * A key as Consul takes it: it refuses some characters, and its HTTP server some slashes and dots. Bytes other than letters, digits, `-`, `_`
- * and single slashes become a dot and two digits. Keys that begin with a text still do so.
+ * Escapes a key, because Consul rejects some characters and its HTTP server rejects some slashes and dots. Bytes other
+ * than letters, digits, `-`, `_` and single slashes become a dot and two hex digits. The encoding preserves prefixes.
  */
 function encodeKey(key: string): string {
   let encoded = '';

@@ -2,12 +2,12 @@ import { isQuorateError, OverloadedError } from '../../../base/core/errors.js';
 import { deferred, unlessAborted, type Deferred } from '../../../base/waiting/index.js';
 import { unavailableError } from '../../../io/client/errors.js';
 
-/** How many requests may wait in a lane. */
+/** The maximum number of queued requests per limiter. */
 export const MOST_QUEUED = 10_000;
 
 /**
- * Lets a few requests run at once, and the others in turn: each takes a connection, and an agent allows 200 from one address. The time
- * of a request begins with its turn, so the others fail with one that has no answer.
+ * Limits concurrent requests and queues the rest: each request needs a connection, and an agent allows 200 per address.
+ * A request's timeout starts only when it leaves the queue, so one timeout also fails all queued requests.
  */
 export class Lane {
   readonly #queue = new Set<Deferred<void>>();
@@ -43,7 +43,7 @@ export class Lane {
     try {
       await unlessAborted(turn.promise, signal);
     } catch (error) {
-      // It may have got its turn in the same moment.
+      // The request may have been granted a slot just as it was aborted. If so, release the slot.
       if (!this.#queue.delete(turn)) turn.promise.then(() => this.#passOn()).catch(() => {});
       throw error;
     }

@@ -8,12 +8,12 @@ import type { Keys } from './keys.js';
 /** How many operations a transaction may have. */
 export const MOST_OPERATIONS = 64;
 
-/** A key that each store may read when it is opened. It need not exist. */
+/** The key that a store reads on opening to check its access. It need not exist. */
 export const PROBE = 'quorate';
 
 const byKey = (a: Entry, b: Entry): number => (a.key < b.key ? -1 : 1);
 
-/** The reads of a store. The leader answers each, after it has made sure that it still leads. */
+/** Performs consistent reads: Consul's leader confirms its leadership before it answers each read. */
 export class Reader {
   readonly #client: ConsulClient;
   readonly #keys: Keys;
@@ -23,19 +23,27 @@ export class Reader {
     this.#keys = keys;
   }
 
-  /** @param after - waits until the index is higher, or for a minute */
+  /**
+   * Reads one key.
+   *
+   * @param after - blocks until the index exceeds this value, for up to a minute
+   */
   key(key: string, signal: AbortSignal | undefined, after?: bigint): Promise<Listing> {
     return this.#listing(key, '', signal, after);
   }
 
-  /** @param after - as of {@link Reader.key} */
+  /**
+   * Reads all entries under a prefix.
+   *
+   * @param after - see {@link Reader.key}
+   */
   async tree(prefix: string, signal: AbortSignal | undefined, after?: bigint): Promise<Listing> {
     const listing = await this.#listing(prefix, '&recurse', signal, after);
     if (after === undefined) await this.#confirm(listing.entries, signal);
     return listing;
   }
 
-  /** The keys under a prefix as Consul has them, without values. */
+  /** Lists the encoded keys under a prefix, without values. */
   async names(prefix: string, signal?: AbortSignal): Promise<{ readonly names: string[]; readonly revision: bigint }> {
     const found = await this.#client.ask({
       path: `kv/${this.#keys.path(prefix)}?consistent&keys`,
@@ -47,7 +55,10 @@ export class Reader {
     return found;
   }
 
-  /** Consul has no limit for listings. This reads all names, and only the first values. */
+  /**
+   * Reads the first `limit` entries. Consul cannot limit a listing, so this lists all keys and then fetches only the
+   * values needed.
+   */
   async first(prefix: string, limit: number, signal?: AbortSignal): Promise<Listing> {
     const { names, revision } = await this.names(prefix, signal);
     const keys = names.map((name) => this.#keys.decode(name)).sort();
@@ -62,7 +73,7 @@ export class Reader {
     };
   }
 
-  /** The entries under up to {@link MOST_OPERATIONS} prefixes, in one request. */
+  /** Reads the entries under up to {@link MAX_OPERATIONS} prefixes in one request. */
   async trees(prefixes: readonly string[], signal?: AbortSignal): Promise<readonly Entry[]> {
     const operations = prefixes.map((prefix) => ({ KV: { Verb: 'get-tree', Key: this.#keys.encode(prefix) } }));
     const { pairs, failure } = await this.#client.transact(operations, { signal, kind: 'read' });
@@ -71,7 +82,10 @@ export class Reader {
     return Array.from(new Map(pairs.map((pair) => [pair.Key, this.#entry(pair)])).values()).sort(byKey);
   }
 
-  /** A token that has lost its rights gets empty listings, as if all keys were deleted. Only the read of one key is refused. */
+  /**
+   * A token that has lost its permissions gets empty listings, as if all keys were deleted. Only a single-key read is
+   * rejected, so this performs one.
+   */
   async #confirm(found: readonly unknown[], signal: AbortSignal | undefined): Promise<void> {
     if (found.length === 0) await this.key(PROBE, signal);
   }
@@ -97,5 +111,5 @@ export class Reader {
 
 function indexOf({ headers }: Response): bigint {
   const index = BigInt(headers.get('x-consul-index')!);
-  return index > 0n ? index : 1n; // 0 would not wait
+  return index > 0n ? index : 1n; // a query with index 0 would not block
 }

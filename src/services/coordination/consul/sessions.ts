@@ -4,10 +4,13 @@ import { isRefusal, unlessRefused } from '../../../io/client/errors.js';
 import type { EngineSession } from '../engine.js';
 import type { ConsulClient, ConsulSettings } from './client.js';
 
-/** The node in the catalog that sessions belong to. It has no agent: Consul ends the sessions of an agent as soon as that leaves. */
+/**
+ * The node in the catalog that sessions belong to. It has no agent: Consul invalidates an agent's sessions as soon as
+ * the agent leaves.
+ */
 const NODE = 'quorate-sessions';
 
-/** The field of that node with a random name for the cluster, of which Consul has none. */
+/** The node metadata field that holds a random cluster id. Consul has no cluster id of its own. */
 const CLUSTER = 'quorate-cluster';
 
 interface CatalogNode {
@@ -18,7 +21,10 @@ interface CatalogNode {
 export class Sessions {
   /** Whether all sessions so far live for their TTL, whatever happens to the agent. */
   keepsTtl = true;
-  /** As it was when the last session was opened: no session outlives the data of its cluster. */
+  /**
+   * The cluster id, read when the last session was opened. That is enough, since no session outlives its cluster's
+   * data.
+   */
   cluster: string | undefined;
   readonly #client: ConsulClient;
   readonly #settings: ConsulSettings;
@@ -28,7 +34,7 @@ export class Sessions {
     this.#settings = settings;
   }
 
-  /** Raises the TTL to the shortest that the servers grant. */
+  /** Opens a session, raising the TTL to the servers' minimum if necessary. */
   async open(ttlMs: number, signal?: AbortSignal): Promise<EngineSession> {
     try {
       return await this.#open(ttlMs, signal);
@@ -44,7 +50,8 @@ export class Sessions {
     const create = (node?: string): Promise<string> =>
       client.ask({
         path: 'session/create',
-        // Without checks: a rumour that the agent has failed would end it. Without delay: owners go by their own clocks.
+        // No health checks: false gossip that the agent failed would end the session. No lock delay: holders track
+        // expiry on their own clocks.
         body: { Node: node, TTL: `${Math.ceil(ttlMs)}ms`, LockDelay: '0s', Behavior: 'delete', Checks: [] },
         signal,
         decode: (answer) => encodeURIComponent((answer as { readonly ID: string }).ID),
@@ -68,7 +75,7 @@ export class Sessions {
     }
     const { random = systemRandom } = this.#settings;
     const Meta = { [CLUSTER]: Math.floor(random() * 2 ** 52).toString(16) };
-    // It fails if another process was faster, which is as good.
+    // This fails harmlessly if another process registered the node first.
     const operation = { Verb: 'cas', Node: { Node: NODE, Address: `${NODE}.invalid`, Meta, ModifyIndex: 0 } };
     await this.#client.transact([{ Node: operation }], { signal });
     return create(NODE);
@@ -91,7 +98,7 @@ export class Sessions {
 
 const UNIT_MS: Readonly<Record<string, number>> = { h: 3_600_000, m: 60_000, s: 1000, ms: 1 };
 
-/** What a refusal such as `must be between [1m30s=24h0m0s]` begins with; 0 for other words. */
+/** Parses the lower bound from an error such as `must be between [1m30s=24h0m0s]`. Returns 0 for other messages. */
 function shortestTtlMs(words: string): number {
   const duration = /must be between \[([\w.]+)/.exec(words)?.[1] ?? '';
   const parts = Array.from(

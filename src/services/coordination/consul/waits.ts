@@ -8,23 +8,29 @@ import { MOST_OPERATIONS, type Reader } from './reader.js';
 /** How many blocking queries a store has at most: each holds one of the 200 connections that an agent allows from an address. */
 export const MOST_BLOCKING = 32;
 
-/** The pauses before each round of polls, and before each request of a round, in milliseconds. */
+/** The delays before each round of polls, and before each request of a round, in milliseconds. */
 const ROUND_MS = 200;
 const REQUEST_MS = 50;
 
-/** A wait that has no blocking query. */
+/** A wait that is served by polling instead of a blocking query. */
 interface Polled extends Deferred<void> {
   readonly prefix: string;
-  /** Gets the entries under the prefix. */
+  /** Decides from the current entries under the prefix whether the wait is done. */
   readonly isOver: (entries: readonly Entry[]) => boolean;
 }
 
-/** Waits for changes. The first waits get a blocking query each. Further ones are polled together, 64 in a request. */
+/**
+ * Waits for changes. The first waits get a blocking query each. Additional waits are polled in batches of 64 per
+ * request.
+ */
 export class Waits {
   readonly #reader: Reader;
   readonly #clock: Clock;
   readonly #polled = new Set<Polled>();
-  /** For each blocking query, when its connection is free. The agent holds that of a query that was given up until its time is over. */
+  /**
+   * When each blocking query frees its connection. The agent holds an aborted query's connection until the wait time
+   * elapses.
+   */
   readonly #queries = new Set<{ freeAt: number }>();
   #isPolling = false;
 

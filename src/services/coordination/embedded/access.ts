@@ -22,31 +22,31 @@ import type { WatchAnswer, WatchRequest } from './watch-hub.js';
 /** The commands and queries of a store. */
 export type StoreCalls = Calls<typeof storeState>;
 
-/** The way of a member or of a client to an embedded store. */
+/** The low-level API through which a member or a client reaches an embedded store. */
 export interface StoreAccess extends WithNews, WithRoom {
   readonly clock: Clock;
   with(settings: CallSettings): StoreCalls;
   watch(request: WatchRequest, signal?: AbortSignal): Promise<WatchAnswer>;
-  /** What the changes of some revisions replaced: see `rowsBefore`. Only a member has it. */
+  /** Returns the rows that a range of revisions replaced. Available only on members. */
   readonly rowsBefore?: (after: number, last: number) => readonly (Row | null)[] | null;
-  /** Only a member has them. */
+  /** The members' etcd client URLs. Available only on members. */
   readonly clientUrls?: ClientUrls;
   /** Grants a lease, and resolves with its id. */
   grant(ttlMs: number, signal?: AbortSignal): Promise<string>;
-  /** Renews leases. Resolves with the TTL of each in milliseconds; 0 for one that is gone. */
+  /** Renews leases. Resolves with the TTL of each in milliseconds, or 0 if the lease no longer exists. */
   renew(ids: readonly string[], signal: AbortSignal): Promise<readonly number[]>;
-  /** How long each lease has left, in milliseconds; below 0 for one that is gone. */
+  /** Returns each lease's remaining time in milliseconds, or a negative number if the lease no longer exists. */
   left(ids: readonly string[]): Promise<readonly number[]>;
-  /** Ends a lease, unless the store does not answer in time. */
+  /** Revokes a lease, unless the request times out. */
   revoke(id: string): Promise<unknown>;
-  /** How the store is, as its leader sees it. */
+  /** Returns the store's status, as its leader sees it. */
   status(signal?: AbortSignal): Promise<StoreStatus>;
   close(): Promise<void>;
 }
 
 /**
- * Grants leases whose ids count up from a random number. The log would number them by their index, and so would a new cluster in its place:
- * an old owner would then renew the lease of another.
+ * Returns a function that grants leases with ids counting up from a random number. Ids based on the log index would
+ * repeat in a replacement cluster, where an old holder could then renew someone else's lease.
  */
 export function granting(client: Pick<StoreAccess, 'with'>, random = systemRandom): StoreAccess['grant'] {
   let last: number | undefined;
@@ -61,7 +61,7 @@ export function granting(client: Pick<StoreAccess, 'with'>, random = systemRando
 
 const accesses = new WeakMap<CoordinationStore, StoreAccess>();
 
-/** Makes the store of an access. */
+/** Wraps a `StoreAccess` in a `CoordinationStore`. */
 export function createEmbeddedStore(access: StoreAccess, options: StoreOptions = {}): CoordinationStore {
   const store = createStore(new EmbeddedEngine(access), pickOptions(options, STORE_KEYS));
   accesses.set(store, access);
@@ -69,7 +69,7 @@ export function createEmbeddedStore(access: StoreAccess, options: StoreOptions =
   return store;
 }
 
-/** What an embedded store can do beyond the common interface. @throws QuorateError with code `not-supported` */
+/** Returns the low-level API of an embedded store. @throws QuorateError with code `not-supported` */
 export function accessOf(store: CoordinationStore): StoreAccess {
   const access = accesses.get(store);
   if (access !== undefined) return access;
@@ -80,7 +80,7 @@ export function accessOf(store: CoordinationStore): StoreAccess {
   );
 }
 
-/** How long the search for the leader takes at most, in milliseconds: longer than an election. */
+/** How long to search for the leader, in milliseconds. It is longer than an election. */
 const STATUS_WITHIN_MS = 10_000;
 
 /**

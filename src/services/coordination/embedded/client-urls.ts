@@ -2,20 +2,25 @@ import { isQuorateError } from '../../../base/core/errors.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import type { Peers } from '../../../replication/state/peers.js';
 
-/** Asks a member for {@link ClientUrls.own}. */
+/** The request that asks a member for its {@link ClientUrls.own} URLs. */
 export const CLIENT_URLS = 'client-urls';
 
-/** Shorter than the second that clients such as Patroni wait for the list of members. */
+/** Must be below the one-second timeout that clients such as Patroni use for the member list. */
 const ANSWER_WITHIN_MS = 500;
 
 const MAX_URLS = 16;
 
-/** By member. `undefined` for one that is away and has never told its URLs. */
+/** The value is `undefined` for an unreachable member that has never reported its URLs. */
 type Known = ReadonlyMap<NodeId, readonly string[] | undefined>;
 
-/** Where members serve clients of etcd. They ask each other, since release 0.2.0 could not apply an entry of the log for it. */
+/**
+ * Collects the URLs at which members serve etcd clients. Members query each other directly, because release 0.2.0 could
+ * not apply a log entry with URLs.
+ */
 export class ClientUrls {
-  /** One for each server of this member. They are functions, since a member that joins learns its address later. */
+  /**
+   * A URL getter for each server of this member. They are functions because a joining member learns its address later.
+   */
   readonly own = new Set<() => string | undefined>();
   readonly #peers: Pick<Peers, 'others' | 'ask'>;
   #known: Known = new Map();
@@ -25,7 +30,9 @@ export class ClientUrls {
     this.#peers = peers;
   }
 
-  /** Asks the other members, once for all concurrent callers. A member that is away keeps its last URLs. */
+  /**
+   * Fetches the other members' URLs, once for all concurrent callers. An unreachable member keeps its last known URLs.
+   */
   ofOthers(): Promise<Known> {
     return (this.#asking ??= this.#askAll().finally(() => (this.#asking = undefined)));
   }
@@ -44,7 +51,7 @@ export class ClientUrls {
       const urls = await this.#peers.ask(member, CLIENT_URLS, { timeoutMs: ANSWER_WITHIN_MS });
       return Array.isArray(urls) ? urls.filter((url) => typeof url === 'string').slice(0, MAX_URLS) : [];
     } catch (error) {
-      return isQuorateError(error, 'malformed') ? [] : undefined; // an older release does not know the question
+      return isQuorateError(error, 'malformed') ? [] : undefined; // older releases do not support this request
     }
   }
 }

@@ -25,7 +25,7 @@ export type StoreClientOptions = Omit<ClientOptions<typeof storeState>, 'state'>
 /** A client of an embedded store. Made by {@link openStoreClient}. */
 export interface StoreClient extends CoordinationStore, ClusterCalls {}
 
-/** How much longer a watch waits for an answer than a member takes, in milliseconds. */
+/** How long a watch waits beyond the member's long-poll time, in milliseconds. */
 const GRACE_MS = 10_000;
 
 /**
@@ -40,7 +40,7 @@ export function openStoreClient(options: StoreClientOptions): StoreClient {
   return storeOf(openClient({ ...pickOptions(options, keys), group, state: storeState }), options);
 }
 
-/** The store that a client of its state reaches. */
+/** Wraps a client of the replicated store state in a `StoreClient`. */
 export function storeOf(
   client: StateClient<typeof storeState>,
   options: Pick<ClientSettings, 'clock' | 'random'> & ReportOptions,

@@ -13,7 +13,7 @@ import type { Change, KeyRow } from './read.js';
 import { places, rangeOf } from './rows.js';
 import type { storeState } from './state.js';
 
-/** The embedded store as an engine. */
+/** Adapts the embedded store to the `StoreEngine` interface. */
 export class EmbeddedEngine implements StoreEngine {
   readonly name = 'quorate';
   readonly caps: StoreCapabilities = { ...USUAL_CAPS, watch: 'push', maxKeyBytes: 4096 };
@@ -21,7 +21,7 @@ export class EmbeddedEngine implements StoreEngine {
   hasAnswered = false;
   readonly #access: StoreAccess;
   readonly #calls: Calls<typeof storeState>;
-  /** All locks of a session come with its signal. */
+  /** Cached because all locks of a session pass the same signal. */
   readonly #callsBySignal = new WeakMap<AbortSignal, Calls<typeof storeState>>();
 
   constructor(access: StoreAccess) {
@@ -30,7 +30,7 @@ export class EmbeddedEngine implements StoreEngine {
     this.#calls = access.with({});
   }
 
-  /** The calls that a signal gives up. */
+  /** Returns the store's commands and queries, bound to an abort signal. */
   #with(signal: AbortSignal | undefined): Calls<typeof storeState> {
     if (signal === undefined) return this.#calls;
     const calls = this.#callsBySignal.get(signal) ?? this.#access.with({ signal });
@@ -38,7 +38,7 @@ export class EmbeddedEngine implements StoreEngine {
     return calls;
   }
 
-  /** Notes that the store is there. */
+  /** Records that the store has responded, and returns the response. */
   #answered<Answer>(answer: Answer): Answer {
     this.hasAnswered = true;
     return answer;
@@ -131,7 +131,7 @@ export class EmbeddedEngine implements StoreEngine {
   }
 }
 
-/** As the functions of the state take them; `undefined` for none. */
+/** Converts write conditions to the form that the state's commands accept. Returns `undefined` if there are none. */
 function plain({ ifRevision, guard }: WriteConditions): { ifRevision?: number; guard?: [string, number] } | undefined {
   if (ifRevision === undefined && guard === undefined) return undefined;
   return {
@@ -140,7 +140,7 @@ function plain({ ifRevision, guard }: WriteConditions): { ifRevision?: number; g
   };
 }
 
-/** What a function of the state refused, as all stores say it. */
+/** Translates a command's error into the error that all engines use. */
 function explained(call: string, cause: unknown, key: string, { ifRevision = 0n, guard }: WriteConditions): unknown {
   if (isQuorateError(cause, 'conflict')) return conflictError(key, ifRevision, { cause });
   if (isQuorateError(cause, 'not-held')) return notHeldError(guard!, { cause });
@@ -148,7 +148,7 @@ function explained(call: string, cause: unknown, key: string, { ifRevision = 0n,
   return errorOf(call, 'writes', cause);
 }
 
-/** A row as an entry of a store. */
+/** Converts a row to a store entry. */
 export function toEntry([key, [value, , revision]]: KeyRow): Entry {
   return new StoredEntry(keyText(key), fromBinary(value), BigInt(revision));
 }
@@ -158,10 +158,9 @@ function toChange([key, revision, row]: Change): StoreChange {
   return { type: 'delete', key: keyText(key), revision: BigInt(revision) };
 }
 
-/** What a call does with the store. */
 type Kind = 'reads' | 'writes';
 
-/** Waits for the answer to a call of the user. @throws as `errorOf` says */
+/** Awaits the result of a public call. @throws the call's error, as rewritten by `relabelTimeout` */
 export async function answerTo<Result>(call: string, kind: Kind, answer: Promise<Result>): Promise<Result> {
   try {
     return await answer;
@@ -170,7 +169,7 @@ export async function answerTo<Result>(call: string, kind: Kind, answer: Promise
   }
 }
 
-/** When there is no answer in time, the error names the call of the user, and not the function of the state that stands for it. */
+/** Rewrites a timeout error to name the user's call instead of the internal command or query. */
 function errorOf(call: string, kind: Kind, error: unknown): unknown {
   if (!isQuorateError(error, 'timeout')) return error;
   const { outcome, cause } = error;

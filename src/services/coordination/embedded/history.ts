@@ -2,16 +2,16 @@ import { NumberMap } from '../../../base/collections/number-map.js';
 import type { CollectionKind } from '../../../replication/state/collections/collection.js';
 import type { Row } from './rows.js';
 
-/** What a revision changed: of each key two values, the key and the row that was there before, `null` for none. */
+/** The changes of one revision, as a flat list of pairs: the key, then its previous row (`null` if the key is new). */
 export type Changes = readonly (string | Row | null)[];
 
-/** What queries see of a {@link History}. */
+/** The read-only view of a {@link History} that queries get. */
 export interface HistoryReader {
-  /** How many revisions it has. */
+  /** The number of retained revisions. */
   readonly size: number;
-  /** The changes of a revision; `undefined` for one that it has not. */
+  /** Returns the changes of a revision, or `undefined` if it is not retained. */
   get(revision: number): Changes | undefined;
-  /** How many bytes a revision takes that it has. */
+  /** Returns the size in bytes of a retained revision. */
   bytesOf(revision: number): number;
 }
 
@@ -23,7 +23,7 @@ export interface History extends HistoryReader {
   forget(revision: number): number;
 }
 
-/** What a row takes besides its key and its value. */
+/** The overhead per row, in addition to its key and value. */
 export const ROW_BYTES = 100;
 
 /**
@@ -40,9 +40,9 @@ type Collection = ReturnType<CollectionKind['create']>;
 /** Most revisions change one key. Such a revision is one object instead of three, so the garbage collector has less to copy. */
 class Revision {
   readonly number: number;
-  /** Counted once: to look at old rows again would take longer than all else. */
+  /** Computed once, because revisiting old rows would dominate the cost of a write. */
   readonly bytes: number;
-  /** The only key, with its former row; or the changes of several. */
+  /** The key, if only one changed (its previous row is in `#before`). Otherwise the list of changes. */
   readonly #changed: string | Changes;
   readonly #before: Row | null;
 
@@ -106,7 +106,7 @@ class RecentChanges implements History, Collection {
     return changes && stored(changes);
   }
 
-  /** In the order of the revisions, whatever was taken back. */
+  /** Returns the records in revision order, even after rollbacks. */
   records(): Iterable<readonly unknown[]> {
     return recordsOf(this.#revisions.values());
   }
@@ -128,7 +128,10 @@ function bytesOf(changes: Changes): number {
   return bytes;
 }
 
-/** Of each key six values: the key and those of the row, with `null` as the first of them where there was none. */
+/**
+ * The snapshot format, with six values per change: the key and the five fields of its previous row. The first field is
+ * `null` if there was no row.
+ */
 type StoredChanges = readonly (string | number | null)[];
 
 const ROW_PARTS = 5;

@@ -6,9 +6,9 @@ export const TINY_BYTES = 4096;
 /** Writes up to this size never wait behind larger ones. */
 const MEDIUM_BYTES = 64 * 1024;
 
-/** Runs writes in their order, a few megabytes at a time. Its owner limits how much may wait. */
+/** A FIFO write queue that runs a few megabytes of writes at a time. The caller must bound the backlog. */
 export class Lane {
-  /** The size of the writes that run or wait. */
+  /** The total size of running and queued writes. */
   bytes = 0;
   readonly #windowBytes: number;
   readonly #waiting = new Set<() => void>();
@@ -18,7 +18,7 @@ export class Lane {
     this.#windowBytes = windowBytes;
   }
 
-  /** Any room is enough for a write of any size. */
+  /** A write of any size may start as long as the window is not full. */
   get hasRoom(): boolean {
     return this.#runningBytes < this.#windowBytes;
   }
@@ -63,7 +63,7 @@ export class Lane {
   }
 }
 
-/** Makes lanes for tiny, medium and large writes. Returns the function that picks one by the size of a write. */
+/** Creates lanes for tiny, medium and large writes. Returns the function that picks one by the size of a write. */
 export function lanesBySize(mediumWindowBytes: number, largeWindowBytes: number): (bytes: number) => Lane {
   const tiny = new Lane(Infinity);
   const medium = new Lane(mediumWindowBytes);

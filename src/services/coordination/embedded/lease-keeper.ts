@@ -7,44 +7,47 @@ import type { Replica, ReplicaNode } from '../../../replication/state/replica.js
 import type { storeState } from './state.js';
 import type { UpkeepCalls } from './upkeep.js';
 
-/** What a {@link LeaseKeeper} needs. */
+/** Options of {@link LeaseKeeper}. */
 export interface LeaseKeeperOptions {
   readonly replica: Pick<Replica<typeof storeState, ReplicaNode>, 'local' | 'node'>;
   readonly upkeep: Pick<UpkeepCalls, 'keep' | 'expire'>;
   readonly clock: Clock;
   readonly random: (() => number) | undefined;
-  /** Gets commands that keep failing. */
+  /** Receives the errors of commands that keep failing. */
   readonly report: Report;
 }
 
-/** The pauses after commands that failed. */
+/** The backoff after a failed command. */
 const PAUSES = { backoffMs: 200, maxBackoffMs: 1000 };
 
-/** How many leases one command ends. */
+/** The maximum number of leases that one command expires. */
 const MOST_AT_ONCE = 1000;
 
 /**
- * Ends leases whose owners are silent, on the member that leads. Renewals do not go through the log: the leader remembers them. So a new
- * leader gives each lease its whole time again, and ends none before.
+ * Expires leases that are not renewed. Active only on the leader. Renewals bypass the log and live in the leader's
+ * memory, so a new leader restarts the full TTL of every lease.
  */
 export class LeaseKeeper {
   readonly #replica: LeaseKeeperOptions['replica'];
   readonly #clock: Clock;
   readonly #options: LeaseKeeperOptions;
-  /** When each lease ends, by this member's clock. */
+  /** When each lease expires, by this member's clock. */
   readonly #ends = new Map<string, number>();
   readonly #deadlines: Deadlines<string>;
-  /** Whose time is over. */
+  /** Expired leases that have yet to be removed through the log. */
   readonly #due = new Set<string>();
-  /** The number under which this member may end leases; `null` while it does not lead. */
+  /**
+   * The epoch that authorizes this member to expire leases (`keeper` in the state), or `null` while it is not the
+   * leader.
+   */
   #number: number | null = null;
-  /** The last lease that it knows of. */
+  /** The sequence number of the newest tracked lease. */
   #lastLease = 0;
   #isEnding = false;
   readonly #over = new AbortController();
-  /** Counts the changes of the leader: what was begun before the last one is void. */
+  /** Incremented on each leader change, to invalidate work that started earlier. */
   #run = 0;
-  /** Ends when this member has a number, or does not lead. */
+  /** Resolves once this member has an epoch or is not the leader. */
   #takeover: Promise<void>;
 
   constructor(options: LeaseKeeperOptions) {
@@ -96,12 +99,12 @@ export class LeaseKeeper {
     this.#deadlines.close();
   }
 
-  /** To be called each time that the member has applied something: there may be new leases. */
+  /** Starts tracking new leases. Call it each time the member has applied log entries. */
   applied(): void {
     if (this.#number === null) return;
     const { local } = this.#replica;
     const { keeper, lastLease } = local.head();
-    if (keeper !== this.#number) return void (this.#takeover = this.#leaderChanged()); // by a late call of a former leader
+    if (keeper !== this.#number) return void (this.#takeover = this.#leaderChanged()); // a former leader's delayed command took the epoch
     while (lastLease > this.#lastLease) {
       const leases = local.leasesAfter(this.#lastLease);
       if (leases.length === 0) return void (this.#lastLease = lastLease);
@@ -118,9 +121,9 @@ export class LeaseKeeper {
   }
 
   /**
-   * Waits until this member leads for certain and knows each lease.
+   * Waits until this member has confirmed its leadership and tracks every lease.
    *
-   * @throws NotLeaderError; what `read` of a log throws
+   * @throws NotLeaderError; any error of `node.read`
    */
   async #requireLeading(): Promise<void> {
     const { node, local } = this.#replica;
@@ -132,12 +135,12 @@ export class LeaseKeeper {
   }
 
   /**
-   * Renews leases; resolves with the TTL of each, 0 for one that has ended.
+   * Renews leases. Resolves with each lease's TTL, or 0 if it has expired.
    *
-   * @throws NotLeaderError; what `read` of a log throws
+   * @throws NotLeaderError; any error of `node.read`
    */
   async renew(ids: readonly string[]): Promise<number[]> {
-    const now = this.#clock.now(); // another leader may have counted from any later moment
+    const now = this.#clock.now(); // read first: a new leader may start its countdown at any later time
     await this.#requireLeading();
     return this.#replica.local.ttls(ids).map((ttlMs, at) => {
       const id = ids[at]!;
@@ -147,7 +150,11 @@ export class LeaseKeeper {
     });
   }
 
-  /** How long each lease has left, in milliseconds; below 0 for one that has ended. @throws as {@link LeaseKeeper.renew} */
+  /**
+   * Returns each lease's remaining time in milliseconds, or -1 if it has expired.
+   *
+   * @throws the same errors as {@link LeaseKeeper.renew}
+   */
   async left(ids: readonly string[]): Promise<number[]> {
     await this.#requireLeading();
     const now = this.#clock.now();
@@ -165,7 +172,7 @@ export class LeaseKeeper {
     const run = this.#run;
     const reigns = (): boolean => run === this.#run && this.#number !== null;
     this.#isEnding = true;
-    await Promise.resolve(); // more may be due now
+    await Promise.resolve(); // batch the leases that expire in the same tick
     while (reigns() && this.#due.size > 0) {
       await this.#retry(async () => {
         if (!reigns()) return;
@@ -177,7 +184,7 @@ export class LeaseKeeper {
     if (reigns()) this.#isEnding = false;
   }
 
-  /** Ends it: the next leader takes over. */
+  /** Stops expiring leases. The next leader takes over. */
   close(): void {
     this.#over.abort();
     this.#run++;

@@ -5,26 +5,26 @@ import { rowsAt, type Change, type KeyRow, type RangeRequest, type RangeResult }
 import { headOf, type ReadableStore, type Row } from './rows.js';
 import type { WatchAnswer } from './watch-hub.js';
 
-/** What the rows of one answer take at most, unless it has only one. Encoded, that can be twice as much. */
+/** The maximum size of the rows in one page, unless it holds a single row. Encoding can double the size. */
 export const PAGE_BYTES = 1024 ** 2;
 
-/** The size of a page for a client whose messages have this much room. */
+/** Returns the page size for a client with the given payload limit. */
 function pageBytes(roomBytes = Infinity): number {
   return Math.min(PAGE_BYTES, roomBytes / 2);
 }
 
-/** How often a listing begins when the store forgets its revision before the last page. */
+/** How many times a listing is attempted if its revision is compacted before the last page. */
 const MOST_LISTINGS = 5;
 
-/** The rows that are wanted, in the order of their keys. */
+/** Selects the rows to read, in key order. */
 type Wanted = Pick<RangeRequest, 'from' | 'to' | 'revision' | 'limit'> & WithRoom;
 
-/** Asks for the first rows of a range. Members of former versions do not know `paged`, and answer with all up to the limit. */
+/** Asks for the first rows of a range. Older members ignore `paged` and return all rows up to the limit. */
 export interface PageRequest extends Wanted {
   readonly paged: true;
 }
 
-/** The first rows of a range. Nobody has counted the others. */
+/** The first rows of a range, without a total count. */
 export type Page = Omit<RangeResult, 'count'>;
 
 function bytesOf(key: string, row: Row | null): number {
@@ -35,7 +35,7 @@ export function bytesOfRows(rows: readonly KeyRow[]): number {
   return rows.reduce((sum, [key, row]) => sum + bytesOf(key, row), 0);
 }
 
-/** Answers a {@link PageRequest}, and looks at one row more than it returns. */
+/** Answers a {@link PageRequest}. It reads one extra row to find out whether more follow. */
 export function readPage(state: ReadableStore, request: Wanted): Page {
   const { revision } = headOf(state);
   const rows: KeyRow[] = [];
@@ -54,7 +54,7 @@ type AskPage = (request: PageRequest) => Promise<Page>;
 /**
  * Reads a range page by page, all at one revision.
  *
- * @throws QuorateError with code `unavailable` when the store keeps forgetting that revision; what `ask` throws
+ * @throws QuorateError with code `unavailable` if that revision keeps being compacted; any error of `ask`
  */
 export async function rowsInPages(wanted: Wanted, ask: AskPage): Promise<Omit<Page, 'more'>> {
   for (let listings = 1; ; listings++) {
@@ -82,24 +82,25 @@ async function readPages(wanted: Wanted, ask: AskPage): Promise<Omit<Page, 'more
   return { rows, revision };
 }
 
-/** What a client gets of a {@link WatchAnswer}. */
+/** One page of a {@link WatchAnswer}. */
 export interface ChangesPage extends WatchAnswer {
-  /** Whether it leaves out the changes that the client has. Members of former versions never do. */
+  /** Whether the page skips the changes that the client already has. Older members never skip any. */
   readonly continues?: boolean;
-  /** Whether it ends within a revision: the client asks for the rest. */
+  /** Whether the page ends in the middle of a revision, so that the client must request the rest. */
   readonly isPartial?: boolean;
 }
 
 /**
- * The first changes of an answer: whole revisions, as far as they fit a page.
+ * Returns as many whole revisions of a watch response as fit in a page.
  *
- * @param skip - how many of the changes the client has; `undefined` for one of a former version, which cannot take a part of a revision
+ * @param skip - how many changes the client already has; `undefined` for an older client, which cannot handle partial
+ *   revisions
  */
 export function pageOfChanges(answer: WatchAnswer, skip: number | undefined, roomBytes?: number): ChangesPage {
   const { changes } = answer;
   const first = skip ?? 0;
   if (changes === null || changes.length <= first) return answer;
-  /** Behind the last revision that is whole. */
+  /** The index after the last complete revision. */
   let end = first;
   let at = first;
   for (let bytes = 0; at < changes.length; at++) {
@@ -115,7 +116,7 @@ export function pageOfChanges(answer: WatchAnswer, skip: number | undefined, roo
   return { changes: changes.slice(first, end), revision, ...continues };
 }
 
-/** Asks until it has whole revisions. */
+/** Fetches pages until one ends on a revision boundary. */
 export async function changesInPages(ask: (skip: number) => Promise<ChangesPage>): Promise<WatchAnswer> {
   for (let known: readonly Change[] = []; ;) {
     const { changes, revision, continues = false, isPartial = false } = await ask(known.length);

@@ -3,11 +3,14 @@ import { afterPrefix } from './rows.js';
 
 type Keyed = readonly [key: string, ...unknown[]];
 
-/** A set of ranges that finds those of a key without a look at the others, as far as they are single keys or prefixes. */
+/**
+ * A set of key ranges. It finds the ranges that contain a key without a full scan, provided they are single keys or
+ * prefixes.
+ */
 export class RangeIndex<Range extends KeyRange> {
-  /** By the text with which all keys of the range begin; the others under the empty one. */
+  /** Ranges grouped by the common prefix of their keys. All other ranges are under `''`. */
   readonly #groups = new Map<string, Set<Range>>();
-  /** How long those texts are. */
+  /** The number of groups for each prefix length. */
   readonly #lengths = new Map<number, number>();
   #size = 0;
 
@@ -19,7 +22,7 @@ export class RangeIndex<Range extends KeyRange> {
     return this.#groups.get(commonBegin(range))?.has(range) === true;
   }
 
-  /** Adds one that it does not have. */
+  /** Adds a range, which must not be in the set yet. */
   add(range: Range): void {
     const begin = commonBegin(range);
     const group = this.#groups.get(begin) ?? new Set();
@@ -41,14 +44,14 @@ export class RangeIndex<Range extends KeyRange> {
     else this.#lengths.set(begin.length, left);
   }
 
-  /** A copy, so that the set may change meanwhile. */
+  /** Returns a copy, so the set may change during iteration. */
   all(): Range[] {
     return [...this.#groups.values()].flatMap((group) => [...group]);
   }
 
   /**
-   * For each range the changes of its keys, in their order. Ranges without any are left out. Equal ranges get the same list: a copy of a
-   * large revision for each watch of a prefix would fill the heap.
+   * Maps each range to the changes of its keys, in order. Ranges without changes are omitted. Equal ranges get the same
+   * list: a copy of a large revision for each watch of a prefix would fill the heap.
    */
   share<Change extends Keyed>(changes: readonly Change[]): Map<Range, readonly Change[]> {
     const found = new Map<Range, readonly Change[]>();
@@ -65,7 +68,7 @@ export class RangeIndex<Range extends KeyRange> {
     return found;
   }
 
-  /** For each group the changes whose keys begin with its text. */
+  /** Maps each group to the changes whose keys start with the group's prefix. */
   #byGroup<Change extends Keyed>(changes: readonly Change[]): Map<Set<Range>, Change[]> {
     const found = new Map<Set<Range>, Change[]>();
     for (const change of changes) {
@@ -82,7 +85,7 @@ export class RangeIndex<Range extends KeyRange> {
   }
 }
 
-/** What all keys of a range begin with. */
+/** Returns a prefix that all keys in the range share. */
 function commonBegin({ from, to }: KeyRange): string {
   const end = afterPrefix(from);
   return end === undefined || (to !== undefined && to <= end) ? from : '';

@@ -9,16 +9,16 @@ export interface KeyRange {
   readonly to?: string;
 }
 
-/** A key and what is stored there. */
+/** A key and its row. */
 export type KeyRow = readonly [key: string, row: Row];
 
-/** A change as watches tell it: a key, its revision, and what is there now, `null` for nothing. */
+/** A change as watches report it. The row is `null` for a deletion. */
 export type Change = readonly [key: string, revision: number, row: Row | null];
 
 /**
- * The rows of a range, as they were at a revision: those of now, with later changes taken back.
+ * Returns the rows of a range as of a revision, by rolling back later changes.
  *
- * @throws refusal with code `compacted`, or `future-revision`
+ * @throws Error with code `compacted` or `future-revision`
  */
 export function rowsAt(state: ReadableStore, range: KeyRange, revision: number): Iterable<KeyRow> {
   const { revision: last, compacted } = headOf(state);
@@ -36,7 +36,10 @@ export function rowsAt(state: ReadableStore, range: KeyRange, revision: number):
   return takenBack(state.rows.entries(boundsOf(range)), former);
 }
 
-/** Rows in the order of their keys, with the former ones in place of those that have changed; `null` where there was none. */
+/**
+ * Yields rows in key order, replacing changed rows with their `former` versions. `null` in `former` means that the key
+ * did not exist.
+ */
 function* takenBack(rows: Iterable<KeyRow>, former: ReadonlyMap<string, Row | null>): Generator<KeyRow> {
   const back = [...former].filter((one): one is [string, Row] => one[1] !== null);
   back.sort(([a], [b]) => (a < b ? 1 : -1));
@@ -47,22 +50,24 @@ function* takenBack(rows: Iterable<KeyRow>, former: ReadonlyMap<string, Row | nu
   yield* back.reverse();
 }
 
-/** What a revision changed, with the last change first: each key, and the row that was there before. */
+/** Yields each key that a revision changed with its previous row, last change first. */
 function* lastFirst(changes: Changes): Generator<readonly [key: string, before: Row | null]> {
   for (let at = changes.length - 2; at >= 0; at -= 2) yield [changes[at] as string, changes[at + 1] as Row | null];
 }
 
-/** Whether a range has a key. */
 export function isIn({ from, to }: KeyRange, key: string): boolean {
   return key >= from && (to === undefined || key < to);
 }
 
-/** All changes after a revision, in order; `null` when some of them are forgotten. */
+/** Returns all changes after a revision, in order, or `null` if some were compacted. */
 export function changesAfter(state: ReadableStore, revision: number, range: KeyRange = { from: '' }): Change[] | null {
   const { revision: last, compacted } = headOf(state);
   if (revision < compacted) return null;
   const found: Change[] = [];
-  /** What was there before the changes that were looked at: what the one before them left. */
+  /**
+   * The history stores only previous rows. Walking backwards, the row that a change wrote is the previous row of the
+   * key's next change.
+   */
   const later = new Map<string, Row | null>();
   for (let at = last; at > revision; at--) {
     for (const [key, before] of lastFirst(state.history.get(at)!)) {
@@ -93,7 +98,10 @@ export function rowsBefore(state: ReadableStore, after: number, last: number): (
   return rows;
 }
 
-/** Up to which revision changes must go for the history to take half of so many bytes; `null` while it has no more. The last one stays. */
+/**
+ * Returns the revision to compact up to so that the history shrinks to half of `maxBytes`, or `null` if it is within
+ * `maxBytes`. The latest revision is always kept.
+ */
 export function excessOf(state: ReadableStore, mostBytes: number): number | null {
   let left = state.historyBytes.value;
   if (left <= mostBytes || state.history.size <= 1) return null;
@@ -103,20 +111,20 @@ export function excessOf(state: ReadableStore, mostBytes: number): number | null
   return revision;
 }
 
-/** What a listing is sorted by, and what limits it. */
+/** The numeric fields of a row. */
 type RowNumber = 'version' | 'created' | 'modified';
 
-/** What is asked of a range. */
+/** The parameters of a range read. */
 export interface RangeRequest extends KeyRange {
-  /** As the rows were at this revision. @defaultValue the last one */
+  /** The revision to read at. @defaultValue the latest */
   readonly revision?: number;
-  /** At most so many rows. @defaultValue all */
+  /** The maximum number of rows. @defaultValue all */
   readonly limit?: number;
   /** @defaultValue `'key'` */
   readonly sortBy?: 'key' | 'value' | RowNumber;
   /** @defaultValue `false` */
   readonly descending?: boolean;
-  /** Only rows whose numbers are within these limits, which belong to them. @defaultValue all */
+  /** Inclusive bounds on the revisions of the returned rows. @defaultValue no bounds */
   readonly within?: readonly { readonly number: 'created' | 'modified'; readonly min: number; readonly max: number }[];
   /** Leaves the values out. @defaultValue `false` */
   readonly keysOnly?: boolean;
@@ -125,9 +133,9 @@ export interface RangeRequest extends KeyRange {
 /** The rows of a range. */
 export interface RangeResult {
   readonly rows: readonly KeyRow[];
-  /** How many the range has, also those that `within` and `limit` leave out. */
+  /** The total number of rows in the range, including rows that `within` and `limit` exclude. */
   readonly count: number;
-  /** Whether the limit left some out. */
+  /** Whether `limit` truncated the result. */
   readonly more: boolean;
   /** The last revision of the store. */
   readonly revision: number;
@@ -161,7 +169,7 @@ function withoutValue([key, [, ...numbers]]: KeyRow): KeyRow {
   return [key, ['', ...numbers] as unknown as Row];
 }
 
-/** The keys of a request, without its other fields, which a collection would take for options. */
+/** Extracts the key range from a request. A collection would mistake the other fields for options. */
 export function boundsOf({ from, to }: KeyRange): KeyRange {
   return to === undefined ? { from } : { from, to };
 }

@@ -30,7 +30,7 @@ import { storeState } from './state.js';
 type StoreReplica<Node extends ReplicaNode = Replica['node']> = Replica<typeof storeState, Node>;
 
 /**
- * The options of a replica, without those that are for its state.
+ * The options of a replica, without the options that configure its state.
  *
  * @inline
  */
@@ -52,12 +52,12 @@ export interface StoreMember<Node extends ReplicaNode = Replica['node']>
   contents(): StoreContents;
 }
 
-/** The group of a store, so that another state can use the same transport and journal. */
+/** The default group name of a store. It lets other states share the transport and journal. */
 export const GROUP = 'store';
 
 /**
- * How long a member waits until its session has ended, in milliseconds: the last one that stops has no majority. Then the session ends with its
- * TTL.
+ * How long a member waits to revoke a session, in milliseconds. The last member to stop has no quorum, so its sessions
+ * expire by TTL instead.
  */
 const REVOKE_WITHIN_MS = 1000;
 
@@ -99,7 +99,7 @@ export function logLimits(options: Pick<StoreReplicaOptions, 'maxBytes' | 'logMe
   };
 }
 
-/** What a store adds to the options of its replica. */
+/** The options that a store sets on its replica. */
 export interface StoreSettings {
   readonly state: typeof storeState;
   readonly group: string;
@@ -116,7 +116,11 @@ export interface ServedStore<Node extends ReplicaNode> {
   readonly access: StoreAccess;
 }
 
-/** Opens a member whose replica is opened by a function. @param heapRoom - given if `maxBytes` is only a default */
+/**
+ * Opens a store member on the replica that `open` returns.
+ *
+ * @param heapHeadroom - pass only if `maxBytes` is a default
+ */
 export async function openMemberBy<Node extends ReplicaNode>(
   options: ServeOptions,
   open: (settings: StoreSettings) => Promise<StoreReplica<Node>>,
@@ -137,7 +141,7 @@ export async function openMemberBy<Node extends ReplicaNode>(
   });
 }
 
-/** Serves a store on a replica that a function opens. */
+/** Serves a store on the replica that `open` returns. */
 export async function serveStore<Node extends ReplicaNode>(
   options: ServeOptions,
   open: (settings: StoreSettings) => Promise<StoreReplica<Node>>,
@@ -149,7 +153,7 @@ export async function serveStore<Node extends ReplicaNode>(
   const report = reporter(options, 'the leader of the store failed to expire leases or to compact its history');
   let service: StoreService | null = null;
   const onRequest = (body: unknown, signal?: AbortSignal): unknown => {
-    if (service === null) throw new NotLeaderError(null); // it is being opened
+    if (service === null) throw new NotLeaderError(null); // the member is still opening
     return service.answer(body, signal);
   };
   const state = {

@@ -2,8 +2,8 @@ import { headOf, type WritableStore } from './rows.js';
 import { forgetOldest } from './write.js';
 
 /**
- * The store was restored from a backup: its revisions go on above `revision`, and the keys keep theirs. The history is forgotten, since
- * watches may have seen changes that the backup lacks: they list again.
+ * After a restore from backup, makes new revisions continue above `revision`. Existing keys keep their revisions.
+ * Clears the history to force watches to resync, since they may have seen changes that the backup lacks.
  */
 export function skipToRevision(state: WritableStore, revision: number): void {
   while (state.history.size > 0) forgetOldest(state);

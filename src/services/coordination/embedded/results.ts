@@ -1,4 +1,6 @@
-/** The length of the texts in a value, which no encoding undercuts. Stops counting above `mostBytes`. */
+/**
+ * Returns a lower bound on a value's encoded size: the total length of its strings. Stops counting above `maxBytes`.
+ */
 export function leastBytesOf(value: unknown, mostBytes: number, bytesPerField = 0): number {
   if (typeof value === 'string') return bytesPerField + value.length;
   if (typeof value !== 'object' || value === null) return bytesPerField;

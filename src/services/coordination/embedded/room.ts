@@ -31,36 +31,40 @@ export function checkMaxBytes({ maxBytes = MAX_BYTES }: StoreLimits): number {
   return checkNumber('maxBytes', maxBytes, { min: 1, max: MAX_BYTES });
 }
 
-/** No command adds more than this for each of its own bytes: the shortest `put` has 20. */
+/**
+ * A command grows the store by at most this multiple of its own size. The worst case is the shortest `put`, of 20
+ * bytes.
+ */
 const MOST_GROWTH = 6;
 
-/** How much of a lane is ahead of the smaller commands of other sessions. */
+/** The in-flight bytes allowed per lane. This bounds how much can delay the smaller commands of other sessions. */
 const WINDOW_BYTES = 8 * 1024 ** 2;
 
 const EMPTY: Local = { get: () => null };
 
-/** What a {@link Room} needs. */
+/** Options of {@link StoreQuota}. */
 export interface RoomOptions {
   readonly local: LocalQueries<typeof storeState>;
   readonly limit: SizeLimit;
-  /** Whether this member leads. */
   readonly leads: () => boolean;
-  /** The calls in a command or a batch that have not been applied before. */
+  /** Returns the calls in a command or batch that have not been applied before. */
   readonly callsIn: (command: Uint8Array) => readonly StateCall[];
 }
 
 /**
- * Keeps commands out of the log that the store has no room for. The leader decides alone, before it proposes: what is in the log has the
- * same effect on all members, whatever their limits and versions are.
+ * Admission control: keeps commands that would exceed the size limit out of the log. Only the leader checks, before
+ * proposing, so that log entries have the same effect on all members regardless of their limits and versions.
  */
 export class Room {
   readonly #options: RoomOptions;
   readonly #laneOf: (bytes: number) => Lane;
-  /** Where the last waiting command of each session is. Its next one queues there too, to keep their order. */
+  /**
+   * The lane of each session's last queued command. The session's next command uses the same lane, to preserve order.
+   */
   readonly #lastWaiting = new Map<number | undefined, { readonly lane: Lane }>();
-  /** The most that the proposed commands without an answer may add to the store. */
+  /** An upper bound on the bytes that in-flight proposals may add to the store. */
   #promised = 0;
-  /** `null` when something was applied since the last look. */
+  /** The cached size of the store, or `null` if entries have been applied since it was read. */
   #size: { readonly bytes: number; readonly leases: number } | null = null;
 
   constructor(options: RoomOptions) {
@@ -69,12 +73,12 @@ export class Room {
     this.#laneOf = lanesBySize(windowBytes, windowBytes);
   }
 
-  /** To be called each time that the member has applied something. */
+  /** Call this each time the member has applied log entries. */
   applied(): void {
     this.#size = null;
   }
 
-  /** Proposes a command or a batch of clients, or rejects with `store-full` or `overloaded`. */
+  /** Proposes a client's command or batch, or rejects with `store-full` or `overloaded`. */
   admit(command: Uint8Array, propose: () => Promise<Answer>): Promise<Answer> {
     const { limit, leads, callsIn } = this.#options;
     const bySize = this.#laneOf(command.length);
@@ -103,13 +107,16 @@ export class Room {
     return answer;
   }
 
-  /** The most that a command may add to the store, or why it is refused. Only near the limit is it decoded. */
+  /**
+   * Returns the bytes to reserve for a command, or the error to reject it with. Decodes the command only if the store
+   * is near its limit.
+   */
   #claimOf(command: Uint8Array): number | QuorateError {
     const { local, limit, callsIn } = this.#options;
     const { bytes, leases } = (this.#size ??= local.size());
     const allowsLease = limit.allowsLease(leases);
     const estimate = MOST_GROWTH * command.length;
-    // The estimates of larger commands must not take the room of tiny ones.
+    // Leave headroom, so that overestimates for larger commands do not crowd out tiny commands.
     const spare = command.length > TINY_BYTES ? limit.share : 0;
     if (allowsLease && bytes + this.#promised + estimate + spare <= limit.maxBytes(bytes)) return estimate;
     const calls = callsIn(command);
@@ -124,7 +131,7 @@ export class Room {
       return new QuorateError('store-full', `${found}; delete keys, or raise maxBytes and the heap of the members`);
     }
     if (growth > 0 && bytes + this.#promised + growth > maxBytes) return mustWait(maxBytes - bytes);
-    return Math.min(growthOfAll(EMPTY, calls), estimate); // commands before it may delete what it replaces
+    return Math.min(growthOfAll(EMPTY, calls), estimate); // earlier commands may delete the rows that it replaces
   }
 }
 
@@ -136,12 +143,12 @@ function sessionOf(data: Uint8Array): number | undefined {
   return command !== null && 'session' in command ? command.session : undefined;
 }
 
-/** The client sends the command again. */
+/** Creates an error that makes the client retry the command. */
 function mustWait(limitBytes: number): QuorateError {
   return new OverloadedError('the size of pending writes in bytes', limitBytes);
 }
 
-/** Arguments of a wrong type give `NaN`, which must not get into a sum that lasts. */
+/** Sums the growth of the calls. Arguments of the wrong type yield `NaN`, which must not reach the running total. */
 function growthOfAll(local: Local, calls: readonly StateCall[]): number {
   return calls.reduce((sum, call) => sum + Math.max(growthOf(local, call) || 0, 0), 0);
 }
@@ -150,14 +157,14 @@ function mayStore({ name }: StateCall): boolean {
   return name === 'put' || name === 'enqueue' || name === 'transact';
 }
 
-/** How many bytes a call would add at most to what is there now. */
+/** Returns an upper bound on the bytes that a call would add to the current data. */
 function growthOf(local: Local, { name, args }: StateCall): number {
   try {
     if (name === 'put') return growthOfPut(local, args[0] as string, args[1] as string);
     if (name === 'enqueue') return growthOfPut(local, args[1] as string, args[2] as string);
     return name === 'transact' ? growthOfTransaction(local, args[0] as Transaction, new Set()) : 0;
   } catch {
-    return 0; // its arguments are wrong, so the state refuses it
+    return 0; // the arguments are invalid, so the state will reject the call
   }
 }
 
@@ -171,9 +178,10 @@ function bytesOf(local: Local, key: string): number {
 }
 
 /**
- * Of the branch that adds more, since commands before it may decide which one runs.
+ * Returns the growth of the larger branch, since earlier commands may change which branch runs.
  *
- * @param seen - keys whose bytes are counted off. Gets those of both branches, so that later steps do not count them again
+ * @param seen - keys whose current size was already subtracted. The keys of both branches are added, so that later
+ *   steps do not subtract them again
  */
 function growthOfTransaction(local: Local, { success, failure }: Transaction, seen: Set<string>): number {
   const seenBefore = [...seen];

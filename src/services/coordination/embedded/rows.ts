@@ -5,51 +5,54 @@ import type { CommandState, QueryState } from '../../../replication/state/define
 import { history } from './history.js';
 
 /*
- * Keys and values are binary texts: each character is a byte. So their order is that of bytes, as in etcd, and all parts of the state can
- * share a value without a copy.
+ * Keys and values are binary strings, with one byte per character. They therefore sort bytewise, as in etcd, and all
+ * parts of the state can share a value without a copy.
  */
 
-/** What is stored under a key: value, revision of its creation, revision of the last write, number of writes since its creation, lease. */
+/**
+ * The record under a key: its value, creation revision, modification revision, number of writes since creation, and
+ * lease id.
+ */
 export type Row = readonly [value: string, created: number, modified: number, version: number, lease: string];
 
-/** Where a row has its parts. */
+/** The index of each field in a {@link Row}. */
 export const places = { value: 0, created: 1, modified: 2, version: 3, lease: 4 } as const;
 
-/** What a store counts. */
+/** The store's current counters. */
 export interface Head {
-  /** Of the last write. */
+  /** The revision of the last write. */
   readonly revision: number;
-  /** Changes up to this revision are forgotten. */
+  /** Changes up to this revision have been compacted. */
   readonly compacted: number;
-  /** The number of the last lease. */
+  /** The sequence number of the newest lease. */
   readonly lastLease: number;
-  /** Which run of a leader may end leases: the log index at which it began. */
+  /** The epoch of the leader that may expire leases: the log index of its `keep` command. */
   readonly keeper: number;
 }
 
 /** A lease: its id and its TTL in milliseconds. */
 export type Lease = readonly [id: string, ttlMs: number];
 
-/** What a store is made of. */
+/** The collections that make up a store's replicated state. */
 export const collections = {
-  /** How many revisions there were. */
+  /** The number of revisions written. */
   writes: /* @__PURE__ */ counter(),
-  /** How many of them are forgotten. */
+  /** The number of revisions compacted. */
   forgotten: /* @__PURE__ */ counter(),
-  /** What keys and values take. */
+  /** The total size of keys and values. */
   bytes: /* @__PURE__ */ counter(),
-  /** What `history` takes. */
+  /** The size of `history`. */
   historyBytes: /* @__PURE__ */ counter(),
   /** How many leases were granted. */
   grants: /* @__PURE__ */ counter(),
   /** See {@link Head.keeper}. */
   keeper: /* @__PURE__ */ counter(),
   rows: /* @__PURE__ */ orderedMap<string, Row>(),
-  /** By revision, without gaps: the changes of the last revisions. */
+  /** The changes of recent revisions, indexed by revision, without gaps. */
   history: /* @__PURE__ */ history(),
-  /** In the order in which they were granted. */
+  /** Leases by sequence number, which is the order in which they were granted. */
   leases: /* @__PURE__ */ orderedMap<number, Lease>(),
-  /** The number of each lease, by its id. */
+  /** Maps lease ids to sequence numbers. */
   leaseNumbers: /* @__PURE__ */ map<string, number>(),
   /** The keys of each lease, as `LEASE KEY`. */
   leased: /* @__PURE__ */ orderedMap<string, true>(),
@@ -61,10 +64,9 @@ export type WritableStore = CommandState<typeof collections>;
 /** The collections as queries see them. */
 export type ReadableStore = QueryState<typeof collections>;
 
-/** Revisions begin behind 1, as in etcd. */
+/** The revision of an empty store, as in etcd. */
 export const FIRST_REVISION = 1;
 
-/** What a store counts by now. */
 export function headOf({ writes, forgotten, grants, keeper }: ReadableStore): Head {
   return {
     revision: FIRST_REVISION + writes.value,
@@ -74,14 +76,14 @@ export function headOf({ writes, forgotten, grants, keeper }: ReadableStore): He
   };
 }
 
-/** The first text behind all that begin with this one; `undefined` when there is none. */
+/** Returns the smallest string above all strings with this prefix, or `undefined` if there is none. */
 export function afterPrefix(prefix: string): string | undefined {
   let last = prefix.length - 1;
   while (last >= 0 && prefix[last] === '\xFF') last--;
   return last < 0 ? undefined : prefix.slice(0, last) + String.fromCharCode(prefix.charCodeAt(last) + 1);
 }
 
-/** The keys that begin with a text, as a range. */
+/** Returns the range of all keys with a prefix. */
 export function rangeOf(prefix: string): { readonly from: string; readonly to?: string } {
   const to = afterPrefix(prefix);
   return to === undefined ? { from: prefix } : { from: prefix, to };

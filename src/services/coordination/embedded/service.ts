@@ -21,12 +21,12 @@ import { upkeepCalls, type UpkeepCalls } from './upkeep.js';
 import { WatchHub, type WatchAnswer, type WatchRequest } from './watch-hub.js';
 import { MAX_HISTORY_BYTES } from './write.js';
 
-/** What clients ask the leader for besides the calls of the state. */
+/** The requests that clients send to the leader, other than commands and queries. */
 export type StoreRequest =
   | { readonly watch: WatchRequest; readonly skip?: number; readonly roomBytes?: number }
-  /** Leases that live on. */
+  /** Renews these leases. */
   | { readonly renew: readonly string[] }
-  /** Leases whose time that is left is asked for. */
+  /** Asks for the remaining time of these leases. */
   | { readonly left: readonly string[] }
   | 'status';
 
@@ -59,18 +59,18 @@ export interface StoreContents extends Pick<StoreStatus, 'revision' | 'keys' | '
   readonly watches: number;
 }
 
-/** What a {@link StoreService} needs besides its replica. */
+/** Options of {@link StoreService}. */
 export interface StoreServiceOptions extends Pick<LeaseKeeperOptions, 'clock' | 'random' | 'report'> {
   readonly limit: SizeLimit;
 }
 
-/** What a store is used for. */
+/** The name under which a store appears in capacity reports. */
 export type StoreResource = 'store' | 'consumer-groups';
 
-/** Larger answers to the watches of clients are encoded one in each turn of the event loop. */
+/** Watch responses above this size are encoded one per event loop turn. */
 const LARGE_BYTES = 64 * 1024;
 
-/** What a member does for a store besides its state: watches, leases and its limit. */
+/** The non-replicated work of a store member: serving watches, expiring leases and enforcing the size limit. */
 export class StoreService {
   readonly clientUrls: ClientUrls;
   readonly #replica: Replica<typeof storeState, ReplicaNode>;
@@ -111,14 +111,14 @@ export class StoreService {
     });
   }
 
-  /** Answers a {@link StoreRequest} from outside. */
+  /** Validates and answers a {@link StoreRequest}. */
   answer(body: unknown, signal?: AbortSignal): Promise<WatchAnswer | number[]> | StoreStatus | string[] {
     if (body === CLIENT_URLS) return [...this.clientUrls.own].flatMap((urlOf) => urlOf() ?? []);
     const request = parse(body);
     if (request === 'status') return this.#status();
     if ('renew' in request) return this.#keeper.renew(request.renew);
     if ('left' in request) return this.#keeper.left(request.left);
-    this.#requireLeading(); // a member that is cut off would know of no change
+    this.#requireLeading(); // a partitioned member would miss changes
     return this.watch(request.watch, signal).then((answer) => {
       const page = pageOfChanges(answer, request.skip, request.roomBytes);
       return leastBytesOf(page, LARGE_BYTES) > LARGE_BYTES ? this.#turn().then(() => page) : page;
@@ -130,7 +130,10 @@ export class StoreService {
     return leader === id;
   }
 
-  /** The state forgets former values only beyond 64 MiB. In a small store the leader has all members forget them sooner. */
+  /**
+   * The state compacts its history automatically only above 64 MiB. In a small store, the leader proposes compaction
+   * sooner.
+   */
   #compact(): void {
     const { local } = this.#replica;
     const { share } = this.#limit;
@@ -172,7 +175,7 @@ export class StoreService {
     return { resource, used: bytes, limit: this.#limit.reachableBytes(bytes), remedy };
   }
 
-  /** What this member has now. */
+  /** Returns statistics of this member's local copy. */
   contents(): StoreContents {
     const { local } = this.#replica;
     return { ...this.#size(), leasedKeys: local.leased(), watches: this.#hub.waiting };
@@ -180,8 +183,8 @@ export class StoreService {
 
   /** Waits for changes that this member applies. */
   async watch(request: WatchRequest, signal?: AbortSignal): Promise<WatchAnswer> {
-    if (this.#hasFailed) await this.#replica.node.read(); // it throws: this member will hear of no change
-    // A watch that has seen more than this member waits for it. If it still has, the store has lost data.
+    if (this.#hasFailed) await this.#replica.node.read(); // throws, since a failed member receives no more changes
+    // If the watch is ahead of this member, catch up first. If it is still ahead afterwards, the store has lost data.
     if (request.after > this.#replica.local.head().revision) await this.#replica.node.read({ signal });
     return this.#hub.changes(request, signal);
   }

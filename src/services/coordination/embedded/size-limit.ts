@@ -1,30 +1,30 @@
 import { warner, type LogOptions, type WarnOnce } from '../../../base/core/report.js';
 import { MAX_BYTES } from './write.js';
 
-/** Measures how many more bytes of its heap the process may use. */
+/** Returns how many more bytes of heap the process may use. */
 export type HeapRoom = () => number;
 
 const MIB = 1024 ** 2;
 
-/** What a lease takes on its leader. */
+/** The memory that one lease uses on the leader. */
 const LEASE_BYTES = 400;
 
-/** What each of these may take beside keys and values: former values, leases, and commands that are under way. */
+/** Returns the memory budget that history, leases and in-flight commands each get, on top of keys and values. */
 export function shareOf(maxBytes: number): number {
   return Math.max(Math.floor(maxBytes / 4), MIB);
 }
 
 /**
- * How much a member of a store may hold. A limit that the user gave is fixed. The default is only an estimate of what
- * is safe, so it gives way while the heap has room.
+ * The size limit of a store member. An explicit limit is fixed. The default is only a safe estimate, so it grows while
+ * there is free heap.
  */
 export class SizeLimit {
-  /** See {@link shareOf}. */
+  /** See {@link overheadBudget}. */
   readonly share: number;
   readonly #first: number;
   readonly #warnOnce: WarnOnce;
   readonly #heapRoom: HeapRoom | undefined;
-  /** Never falls, so that deleting keys makes room before their memory is collected. */
+  /** Never decreases, so that deleting keys frees capacity even before garbage collection. */
   #maxBytes: number;
 
   /** @param heapRoom - absent for a fixed limit */
@@ -40,7 +40,7 @@ export class SizeLimit {
   maxBytes(bytes: number, growth = 0): number {
     if (this.#heapRoom === undefined) return this.#maxBytes;
     if (bytes > this.#first) this.#warnOnce('large', 'store-full', () => describeLarge(this.#first));
-    // These data came from the journal or from another leader. Locks need some room beside them.
+    // The excess came from the journal or from another leader. Leave some space for locks.
     if (bytes > this.#maxBytes) this.#raiseTo(bytes + MIB);
     // Small keys take several times their counted size.
     if (bytes + growth > this.#maxBytes) this.#raiseTo(bytes + Math.floor(this.#heapRoom() / 4));
@@ -53,12 +53,12 @@ export class SizeLimit {
     return Math.min(Math.max(this.#maxBytes, bytes + Math.floor(this.#heapRoom() / 4)), MAX_BYTES);
   }
 
-  /** Whether a store with so many leases may grant another. */
+  /** Whether a store that has this many leases may grant another. */
   allowsLease(leases: number): boolean {
     return leases < Math.floor(this.share / LEASE_BYTES) || (this.#heapRoom?.() ?? 0) > 0;
   }
 
-  /** Whether former values may take more than their share. They leave room for the keys and values. */
+  /** Whether the history may exceed its budget, because enough heap is still free for keys and values. */
   allowsMoreHistory(): boolean {
     return (this.#heapRoom?.() ?? 0) > this.#first;
   }

@@ -15,7 +15,10 @@ import { collections, headOf, rangeOf, type Head, type ReadableStore, type Row, 
 import { transact, type Transaction, type TransactionResult } from './transaction.js';
 import { forgetOldest, refusal, Write } from './write.js';
 
-/** On what a write depends: the key's revision, 0 for none; and a lock, with the revision that its key must have. */
+/**
+ * The preconditions of a write: the key's revision (0 if it must not exist), and a lock key with the revision that it
+ * must have.
+ */
 interface Conditions {
   readonly ifRevision?: number;
   readonly guard?: readonly [key: string, token: number];
@@ -32,7 +35,7 @@ export const storeState = defineState(
       write.put(key, value, lease ?? '');
       return write.commit();
     },
-    /** Creates a key; returns its revision, and the row of the prefix that was written last before. */
+    /** Creates a key. Returns its revision and its predecessor: the most recently written row under the prefix. */
     enqueue(state, prefix: string, key: string, value: string, lease?: string): readonly [number, KeyRow | null] {
       requireConditions(state, key, { ifRevision: 0 });
       const write = new Write(state);
@@ -40,7 +43,7 @@ export const storeState = defineState(
       write.put(key, value, lease ?? '');
       return [write.commit(), previous];
     },
-    /** Deletes a key; returns whether it was there. */
+    /** Deletes a key; returns whether it existed. */
     remove(state, key: string, conditions?: Conditions): boolean {
       if (!state.rows.has(key)) return false;
       if (conditions !== undefined) requireConditions(state, key, conditions);
@@ -50,7 +53,7 @@ export const storeState = defineState(
       return true;
     },
     transact: (state, transaction: Transaction): TransactionResult => transact(state, transaction),
-    /** Forgets the changes up to a revision. */
+    /** Discards the history up to a revision. */
     compact(state, revision: number): void {
       const { revision: last, compacted } = headOf(state);
       if (revision > last)
@@ -68,11 +71,14 @@ export const storeState = defineState(
       state.leaseNumbers.set(id, number);
       return id;
     },
-    /** Ends a lease and deletes its keys; returns whether there was one. */
+    /** Revokes a lease and deletes its keys; returns whether the lease existed. */
     revoke: (state, id: string): boolean => revoke(state, [id]) === 1,
-    /** A leader begins to watch over leases; returns its number. What former leaders want to end stays from here on. */
+    /**
+     * Starts a new leader's lease epoch, and returns it. From now on, `expire` commands from former leaders are
+     * ignored.
+     */
     keep: ({ keeper, context }): number => keeper.add(context.index - keeper.value),
-    /** Ends leases whose time is over, for the leader that watches over them. */
+    /** Revokes expired leases, provided `keeper` is the current lease epoch. */
     expire: (state, keeper: number, ids: readonly string[]): number => {
       return headOf(state).keeper === keeper ? revoke(state, ids) : 0;
     },
@@ -83,27 +89,33 @@ export const storeState = defineState(
       const { rows, leases, bytes } = state;
       return { revision: headOf(state).revision, keys: rows.size, leases: leases.size, bytes: bytes.value };
     },
-    /** The revision up to which changes must be forgotten for the history to take half of so many bytes; `null` while it has no more than those. */
+    /**
+     * The revision to compact up to so that the history shrinks to half of `maxBytes`, or `null` if it is within
+     * `maxBytes`.
+     */
     excess: (state, mostBytes: number): number | null => excessOf(state, mostBytes),
-    /** What the former values take. */
+    /** The size of the history, in bytes. */
     historyBytes: ({ historyBytes }): number => historyBytes.value,
-    /** How many keys end with their lease. */
+    /** The number of keys attached to leases. */
     leased: ({ leased }): number => leased.size,
     get: ({ rows }, key: string): Row | null => rows.get(key) ?? null,
-    /** Pages are asked for under this name, since members of former versions know no other. Their `count` is that of the page. */
+    /**
+     * Reads a range. Paged reads use this query too, because older members know no other. For a page, `count` covers
+     * only that page.
+     */
     range: (state, request: RangeRequest | PageRequest): RangeResult => {
       if (!('paged' in request)) return readRange(state, request);
       const page = readPage(state, request);
       return { ...page, count: page.rows.length };
     },
-    /** The row of a prefix that was written last before a revision. */
+    /** The most recently written row under a prefix, among the rows older than `revision`. */
     previous: ({ rows }, prefix: string, revision: number): KeyRow | null => lastBefore(rows, prefix, revision),
     changesAfter: (state, revision: number, range?: KeyRange): Change[] | null => changesAfter(state, revision, range),
-    /** Members of former versions lack it, so each member asks only itself. */
+    /** Older members lack this query, so members run it only locally. */
     rowsBefore: (state, after: number, last: number): (Row | null)[] | null => rowsBefore(state, after, last),
-    /** The TTL of each of these leases; 0 for one that is not there. */
+    /** The TTL of each lease, or 0 if it does not exist. */
     ttls: (state, ids: readonly string[]): number[] => ids.map((id) => ttlOf(state, id)),
-    /** Leases that were granted after the one with this number, a few at a time, with their numbers. */
+    /** The next batch of leases after a sequence number, as `[sequence, id, ttlMs]`. */
     leasesAfter: ({ leases }, number: number): [number, string, number][] => {
       const found: [number, string, number][] = [];
       for (const [at, [id, ttlMs]] of leases.entries({ from: number + 1 })) {
@@ -117,7 +129,7 @@ export const storeState = defineState(
   },
 );
 
-/** Ten times what one leader can renew in time, so that it is the renewals that set the limit. */
+/** Ten times as many as one leader can renew in time, so the practical limit is renewal throughput. */
 const MAX_LEASES = 1_000_000;
 const LEASES_AT_A_TIME = 1000;
 
@@ -128,7 +140,7 @@ function requireConditions({ rows }: WritableStore, key: string, { ifRevision, g
     throw refusal('conflict', 'the revision is another one');
 }
 
-/** Ends leases at one revision. Returns how many there were. */
+/** Revokes leases in a single revision. Returns how many of them existed. */
 function revoke(state: WritableStore, ids: readonly string[]): number {
   const write = new Write(state);
   let count = 0;

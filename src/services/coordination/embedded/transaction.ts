@@ -4,7 +4,7 @@ import { refusal, Write } from './write.js';
 
 /** A condition on all rows of a range. */
 export interface Comparison extends KeyRange {
-  /** A key that is not there has the numbers 0, no lease, and no value that equals anything. */
+  /** The field to compare. A missing key has 0 in all numeric fields and no lease, and fails every value comparison. */
   readonly what: 'value' | 'created' | 'modified' | 'version' | 'lease';
   readonly is: '=' | '!=' | '<' | '>';
   readonly than: string | number;
@@ -16,31 +16,31 @@ export type Operation =
   | {
       readonly type: 'put';
       readonly key: string;
-      /** `null`: that which is there. */
+      /** `null` keeps the current value. */
       readonly value: string | null;
-      /** `null`: that which the key has. */
+      /** `null` keeps the current lease. */
       readonly lease: string | null;
-      /** Whether the result has what was there before. */
+      /** Whether the result includes the previous row. */
       readonly withPrevious: boolean;
     }
   | { readonly type: 'delete'; readonly range: KeyRange; readonly withPrevious: boolean }
   | { readonly type: 'transaction'; readonly transaction: Transaction };
 
-/** Compares, and then does one thing or another, all at one revision. */
+/** Runs `success` if all comparisons hold and `failure` otherwise, in a single revision. */
 export interface Transaction {
   readonly compare: readonly Comparison[];
   readonly success: readonly Operation[];
   readonly failure: readonly Operation[];
 }
 
-/** What came of an {@link Operation}. */
+/** The result of an {@link Operation}. */
 export type OperationResult =
   | { readonly type: 'range'; readonly result: RangeResult }
   | { readonly type: 'put'; readonly previous: KeyRow | null }
   | { readonly type: 'delete'; readonly count: number; readonly previous: readonly KeyRow[] }
   | { readonly type: 'transaction'; readonly result: TransactionResult };
 
-/** What came of a {@link Transaction}. */
+/** The result of a {@link Transaction}. */
 export interface TransactionResult {
   readonly succeeded: boolean;
   readonly results: readonly OperationResult[];
@@ -48,12 +48,15 @@ export interface TransactionResult {
   readonly revision: number;
 }
 
-/** As many as etcd has. */
+/** The maximum number of steps in a transaction, as in etcd. */
 export const MAX_OPERATIONS = 128;
 
 const NO_ROW: Row = ['', 0, 0, 0, ''];
 
-/** Runs a transaction. What is read or compared shows what its earlier steps wrote. Logs hold these, so their meaning must not change. */
+/**
+ * Runs a transaction. Reads and comparisons see the writes of earlier steps. Transactions are replayed from the log, so
+ * these semantics must not change.
+ */
 export function transact(state: WritableStore, transaction: Transaction): TransactionResult {
   const write = new Write(state);
   const result = run(state, transaction, write, new Set());
@@ -115,7 +118,7 @@ function holds(state: WritableStore, comparison: Comparison): boolean {
   return rows.length === 0 ? satisfies(undefined, comparison) : rows.every((row) => satisfies(row, comparison));
 }
 
-/** Whether a row, or a key that is not there, meets a condition. */
+/** Whether a row (`undefined` for a missing key) satisfies a comparison. */
 export function satisfies(row: Row | undefined, { what, is, than }: Comparison): boolean {
   if (row === undefined && what === 'value') return false;
   const value = (row ?? NO_ROW)[places[what]];

@@ -2,8 +2,8 @@ import type { Clock } from '../../../base/core/clock.js';
 import { soon } from '../../../base/waiting/index.js';
 
 /**
- * Returns a function that waits for a turn of the event loop that no other of its callers has. Long work for all
- * clients at once would cost a leader its place.
+ * Returns a function that waits for an event loop turn, giving each caller a separate turn. Serving all clients in one
+ * turn could block a leader long enough to lose leadership.
  */
 export function takingTurns(clock: Clock): () => Promise<void> {
   let last = Promise.resolve();

@@ -7,12 +7,12 @@ import type { Calls } from '../../../replication/state/define.js';
 import type { ReplicaNode } from '../../../replication/state/replica.js';
 import type { storeState } from './state.js';
 
-/** The commands by which a leader keeps its store in order. */
+/** The maintenance commands that a leader proposes. */
 export type UpkeepCalls = Pick<Calls<typeof storeState>, 'keep' | 'expire' | 'compact'>;
 
 /**
- * Proposes each call once, to the member's own log: without a session and past the queues of clients, which may all be full. None of these
- * commands does harm when it is applied twice, and none reads the time.
+ * Proposes each command once, directly to the member's log. This bypasses sessions and client queues, which may be
+ * full. It is safe because these commands can be applied twice without harm, and do not read the time.
  */
 export function upkeepCalls(node: ReplicaNode): UpkeepCalls {
   const calling =

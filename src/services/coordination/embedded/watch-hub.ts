@@ -6,45 +6,50 @@ import { RangeIndex } from './range-index.js';
 import type { Change, KeyRange } from './read.js';
 import type { storeState } from './state.js';
 
-/** What a watch asks for. */
+/** A long-poll request for the changes in a key range. */
 export interface WatchRequest extends KeyRange {
-  /** Changes after this revision. */
+  /** Only changes after this revision are returned. */
   readonly after: number;
 }
 
-/** What came after a revision. */
+/** The response to a {@link WatchRequest}. */
 export interface WatchAnswer {
-  /** In order; `null` when the member has forgotten some of them, or never had what the watch has seen: list again. */
+  /**
+   * The changes, in order. `null` means that the client must resync: some were compacted, or the watch is ahead of the
+   * member.
+   */
   readonly changes: readonly Change[] | null;
-  /** All up to here is in the answer. */
+  /** The response is complete up to this revision. */
   readonly revision: number;
 }
 
 interface Waiting extends KeyRange {
-  /** When it is answered though nothing has changed. */
+  /** When to respond even if nothing has changed. */
   readonly deadline: number;
   resolve: (answer: WatchAnswer) => void;
 }
 
-/** How long a watch without changes waits for an answer, in milliseconds. It asks again then, so that one whose client is gone ends. */
+/** The long-poll timeout, in milliseconds. Live clients poll again, and the watches of dead clients end. */
 export const WATCH_MS = 30_000;
 
-/** How many watches wait on one member. */
+/** The maximum number of pending watches per member. */
 const MOST_WAITING = 100_000;
 
-/** A watch that is further behind is told so, though there is nothing for it: it need not go through the same changes again. */
+/**
+ * A watch that is more revisions behind gets an empty progress response, so that the same history is not scanned again.
+ */
 const PROGRESS_REVISIONS = 500;
 
 /**
- * Answers watches of a member: at once when something has changed, otherwise with the next change. Keeps nothing between two questions of
- * a watch, which says itself how far it is.
+ * Serves long-poll watches on a member: responds immediately if there are changes, and otherwise on the next change. It
+ * keeps no state between polls, since each request carries its revision.
  */
 export class WatchHub {
   readonly #local: LocalQueries<typeof storeState>;
   readonly #clock: Clock;
   readonly #deadlines: Deadlines<Waiting>;
   readonly #waiting = new RangeIndex<Waiting>();
-  /** All that wait know what has changed up to this revision. */
+  /** All pending watches are up to date as of this revision. */
   #revision = 0;
 
   constructor(local: LocalQueries<typeof storeState>, clock: Clock) {
@@ -66,7 +71,7 @@ export class WatchHub {
   /** Resolves with the changes of a range after a revision, as soon as there are some. */
   async changes({ after, ...range }: WatchRequest, signal?: AbortSignal): Promise<WatchAnswer> {
     signal?.throwIfAborted();
-    this.applied(); // a member that is stopping still applies commands, and does not say so
+    this.applied(); // a stopping member still applies commands, but no longer notifies listeners
     const { revision } = this.#local.head();
     const changes = after > revision ? null : this.#local.changesAfter(after, range);
     if (changes === null || changes.length > 0 || revision - after > PROGRESS_REVISIONS) return { changes, revision };
@@ -83,18 +88,18 @@ export class WatchHub {
     });
   }
 
-  /** To be called each time that the member has applied something. */
+  /** Notifies pending watches. Call it each time the member has applied log entries. */
   applied(): void {
     if (this.#waiting.size === 0) return;
     const { revision } = this.#local.head();
     if (revision === this.#revision) return;
     const changes = this.#local.changesAfter(this.#revision);
     this.#revision = revision;
-    if (changes === null) return this.#answerAll({ changes, revision }); // a snapshot has come in their place
+    if (changes === null) return this.#answerAll({ changes, revision }); // a snapshot has replaced the history
     for (const [waiting, own] of this.#waiting.share(changes)) waiting.resolve({ changes: own, revision });
   }
 
-  /** Answers all that wait, so that they ask again: another member may have to answer them. */
+  /** Sends all pending watches an empty response, so that they poll again, possibly on another member. */
   release(): void {
     this.#answerAll({ changes: [], revision: this.#revision });
   }

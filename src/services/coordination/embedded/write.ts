@@ -1,10 +1,10 @@
 import { ROW_BYTES } from './history.js';
 import { FIRST_REVISION, headOf, rangeOf, type Row, type WritableStore } from './rows.js';
 
-/** What no store exceeds, whatever its `maxBytes` is. Logs are replayed with it. */
+/** The hard size limit of every store, regardless of `maxBytes`. Log replay depends on this value. */
 export const MAX_BYTES = 2 * 1024 ** 3;
 
-/** Changes that are forgotten sooner: watches that were away for longer begin again. */
+/** The limits of the history. A watch that falls further behind must resync. */
 const MAX_REVISIONS = 10_000;
 export const MAX_HISTORY_BYTES = 64 * 1024 ** 2;
 
@@ -12,7 +12,7 @@ export const MAX_HISTORY_BYTES = 64 * 1024 ** 2;
 export class Write {
   readonly revision: number;
   readonly #state: WritableStore;
-  /** As `Changes` of the history; `null` for none. */
+  /** The changes so far, in the history's `Changes` format, or `null` if there are none. */
   #changes: (string | Row | null)[] | null = null;
   #changedBytes = 0;
 
@@ -21,7 +21,7 @@ export class Write {
     this.revision = headOf(state).revision + 1;
   }
 
-  /** @param lease - the id of the lease that the key lives with; `''` for none */
+  /** @param lease - the id of the lease to attach the key to, or `''` for none */
   put(key: string, value: string, lease: string): void {
     const { rows, leaseNumbers, leased } = this.#state;
     if (lease !== '' && !leaseNumbers.has(lease)) throw refusal('session-lost', `there is no lease ${lease}`);
@@ -34,7 +34,7 @@ export class Write {
     this.#changedBytes += value.length - (before === null ? -key.length - ROW_BYTES : before[0].length);
   }
 
-  /** Whether there was such a key. */
+  /** Deletes a key. Returns whether it existed. */
   delete(key: string): boolean {
     const { rows, leased } = this.#state;
     const before = rows.get(key);
@@ -48,10 +48,10 @@ export class Write {
 
   #note(key: string, before: Row | null): void {
     if (this.#changes !== null) this.#changes.push(key, before);
-    else this.#changes = [key, before]; // an empty list that grows takes twice the memory
+    else this.#changes = [key, before]; // pushing onto an empty array would use twice the memory
   }
 
-  /** Deletes all keys of a lease, and the lease. Whether there was one. */
+  /** Deletes a lease and all its keys. Returns whether the lease existed. */
   revoke(lease: string): boolean {
     const { leases, leaseNumbers, leased } = this.#state;
     const number = leaseNumbers.get(lease);
@@ -63,7 +63,7 @@ export class Write {
     return true;
   }
 
-  /** Ends the revision, unless nothing was changed; returns the last one. */
+  /** Commits the revision if anything changed. Returns the store's latest revision. */
   commit(): number {
     if (this.#changes === null) return this.revision - 1;
     const { history, writes, bytes, historyBytes } = this.#state;
@@ -72,7 +72,7 @@ export class Write {
     }
     historyBytes.add(history.add(this.revision, this.#changes));
     writes.add();
-    // The last one stays, whatever it takes.
+    // Always keep the latest revision, however large it is.
     while (history.size > MAX_REVISIONS || (historyBytes.value > MAX_HISTORY_BYTES && history.size > 1)) {
       forgetOldest(this.#state);
     }
@@ -80,12 +80,12 @@ export class Write {
   }
 }
 
-/** Forgets the changes of the oldest revision that has some. */
+/** Removes the oldest revision from the history. */
 export function forgetOldest({ history, historyBytes, forgotten }: WritableStore): void {
   historyBytes.add(-history.forget(FIRST_REVISION + forgotten.add()));
 }
 
-/** Refuses a command: nothing of it has happened. */
+/** Creates the error that rejects a command. A rejected command has no effect. */
 export function refusal(code: string, message: string): Error {
   return Object.assign(new Error(message), { code });
 }

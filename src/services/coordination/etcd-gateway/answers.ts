@@ -11,20 +11,20 @@ export interface Answer {
   readonly [field: string]: unknown;
 }
 
-/** An answer at a revision. */
+/** Builds a response whose header has the given revision. */
 export function answerAt(revision: number, fields?: object): Answer {
   return { header: { revision }, ...fields };
 }
 
-/** About what the name of a field takes. */
+/** The approximate size of a field name. */
 const FIELD_BYTES = 16;
 
-/** Estimates the size of an answer, or of a part of one. Stops counting above `mostBytes`. */
+/** Estimates the size of a response, or of part of a response. Stops counting above `maxBytes`. */
 export function sizeOf(value: unknown, mostBytes = Infinity): number {
   return leastBytesOf(value, mostBytes, FIELD_BYTES);
 }
 
-/** A row as etcd shows it. */
+/** Converts a row to etcd's `KeyValue` message. */
 export function keyValue([key, [value, created, modified, version, lease]]: KeyRow): object {
   return { key, create_revision: created, mod_revision: modified, version, value, lease: lease || undefined };
 }

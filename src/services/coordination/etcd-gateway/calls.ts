@@ -18,17 +18,17 @@ const MAX_TTL = 9_000_000_000;
 
 const MIB = 1024 ** 2;
 
-/** How much may wait in a lane, and for how long. */
+/** The limits on the queued bytes and the queueing time of a write lane. */
 const MAX_LANE_BYTES = 512 * MIB;
 const LANE_MS = 30_000;
 
-/** The memory of a server for the large answer of one call. */
+/** Lets a call reserve server memory for a large response. */
 export interface AnswerRoom {
-  /** Takes room. Returns a promise if it must wait. */
+  /** Reserves memory. Returns a promise if the caller must wait for it. */
   roomFor(bytes: number): Promise<void> | undefined;
 }
 
-/** The calls of {@link EtcdCalls} that take one request and give one answer. */
+/** The methods of {@link EtcdCalls} that accept one request and return one response. */
 export type UnaryCall =
   | 'range'
   | 'put'
@@ -40,16 +40,22 @@ export type UnaryCall =
   | 'timeToLive'
   | 'leases';
 
-/** What etcd's calls mean on an embedded store, for JSON and gRPC alike. A signal gives up a read; a write always runs to its end. */
+/**
+ * Implements etcd's API on an embedded store, for both JSON and gRPC. A signal aborts a read, but a write always runs
+ * to completion.
+ */
 export class EtcdCalls {
-  /** What all streams of watches share. */
+  /** The change feed shared by all watch streams. */
   readonly feed: WatchFeed;
   readonly #store: CoordinationStore;
   readonly #access: StoreAccess;
-  /** Made once, since that takes longer than a call. */
+  /** Cached, because creating it costs more than a call. */
   readonly #linearizable: StoreCalls;
   readonly #local: StoreCalls;
-  /** All callers share one session. Together the windows are smaller than its own, so small writes do not queue there. */
+  /**
+   * All callers share one session. The lane windows add up to less than the session's window, so small writes never
+   * queue in the session.
+   */
   readonly #laneOf = lanesBySize(MIB, 3 * MIB);
 
   /** @throws QuorateError with code `not-supported` for a store that is not embedded */
@@ -61,7 +67,10 @@ export class EtcdCalls {
     this.feed = new WatchFeed(store);
   }
 
-  /** Answers a request of this size when it has its turn. Until then it takes memory only once, outside the heap. */
+  /**
+   * Queues a request in the lane for its size, then calls `answer`. A queued request exists only as a single off-heap
+   * buffer.
+   */
   inLane<Result>(
     bytes: number,
     caller: { readonly signal: AbortSignal },
@@ -109,7 +118,7 @@ export class EtcdCalls {
     const head = await this.#linearizable.head();
     if (revision === compactedOf(head) && revision > 0) throw new QuorateError('compacted', 'it is compacted already');
     checkReadable(head, revision);
-    if (revision - 1 > FIRST_REVISION) await this.#linearizable.compact(revision - 1); // a watch can still begin at it
+    if (revision - 1 > FIRST_REVISION) await this.#linearizable.compact(revision - 1); // a watch may still start at `revision`
     return this.answer();
   }
 
@@ -124,12 +133,13 @@ export class EtcdCalls {
   async revoke(fields: Fields): Promise<Answer> {
     const isRevoked = await this.#linearizable.revoke(fields.id('ID'));
     if (!isRevoked) throw new QuorateError('session-lost', 'requested lease not found');
-    // A follower may not have applied it yet. The lease is gone also if this read fails.
+    // Use a linearizable read, since a follower may not have applied the revocation yet. The lease is gone even if this
+    // read fails.
     const { revision } = await this.#linearizable.head().catch(() => this.#local.head());
     return answerAt(revision);
   }
 
-  /** Renews the lease of each request. One that is gone gets a TTL of 0. */
+  /** Renews the lease of each request. An expired lease gets a TTL of 0. */
   async keepAlive(requests: readonly Fields[], signal: AbortSignal): Promise<Answer[]> {
     const ids = requests.map((fields) => fields.id('ID'));
     const ttlsMs = await this.#access.renew(ids, signal);
@@ -154,12 +164,12 @@ export class EtcdCalls {
     return this.answer({ leases });
   }
 
-  /** Resolves when a majority of the members works. */
+  /** Resolves if a majority of the members is available. */
   async checkHealth(): Promise<void> {
     await this.#linearizable.head();
   }
 
-  /** An answer at the revision that the nearest member has. */
+  /** Builds a response with the nearest member's revision. */
   async answer(fields?: object): Promise<Answer> {
     return answerAt((await this.#local.head()).revision, fields);
   }

@@ -3,10 +3,10 @@ import { isIn, type KeyRange } from '../embedded/read.js';
 import { MAX_OPERATIONS, type Operation, type Transaction } from '../embedded/transaction.js';
 import { malformed } from './errors.js';
 
-/** What the keys and values of a request may take, in bytes: as in etcd. */
+/** The maximum total size of a request's keys and values, in bytes, as in etcd. */
 export const MAX_REQUEST_BYTES = 1.5 * 1024 * 1024;
 
-/** Refuses what etcd refuses before it runs a transaction: also in the branches that are not taken. */
+/** Validates a transaction up front as etcd does, including the branches that will not run. */
 export function checkTransaction(transaction: Transaction): void {
   checkLength(transaction, MAX_OPERATIONS);
   writesOf(transaction.success);
@@ -14,12 +14,12 @@ export function checkTransaction(transaction: Transaction): void {
   checkBytes(bytesOf(transaction));
 }
 
-/** Refuses a request whose keys and values take too many bytes. */
+/** Rejects a request whose keys and values are too large. */
 export function checkBytes(bytes: number): void {
   if (bytes > MAX_REQUEST_BYTES) throw new QuorateError('too-large', 'send less at once');
 }
 
-/** A nested transaction may have as many steps as those around it leave. */
+/** Checks the number of steps. A nested transaction gets the allowance that its enclosing transactions leave. */
 function checkLength({ compare, success, failure }: Transaction, allowed: number): void {
   const length = Math.max(compare.length, success.length, failure.length);
   if (length > allowed) throw malformed('too many operations in txn request');
@@ -34,7 +34,10 @@ interface Writes {
   readonly deletes: readonly KeyRange[];
 }
 
-/** As in etcd, a range without an end collides with nothing, and nested deletions do not collide with earlier nested puts. */
+/**
+ * Collects the writes, and throws if they overlap. As in etcd, a range without an end collides with nothing, and nested
+ * deletions do not collide with earlier nested puts.
+ */
 function writesOf(steps: readonly Operation[]): Writes {
   const puts = new Set<string>();
   const deletes = steps.flatMap((step) => (step.type === 'delete' && step.range.to !== undefined ? [step.range] : []));

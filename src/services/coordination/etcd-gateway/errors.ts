@@ -1,12 +1,12 @@
 import { meaningOf } from '../../../base/core/error-meaning.js';
 import { QuorateError } from '../../../base/core/errors.js';
 
-/** The request is wrong. Code `malformed`. */
+/** Creates the `malformed` error for an invalid request. */
 export function malformed(message: string): QuorateError {
   return new QuorateError('malformed', `etcdserver: ${message}`);
 }
 
-/** The server lacks a feature. It reaches the client with this status of gRPC, and with its message as it is. */
+/** The server lacks a feature. The client receives the given gRPC status and the unchanged message. */
 class NotServedError extends QuorateError {
   readonly status: number;
 
@@ -20,7 +20,7 @@ export function unimplemented(what: string, remedy: string): QuorateError {
   return new NotServedError(12, `quorate does not implement ${what} of etcd's API; ${remedy}`);
 }
 
-/** With these words, a client that has a password goes on without it. */
+/** This exact message makes a client that has a password continue without authenticating. */
 export function noAuthentication(): QuorateError {
   return new NotServedError(9, 'etcdserver: authentication is not enabled');
 }
@@ -32,7 +32,7 @@ export interface Refusal {
   readonly text: string;
 }
 
-/** What etcd says, by our codes. Its clients compare these texts. */
+/** etcd's message for each of our error codes. etcd clients match these strings exactly. */
 const etcdTexts = new Map([
   ['too-large', 'etcdserver: request is too large'],
   ['duplicate-key', 'etcdserver: duplicate key given in txn request'],
@@ -44,7 +44,7 @@ const etcdTexts = new Map([
   ['future-revision', 'etcdserver: mvcc: required revision is a future revision'],
 ]);
 
-/** The statuses of the errors whose messages are sent as they are. */
+/** The gRPC status codes of errors whose messages are sent unchanged. */
 const statuses = new Map([
   ['malformed', 3],
   ['wrong-host', 7],
@@ -53,7 +53,7 @@ const statuses = new Map([
   ['unauthorized', 16],
 ]);
 
-/** What to answer for an error that says no to a request; `undefined` for one that says that the store cannot answer. */
+/** Converts a rejection to etcd's form. Returns `undefined` if the error means that the store could not answer. */
 export function refusalOf(error: unknown): Refusal | undefined {
   if (error instanceof NotServedError) return { code: error.status, text: error.message };
   const { code: name = '', message = '' } = Object(error) as Partial<QuorateError>;

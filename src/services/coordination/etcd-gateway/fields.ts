@@ -5,27 +5,27 @@ export abstract class Fields {
   /** The value of a field; `undefined` when it is absent. */
   protected abstract get(name: string): unknown;
 
-  /** The fields of a message within this one. */
+  /** Wraps a nested message. */
   protected abstract nested(value: unknown): Fields;
 
-  /** Bytes, as a binary text. */
+  /** Reads a bytes field as a binary string. */
   abstract bytes(name: string): string;
 
-  /** A string of ASCII characters. */
+  /** Reads an ASCII string. */
   text(name: string): string {
     const value = this.get(name);
     return typeof value === 'string' ? value : this.bytes(name);
   }
 
-  /** A number of 64 bits. */
+  /** Reads a 64-bit integer. */
   abstract integer(name: string): bigint;
 
-  /** A number of 64 bits. Beyond 2^53 it is taken for that: no revision or count gets so far. */
+  /** Reads a 64-bit integer, clamped to the safe integer range. No revision or count reaches 2^53. */
   number(name: string): number {
     return Math.min(Math.max(Number(this.integer(name)), Number.MIN_SAFE_INTEGER), Number.MAX_SAFE_INTEGER);
   }
 
-  /** The id of a lease: a number of 64 bits; `''` for 0 or none. */
+  /** Reads a 64-bit lease id as a string. Returns `''` if it is 0 or absent. */
   id(name: string): string {
     const id = this.integer(name);
     return id === 0n ? '' : `${id}`;
@@ -60,7 +60,7 @@ export abstract class Fields {
   }
 }
 
-/** One of some names, which may come as its number. */
+/** Parses an enum value that is given by name or by number. */
 export function choiceOf<Name extends string>(field: string, given: unknown, names: readonly Name[]): Name {
   const value = given ?? 0;
   const found = typeof value === 'number' ? names[value] : names.find((one) => one === value);

@@ -20,10 +20,10 @@ import { WatchStream } from './watch-stream.js';
 /** The request handler of the etcd gateway, for an HTTP server. */
 export type GatewayHandler = (request: Request) => Promise<Response>;
 
-/** The largest body, in bytes: base64 and JSON add to a request. */
+/** The maximum body size, in bytes. It allows for the overhead of base64 and JSON. */
 const MAX_BODY_BYTES = 2 * MAX_REQUEST_BYTES;
 
-/** The largest body without the token: enough for a login. */
+/** The maximum body size of an unauthenticated request: enough for a login. */
 const MAX_ANONYMOUS_BYTES = 16 * 1024;
 
 /** How many requests the body of `/v3/watch` may have. */
@@ -45,16 +45,16 @@ export function etcdGateway(store: CoordinationStore, options: GatewayOptions = 
   return jsonGateway({ calls, guard, methods: etcdMethods(calls, guard) });
 }
 
-/** What a gateway is made of. */
+/** The dependencies of {@link jsonGateway}. */
 interface GatewayParts {
   readonly calls: EtcdCalls;
   readonly guard: Guard;
   readonly methods: Methods;
-  /** Ends the answers of watches. */
+  /** Aborts when the server stops, which ends all watch streams. */
   readonly stopping?: AbortSignal;
 }
 
-/** Serves the methods of etcd in JSON. */
+/** Creates an HTTP handler that serves etcd's methods as JSON. */
 export function jsonGateway(parts: GatewayParts, memory = new Memory(parts.calls.feed.clock)): GatewayHandler {
   const methods = Object.values(parts.methods).flatMap((service) => Object.values(service));
   const byPath = new Map<string, Method>(
@@ -106,7 +106,10 @@ function notFound(method: string, path: string, paths: Iterable<string>): Respon
   return Response.json({ error: message, message, code: 5 }, { status: 404 });
 }
 
-/** Reads all requests before the answer begins: afterwards an error could only break the connection. */
+/**
+ * Parses all requests before the response starts. After that, an error could only be signalled by dropping the
+ * connection.
+ */
 function toWatchRequests(objects: readonly Fields[]): WatchStreamRequest[] {
   if (objects.length > MAX_WATCH_REQUESTS)
     throw malformed(`a body has at most ${MAX_WATCH_REQUESTS} watch requests; split it`);
@@ -133,7 +136,7 @@ function refuse(error: unknown): Response {
   return Response.json({ error: text, message: text, code }, { status: statuses[code] ?? 400 });
 }
 
-/** The answers of watches. They end without an error when the server stops. */
+/** Yields watch responses. The stream ends without an error when the server stops. */
 async function* watch(
   { calls, stopping }: GatewayParts,
   requests: readonly WatchStreamRequest[],

@@ -23,12 +23,12 @@ export interface GatewayOptions {
   readonly token?: Token | undefined;
 }
 
-/** Decides which requests the gateway answers. */
+/** Checks the host, origin and token of gateway requests. */
 export class Guard {
   readonly #hosts: Hosts;
   readonly #tokens: Tokens;
   readonly #checksEveryHost: boolean;
-  /** The tokens that were found right. To compare one in constant time takes longer than a put. */
+  /** A cache of valid tokens, because a constant-time comparison takes longer than a put. */
   readonly #accepted = new Set<string>();
 
   /** @throws InvalidOptionError */
@@ -43,10 +43,10 @@ export class Guard {
   }
 
   /**
-   * Resolves with whether the request lacks the token.
+   * Checks a request, and resolves with `true` if it lacks a required token.
    *
-   * @param isOpen - whether it may
-   * @throws QuorateError with code `wrong-host`, `cross-site` or `unauthorized` for a request that must not be answered
+   * @param isPublic - whether the endpoint may be called without the token
+   * @throws QuorateError with code `wrong-host`, `cross-site` or `unauthorized` if the request is denied
    */
   async check(request: Request, isOpen: boolean): Promise<boolean> {
     this.checkHost(hostOf(request), isFromBrowser(request));
@@ -56,7 +56,10 @@ export class Guard {
     throw new QuorateError('unauthorized', 'send the token of the gateway in the header Authorization');
   }
 
-  /** Takes the token as the password of any user. The client gets it back to send with each call, so all members accept it. */
+  /**
+   * Accepts the token as the password of any user, and returns it as the client's auth token, so that it is valid on
+   * all members.
+   */
   async authenticate(password: string): Promise<string> {
     if (!this.needsToken) throw noAuthentication();
     if (await this.accepts(password)) return password;

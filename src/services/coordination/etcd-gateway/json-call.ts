@@ -10,14 +10,14 @@ import type { WatchFeed } from './watch-feed.js';
 
 const HEADERS = { 'content-type': 'application/json' };
 
-/** One request to the JSON gateway. It holds room in the gateway's memory for a large body or answer. */
+/** One request to the JSON gateway. It reserves gateway memory for a large request body or response. */
 export class JsonCall {
-  /** A `Request` does not tell its connection. */
+  /** A `Request` does not expose its connection, so each call counts as its own. */
   readonly connection = this;
   readonly #request: Request;
   readonly #memory: Memory;
   readonly #clock: Clock;
-  /** Breaks the answer off, once it has begun. */
+  /** Aborts the response stream. Set once streaming has started. */
   #reset: ((reason: unknown) => void) | undefined;
 
   constructor(request: Request, memory: Memory, clock: Clock) {
@@ -26,7 +26,7 @@ export class JsonCall {
     this.#clock = clock;
   }
 
-  /** Reads the body, and keeps its room until there is a response. */
+  /** Reads the body and calls `answer`. The body's memory stays reserved until there is a response. */
   async serve(maxBytes: number, answer: (body: Uint8Array) => Promise<Response>): Promise<Response> {
     const request = this.#request;
     const room = new InputRoom(this.#memory, this, (error) => input.fail(error));
@@ -54,7 +54,10 @@ export class JsonCall {
     this.#reset?.(buffersFull('a client of the etcd gateway stopped reading a large answer'));
   }
 
-  /** Responds with objects, each followed by `end`. Large ones are encoded as the client reads them. */
+  /**
+   * Responds with JSON objects, each followed by `end`. A large response is encoded incrementally, as the client reads
+   * it.
+   */
   respond(objects: readonly object[], end = ''): Response {
     const { sending } = this.#memory;
     const bytes = sizeOf(objects);
@@ -65,7 +68,7 @@ export class JsonCall {
     return this.#stream(() => this.#pieces(objects, end));
   }
 
-  /** Responds with a line for each answer. @param open - its signal aborts when no more is read */
+  /** Streams one JSON line per response. @param open - receives a signal that aborts when the client stops reading */
   respondEach(open: (signal: AbortSignal) => AsyncIterable<Answer>, feed: WatchFeed): Response {
     return this.#stream((signal) => this.#lines(open(signal), feed, signal));
   }
@@ -123,7 +126,7 @@ export class JsonCall {
       controller.close();
       end();
     };
-    // A watch begins with its request, also if its body is read later.
+    // Start the watch immediately, even if the response body is read later.
     const start = (given: typeof controller): Promise<void> | void => {
       controller = given;
       return signal.aborted ? reset(signal.reason) : pull().catch(reset);

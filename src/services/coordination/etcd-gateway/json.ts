@@ -3,7 +3,7 @@ import { sizeOf } from './answers.js';
 import { malformed } from './errors.js';
 import { Fields } from './fields.js';
 
-/** The fields of a request. JSON of protocol buffers may have them in snake case or in camel case. */
+/** The fields of a JSON request. Protobuf's JSON mapping allows both snake_case and camelCase names. */
 export class JsonFields extends Fields {
   readonly #fields: Readonly<Record<string, unknown>>;
 
@@ -42,11 +42,11 @@ export class JsonFields extends Fields {
   }
 }
 
-/** Texts, numbers and braces. */
+/** Matches JSON strings, numbers and braces. */
 const TOKENS = /"[^"\\]*(?:\\.[^"\\]*)*(?:"|\\?$)|-?\d[\d.eE+-]*|[{}]/gs;
 
 /**
- * The objects of a body, which follow each other. Long whole numbers become texts, since `JSON.parse` would round them.
+ * Parses a body of concatenated JSON objects. Long integers become strings, since `JSON.parse` would round them.
  *
  * @throws QuorateError with code `malformed`
  */
@@ -70,10 +70,12 @@ function parseJson(text: string): unknown {
   }
 }
 
-/** The fields of answers that hold bytes. */
+/** The response fields that hold bytes. */
 const BYTES = new Set(['key', 'value', 'keys']);
 
-/** An answer as etcd writes it: bytes in base64, numbers as texts, and without 0, false, and what is empty. */
+/**
+ * Converts a response to etcd's JSON form: bytes as base64 and numbers as strings. Omits 0, `false` and empty values.
+ */
 export function toJson(answer: object): Record<string, unknown> {
   const fields = Object.entries(answer).map(([name, value]) => [name, jsonOf(name, value)] as const);
   return Object.fromEntries(fields.filter(([, value]) => !isEmpty(value)));
@@ -82,7 +84,7 @@ export function toJson(answer: object): Record<string, unknown> {
 /** A multiple of 3, so that parts of base64 can be joined. */
 const PART_BYTES = 48 * 1024;
 
-/** The text of {@link toJson} in small parts. */
+/** Yields the serialized output of {@link toJson} in small chunks. */
 export function* jsonParts(name: string, value: unknown): Generator<string> {
   if (isOnePart(value)) yield JSON.stringify(jsonOf(name, value));
   else if (typeof value === 'string') yield* BYTES.has(name) ? base64Parts(value) : [JSON.stringify(value)];

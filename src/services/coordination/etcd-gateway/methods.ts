@@ -4,44 +4,44 @@ import { unimplemented } from './errors.js';
 import type { Fields } from './fields.js';
 import type { Guard } from './guard.js';
 
-/** What a method knows of its caller. */
+/** The context of a method call. */
 export interface Caller {
-  /** The host and port under which it has reached this server. */
+  /** The host and port that the client used to reach this server. */
   readonly host: string;
   /** Whether `host` may be another member's: etcd's gRPC client names its first endpoint on all connections. */
   readonly mayNameOther?: boolean;
-  /** Gives up a read. */
+  /** Aborts a read. */
   readonly signal?: AbortSignal;
   readonly room?: AnswerRoom;
-  /** Whether it lacks the token. */
+  /** Whether the caller lacks the token. */
   readonly isAnonymous?: boolean;
 }
 
 /** A method of etcd's API. */
 export interface Method {
-  /** Where the JSON gateway serves it, below `/v3/`. */
+  /** The JSON gateway's paths for the method, relative to `/v3/`. */
   readonly paths: readonly string[];
-  /** Answers one request, or names a stream. gRPC and JSON each have their own way to read streams. */
+  /** The unary handler, or the name of a stream. gRPC and JSON each implement the streams separately. */
   readonly answer: ((fields: Fields, caller: Caller) => Answer | Promise<Answer>) | 'keepAlive' | 'watch';
-  /** Whether it needs no token in JSON. */
+  /** Whether the JSON gateway allows the method without a token. */
   readonly isOpenInJson?: boolean;
-  /** Whether the gRPC server repeats it until there is a leader. */
+  /** Whether the gRPC server retries the method until there is a leader. */
   readonly isRetriedInGrpc?: boolean;
 }
 
-/** What only a member can answer. */
+/** The handlers that need a cluster member, and are unavailable on a store client. */
 export interface MemberAnswers {
   list(caller: Caller): Promise<Answer>;
   status(): Answer;
 }
 
-/** By service and name. */
+/** Methods by service name and method name. */
 export type Methods = Readonly<Record<string, Readonly<Record<string, Method>>>>;
 
 const USERS = `AuthEnable AuthDisable AuthStatus UserAdd UserGet UserList UserDelete UserChangePassword UserGrantRole UserRevokeRole
 RoleAdd RoleGet RoleList RoleDelete RoleGrantPermission RoleRevokePermission`;
 
-/** The one table of etcd's methods, for gRPC and JSON. */
+/** Builds the table of etcd's methods that gRPC and JSON share. */
 export function etcdMethods(calls: EtcdCalls, guard: Guard, member?: MemberAnswers): Methods {
   const call = (name: UnaryCall, ...paths: string[]): Method => ({
     paths,

@@ -3,19 +3,19 @@ import type { StoreCalls } from '../embedded/access.js';
 import { bytesOfRows } from '../embedded/pages.js';
 import type { RangeRequest, RangeResult } from '../embedded/read.js';
 
-/** What {@link readInTurn} needs. */
+/** The dependencies of {@link readThrottled}. */
 interface Reading {
-  /** For the first read, which decides how fresh the result is. */
+  /** Used for the first read, which determines how fresh the result is. */
   readonly calls: StoreCalls;
-  /** Reads of the same member; `undefined` on a client, whose next read may go to another one. */
+  /** Local reads on this member. `undefined` on a client, whose next read may go to a different member. */
   readonly own: StoreCalls | undefined;
   readonly turn: () => Promise<void>;
   readonly roomFor: (bytes: number) => Promise<void> | undefined;
 }
 
 /**
- * Reads a range. A large one gets a turn of the event loop, so that many at once do not stop the member. If it must
- * wait for room, it drops its rows and reads them again.
+ * Reads a range. A large read gets its own event loop turn, so that many concurrent reads do not block the member. A
+ * read that must wait for memory drops its rows and is repeated afterwards.
  */
 export async function readInTurn(request: RangeRequest, { calls, own, turn, roomFor }: Reading): Promise<RangeResult> {
   const looksFirst = own !== undefined && request.to !== `${request.from}\0`;
@@ -30,7 +30,7 @@ export async function readInTurn(request: RangeRequest, { calls, own, turn, room
   return result;
 }
 
-/** Reads one small page of the range. */
+/** Finds out whether a range is large by reading one small page. */
 async function isLong(calls: StoreCalls, request: RangeRequest): Promise<boolean> {
   const { rows, more } = await calls.range({ ...request, paged: true, roomBytes: 2 * SMALL_BYTES });
   return more && rows.length !== request.limit;

@@ -3,14 +3,14 @@ import { MAX_OPERATIONS, type Comparison, type Operation, type Transaction } fro
 import { malformed } from './errors.js';
 import { choiceOf, type Fields } from './fields.js';
 
-/** An empty key is refused: it is more often a variable that was not set than a wish for all keys. */
+/** Rejects an empty key, which more often comes from an unset variable than from a request for all keys. */
 function keyOf(fields: Fields): string {
   const key = fields.bytes('key');
   if (key === '') throw malformed('key is not provided');
   return key;
 }
 
-/** `range_end`: absent for one key, a NUL for all from there on. */
+/** Parses a key range. An absent `range_end` means a single key, and NUL means all keys from `key` on. */
 function toRange(fields: Fields, from = keyOf(fields)): KeyRange {
   const end = fields.bytes('range_end');
   if (end === '') return { from, to: `${from}\0` };
@@ -89,24 +89,24 @@ function toComparison(fields: Fields): Comparison {
   }
 }
 
-/** A watch that a client asks for. */
+/** The parsed `create_request` of a watch. */
 export interface WantedWatch {
-  /** `0n`: the server chooses one. */
+  /** With `0n`, the server assigns an id. */
   readonly id: bigint;
   readonly range: KeyRange;
-  /** It may be yet to come; 0 for the next revision. */
+  /** The start revision, which may be in the future. 0 means the next revision. */
   readonly start: number;
   readonly withPrevious: boolean;
   readonly leftOut: ReadonlySet<'NOPUT' | 'NODELETE'>;
   readonly notesProgress: boolean;
-  /** Whether a large revision may come in several answers. */
+  /** Whether a large revision may be split across several responses. */
   readonly takesFragments: boolean;
 }
 
-/** What a client sends on a stream of watches. */
+/** A client's message on a watch stream. */
 export type WatchStreamRequest = { readonly create: WantedWatch } | { readonly cancel: bigint } | 'progress';
 
-/** `undefined` for a request of no known kind, which etcd passes over. */
+/** Parses a watch message. Returns `undefined` for an unknown kind, which etcd ignores. */
 export function toWatchRequest(fields: Fields, hasFragments: boolean): WatchStreamRequest | undefined {
   if (fields.has('create_request')) return { create: toWatch(fields.object('create_request'), hasFragments) };
   if (fields.has('cancel_request')) return { cancel: fields.object('cancel_request').integer('watch_id') };

@@ -17,12 +17,15 @@ import { pauseAfter } from '../waits.js';
 import { checkTransaction } from './checks.js';
 
 /*
- * The store's log differs from etcd in three ways, and members of all versions must apply it alike. Nested comparisons, and reads at a
- * revision, see the earlier writes of their transaction. Leases are ordered as texts. So the gateway finds the path of such a transaction by
- * reads, and sends its steps on the condition that the path is still the same.
+ * Transactions in the store's log differ from etcd's in three ways, which cannot change because members of all versions
+ * must apply the log identically. Nested comparisons see the transaction's earlier writes, and so do reads at a
+ * revision. Lease ids are compared as strings.
+ *
+ * For an affected transaction, the gateway first reads to find which branches it takes (its path). It then submits
+ * those steps on the condition that the path is unchanged.
  */
 
-/** How often the path is looked for while other clients change it. */
+/** How many times to resolve the path if concurrent writes keep changing it. */
 const MAX_ATTEMPTS = 20;
 
 /** Runs a transaction as etcd does. */
@@ -44,7 +47,8 @@ export async function runTransaction(
 }
 
 /**
- * The revision that etcd would call compacted. It can still be read and watched, so the store has forgotten only the changes before it.
+ * Returns the compaction revision as etcd reports it. That revision can still be read and watched: only earlier changes
+ * are gone.
  */
 export function compactedOf({ compacted }: Pick<Head, 'compacted'>): number {
   return compacted === FIRST_REVISION ? 0 : compacted + 1;
@@ -64,7 +68,7 @@ function revisionOf(step: Operation): number | undefined {
   return step.type === 'range' ? step.request.revision : undefined;
 }
 
-/** Whether the log means the same by it as etcd. */
+/** Whether the transaction has the same semantics in the store's log as in etcd. */
 function isPlain({ compare, success, failure }: Transaction, isAfterWrite = false): boolean {
   if (compare.some((comparison) => isAfterWrite || ordersLeases(comparison))) return false;
   return [success, failure].every((steps) =>
@@ -81,7 +85,11 @@ interface Path {
   readonly steps: readonly (Operation | Path)[];
 }
 
-/** @param conditions - gets comparisons under which the path stays the same */
+/**
+ * Finds the branches that a transaction would take now.
+ *
+ * @param conditions - collects comparisons that hold as long as the path is unchanged
+ */
 async function pathOf(calls: StoreCalls, transaction: Transaction, conditions: Comparison[]): Promise<Path> {
   let succeeded = true;
   for (const comparison of transaction.compare) succeeded &&= await holds(calls, comparison, conditions);
@@ -119,7 +127,10 @@ async function holds(calls: StoreCalls, comparison: Comparison, conditions: Comp
   return against === undefined;
 }
 
-/** Runs the steps of a path, first those that read at a revision. `null` when a condition does not hold: then nothing has happened. */
+/**
+ * Runs the steps of a path, starting with the reads at a revision. Returns `null`, with no effect, if a condition
+ * fails.
+ */
 async function follow(calls: StoreCalls, path: Path, conditions: Comparison[]): Promise<TransactionResult | null> {
   const all = stepsOf(path);
   const past = all.filter((step) => revisionOf(step) !== undefined);
@@ -146,7 +157,9 @@ function stepsOf({ steps }: Path): Operation[] {
   return steps.flatMap((step) => ('steps' in step ? stepsOf(step) : [step]));
 }
 
-/** Nests what is too long for one transaction. All conditions come before all steps. */
+/**
+ * Builds a transaction that checks all conditions before any step. Nests transactions to stay within `MAX_OPERATIONS`.
+ */
 function guarded(conditions: readonly Comparison[], steps: readonly Operation[]): Transaction {
   const [compare, later] = [conditions.slice(0, MAX_OPERATIONS), conditions.slice(MAX_OPERATIONS)];
   if (later.length === 0 && steps.length <= MAX_OPERATIONS) return { compare, success: steps, failure: [] };

@@ -6,15 +6,15 @@ import { keyValue } from './answers.js';
 import type { WantedWatch } from './requests.js';
 import type { WatchEvent } from './watch-feed.js';
 
-/** The events of one answer to a watch. */
+/** The events of one watch response. */
 export interface EventPage {
   readonly events: readonly WatchEvent[];
   readonly bytes: number;
-  /** The watch has all its events up to here. */
+  /** The watch has all its events up to this revision. */
   readonly revision: number;
 }
 
-/** The first events that a watch wants, of those after one revision up to another: whole revisions, as far as they fit a page. */
+/** Returns a watch's matching events in the revisions (`after`, `last`]: as many whole revisions as fit in a page. */
 export function firstPage(watch: WantedWatch, all: readonly WatchEvent[], after: number, last: number): EventPage {
   const events: WatchEvent[] = [];
   let [bytes, wholeBytes, whole] = [0, 0, 0];
@@ -31,7 +31,7 @@ export function firstPage(watch: WantedWatch, all: readonly WatchEvent[], after:
   return { events, bytes, revision: last };
 }
 
-/** The events of a page in parts that each fit one, for a watch that takes fragments. */
+/** Splits events into fragments of one page each, if the watch accepts fragments. */
 export function fragmentsOf(watch: WantedWatch, events: readonly WatchEvent[]): (readonly WatchEvent[])[] {
   if (!watch.takesFragments) return [events];
   const fragments: WatchEvent[][] = [];
@@ -54,7 +54,7 @@ function bytesOf({ withPrevious }: WantedWatch, [key, , row, before]: WatchEvent
 
 const DELETE = 1;
 
-/** An event as etcd shows it. */
+/** Converts an event to etcd's `Event` message. */
 export function fromEvent([key, revision, row]: WatchEvent, before: Row | null): object {
   const prev_kv = before === null ? undefined : keyValue([key, before]);
   return row === null

@@ -14,7 +14,7 @@ import { retryWatch } from '../waits.js';
  */
 export type WatchEvent = readonly [key: string, revision: number, row: Row | null, before?: Row | null | undefined];
 
-/** The changes of all keys up to a revision; `null` when some of them are forgotten. */
+/** The changes of all keys up to a revision. `events` is `null` if some were compacted. */
 export interface Events {
   readonly events: readonly WatchEvent[] | null;
   readonly revision: number;
@@ -22,28 +22,33 @@ export interface Events {
 
 /** A watch, as the feed sees it. */
 export interface Listener extends KeyRange {
-  /** Gets the changes of its range after one revision up to another. `null`: the feed has missed them. */
+  /** Receives the range's changes in the revisions (`after`, `revision`], or `null` if the feed missed them. */
   hear(events: readonly WatchEvent[] | null, after: number, revision: number): void;
 }
 
 /** A stream of watches, as the feed sees it. */
 export interface Reader {
-  /** The feed has come to a later revision. */
+  /** Called when the feed reaches a later revision. */
   advanced(): void;
   fail(error: unknown): void;
 }
 
-/** How many watches a server has, and how many bytes their keys take. */
+/** The limits per server on the number of watches and the total size of their keys. */
 export const [MAX_WATCHES, MAX_KEY_BYTES] = [100_000, 64 * 1024 ** 2];
 
-/** Follows the changes of a store once for all watches of a server, while it has streams. A change costs only the watches of its key. */
+/**
+ * A single subscription to the store's changes, shared by all watches of a server and active while there are streams.
+ * Each change is dispatched only to the watches of its key.
+ */
 export class WatchFeed {
   readonly clock: Clock;
-  /** The watches that have all changes up to {@link WatchFeed.revision}. The others read the history until they do. */
+  /**
+   * The watches that are caught up to {@link WatchFeed.revision}. Lagging watches read the history until they catch up.
+   */
   readonly listeners = new RangeIndex<Listener>();
   /** The streams that wait for a later revision. Each is called once. */
   readonly waiting = new Set<Reader>();
-  /** Large answers and reads of the history wait for it. */
+  /** Waits for a separate event loop turn. Used before large responses and history reads. */
   readonly turn: () => Promise<void>;
   readonly #store: CoordinationStore;
   readonly #access: StoreAccess;
@@ -64,7 +69,7 @@ export class WatchFeed {
     return this.#revision;
   }
 
-  /** @param revision - one that the store has: the first reader starts the feed there */
+  /** @param revision - an existing revision of the store, at which the first reader starts the feed */
   attach(reader: Reader, revision: number): void {
     this.#readers.add(reader);
     if (this.#following !== undefined) return;
@@ -82,7 +87,7 @@ export class WatchFeed {
     this.#following = undefined;
   }
 
-  /** Counts a watch against the limits; `false` when there is no room for it. */
+  /** Counts a watch against the limits. Returns `false` if it would exceed them. */
   reserve(range: KeyRange): boolean {
     if (this.#watches === MAX_WATCHES || this.#keyBytes + bytesOf(range) > MAX_KEY_BYTES) return false;
     this.#watches++;
@@ -95,12 +100,12 @@ export class WatchFeed {
     this.#keyBytes -= bytesOf(range);
   }
 
-  /** Where the store is, with all that was acknowledged by now. Waits while there is no leader. */
+  /** Reads the store's head, which reflects all acknowledged writes. Waits while there is no leader. */
   head(signal: AbortSignal): Promise<Head> {
     return this.#retry(signal, () => this.#access.with({ signal }).head());
   }
 
-  /** The changes after a revision, as soon as there are some. */
+  /** Waits for changes after a revision, and returns them. */
   async read(after: number, signal: AbortSignal): Promise<Events> {
     const { changes, revision } = await this.#retry(signal, () => this.#access.watch({ from: '', after }, signal));
     const before = changes && this.#access.rowsBefore?.(after, revision);
@@ -110,7 +115,7 @@ export class WatchFeed {
     };
   }
 
-  /** What was there before a change; `null` also when that is forgotten, as in etcd. */
+  /** Reads the row that a change replaced. Returns `null` if there was none or, as in etcd, if it was compacted. */
   async rowBefore([key, revision]: WatchEvent, signal: AbortSignal): Promise<Row | null> {
     const range = this.#access.with({ signal }).range({ from: key, to: `${key}\0`, revision: revision - 1 });
     return (await unlessRefused('compacted', range))?.rows[0]?.[1] ?? null;

@@ -19,37 +19,43 @@ import {
 interface Watch extends Listener {
   readonly id: bigint;
   readonly wanted: WantedWatch;
-  /** Its events up to here are in the queue, or sent. While it listens to the feed, so are those up to the revision of the feed. */
+  /**
+   * Events up to this revision are queued or sent. While the watch listens to the feed, that extends to the feed's
+   * revision.
+   */
   after: number;
-  /** Whether it has had no event since the last notice of progress. */
+  /** Whether the watch has had no event since the last progress notification. */
   isQuiet: boolean;
 }
 
-/** What waits to be sent. */
+/** An item in the send queue. */
 type Queued = { readonly answer: Answer; readonly bytes: number } | (EventPage & { readonly watch: Watch });
 
-/** The id in answers that are for no single watch. */
+/** The watch id of responses that belong to no particular watch. */
 const NO_WATCH = -1;
 
-/** How often a quiet watch with `progress_notify` gets the revision, in milliseconds. Kubernetes makes its bookmarks of these. */
+/**
+ * The interval of progress notifications to idle watches with `progress_notify`, in milliseconds. Kubernetes turns them
+ * into bookmarks.
+ */
 export const NOTICE_MS = 5000;
 
-/** From this size on, an answer waits for a turn of its own: about 1,000 small events. */
+/** A response of at least this size (about 1,000 small events) waits for its own event loop turn. */
 const LARGE_BYTES = PAGE_BYTES / 10;
 
-/** How many watches go through the history before other work gets a turn. */
+/** How many lagging watches catch up per event loop turn. */
 const WATCHES_AT_A_TIME = 100;
 
 /**
- * The watches of one client, whose answers share one stream. It queues about a page for a slow reader. Watches whose events find no room
- * fall behind, and read them from the history of the store when the queue is empty.
+ * Multiplexes one client's watches onto a stream. It buffers about a page for a slow reader. When the queue is full,
+ * watches fall behind, and catch up from the store's history once it drains.
  */
 export class WatchStream implements Reader {
   readonly #feed: WatchFeed;
   readonly #over = new AbortController();
   readonly #unlink: () => void;
   readonly #watches = new Map<bigint, Watch>();
-  /** The watches that do not listen to the feed, in the order of their turns. */
+  /** The lagging watches, in the order in which they will catch up. They do not listen to the feed. */
   readonly #behind = new Set<Watch>();
   readonly #noticed = new Set<Watch>();
   readonly #work: WakeablePause;
@@ -57,7 +63,7 @@ export class WatchStream implements Reader {
   #queue: Queued[] = [];
   #bytes = 0;
   #nextId = 0n;
-  /** The revision that the answer to a request for progress must reach; `null` while there is no request. */
+  /** The revision that the pending progress response must reach, or `null` if none was requested. */
   #progress: number | null = null;
 
   /** @param signal - ends the stream with its reason */
@@ -69,13 +75,13 @@ export class WatchStream implements Reader {
     onAbort(this.#over.signal, () => this.#release());
   }
 
-  /** Answers requests as they come. The watches go on after the last one. */
+  /** Handles requests as they arrive. The watches continue after the last request. */
   answerEach(requests: AsyncIterable<WatchStreamRequest>): AsyncGenerator<Answer> {
     this.#takeEach(requests).catch((error: unknown) => this.fail(error));
     return this.#answers(NOTICE_MS, () => true);
   }
 
-  /** Answers the requests of one body of JSON, all before the first event, and ends with the last watch. */
+  /** Handles all requests of one JSON body before the first event. The stream ends when no watch is left. */
   async *answerAll(requests: readonly WatchStreamRequest[]): AsyncGenerator<Answer> {
     try {
       const revision = await this.#attach();
@@ -110,7 +116,10 @@ export class WatchStream implements Reader {
     }
   }
 
-  /** Resolves with the last revision, so that a new watch does not report what was acknowledged before it. */
+  /**
+   * Attaches to the feed. Resolves with the latest revision, so that a new watch skips writes that were already
+   * acknowledged.
+   */
   async #attach(): Promise<number> {
     const { signal } = this.#over;
     const { revision } = await this.#feed.head(signal);
@@ -138,7 +147,7 @@ export class WatchStream implements Reader {
     this.#place(watch);
   }
 
-  /** Reserves room for a watch, or returns why it is refused. */
+  /** Reserves capacity for a watch. Returns the reason if it is rejected, otherwise `null`. */
   #admit({ id, range }: WantedWatch): string | null {
     if (this.#over.signal.aborted) return 'the stream has ended';
     if (range.to !== undefined && range.from >= range.to) return 'mvcc: watcher range is empty';
@@ -166,7 +175,9 @@ export class WatchStream implements Reader {
     this.#feed.release(watch);
   }
 
-  /** Has a watch that is in neither place listen to the feed, or wait for its turn at the history. */
+  /**
+   * Adds a watch to the feed's listeners if it is caught up, otherwise to the lagging set. It must be in neither yet.
+   */
   #place(watch: Watch): void {
     if (watch.after >= this.#feed.revision) this.#feed.listeners.add(watch);
     else this.#behind.add(watch);
@@ -247,7 +258,7 @@ export class WatchStream implements Reader {
         before.push(event[3] === undefined ? await this.#feed.rowBefore(event, this.#over.signal) : event[3]);
       yield {
         ...answerAt(page.revision, { watch_id: id, fragment: fragment !== fragments.at(-1) }),
-        /** Made when the answer is encoded, and not kept while a slow reader takes it. */
+        /** Built lazily during encoding, so the objects are not retained while a slow client reads. */
         get events(): object[] {
           return fragment.map((event, at) => fromEvent(event, before[at] ?? null));
         },
@@ -255,7 +266,7 @@ export class WatchStream implements Reader {
     }
   }
 
-  /** Gives some of the watches that are behind a page from the history. */
+  /** Queues a page of history for a batch of lagging watches. */
   async #catchUp(): Promise<void> {
     const { signal } = this.#over;
     await this.#feed.turn();
@@ -277,12 +288,15 @@ export class WatchStream implements Reader {
     }
   }
 
-  /** Whether all events of a watch up to the revision of the feed, and no later ones, are in the queue or sent. */
+  /** Whether a watch is exactly at the feed's revision: all events up to it are queued or sent, and none after it. */
   #isLevel(watch: Watch): boolean {
     return !this.#behind.has(watch) && watch.after <= this.#feed.revision;
   }
 
-  /** The answer promises for all watches that no event up to its revision follows, so it waits until that is so. */
+  /**
+   * Answers a pending progress request once all watches are synced. The response guarantees that no event up to its
+   * revision follows.
+   */
   #answerProgress(): void {
     if (this.#progress === null || this.#behind.size > 0) return;
     const { revision, waiting } = this.#feed;

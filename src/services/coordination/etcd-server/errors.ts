@@ -4,7 +4,7 @@ import { RequestError } from '../../../io/requests/request.js';
 import { refusalOf } from '../etcd-gateway/errors.js';
 import { STATUSES } from '../../../traffic/rpc/status.js';
 
-/** The statuses of gRPC that the server chooses itself. */
+/** The gRPC status codes that the server itself sends. */
 export const INVALID_ARGUMENT = 3;
 const RESOURCE_EXHAUSTED = 8;
 const UNAVAILABLE = 14;
@@ -28,8 +28,8 @@ export function stopped(): EtcdError {
 }
 
 /**
- * An error in the words of etcd. Clients take some texts, such as `no leader`, for proof that a write did not happen, and send it again.
- * So every unknown outcome gets the text that etcd has for one.
+ * Converts an error to etcd's status and message. Clients treat some messages, such as `no leader`, as proof that a
+ * write failed, and resend it. So every error with an unknown outcome gets etcd's timeout message.
  */
 export function inEtcdsWords(error: unknown): unknown {
   if (error instanceof EtcdError || !isQuorateError(error)) return error;

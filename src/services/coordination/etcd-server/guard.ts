@@ -5,7 +5,7 @@ import type { Middleware } from '../../../traffic/rpc/middleware.js';
 import type { Guard } from '../etcd-gateway/guard.js';
 import { EtcdError, inEtcdsWords, INVALID_ARGUMENT, noLeader, UNAUTHENTICATED } from './errors.js';
 
-/** Whether the client wants no service from a member without a leader. */
+/** Whether the client has asked for the call to fail if the member has no leader. */
 export function needsLeader(metadata: Metadata): boolean {
   return metadata['hasleader'] === 'true';
 }
@@ -14,7 +14,7 @@ export function tokenOf(metadata: Metadata): string | undefined {
   return metadata['token'] ?? metadata['authorization'];
 }
 
-/** Holds calls of gRPC to the rules of the JSON gateway, and to `hasleader`. */
+/** Middleware that applies the JSON gateway's access rules to gRPC calls, and enforces the `hasleader` metadata. */
 export function guarded(guard: Guard, hasLeader: () => boolean): Middleware<CallContext> {
   return (next) => {
     const begin: typeof next = (input, context) => {
@@ -24,7 +24,7 @@ export function guarded(guard: Guard, hasLeader: () => boolean): Middleware<Call
     return (input, context) => {
       checkSender(guard, context.metadata);
       if (!guard.needsToken || context.method === 'Authenticate') return begin(input, context);
-      // etcdctl asks for the members of `--cluster` without logging in.
+      // `etcdctl --cluster` lists the members without logging in.
       if (context.method === 'MemberList' && tokenOf(context.metadata) === undefined) return begin(input, context);
       return checkToken(guard, context.metadata).then(() => begin(input, context));
     };

@@ -11,8 +11,8 @@ import type { Caller, MemberAnswers } from '../etcd-gateway/methods.js';
 import { NO_LEADER, noLeader } from './errors.js';
 
 /**
- * The first version of etcd 3.5 whose answers to a request for progress never overtake events. From it on, the API server of Kubernetes
- * relies on those answers, and serves consistent lists from its cache.
+ * The version to report: the first etcd 3.5 whose progress responses never overtake events. From this version on, the
+ * Kubernetes API server relies on them to serve consistent lists from its cache.
  */
 const VERSION = '3.5.13';
 
@@ -24,7 +24,7 @@ interface Urls {
   readonly ofMembers: ClientUrls;
 }
 
-/** A member of the store, as clients of etcd see it. */
+/** Presents a store member as an etcd member: its ids, status and member list. */
 export class EtcdMember implements MemberAnswers {
   readonly #store: StoreMember<ReplicaNode>;
   readonly #clusterId: bigint;
@@ -40,7 +40,7 @@ export class EtcdMember implements MemberAnswers {
     this.#id = numberOf(store.transport.id);
   }
 
-  /** Made once in a turn of the event loop, for all its calls: it takes a tenth of the time of a put. */
+  /** Cached for one event loop turn, because computing the status costs a tenth of a put. */
   get #status(): ReplicatedLogStatus {
     if (this.#recent === undefined) soon(this.#store.clock, () => (this.#recent = undefined));
     return (this.#recent ??= this.#store.node.status());
@@ -54,7 +54,7 @@ export class EtcdMember implements MemberAnswers {
     return { cluster_id: this.#clusterId, member_id: this.#id, revision, raft_term: termOf(this.#status) };
   }
 
-  /** An answer at the revision that this member has. */
+  /** Builds a response with this member's revision. */
   #answer(fields: object): Answer {
     return { header: this.headerAt(this.#store.contents().revision), ...fields };
   }
@@ -75,7 +75,7 @@ export class EtcdMember implements MemberAnswers {
     });
   }
 
-  /** Tells the other members where this one serves clients, until the result is called. */
+  /** Publishes this member's client URL to the other members. Returns a function that withdraws it. */
   publish(listen: HostPort): Cancel {
     const { own } = this.#urls.ofMembers;
     const urlOf = (): string | undefined => this.#urls.advertised ?? this.#urlAt(listen);
@@ -84,7 +84,10 @@ export class EtcdMember implements MemberAnswers {
     return () => void own.delete(urlOf);
   }
 
-  /** `undefined` if a client of another member cannot reach this address. On loopback it might reach a wrong member. */
+  /**
+   * Returns the client URL for a listen address, or `undefined` if other members' clients cannot reach it. A loopback
+   * URL could lead them to the wrong member.
+   */
   #urlAt({ host, port }: HostPort): string | undefined {
     const { id, addresses } = this.#store.node.status();
     const peerHost = /^\[?([^/\]]+)\]?:\d+$/.exec(addresses[id] ?? '')?.[1];
@@ -93,13 +96,16 @@ export class EtcdMember implements MemberAnswers {
     return reached && `${this.#urls.scheme}://${formatAddress(reached, port)}`;
   }
 
-  /** A member that is away and has never told its URL gets one that leads nowhere, so that a health check fails for it. */
+  /**
+   * Lists the members. An unreachable member that has never reported its URL gets a `.invalid` URL, so that its health
+   * check fails.
+   */
   async list({ host, mayNameOther = false, isAnonymous = false }: Caller): Promise<Answer> {
     const { scheme, advertised, ofMembers } = this.#urls;
     const others = await ofMembers.ofOthers();
     const { id, addresses, learners } = this.#store.node.status();
     const count = Object.keys(addresses).length;
-    if (count === 0) throw noLeader(); // it has not joined yet
+    if (count === 0) throw noLeader(); // this member has not joined yet
     const listen = mayNameOther && count > 1 ? this.#listen : undefined;
     const own = advertised ?? (listen && this.#urlAt(listen)) ?? `${scheme}://${host}`;
     const members = Object.entries(addresses).map(([name, address]) => {
@@ -112,12 +118,12 @@ export class EtcdMember implements MemberAnswers {
   }
 }
 
-/** etcd names members and clusters by numbers of 64 bits. */
+/** Hashes a name to a 64-bit id, which is how etcd identifies members and clusters. */
 function numberOf(name: string): bigint {
   return createHash('sha256').update(name).digest().readBigUInt64BE();
 }
 
-/** Logs of other protocols than Raft may have none. */
+/** Returns 0 for non-Raft logs that have no term. */
 function termOf(status: ReplicatedLogStatus & { readonly term?: number }): number {
   return status.term ?? 0;
 }

@@ -16,7 +16,7 @@ const keyValue: Fields = {
   lease: [6, 'int64'],
 };
 
-/** The request of a method, and its answer. */
+/** The request and response schemas of a method. */
 export type Messages = readonly [request: Fields, answer: Fields];
 
 const range: Messages = [
@@ -135,7 +135,7 @@ const status: Fields = {
   isLearner: [10, 'bool'],
 };
 
-/** By the names of the methods. */
+/** The message schemas, by method name. */
 export const MESSAGES: Readonly<Record<string, Messages | undefined>> = {
   Range: range,
   Put: put,

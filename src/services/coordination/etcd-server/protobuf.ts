@@ -6,7 +6,7 @@ import { MESSAGES } from './messages.js';
 
 /** The fields of a request that came as Protobuf. The codec has checked their types. */
 export class ProtobufFields extends Fields {
-  /** The length of a whole request as it came. */
+  /** The encoded size of the whole request. */
   readonly size: number;
   readonly #message: Readonly<Record<string, unknown>>;
 
@@ -37,7 +37,11 @@ export class ProtobufFields extends Fields {
 /** A `Buffer` copies long values several times as fast as the codec. */
 export const toBytes = (text: string): Uint8Array | string => (text.length > 64 ? Buffer.from(text, 'latin1') : text);
 
-/** Reads requests as {@link ProtobufFields}, and writes answers. @param headerAt - makes the whole header for a revision */
+/**
+ * Reads requests as {@link ProtobufFields}, and writes answers.
+ *
+ * @param headerAt - builds the full header for a revision
+ */
 export function etcdCodec(headerAt: (revision: number) => object): CallCodec {
   return {
     type: PROTOBUF_TYPE,

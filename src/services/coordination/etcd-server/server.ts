@@ -59,10 +59,10 @@ export interface EtcdServer extends AsyncDisposable {
   close(): Promise<void>;
 }
 
-/** As in etcd: the largest request, and room for its encoding. */
+/** The maximum request size plus encoding overhead, as in etcd. */
 const MAX_MESSAGE_BYTES = 2 * 1024 ** 2;
 
-/** How long calls may take when the server closes, in milliseconds: long enough for an election. */
+/** The grace period for in-flight calls when the server closes, in milliseconds: long enough for an election. */
 const CLOSE_MS = 3000;
 
 /**
@@ -128,7 +128,10 @@ function checkAdvertised({ advertiseUrl: url }: EtcdServerOptions): string | und
   throw new InvalidOptionError('advertiseUrl', url, 'a URL without a path, such as https://a.example:2379');
 }
 
-/** Without a token or a certificate, every program that reaches the port may read and write. */
+/**
+ * Requires a loopback address unless there is a token or a client CA. Otherwise anyone who reaches the port could read
+ * and write.
+ */
 function checkGuarded({ listen: given, token, tls }: EtcdServerOptions): HostPort {
   const listen = checkListen(given, "such as { host: '127.0.0.1', port: 2379 }");
   if (token !== undefined || tls?.ca !== undefined || isLoopback(listen.host)) return listen;

@@ -16,7 +16,7 @@ import type { EtcdMember } from './member.js';
 import { etcdCodec, ProtobufFields } from './protobuf.js';
 import { inBatches, type StreamEnds } from './streams.js';
 
-/** What the services are made of. */
+/** The dependencies of {@link etcdServices}. */
 export interface ServiceParts {
   readonly store: CoordinationStore;
   readonly calls: EtcdCalls;
@@ -28,7 +28,7 @@ export interface ServiceParts {
 
 type Served = readonly [stream: StreamKind, handler: (input: never, context: CallContext) => unknown];
 
-/** Serves the methods of etcd by gRPC. */
+/** Builds the gRPC services for etcd's methods. */
 export function etcdServices(parts: ServiceParts): Implementation[] {
   const codec = etcdCodec((revision) => parts.member.headerAt(revision));
   return Object.entries(parts.methods).map(([name, service]) => {
@@ -72,7 +72,7 @@ function serve({ store, calls, ends, needsToken }: ServiceParts, { answer, isRet
   return ['none', unary];
 }
 
-/** An RPC server also takes JSON and MessagePack, whose values nothing has checked. */
+/** Accepts only Protobuf input. The RPC server also decodes JSON and MessagePack, whose field types are unchecked. */
 function fieldsOf(input: unknown): ProtobufFields {
   if (input instanceof ProtobufFields) return input;
   throw inEtcdsWords(unimplemented('non-Protobuf encodings', 'send application/grpc, or use the JSON gateway'));

@@ -5,14 +5,17 @@ import type { Answer } from '../etcd-gateway/answers.js';
 import type { Fields } from '../etcd-gateway/fields.js';
 import { inEtcdsWords, noLeader } from './errors.js';
 
-/** A stream ends when so many looks in a row find no leader. An election is shorter: its clients would list all their keys again. */
+/**
+ * Streams end after this many consecutive checks find no leader. That outlasts an election, which should not force
+ * clients to relist all their keys.
+ */
 const [LOOK_MS, LOOKS] = [500, 6];
 
-/** Ends the streams of a server when it stops, and those that ask for it when the member has lost its leader. */
+/** Ends all streams when the server stops, and the streams that require a leader when the member has none. */
 export class StreamEnds {
   readonly #stopping: AbortSignal;
   readonly #needLeader = new Set<AbortController>();
-  /** Stops looking for the leader. */
+  /** Stops the periodic leader check. */
   readonly close: () => void;
 
   constructor(clock: Clock, hasLeader: () => boolean, stopping: AbortSignal) {
@@ -24,7 +27,11 @@ export class StreamEnds {
     });
   }
 
-  /** The answers of a stream, with its errors in the words of etcd. @param open - gets a signal that aborts when the stream must end */
+  /**
+   * Runs a stream, and converts its errors to etcd's form.
+   *
+   * @param open - receives a signal that aborts when the stream must end
+   */
   async *run(
     open: (signal: AbortSignal) => AsyncIterable<Answer>,
     call: { readonly signal: AbortSignal; readonly needsLeader: boolean },

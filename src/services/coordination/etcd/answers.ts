@@ -3,24 +3,24 @@ import { asRefusal, unavailableError } from '../../../io/client/errors.js';
 import { SessionLostError } from '../errors.js';
 import { parseObject } from '../recipes/json.js';
 
-/** int64 as etcd writes it in JSON. What is zero, false or empty is absent. */
+/** An int64 in etcd's JSON encoding. Fields that are zero, false or empty are omitted. */
 type Int64 = string;
 
-/** Begins each answer of etcd. */
+/** The header of every etcd response. */
 export interface Header {
   readonly cluster_id?: Int64;
   readonly revision?: Int64;
 }
 
-/** An entry. */
+/** A key-value pair in etcd's format. */
 export interface KeyValue {
-  /** In base64, as the value. */
+  /** Base64-encoded, like the value. */
   readonly key: string;
   readonly value?: string;
   readonly mod_revision: Int64;
 }
 
-/** The answer to a range, also inside a transaction. */
+/** The response to a range request, standalone or inside a transaction. */
 export interface RangeAnswer {
   readonly header: Header;
   readonly kvs?: readonly KeyValue[];
@@ -28,7 +28,7 @@ export interface RangeAnswer {
   readonly count?: Int64;
 }
 
-/** The answer to a transaction. */
+/** The response to a transaction. */
 export interface TxnAnswer {
   readonly header: Header;
   readonly succeeded?: boolean;
@@ -38,7 +38,7 @@ export interface TxnAnswer {
   }[];
 }
 
-/** What a watch sends. */
+/** A message of a watch stream. */
 export interface WatchAnswer {
   readonly header: Header;
   readonly canceled?: boolean;
@@ -46,11 +46,11 @@ export interface WatchAnswer {
   readonly events?: readonly { readonly type?: 'DELETE'; readonly kv: KeyValue }[];
 }
 
-/** The codes of gRPC that say more than that there is no answer. */
+/** The gRPC codes that mean something more specific than "unavailable". */
 const CODES = { InvalidArgument: 3, NotFound: 5, PermissionDenied: 7, OutOfRange: 11, Unauthenticated: 16 };
-/** Those after which nothing has happened, though they mean that the server cannot answer. */
+/** The gRPC codes that are reported as `unavailable` but guarantee that the request had no effect. */
 const REFUSALS: readonly number[] = [8, 9, 11, 12];
-/** Only etcd's words tell these apart from other failures with the same code. */
+/** Errors that only their message distinguishes from other failures with the same code. */
 const HANDLED = [
   ['compacted', 'compacted'],
   ['future revision', 'future-revision'],
@@ -58,11 +58,11 @@ const HANDLED = [
 ] as const;
 
 /**
- * Reads an answer of etcd.
+ * Parses an etcd response.
  *
- * @param url - who answered, for messages
- * @param decode - gets the answer; what it throws for lack of a field says that this is not etcd
- * @throws QuorateError for a failure that the answer tells of, and with code `wrong-server`
+ * @param url - the request URL, for error messages
+ * @param decode - extracts the result; if it throws because a field is missing, the server is not etcd
+ * @throws QuorateError for a failure that the response reports, or with code `wrong-server`
  */
 export function readAnswer<Answer, Result>(
   text: string,
@@ -91,7 +91,10 @@ function wrongServerError(url: string, answer: string): QuorateError {
   return new QuorateError('wrong-server', `${url} does not answer like etcd (${answer}); ${remedy}`);
 }
 
-/** The error for a refusal that is not JSON: of a proxy, or of etcd before the request has reached its gateway. */
+/**
+ * Builds the error for a non-JSON failure, which comes from a proxy, or from etcd before the request reaches its
+ * gateway.
+ */
 function httpError(text: string, status: number, url: string): QuorateError {
   const words = text.slice(0, 200).replace(/\s+/g, ' ').trim();
   const answer = `status ${status}${words && `: ${words}`}`;
@@ -105,7 +108,10 @@ function httpError(text: string, status: number, url: string): QuorateError {
   return status >= 500 ? unavailableError('etcd', `${url} answers with ${answer}`) : wrongServerError(url, answer);
 }
 
-/** Versions have it at the top, with or without `error`, or inside of `error` when an answer is a stream. */
+/**
+ * Extracts the error code and message. They are at the top level (with or without `error`, depending on the version),
+ * or nested in `error` in a stream.
+ */
 function failureOf(answer: Record<string, unknown> | null): { readonly code: number; readonly message: string } | null {
   const inner = answer?.['error'];
   const { code, grpc_code, message } = Object(typeof inner === 'object' ? inner : answer) as Record<string, unknown>;
@@ -113,7 +119,7 @@ function failureOf(answer: Record<string, unknown> | null): { readonly code: num
   return typeof number === 'number' && typeof message === 'string' ? { code: number, message } : null;
 }
 
-/** The error for a code of gRPC. */
+/** Maps a gRPC code and message to an error. */
 function etcdError(code: number, message: string, url = ''): QuorateError {
   if (code === CODES.NotFound && message.includes('lease')) return new SessionLostError('etcd has ended it');
   if (message.includes('larger than max') || message.includes('too large')) {
@@ -128,14 +134,14 @@ function etcdError(code: number, message: string, url = ''): QuorateError {
   if (message.includes('database space exceeded')) {
     const remedy = 'compact and defragment it, then run etcdctl alarm disarm';
     const cause = new QuorateError('store-full', message);
-    const outcome = url.endsWith('/txn') ? 'unknown' : 'failed'; // etcd applies the write that fills it, and reports this
+    const outcome = url.endsWith('/txn') ? 'unknown' : 'failed'; // etcd applies the write that exceeds its quota, yet reports this error
     return new QuorateError('unavailable', `etcd is full: ${message}; ${remedy}`, { cause, outcome });
   }
   if (code === CODES.InvalidArgument) return new QuorateError('not-supported', `etcd refuses the request: ${message}`);
   return unavailableError('etcd', message, { outcome: REFUSALS.includes(code) ? 'failed' : 'unknown' });
 }
 
-/** Why etcd did not begin a watch: `rpc error: code = PermissionDenied desc = ...`. */
+/** Parses the reason why etcd rejected a watch, such as `rpc error: code = PermissionDenied desc = ...`. */
 export function refusedWatchError(reason: string): QuorateError {
   const [, name = '', message = reason] = /code = (\w+) desc = (.*)/.exec(reason) ?? [];
   return etcdError(CODES[name as keyof typeof CODES] ?? 0, message);
