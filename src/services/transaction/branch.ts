@@ -54,49 +54,55 @@ export interface RecallingBranch<Result> extends Branch<Result> {
 export type BranchWork<Result> = (query: Query, context: BranchContext) => Result | Promise<Result>;
 
 /**
- * Branches whose work ends prepared in a database. They can be confirmed at the same time, and again at no harm. Copies of a branch are not here: they
- * may do something else.
+ * Branches whose work ends as a prepared database transaction. They can be confirmed concurrently and repeatedly.
+ * Copies of a branch are excluded, because they may behave differently.
  */
 export const preparedBranches = new WeakSet<object>();
 
-/** The contexts of calls of `run` of which the coordinator knows that no earlier one had an effect. */
+/** Contexts of `run` calls for which the coordinator knows that no earlier call took effect. */
 export const firstCalls = new WeakSet<BranchContext>();
 
-/** The contexts of calls of `cancel` of which the coordinator knows that `run` left a row in a fence. */
+/** Contexts of `cancel` calls for which the coordinator knows that `run` wrote a fence row. */
 export const callsAfterRun = new WeakSet<BranchContext>();
 
-/** Work of a step in one transaction of a database. What the coordinator writes there can be part of it. */
+/** A step's work that runs in one database transaction, which the coordinator's own writes can share. */
 export interface JointWork {
   readonly fence: BranchFence;
   /**
    * Does the work.
    *
-   * @param end - gets the result, last in the transaction. Both run again when the database ended it for the sake of another transaction
+   * @param end - called with the result just before the commit. The work and `end` are both retried after a conflict
+   *   with another transaction
    */
   run(context: BranchContext, end: (query: Query, result: unknown) => Promise<void>): Promise<void>;
 }
 
-/** By the branch that does the same by itself. Copies of a branch are not here: they may do something else. */
+/**
+ * Maps a branch to its equivalent {@link JointWork}. Copies of a branch are excluded, because they may behave
+ * differently.
+ */
 export const jointWorks = new WeakMap<object, JointWork>();
 
 /** How the library ends a branch. One kind cannot confirm or cancel the work of another. It is stored with each step. */
 export type BranchKind = 'inDatabase' | 'XA' | 'AT' | 'held';
 
-/** The kinds of branches that are not prepared. Copies of a branch are not here: they may do something else. */
+/**
+ * The kind of each built-in branch other than XA. Copies of a branch are excluded, because they may behave differently.
+ */
 export const branchKinds = new WeakMap<object, BranchKind>();
 
-/** `undefined` for a branch of the user's own. */
+/** The kind of a built-in branch, or `undefined` for a custom branch. */
 export function kindOf(branch: object): BranchKind | undefined {
   return preparedBranches.has(branch) ? 'XA' : branchKinds.get(branch);
 }
 
-/** How a branch that can be lost takes part in the decision. */
+/** Lets a branch whose work can be lost vote before the coordinator decides. */
 export interface Voter {
   /** Promises that the branch waits for the decision. @throws QuorateError with code `branch-lost` if it cannot */
   vote(transaction: string, branch: string): Promise<void>;
-  /** Releases the branch from that promise, since no decision follows. */
+  /** Withdraws the vote when no decision will follow. */
   withdraw(transaction: string, branch: string): void;
 }
 
-/** By the `confirm` function of the branch, so that a copy of the branch votes too. */
+/** Voters, keyed by the branch's `confirm` function so that a copy of the branch votes too. */
 export const voters = new WeakMap<object, Voter>();

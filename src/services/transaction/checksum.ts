@@ -1,7 +1,7 @@
 import { crc32 } from '../../base/core/crc32.js';
 import { encoder } from '../../base/core/utf8.js';
 
-/** Stands for a string that is only compared. This is a stored format. */
+/** A short substitute for a string that is only compared for equality. This is a stored format. */
 export function checksumOf(text: string): string {
   return `${text.length}:${crc32(encoder.encode(text))}`;
 }

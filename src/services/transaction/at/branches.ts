@@ -157,7 +157,7 @@ export class AtBranches {
     );
   }
 
-  /** Each attempt is a transaction of its own, and one that fails leaves nothing. */
+  /** Tries each undo strategy in its own database transaction, so a failed attempt changes nothing. */
   async #cancel(context: BranchContext): Promise<void> {
     if ((await this.#undo(context, 'backward')) === null) return;
     const obstacle = await this.#updateTables(context);
@@ -172,7 +172,7 @@ export class AtBranches {
     throw new QuorateError(refusal.code, message, { cause: refusal.cause });
   }
 
-  /** @returns why the rows cannot be restored so; `null` if they are */
+  /** @returns the reason why this strategy cannot restore the rows, or `null` on success */
   async #undo(context: BranchContext, approach: Approach): Promise<QuorateError | null> {
     const { transaction, branch } = context;
     const dialect = this.#dialect;
@@ -196,7 +196,11 @@ export class AtBranches {
     }
   }
 
-  /** Installs the tables of a branch again, where their columns or triggers have changed. @returns why that failed */
+  /**
+   * Reinstalls the branch's tables whose columns or triggers have changed.
+   *
+   * @returns the reason for the first failure, or `null`
+   */
   async #updateTables(names: BranchNames): Promise<string | null> {
     let obstacle: string | null = null;
     for (const { name } of await this.#database.transaction((query) => readLog(this.#dialect, query, names))) {
@@ -208,7 +212,7 @@ export class AtBranches {
     return obstacle;
   }
 
-  /** Tells the triggers what is going on, while `work` runs. */
+  /** Runs `work` between the statements that set and clear the session state that the triggers read. */
   async #within<Result>(
     { begin, end }: Bracket,
     query: Query,
@@ -223,7 +227,8 @@ export class AtBranches {
     try {
       return await work();
     } finally {
-      // These are refused once the transaction has ended. Variables of MariaDB and MySQL outlive it, and would mark the writes of others.
+      // These statements are refused once the transaction has ended. MariaDB and MySQL variables outlive the
+      // transaction and would attribute later writes to this branch, so discard the connection.
       for (const text of end) await query(text).catch(() => statementsOf(query)?.discardConnection());
     }
   }

@@ -3,12 +3,15 @@ import { ALL_ROWS, isTrue, read, type Dialect, type Restore, type Side, type Tra
 import { hasKey } from './fragments.js';
 import { inChunks } from './log.js';
 
-/** A row as it was before or after a change. Rows and keys are given by their fingerprints, and never leave the database. */
+/**
+ * A row as it was before or after a change. Rows and keys are represented by fingerprints; their values stay in the
+ * database.
+ */
 export interface Image {
   readonly seq: string;
   readonly row: string;
   readonly key: string;
-  /** The row that has this key now, if any. */
+  /** The fingerprint of the row that currently has this key, if any. */
   readonly now: string | null;
 }
 
@@ -18,7 +21,7 @@ export interface Change extends Readonly<Record<Side, Image | null>> {
   readonly table: TrackedTable;
 }
 
-/** Reads changes of a table. Those whose images an operator has deleted are left out. */
+/** Reads the given changes of a table, skipping changes whose images an operator has deleted. */
 export async function readChanges(
   dialect: Dialect,
   query: Query,
@@ -51,8 +54,9 @@ function imageOf(row: Row, side: Side): Image | null {
 }
 
 /**
- * What changes of one table amount to: the rows that they have taken away, and those that they have left. An image that one change wrote and
- * another one replaced counts for neither. This needs no order, which triggers that change their own row do not keep.
+ * The net effect of changes to one table: the rows removed and the rows left behind. An image that one change wrote and
+ * another replaced cancels out. The result does not depend on the order of the changes, which is unreliable when a
+ * trigger updates its own row.
  */
 function netEffect(changes: readonly Change[]): { readonly taken: Image[]; readonly left: Image[] } {
   const counts = new Map<string, { count: number } & Partial<Record<Side, Image>>>();
@@ -77,10 +81,10 @@ const setOf = (images: readonly Image[], part: 'row' | 'key' | 'now'): ReadonlyS
   new Set(images.map((image) => image[part]));
 
 /**
- * Finds a row that is neither as the changes of one table left it, nor as it was before them.
+ * Finds a row that another writer has changed: it matches neither the state before `changes` nor the state after them.
  *
- * @param mayBeHidden - whether a row that is not found may still be there
- * @returns the numbers of all changes of that row; none if there is no such row
+ * @param mayBeHidden - whether a row that is not found may still exist
+ * @returns the sequence numbers of all changes to that row; empty if there is no such row
  */
 export function changedByOthers(changes: readonly Change[], mayBeHidden: boolean): string[] {
   const { taken, left } = netEffect(changes);
@@ -92,7 +96,7 @@ export function changedByOthers(changes: readonly Change[], mayBeHidden: boolean
   return changes.filter((change) => [change.old?.key, change.new?.key].includes(changed.key)).map(({ seq }) => seq);
 }
 
-/** What is still to be done so that the rows of one table are as before its changes. */
+/** The statements still needed to return the rows of a table to their state before `changes`. */
 export function repairsOf(table: TrackedTable, changes: readonly Change[]): Restore[] {
   const { taken, left } = netEffect(changes);
   const overwritten = setOf(taken, 'now');
@@ -106,7 +110,10 @@ export function repairsOf(table: TrackedTable, changes: readonly Change[]): Rest
   ];
 }
 
-/** Joins each delete and the next insert of its key into one update. It has the number of the delete, and the place of the insert. */
+/**
+ * Merges each delete and the next insert of the same key into one update, which has the delete's sequence number and
+ * the insert's position.
+ */
 export function joinReplacements(changes: readonly Change[]): Change[] {
   const joined = new Set<Change>();
   const lastOfRow = new Map<string, Change>();
@@ -122,9 +129,9 @@ export function joinReplacements(changes: readonly Change[]): Change[] {
   return [...joined];
 }
 
-/** The statement that takes one change back. */
+/** The statement that reverts one change. */
 export function inverseOf({ table, seq, old, new: written }: Change): Restore {
   if (written === null) return { table, kind: 'insert', at: 'old', seqs: [seq] };
-  if (written.seq !== seq) return { table, kind: 'update', at: 'old', seqs: [seq] }; // a joined replacement
+  if (written.seq !== seq) return { table, kind: 'update', at: 'old', seqs: [seq] }; // merged by `joinReplacements`
   return { table, kind: old === null ? 'delete' : 'update', at: 'new', seqs: [seq] };
 }

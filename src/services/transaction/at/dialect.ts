@@ -5,43 +5,46 @@ import type { TableName } from './names.js';
 
 /** A column as the catalog describes it. */
 export interface CatalogColumn {
-  /** Its name without quotes. */
+  /** The unquoted column name. */
   readonly label: string;
-  /** A type that holds its values and null, and compares them in the same way. */
+  /** A nullable type that can hold the column's values and compares them the same way. */
   readonly type: string;
   readonly isKey: boolean;
   readonly isGenerated: boolean;
-  /** Whether an UPDATE may not set it, though an INSERT may. */
+  /** Whether the column can be set by INSERT but not by UPDATE. */
   readonly isIdentity: boolean;
-  /** Whether it is known to stand behind a column that was dropped since the images were last changed. */
+  /** Whether the preceding column is known to have been dropped since the undo table was last altered. */
   readonly followsDrop: boolean;
 }
 
 /** Before or after a change. */
 export type Side = 'old' | 'new';
 
-/** A column of a user's table, with the quoted names of its images. */
+/** A column of a user's table, with the quoted names of its old and new image columns in the undo table. */
 export interface Column extends CatalogColumn, Readonly<Record<Side, string>> {
   readonly name: string;
-  /** The type of its images. */
+  /** The SQL type of the image columns. */
   readonly imageType: string;
-  /** For a column that was added while changes were kept: the column of the images that is null in those earlier changes. */
+  /**
+   * Set if the column was added while branches were open: the name of a marker column in the undo table, which is null
+   * in changes recorded earlier.
+   */
   readonly had: string | null;
 }
 
 /** A table whose changes are recorded. */
 export interface TrackedTable extends TableName {
-  /** As UPDATE and DELETE name it: without the tables that inherit from it. */
+  /** The table reference for UPDATE and DELETE, which excludes inheriting tables. */
   readonly own: string;
-  /** All but generated columns outside the key. */
+  /** All columns, except generated columns that are not part of the key. */
   readonly columns: readonly Column[];
   readonly key: readonly Column[];
 }
 
-/** A trigger of the user's or of this package. */
+/** A trigger created by the user or by this package. */
 export interface Trigger {
   readonly name: string;
-  /** What it runs. */
+  /** The trigger's SQL body. */
   readonly text: string;
   readonly isBefore: boolean;
   readonly isEnabled: boolean;
@@ -51,78 +54,92 @@ export interface Trigger {
 export interface Restore {
   readonly table: TrackedTable;
   readonly kind: 'insert' | 'update' | 'delete';
-  /** The image whose key finds the row. */
+  /** The image whose key identifies the row. */
   readonly at: Side;
-  /** The numbers of the changes; several only where {@link Dialect.checksStatements}. */
+  /** The sequence numbers of the changes. More than one only if {@link Dialect.checksStatements} is set. */
   readonly seqs: readonly string[];
 }
 
-/** Statements that come before and after some work. */
+/** Setup and teardown statements that surround some work. */
 export interface Bracket {
   readonly begin: readonly string[];
   readonly end: readonly string[];
 }
 
-/** Keeps other writers of the table out until the work of an installation ends. The tables beside it must be there. */
+/** Blocks other writers of the table until the installation ends. The undo and lock tables must already exist. */
 export type LockTable = () => Promise<void>;
 
 /** A table that the running branch may have written to. */
 export interface Touched {
   readonly table: string;
-  /** Changes with its definition. */
+  /** An opaque value that changes with the table's definition. */
   readonly version: string;
-  /** Whether the branch is known to have written to it. */
+  /** Whether the branch is known to have written to the table. */
   readonly isWritten: boolean;
-  /** Why this connection could not undo the writes, with the remedy. */
+  /** A warning that explains why this connection could not undo the writes, and how to fix that. */
   readonly doubt?: string | undefined;
 }
 
-/** What differs between the databases. */
+/**
+ * The database-specific parts of AT. Each installed table has two helper tables: an undo table with row images, and a
+ * lock table.
+ */
 export interface Dialect {
   readonly name: SqlDialect;
-  /** Whether foreign keys are checked only at the end of a statement, and not later: rows that refer to each other need one statement. */
+  /**
+   * Whether foreign keys are checked at the end of each statement, so that rows that refer to each other must be
+   * restored in one statement.
+   */
   readonly checksStatements: boolean;
-  /** Compares the values of a key. */
+  /** The operator that compares key values. */
   readonly equals: '=' | 'IS';
-  /** The condition by which a user's trigger knows an undo. */
+  /** An SQL condition that lets a user's trigger detect an undo. */
   readonly isUndoing: string;
-  /** They tell the triggers whose work it is. `$1` is the transaction, `$2` the branch. */
+  /** Statements that identify the current branch to the triggers. `$1` is the transaction, `$2` the branch. */
   readonly branch: Bracket;
-  /** They let rows come back in any order where the database can. */
+  /**
+   * Statements around an undo. Where the database allows it, they defer constraints so that rows can be restored in any
+   * order.
+   */
   readonly undo: Bracket;
-  /** Does the checks that the undo has deferred. */
+  /** Statements that run the constraint checks that the undo deferred. */
   readonly checkDeferred: readonly string[];
 
-  /** The columns of the table, or of one beside it; none if it is missing. */
+  /** Reads the columns of the table, its undo table or its lock table. Empty if that table does not exist. */
   columns(query: Query, name: TableName, of: 'table' | 'undo' | 'lock'): Promise<readonly CatalogColumn[]>;
   imageType(column: CatalogColumn): string;
   /** @see TrackedTable.own */
   own(query: Query, name: TableName): Promise<string>;
-  /** In the order in which they run. */
+  /** Reads the table's triggers, in firing order. */
   triggers(query: Query, name: TableName): Promise<readonly Trigger[]>;
-  /** The tables that the database itself changes when a statement names this one. */
+  /**
+   * The tables that the database changes implicitly, by cascade or inheritance, when a statement changes this table.
+   */
   dependents(query: Query, name: TableName): Promise<readonly TableName[]>;
-  /** Why changes of a table can never be undone: what the table must be instead. */
+  /** If changes to the table can never be undone, describes the kind of table that is required instead. */
   obstacle(query: Query, name: TableName): Promise<string | undefined>;
-  /** Why some changes of a table might not be undone, each with its remedy. */
+  /** Warnings about changes to the table that might not be undone, each with its fix. */
   doubts(query: Query, name: TableName): Promise<readonly string[]>;
-  /** Whether the user of this connection may not see all rows. */
+  /** Whether some rows may be invisible to this connection's user. */
   hidesRows(query: Query, name: TableName): Promise<boolean>;
   installed(query: Query): Promise<readonly TableName[]>;
-  /** Runs in each branch, so it must be cheap. */
+  /** Lists the tables that the branch may have written to. Runs in every branch, so it must be cheap. */
   touched(query: Query, names: BranchNames): Promise<readonly Touched[]>;
   /**
-   * The installed tables of a schema that have lost a trigger; `null` if this user may not see triggers. Only for a
-   * database where {@link touched} misses such migrations.
+   * The installed tables of a schema that have lost a trigger; `null` if this user may not see triggers. Only needed
+   * where {@link touched} misses such migrations.
    */
   withoutTriggers?(query: Query, schema: string | null): Promise<readonly TableName[] | null>;
-  /** A table with rows that refer, by a cascade that runs no triggers, to the rows that these changes wrote. */
+  /**
+   * Finds a table whose rows reference the rows that these changes wrote, through a cascading foreign key that fires no
+   * triggers.
+   */
   dependentTable?(query: Query, table: TrackedTable, seqs: readonly string[]): Promise<string | undefined>;
   /** Whether the triggers of an installed table are known to record nothing for this connection. */
   isUnrecorded?(query: Query, name: TableName): Promise<boolean>;
-  /** Whether the triggers write to the log that this connection reads. Each schema may have one. */
+  /** Whether the triggers write to the log table that this connection reads. Each schema may have its own log table. */
   logOf(query: Query, name: TableName): Promise<'own' | 'other' | 'unknown'>;
-  /** Other tables that have the triggers of this one, since they had its name. */
+  /** Renamed tables that used to have this table's name and still carry its triggers. */
   predecessors(query: Query, name: TableName): Promise<readonly TableName[]>;
 
   /** Runs an installation, one at a time for each table. It waits only briefly for locks, since other writers queue behind it. */
@@ -132,35 +149,38 @@ export interface Dialect {
     work: (query: Query, lock: LockTable) => Promise<Result>,
   ): Promise<Result>;
   createLock(table: TrackedTable): readonly string[];
-  /** Gives the empty table of locks another key. */
+  /** Statements that change the key columns of the empty lock table. */
   rekeyLock(table: TrackedTable, before: readonly CatalogColumn[]): readonly string[];
-  /** Brings a table of locks of an earlier release up to date. */
+  /** Statements that upgrade a lock table created by an earlier release. */
   upgradeLock(table: TrackedTable, before: readonly CatalogColumn[]): readonly string[];
   retype(table: string, column: string, type: string, isLock: boolean): readonly string[];
-  /** The statements that create the triggers, and how many those are. Each has `stamp` in its text. */
+  /** The statements that create the `triggerCount` triggers. Each trigger has `stamp` in its body. */
   createTriggers(query: Query, table: TrackedTable, stamp: string): Promise<readonly string[]>;
   readonly triggerCount: number;
   dropTrigger(name: TableName, trigger: string): string;
-  /** Drops what the triggers need beside the tables of images and locks. */
+  /** Statements that drop the triggers' helper objects, other than the undo and lock tables. */
   dropHelpers(name: TableName): readonly string[];
 
-  /** A text that is equal only for values that are exactly equal. */
+  /** An SQL string expression that is equal for two rows only if their values are exactly equal. */
   fingerprint(columns: readonly Column[], valueOf: (column: Column) => string): string;
-  /** Keeps the user's triggers and settings from changing the row that is being restored, where the triggers of `install` do not. */
+  /**
+   * Statements that stop the user's triggers and settings from altering the restored row, in cases that the installed
+   * triggers do not cover.
+   */
   guard(query: Query, table: TrackedTable, seqs: readonly string[]): Promise<Bracket>;
-  /** Switches a trigger off within this transaction; `null` if that cannot be done. */
+  /** Statements that disable a trigger within this transaction, or `null` if the database cannot do that. */
   suspend(name: TableName, trigger: Trigger): Bracket | null;
   restore(restore: Restore): readonly string[];
-  /** Deletes changes from the log or a table of images, and locks no others. */
+  /** A statement that deletes changes from the log or an undo table without locking other rows. */
   deleteChanges(table: string, seqs: readonly string[]): string;
-  /** The beginning of a DELETE that finds the locks of a branch by their index, and so locks no others. */
+  /** The start of a DELETE that finds a branch's locks by index, so that it locks no other rows. */
   deleteLocks(name: TableName): string;
 }
 
-/** Ends a SELECT whose rows `sql_select_limit` of MariaDB and MySQL must not cut short. */
+/** A LIMIT clause that stops `sql_select_limit` in MariaDB and MySQL from truncating a result. */
 export const ALL_ROWS = `LIMIT ${Number.MAX_SAFE_INTEGER}`;
 
-/** Runs a statement without parameters: names of the user's in it may look like placeholders. */
+/** Runs a statement without parameter substitution, because the user's identifiers may look like placeholders. */
 export async function read(query: Query, text: string): Promise<readonly Row[]> {
   return withWrittenNames(await query(text));
 }
@@ -170,10 +190,10 @@ export async function runAll(query: Query, texts: readonly string[]): Promise<vo
   for (const text of texts) await query(text);
 }
 
-/** Drivers give truth as a boolean, a number or a text. */
+/** Drivers return an SQL boolean as a boolean, a number or a string. */
 export const isTrue = (value: unknown): boolean => Number(value) > 0;
 
-/** A row of a catalog with the columns `label`, `type`, `is_key` and so on. */
+/** Parses a catalog row with the columns `label`, `type`, `is_key` and so on. */
 export const columnOf = (row: Row): CatalogColumn => ({
   label: String(row['label']),
   type: String(row['type']),
@@ -183,7 +203,7 @@ export const columnOf = (row: Row): CatalogColumn => ({
   followsDrop: isTrue(row['follows_drop']),
 });
 
-/** A row of a catalog with the columns `name`, `body`, `is_before` and `is_enabled`. */
+/** Parses a catalog row with the columns `name`, `body`, `is_before` and `is_enabled`. */
 export const triggerOf = (row: Row): Trigger => ({
   name: String(row['name']),
   text: String(row['body']),
@@ -191,6 +211,6 @@ export const triggerOf = (row: Row): Trigger => ({
   isEnabled: isTrue(row['is_enabled']),
 });
 
-/** Whether `install` made a trigger, also under a former name of its table. */
+/** Whether `install` created the trigger, even if the table has been renamed since. */
 export const isOurs = ({ name, text }: Trigger): boolean =>
   /^~?quorate_/.test(name) && /quorate_(undo|lock|held)_/.test(text);

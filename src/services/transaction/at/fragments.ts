@@ -1,30 +1,32 @@
 import { columnTypes } from '../../../io/sql/table.js';
 import type { Column, Dialect, Restore, Side, TrackedTable } from './dialect.js';
 
-/** What happens to a row, and which images of it there are. */
+/** The trigger events, and the row images that each event has. */
 export const EVENTS = [
   { event: 'INSERT', letter: 'i', sides: ['new'] },
   { event: 'UPDATE', letter: 'u', sides: ['old', 'new'] },
   { event: 'DELETE', letter: 'd', sides: ['old'] },
 ] as const;
 
-/** Something for each column, with commas between. */
+/** Formats each column and joins the results with commas. */
 export const list = (columns: readonly Column[], of: (column: Column, at: number) => string): string =>
   columns.map(of).join(', ');
 
-/** A condition that holds for each column. */
+/** Formats a condition for each column and joins the conditions with AND. */
 export const all = (columns: readonly Column[], of: (column: Column, at: number) => string): string =>
   columns.map(of).join(' AND ');
 
-/** In a trigger: finds the lock of a row of the table. SQLite compares by the collation of the left side. */
+/**
+ * A condition, for use in a trigger, that matches the lock of `row`. SQLite compares by the collation of the left side.
+ */
 export const isLockOf = ({ key }: TrackedTable, row: string): string =>
   all(key, (column) => `${row}.${column.name} = ${column.new}`);
 
-/** The columns of a table of locks. */
+/** The column list of a lock table. */
 export const lockColumns = ({ key }: TrackedTable): string =>
   `${list(key, (column) => column.new)}, transaction_id, branch`;
 
-/** In a trigger: the columns of images that an event fills, and their values. */
+/** The undo table columns that a trigger fills for an event, and their values. */
 export function imagesOf(
   { columns }: TrackedTable,
   sides: readonly Side[],
@@ -35,14 +37,14 @@ export function imagesOf(
   return [pairs.map(([name]) => name).join(', '), pairs.map(([, value]) => value).join(', ')];
 }
 
-/** Whether the row `t` has the key of an image of the change `u`. */
+/** A condition that matches table row `t` by the key in one image of undo row `u`. */
 export const hasKey = ({ equals }: Pick<Dialect, 'equals'>, { key }: TrackedTable, side: Side): string =>
   all(key, (column) => `t.${column.name} ${equals} u.${column[side]}`);
 
 /** The columns that an INSERT may name. */
 export const insertable = ({ columns }: TrackedTable): Column[] => columns.filter(({ isGenerated }) => !isGenerated);
 
-/** Creates a table of locks in PostgreSQL or SQLite. */
+/** The statements that create a lock table in PostgreSQL or SQLite. */
 export function createLock(dialect: 'postgres' | 'sqlite', { lock, key, suffix }: TrackedTable): readonly string[] {
   const { name } = columnTypes[dialect];
   const keys = list(key, (column) => `${column.new} ${column.type}`);

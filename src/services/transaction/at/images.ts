@@ -5,16 +5,16 @@ import { list } from './fragments.js';
 import { quoted, type TableName } from './names.js';
 import { fits, matchImages, type Description } from './tracked-table.js';
 
-/** MySQL may make a timestamp NOT NULL by itself. */
+/** NULL is explicit because MySQL may default a timestamp column to NOT NULL. */
 const definition = (name: string, { imageType }: Column): string => `${name} ${imageType} NULL`;
 
-/** The statement that creates the table of images. */
+/** The statement that creates the undo table. */
 export function createImages({ undo, columns }: TrackedTable): string {
   const images = list(columns, (column) => `${definition(column.old, column)}, ${definition(column.new, column)}`);
   return `CREATE TABLE ${undo} (seq bigint NOT NULL PRIMARY KEY, ${images})`;
 }
 
-/** Says that branches must end first. */
+/** The error for an operation that must wait until the table's open branches end. */
 export function tableInUse({ text }: TableName, what = ''): QuorateError {
   return new QuorateError(
     'table-in-use',
@@ -22,17 +22,17 @@ export function tableInUse({ text }: TableName, what = ''): QuorateError {
   );
 }
 
-/** Whether branches that have not ended have images or locks of a table. */
+/** Whether open branches have images or locks for the table. */
 export async function isInUse(query: Query, { undo, lock }: TableName): Promise<boolean> {
   for (const table of [undo, lock]) if ((await read(query, `SELECT 1 FROM ${table} LIMIT 1`)).length > 0) return true;
   return false;
 }
 
 /**
- * Gives the tables of images and locks the columns that the table has now. What open branches have recorded is kept.
+ * Alters the undo and lock tables to match the table's current columns, preserving the records of open branches.
  *
- * @returns the columns that are gone, though open branches have images of them
- * @throws QuorateError with code `table-in-use`: the primary key is another one, and branches are open
+ * @returns the dropped columns of which open branches had images
+ * @throws QuorateError with code `table-in-use` if the primary key has changed while branches are open
  */
 export async function alterImages(dialect: Dialect, query: Query, description: Description): Promise<string[]> {
   const { table, images, lockKey } = description;
@@ -74,7 +74,7 @@ export async function alterImages(dialect: Dialect, query: Query, description: D
   return isOpen ? gone.map(({ label }) => label) : [];
 }
 
-/** The images keep the order of the columns, by which a renamed column is found. */
+/** Adds the image columns in the table's column order, because renamed columns are matched by position. */
 function addImages(dialect: Dialect, { undo, columns }: TrackedTable, at: number, isOpen: boolean): string[] {
   const column = columns[at]!;
   const place = dialect.name === 'mysql' ? ` AFTER ${columns[at - 1]?.new ?? 'seq'}` : '';

@@ -17,12 +17,12 @@ export interface InstallerOptions extends LogOptions {
   readonly strict: boolean;
 }
 
-/** Stands in the triggers in place of their stamp, while that is computed. */
+/** Replaces the stamp in the trigger bodies while the stamp is computed from them. */
 const NO_STAMP = 'quorate-stamp';
 
 const OTHER_LOG = `its changes are recorded in another ${LOG} than that of this connection, and `;
 
-/** Creates, updates and removes what records the changes of tables. */
+/** Creates, updates and removes the triggers and helper tables that record changes to a table. */
 export class Installer {
   readonly #database: Database;
   readonly #dialect: Dialect;
@@ -34,7 +34,11 @@ export class Installer {
     this.#options = options;
   }
 
-  /** The table that a user means. One whose name has capitals is also found without quotes. @throws InvalidOptionError */
+  /**
+   * Resolves a user-supplied table name. A name with capitals is found even without quotes.
+   *
+   * @throws InvalidOptionError
+   */
   async find(text: string): Promise<TableName> {
     const [name, exact] = [parseName(this.#dialect.name, text), parseName(this.#dialect.name, text, true)];
     if (name.sql === exact.sql) return name;
@@ -45,7 +49,7 @@ export class Installer {
     });
   }
 
-  /** Installs a table and those that the database changes with it, unless they are up to date. */
+  /** Installs a table and the tables that its changes cascade to, unless they are up to date. */
   async install(name: TableName): Promise<void> {
     const dialect = this.#dialect;
     const tables = await this.#database.connection(async (query) => {
@@ -69,7 +73,7 @@ export class Installer {
 
   /** Installs a table from scratch, for a user of MariaDB or MySQL who may create and drop tables, but not alter them. */
   async #replace(name: TableName): Promise<void> {
-    // These change nothing, but fail without the privileges, before the triggers are gone.
+    // These no-op statements detect missing privileges before the triggers are dropped.
     const probes = [
       `CREATE TABLE IF NOT EXISTS ${name.undo} (seq bigint PRIMARY KEY)`,
       `DROP TABLE IF EXISTS ${name.prefix}quorate_none_${name.suffix}`,
@@ -80,7 +84,7 @@ export class Installer {
     this.doubt(name, 'it had no triggers for a moment during install; grant ALTER to avoid that');
   }
 
-  /** Warns of each doubt. @throws InvalidOptionError instead, with `strict` */
+  /** Logs each warning. @throws InvalidOptionError instead, with `strict` */
   refuseOrWarn(name: TableName, doubts: readonly string[]): void {
     if (this.#options.strict && doubts.length > 0) {
       const allowed = `a table that an undo restores exactly, but ${doubts.join('; and ')}`;
@@ -99,7 +103,7 @@ export class Installer {
     warn(this.#options, 'inexact-undo', message);
   }
 
-  /** A table with all that the database changes with it, as far as those can be installed. */
+  /** Collects a table and all installable tables that its changes cascade to, with their warnings. */
   async #survey(query: Query, name: TableName): Promise<{ family: TableName[]; doubts: string[] }> {
     const dialect = this.#dialect;
     const [family, doubts]: [TableName[], string[]] = [[name], []];
@@ -119,7 +123,10 @@ export class Installer {
     return { family, doubts };
   }
 
-  /** Which tables must be installed again so that changes of an installed one are recorded whole, and what that would not mend. */
+  /**
+   * Lists the tables that must be reinstalled for all changes to an installed table to be recorded, and the warnings
+   * that reinstalling would not fix.
+   */
   async review(query: Query, name: TableName): Promise<{ outdated: TableName[]; doubts: string[] }> {
     const dialect = this.#dialect;
     if ((await dialect.columns(query, name, 'undo')).length === 0) return { outdated: [], doubts: [] };
@@ -141,11 +148,16 @@ export class Installer {
   async #isOutdated(query: Query, name: TableName): Promise<boolean> {
     const description = await describeTable(this.#dialect, query, name);
     if (this.#dialect.name === 'sqlite') return !(await this.#isCurrent(query, description));
-    // On a server, triggers of an earlier release record all, and a program may have no right to see them.
+    // Database servers skip the trigger comparison: an earlier release's triggers also record everything, and the user
+    // may lack permission to read them.
     return hasOtherColumns(description) || (await this.#dialect.isUnrecorded?.(query, name)) === true;
   }
 
-  /** Deletes what no branch would find, unless it may belong to another log. @returns whether the triggers write to another log */
+  /**
+   * Deletes orphaned images and locks, unless they may belong to another log.
+   *
+   * @returns whether the triggers write to another log
+   */
   async #forgetOrphans(query: Query, name: TableName): Promise<boolean> {
     const log = await this.#dialect.logOf(query, name);
     if (log === 'own') await forgetOrphans(this.#dialect, query, name);
@@ -153,7 +165,9 @@ export class Installer {
     return log === 'other';
   }
 
-  /** The triggers of a renamed table would go on writing to the images and locks of its former name. */
+  /**
+   * Drops the triggers of renamed tables, which would keep writing to the undo and lock tables of their former name.
+   */
   async #releasePredecessors(query: Query, name: TableName): Promise<void> {
     for (const former of await this.#dialect.predecessors(query, name)) {
       await this.#dropTriggers(query, former);
@@ -162,7 +176,9 @@ export class Installer {
     }
   }
 
-  /** Brings the triggers, images and locks of one table up to date. It takes no lock on a table that is. */
+  /**
+   * Brings the triggers, images and locks of one table up to date. Does not lock a table that is already up to date.
+   */
   update(name: TableName): Promise<void> {
     const dialect = this.#dialect;
     return this.#migrate(name, async (query, lock) => {
@@ -177,7 +193,8 @@ export class Installer {
         if (await isInUse(query, name)) throw tableInUse(name, OTHER_LOG);
         this.warn(`${name.text} was installed for another ${LOG}; ${SHARE_LOG}`);
       }
-      // Only MariaDB and MySQL keep what was done before a failure, and only SQLite checks triggers when a table is altered.
+      // Only SQLite validates triggers when a table is altered. Elsewhere drop them last, because MariaDB and MySQL
+      // cannot roll back DDL after a failure.
       if (dialect.name === 'sqlite') await this.#dropTriggers(query, name);
       for (const column of await alterImages(dialect, query, await describeTable(dialect, query, name)))
         this.doubt(name, `its column ${column} is gone, and open branches have values of it`);
@@ -185,7 +202,7 @@ export class Installer {
       const { texts } = await this.#triggersOf(query, table);
       const recorders = (await this.#dropTriggers(query, name)).filter(({ isBefore }) => !isBefore);
       await runAll(query, texts);
-      // From here on, no undo can see that triggers were missing.
+      // Warn now, because a later undo can no longer detect that triggers were missing.
       if (dialect.withoutTriggers !== undefined && found.images.length > 0 && recorders.length < EVENTS.length)
         this.warn(
           `${name.text} had lost triggers; if branches wrote to it meanwhile and abort, restore those rows by hand`,
@@ -193,7 +210,7 @@ export class Installer {
     });
   }
 
-  /** Removes what {@link update} made, also if the table itself is gone. */
+  /** Removes everything that {@link update} created, even if the table itself has been dropped. */
   uninstall(name: TableName): Promise<void> {
     const dialect = this.#dialect;
     return this.#migrate(name, async (query, lock) => {
@@ -248,7 +265,7 @@ export class Installer {
   }
 }
 
-/** Says what to do about an error of the database during an installation. */
+/** Converts a database error during an installation into an error that suggests a fix. */
 function explained({ text }: TableName, cause: unknown): unknown {
   const { errno } = Object(cause) as { readonly errno?: unknown };
   const reason = fullReasonOf(cause);
@@ -278,7 +295,10 @@ function explained({ text }: TableName, cause: unknown): unknown {
   return cause;
 }
 
-/** MariaDB and MySQL have one number for all table privileges. They name the missing one in every language. */
+/**
+ * MariaDB and MySQL use one error number for all table privileges, but the message names the missing privilege in every
+ * language.
+ */
 function lacksAlter(cause: unknown): boolean {
   return hasCode(cause, 1142) && /\bALTER\b/.test(fullReasonOf(cause));
 }

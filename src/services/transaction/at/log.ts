@@ -4,13 +4,13 @@ import type { BranchNames } from '../finish.js';
 import { ALL_ROWS, read, type Dialect } from './dialect.js';
 import { LOG, parseName, type TableName } from './names.js';
 
-/** The numbers of the changes that a branch has made to one table. */
+/** The sequence numbers of a branch's changes to one table. */
 export interface Logged {
   readonly name: TableName;
   readonly seqs: string[];
 }
 
-/** How many numbers one statement names. MariaDB makes a subquery of a thousand. */
+/** The maximum length of an IN list. MariaDB turns a list of 1,000 values into a subquery. */
 const MAX_NUMBERS = 500;
 
 function chunksOf(seqs: readonly string[]): string[][] {
@@ -18,7 +18,7 @@ function chunksOf(seqs: readonly string[]): string[][] {
   return Array.from({ length }, (_, at) => seqs.slice(at * MAX_NUMBERS, (at + 1) * MAX_NUMBERS));
 }
 
-/** Conditions on `seq` that together find these changes. */
+/** Splits sequence numbers into `seq IN (...)` conditions. */
 export const inChunks = (seqs: readonly string[]): string[] =>
   chunksOf(seqs).map((chunk) => `seq IN (${chunk.join(', ')})`);
 
@@ -58,7 +58,7 @@ async function unlock(dialect: Dialect, query: Query, name: TableName, names: Br
   await statement(dialect.name, text)(query, names.transaction, names.branch);
 }
 
-/** Frees the rows that a branch has changed, and forgets what they were. It waits for no row of another branch. */
+/** Deletes a branch's log rows and images, and releases its row locks. Never waits for a row of another branch. */
 export async function forgetChanges(dialect: Dialect, query: Query, names: BranchNames): Promise<void> {
   for (const { name, seqs } of await readLog(dialect, query, names)) {
     await deleteChanges(dialect, query, name.undo, seqs);
@@ -67,14 +67,14 @@ export async function forgetChanges(dialect: Dialect, query: Query, names: Branc
   }
 }
 
-/** The branches that have locks of a table, and no rows in the log of this connection. */
+/** The branches that hold locks on a table but have no rows in this connection's log. */
 export function orphanedLocks(query: Query, { lock }: TableName): ReturnType<Query> {
   const text = `SELECT DISTINCT transaction_id, branch FROM ${lock} k
     WHERE NOT EXISTS (SELECT 1 FROM ${LOG} l WHERE l.transaction_id = k.transaction_id AND l.branch = k.branch)`;
   return read(query, `${text} ${ALL_ROWS}`);
 }
 
-/** Deletes the images and locks of a table whose rows in the log were deleted by hand: no branch would find them. */
+/** Deletes the images and locks whose log rows were deleted by hand, because no branch would clean them up. */
 export async function forgetOrphans(dialect: Dialect, query: Query, name: TableName): Promise<void> {
   const images = await read(
     query,

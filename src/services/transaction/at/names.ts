@@ -2,51 +2,60 @@ import { InvalidOptionError } from '../../../base/core/errors.js';
 import { hashKey128 } from '../../../base/hashing/key.js';
 import type { SqlDialect } from '../../../io/sql/database.js';
 
-/** The table that numbers the changes of all branches. */
+/** The log table, which assigns sequence numbers to the changes of all branches. */
 export const LOG = 'quorate_undo';
 
-/** The remedy where programs that share a table each have a log. */
+/** The advice for programs that share a table but use different log tables. */
 export const SHARE_LOG = 'give all programs that install it or run branches on it the same default schema or database';
 
-/** The table that tells triggers of SQLite, which has no settings, for which branch they record. It has a row only within a transaction. */
+/**
+ * The table from which SQLite triggers read the current branch, since SQLite has no session variables. It has a row
+ * only within a transaction.
+ */
 export const CURRENT = 'quorate_branch';
 
-/** Stands for the transaction when triggers must neither record nor lock; earlier releases undo so. The space at the end makes it no id. */
+/**
+ * A special transaction id that disables recording and locking; earlier releases use it during an undo. The trailing
+ * space prevents a clash with a real id.
+ */
 export const UNRECORDED = 'quorate undoes ';
 
-/** The name of a user's table, and the names of what records its changes. */
+/** The name of a user's table, and the names of its helper tables. */
 export interface TableName {
-  /** As the log and messages show it; {@link parseName} reads it again. */
+  /** The form used in the log and in messages, which {@link parseName} can parse. */
   readonly text: string;
-  /** Both as the catalog has them. */
+  /** `schema` and `table` are spelled as in the catalog. */
   readonly schema: string | null;
   readonly table: string;
-  /** As statements need it. */
+  /** The quoted name, for use in statements. */
   readonly sql: string;
-  /** The schema and a dot for statements, or nothing. */
+  /** The quoted schema followed by a dot, or an empty string. */
   readonly prefix: string;
-  /** Ends the names of its triggers and indexes. It needs no quotes. */
+  /** The suffix of the table's trigger and index names. It needs no quotes. */
   readonly suffix: string;
-  /** One row for each change, with the images of the row before and after it. */
+  /** The undo table: one row per change, with the old and new row images. */
   readonly undo: string;
-  /** One row for each row that a branch has changed. */
+  /** The lock table: one row for each row that a branch has changed. */
   readonly lock: string;
 }
 
-/** The longest suffix that leaves room for `quorate_undo_`, and the longest name that the log takes. */
+/**
+ * The longest suffix that fits in an identifier after `quorate_undo_`, and the longest table name that the log can
+ * store.
+ */
 export const [MAX_SUFFIX_LENGTH, MAX_TEXT_LENGTH] = [47, 128];
 
 const PART = '"(?:[^"\\0]|"")+"|`(?:[^`\\0]|``)+`|[\\p{L}_][\\p{L}\\p{N}_$]*';
 
-/** A name as a statement needs it. */
+/** Quotes an SQL identifier. */
 export function quoted(dialect: SqlDialect, name: string): string {
   return dialect === 'mysql' ? `\`${name.replaceAll('`', '``')}\`` : `"${name.replaceAll('"', '""')}"`;
 }
 
-/** A short text that stands for a long one in a name. */
+/** A short hash of a string, for use in an identifier. */
 export const digestOf = (text: string): string => hashKey128(text).slice(0, 12);
 
-/** The names that belong to a table of the catalog. */
+/** Derives all names for a table from its catalog name. */
 export function tableName(dialect: SqlDialect, schema: string | null, table: string): TableName {
   const isPlain = (name: string): boolean => (dialect === 'postgres' ? /^[a-z_][a-z\d_]*$/ : /^[a-z_]\w*$/i).test(name);
   const parts = schema === null ? [table] : [schema, table];
@@ -68,9 +77,9 @@ export function tableName(dialect: SqlDialect, schema: string | null, table: str
 }
 
 /**
- * Reads the name of a table as SQL writes it.
+ * Parses a table name in SQL syntax.
  *
- * @param keepsCase - whether capitals without quotes stay capitals, unlike in PostgreSQL
+ * @param keepsCase - whether unquoted capitals are preserved, rather than lower-cased as in PostgreSQL
  * @throws InvalidOptionError
  */
 export function parseName(dialect: SqlDialect, text: string, keepsCase = dialect !== 'postgres'): TableName {

@@ -10,7 +10,7 @@ import type { Installer } from './installer.js';
 import { parseName, type TableName } from './names.js';
 import { isPassing, undoRefused } from './undo.js';
 
-/** Rolls back the work of a branch, of which the triggers may have missed a part. */
+/** Thrown to roll back a branch whose work the triggers may have recorded only in part. */
 class OutdatedTables extends Error {
   readonly tables: readonly TableName[];
   /** The table that the branch wrote to. */
@@ -23,15 +23,18 @@ class OutdatedTables extends Error {
   }
 }
 
-/** How many tables' versions are remembered, and how often one branch is run again for tables that have changed. */
+/** The size of the table version cache, and the maximum retries of a branch after reinstalling changed tables. */
 const [MAX_TABLES, MAX_UPDATES] = [10_000, 100];
 
-/** How often all tables are looked at, where a branch cannot see each migration. */
+/** The interval between checks of all tables, in databases where a branch cannot detect every migration. */
 const SWEEP_MS = 60_000;
 
 const keyOf = ({ table, isWritten, doubt }: Touched): string => JSON.stringify([table, isWritten, doubt]);
 
-/** Whether an error may come from a trigger that no longer fits its table. It looks for names, which servers do not translate. */
+/**
+ * Whether an error may come from a trigger that no longer matches its table. Searches the message for identifiers,
+ * which servers do not translate.
+ */
 function mayBeOutdated(error: unknown): boolean {
   const mentionsImages = (cause: unknown): boolean => {
     const { message, where } = Object(cause) as { readonly message?: unknown; readonly where?: unknown };
@@ -46,7 +49,7 @@ export class SchemaWatch {
   readonly #dialect: Dialect;
   readonly #installer: Installer;
   readonly #isStrict: boolean;
-  /** The version of each table at which there was nothing more to do. */
+  /** The last version of each table that needed no further action. */
   readonly #versions = new Map<string, string>();
   /** The schemas in which an undo looks for lost triggers. `null` is the default one. */
   readonly #schemas = new Set<string | null>([null]);
@@ -61,7 +64,10 @@ export class SchemaWatch {
     this.#isStrict = isStrict;
   }
 
-  /** Call it after the work of a branch, in its transaction, within {@link withCurrentTables}. */
+  /**
+   * Checks that the tables a branch wrote to are up to date. Call it after the branch's work, in its transaction,
+   * within {@link withCurrentTables}.
+   */
   async check(query: Query, names: BranchNames): Promise<void> {
     for (const seen of await this.#dialect.touched(query, names)) {
       if (this.#versions.get(keyOf(seen)) === seen.version) continue;
@@ -75,7 +81,7 @@ export class SchemaWatch {
     }
   }
 
-  /** Lets each undo check the schema of this table. */
+  /** Adds the table's schema to the schemas that every undo checks. */
   include({ schema }: TableName): void {
     this.#schemas.add(schema);
   }
@@ -116,7 +122,7 @@ export class SchemaWatch {
     return doubts;
   }
 
-  /** Looks at all tables: a write to one without triggers leaves no trace. */
+  /** Checks all tables, because a write to a table without triggers leaves no trace. */
   async #lostTriggers(query: Query): Promise<string[]> {
     const doubts: string[] = [];
     for (const schema of this.#schemas) {
@@ -135,7 +141,7 @@ export class SchemaWatch {
     this.#installer.warn(`an undo cannot check for lost triggers; ${remedy}`);
   }
 
-  /** Runs the transaction of a branch; again after tables had to be installed for it. */
+  /** Runs a branch's transaction, and retries it after reinstalling any outdated tables. */
   async withCurrentTables<Result>(attempt: () => Promise<Result>): Promise<Result> {
     await (this.#sweeping ??= this.#sweep().finally(() => (this.#sweeping = undefined)));
     for (let updates = 0; ; updates++) {
@@ -153,7 +159,10 @@ export class SchemaWatch {
     }
   }
 
-  /** A table that cannot be installed is only a warning: the branch may not write to it. */
+  /**
+   * Reinstalls tables that have lost triggers. A failure is only a warning, because the branch might not write to that
+   * table.
+   */
   async #sweep(): Promise<void> {
     const [dialect, { clock }] = [this.#dialect, this.#database];
     if (dialect.withoutTriggers === undefined || clock.now() < this.#nextSweepAt) return;
@@ -173,7 +182,7 @@ export class SchemaWatch {
     });
   }
 
-  /** @returns whether all of them are up to date now */
+  /** @returns whether all the tables are now up to date */
   async #update(tables: readonly TableName[]): Promise<boolean> {
     let isDone = true;
     for (const table of tables) {

@@ -4,16 +4,16 @@ import type { Query } from '../../../io/sql/query.js';
 import type { CatalogColumn, Column, Dialect, TrackedTable } from './dialect.js';
 import { quoted, type TableName } from './names.js';
 
-/** A user's table as it is now, beside what was created for it when it was last installed. */
+/** A user's table as it is now, and its helper tables as of the last installation. */
 export interface Description {
   readonly table: TrackedTable;
-  /** The columns that the images have, under the names that they had in the table; none if it is not installed. */
+  /** The columns that the undo table records, under their original names. Empty if the table is not installed. */
   readonly images: readonly CatalogColumn[];
-  /** The key of the table of locks, under the names that it has there. */
+  /** The key columns of the lock table, with their `new_` prefix. */
   readonly lockKey: readonly CatalogColumn[];
 }
 
-/** Longest name in bytes that has room for `old_` and `new_`. */
+/** The longest column name, in bytes, that can still be prefixed with `old_` or `new_`. */
 const MAX_COLUMN_LENGTH = 59;
 
 /**
@@ -60,11 +60,11 @@ export async function describeTable(dialect: Dialect, query: Query, name: TableN
   };
 }
 
-/** Whether the images of a column hold its values. */
+/** Whether an image column's type can hold the column's values. */
 export const fits = (image: CatalogColumn, { type, imageType }: Column): boolean =>
   image.type === imageType || image.type === type;
 
-/** Whether the table has other columns than its images. */
+/** Whether the table's columns differ from the columns of its undo and lock tables. */
 export function hasOtherColumns({ table: { columns, key }, images, lockKey }: Description): boolean {
   const hasImage = (column: Column): boolean =>
     images.some((image) => image.label === column.label && fits(image, column));
@@ -78,8 +78,9 @@ export function hasOtherColumns({ table: { columns, key }, images, lockKey }: De
 }
 
 /**
- * Finds the images of each column that has some. A column counts as renamed if it stands in the place of one that is gone. A last column of
- * another type counts as new, where the database does not say that none was dropped.
+ * Maps each column to its existing image column, if any. A column counts as renamed if it has the position of a missing
+ * column. A trailing column of a different type counts as new, unless the database can confirm that no column was
+ * dropped.
  */
 export function matchImages(dialect: Dialect, { table: { columns }, images }: Description): Map<Column, CatalogColumn> {
   const named = (label: string): CatalogColumn | undefined => images.find((image) => image.label === label);

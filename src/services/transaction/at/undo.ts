@@ -20,40 +20,40 @@ import { describeTable } from './tracked-table.js';
 import { onlyHinders } from './user-triggers.js';
 
 /**
- * How an undo begins. `backward`: it takes each change back, the last one first. `forward`: the first one first, which suits some triggers.
- * `unguarded`: as `backward`, without the user's triggers that can only hinder it. `in-place`: as `backward`, but it updates a row that
- * was deleted and inserted again, as by REPLACE, since a foreign key may forbid deleting it.
+ * How an undo replays the changes. `backward` reverts the newest first. `forward` reverts the oldest first, which suits
+ * some triggers. `unguarded` is `backward` with obstructing user triggers disabled. `in-place` is `backward`, but
+ * updates a row that was deleted and reinserted (as by REPLACE), since a foreign key may forbid deleting it.
  */
 export type Approach = 'backward' | 'forward' | 'unguarded' | 'in-place';
 
-/** How often the changes are gone through, and how often what the user's triggers made of that is repaired. */
+/** The maximum passes over the changes, and the maximum rounds of repairing the side effects of user triggers. */
 const [MAX_PASSES, MAX_ROUNDS] = [3, 8];
 
-/** How many numbers of changes a message lists. */
+/** The maximum count of sequence numbers in an error message. */
 const MAX_LISTED = 20;
 
-/** Whether an error says nothing about the rows, so that the same undo may succeed later. */
+/** Whether an error is transient and unrelated to the rows, so that the same undo may succeed later. */
 export const isPassing = (error: unknown): boolean =>
   faultOf(error) === 'conflict' || faultOf(error) === 'lost' || isQuorateError(error, 'database-unavailable');
 
 /**
- * Sets all rows that a branch has changed to what they were before it, within one transaction.
+ * Restores all rows that a branch has changed, within one transaction.
  *
- * The user's triggers run, and foreign keys act. So the undo is recorded as more work of the branch, and goes on until all recorded changes
- * together amount to nothing. It succeeds only when it has seen that.
+ * User triggers and foreign key actions also fire during an undo. So the undo is recorded as further changes of the
+ * branch, and continues until all recorded changes cancel out. It succeeds only after verifying that.
  */
 export class Undo {
   readonly #dialect: Dialect;
   readonly #query: Query;
   readonly #names: BranchNames;
   readonly #approach: Approach;
-  /** By their names in the log, with the columns that the branch has recorded. */
+  /** Tables by their name in the log, limited to the columns that the branch has recorded. */
   readonly #tables = new Map<string, TrackedTable>();
-  /** What must be run before the transaction commits. */
+  /** Statements to run before the transaction commits. */
   readonly #ends: string[] = [];
-  /** The number of the last change that the branch itself made. */
+  /** The sequence number of the branch's last change before the undo. */
   #last = 0;
-  /** The error of the database for each statement that it refused when it was last tried. */
+  /** The latest database error of each rejected statement. */
   readonly #errors = new WeakMap<Restore, unknown>();
 
   constructor(dialect: Dialect, query: Query, names: BranchNames, approach: Approach) {
@@ -64,7 +64,7 @@ export class Undo {
   }
 
   /**
-   * @param check - gets the changes of the branch, by table, before any is taken back
+   * @param check - receives the branch's changes, by table, before any is reverted
    * @throws QuorateError with code `row-changed`: others have changed one of the rows since
    * @throws QuorateError with code `undo-refused`: a rule of the database forbids it
    */
@@ -84,7 +84,7 @@ export class Undo {
     await runAll(this.#query, this.#ends);
   }
 
-  /** The changes so far, for each table that has some. */
+  /** Reads the changes recorded so far, grouped by table. */
   async #read(): Promise<Change[][]> {
     const tables: Change[][] = [];
     const log = await readLog(this.#dialect, this.#query, this.#names);
@@ -152,8 +152,8 @@ export class Undo {
   }
 
   /**
-   * Takes the changes back one by one, so that the rows go through states which the keys have allowed before. A change that cannot be taken
-   * back yet waits, and so do the other changes of its row.
+   * Reverts the changes one by one, so that the rows only pass through states that the constraints allowed before. A
+   * change that cannot be reverted yet is deferred to the next pass, with the other changes of its row.
    */
   async #replay(changes: readonly Change[]): Promise<void> {
     for (let pass = 0; pass < MAX_PASSES && changes.length > 0; pass++) {
@@ -172,7 +172,9 @@ export class Undo {
     }
   }
 
-  /** Whether the row of a change is there, and its former key is free. Looking first takes no lock on a missing row. */
+  /**
+   * Whether the changed row exists and its former key is free. Checking first avoids taking a lock on a missing row.
+   */
   async #isReversible(change: Change): Promise<boolean> {
     const { table, seq, old, new: written } = change;
     const exists = (side: Side): string =>
@@ -195,7 +197,7 @@ export class Undo {
     }
   }
 
-  /** Runs statements in whichever order the keys allow. @returns those that the database refuses */
+  /** Runs statements in any order that the constraints allow. @returns the statements that the database rejects */
   async #tryAll(restores: readonly Restore[]): Promise<readonly Restore[]> {
     const refused: Restore[] = [];
     for (const restore of restores) if (!(await this.#try(restore))) refused.push(restore);
@@ -212,7 +214,7 @@ export class Undo {
     return refused;
   }
 
-  /** @returns whether the database took the statement */
+  /** @returns whether the database accepted the statement */
   async #try(restore: Restore): Promise<boolean> {
     await this.#query('SAVEPOINT quorate_restore');
     let isDone = true;
@@ -221,7 +223,7 @@ export class Undo {
     } catch (error) {
       if (isPassing(error)) throw error;
       await this.#query('ROLLBACK TO SAVEPOINT quorate_restore').catch(() => {
-        throw error; // it has ended the transaction
+        throw error; // the error ended the whole transaction
       });
       this.#errors.set(restore, error);
       isDone = false;
@@ -230,7 +232,10 @@ export class Undo {
     return isDone;
   }
 
-  /** Names changes of the branch itself: those that the undo has added end with its transaction. */
+  /**
+   * Builds the error for rejected statements. It lists only the branch's own changes, because the undo's changes are
+   * rolled back.
+   */
   async #refusalOf(refused: readonly Restore[]): Promise<QuorateError> {
     const isOwn = (seq: string): boolean => Number(seq) <= this.#last;
     const restore = refused.find(({ seqs }) => isOwn(seqs[0]!)) ?? refused[0]!;
@@ -263,11 +268,11 @@ function rowsOf({ undo }: TableName, seqs: readonly string[]): string {
   return `${seqs.length === 1 ? 'row' : 'rows'} ${seqs.slice(-MAX_LISTED).join(', ')} of ${undo}`;
 }
 
-/** The rows of the log must stay: by them the branch finds its locks. */
+/** Advice on excluding a row from the undo. The log rows must stay, because the branch finds its locks through them. */
 const skip = (table: TableName, seqs: readonly string[]): string =>
   `delete ${rowsOf(table, seqs)} (by seq), and try again`;
 
-/** Says that an undo fails, where no single change of the branch is to blame. */
+/** The error for a failed undo that no single change of the branch caused. */
 export function undoRefused(names: BranchNames, why: string, cause?: unknown): QuorateError {
   const message =
     `${nameOf(names)} is not undone: ${why}. Remove the cause and try again. Or, to leave all its rows as they are and free them, ` +

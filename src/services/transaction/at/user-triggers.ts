@@ -2,12 +2,13 @@ import type { Query } from '../../../io/sql/query.js';
 import { isOurs, type Dialect, type Trigger } from './dialect.js';
 import { parseName, type TableName } from './names.js';
 
-// These read the text of a trigger, and miss what it does through other functions. No undo relies on them: each checks its result.
+// The checks in this file scan a trigger's body, so they miss anything done in functions that it calls. An undo does
+// not depend on them, because it verifies its result.
 
 const NAME = '(?:"[^"]+"|`[^`]+`|[a-z_]\\w*)';
 const WRITE = `\\b(?:INTO|(?<!(?:BEFORE|AFTER|KEY|DO|FOR)\\s+)UPDATE(?:\\s+OR\\s+\\w+)?|DELETE\\s+FROM)\\s+(?:ONLY\\s+)?(${NAME}(?:\\.${NAME})?)`;
 
-/** Whether a trigger looks whether a change is an undo. Its author has then decided what it does. */
+/** Whether a trigger checks for an undo itself, in which case its author has chosen its behaviour. */
 const knowsUndo = ({ text }: Trigger): boolean => /quorate[._]undoing/.test(text);
 
 /** Whether a trigger may refuse a change. */
@@ -18,7 +19,7 @@ function mayRefuse({ text, isBefore }: Trigger): boolean {
   );
 }
 
-/** The tables that a trigger writes to: those that are installed, and the others. */
+/** The tables that a trigger writes to, split by whether they are installed. */
 async function writesOf(
   dialect: Dialect,
   query: Query,
@@ -35,8 +36,9 @@ async function writesOf(
 }
 
 /**
- * Whether a trigger can only hinder an undo: it refuses changes, or its writes are restored anyway and may break a constraint on the way.
- * One that writes to a table which is not installed is needed: only the trigger can take that back.
+ * Whether a trigger can only obstruct an undo: it rejects changes, or its writes are restored anyway and may violate a
+ * constraint meanwhile. A trigger that writes to an uninstalled table must stay enabled, because nothing else can
+ * revert those writes.
  */
 export async function onlyHinders(dialect: Dialect, query: Query, trigger: Trigger): Promise<boolean> {
   if (isOurs(trigger) || !trigger.isEnabled || knowsUndo(trigger)) return false;
@@ -44,7 +46,7 @@ export async function onlyHinders(dialect: Dialect, query: Query, trigger: Trigg
   return unrecorded.length === 0 && (recorded.length > 0 || mayRefuse(trigger));
 }
 
-/** Why the user's triggers on a table might keep an undo from being exact, each with its remedy. */
+/** Warnings about user triggers that might make an undo of the table inexact, each with its fix. */
 export async function doubtsOfTriggers(dialect: Dialect, query: Query, table: TableName): Promise<string[]> {
   const doubts: string[] = [];
   for (const trigger of await dialect.triggers(query, table)) {

@@ -8,16 +8,16 @@ import { replayGroup } from '../../../io/driver/replay-group.js';
 import type { CommitProtocol } from './protocol.js';
 import { parseSettlement, Settlements, type Settlement, type SettlementRecord } from './settlements.js';
 
-/** After how many bytes of records the journal is replaced by the transactions that are open. */
+/** The number of bytes appended between checkpoints. A checkpoint replaces the records with the open transactions. */
 const CHECKPOINT_EVERY_BYTES = 4 * 1024 * 1024;
 
 /** The names of the built-in protocols. Importing them would put all three into every bundle. */
 const DEFAULT_GROUPS = ['two-phase-commit', 'three-phase-commit', 'paxos-commit'];
 
-/** A record is a MessagePack value; a checkpoint has those that lead to the state as it is then. */
+/** Each record is a MessagePack value. A checkpoint is a list of records that rebuild the current state. */
 const codec = messagePackCodec();
 
-/** The journal of a node, in a group of its own: the records of its protocol, and of what operators did. */
+/** A node's journal group, which holds the protocol's records and the operators' manual settlements. */
 export class CommitJournal<Write = unknown, State = unknown> {
   readonly settlements = new Settlements();
   /** Whether the journal had no record when it was opened. */
@@ -29,9 +29,9 @@ export class CommitJournal<Write = unknown, State = unknown> {
   readonly #checkpoints: RecordCheckpoints;
 
   /**
-   * Folds what the journal holds into a new state.
+   * Replays the journal into a fresh state.
    *
-   * @throws MalformedError when something else wrote it
+   * @throws MalformedError if the records were not written by this protocol
    */
   static async recover<Write, State>(
     journal: Journal,
@@ -68,7 +68,7 @@ export class CommitJournal<Write = unknown, State = unknown> {
     this.#checkpoints = new RecordCheckpoints({ journal, group, everyBytes: CHECKPOINT_EVERY_BYTES, chunks, report });
   }
 
-  /** Makes records durable, which the state has already. */
+  /** Persists records that have already been applied to the state. */
   append(writes: readonly (Write | SettlementRecord)[]): Promise<void> {
     const records = writes.map((write) => ({ group: this.#group, index: 0, data: codec.encode(write) }));
     const stored = this.#journal.append(records);
@@ -76,7 +76,7 @@ export class CommitJournal<Write = unknown, State = unknown> {
     return stored;
   }
 
-  /** Makes durable what an operator did. */
+  /** Persists an operator's manual settlement. */
   async addSettlement(settlement: Settlement): Promise<void> {
     await this.append([{ type: 'settlement', ...settlement }]);
     this.settlements.set(settlement);

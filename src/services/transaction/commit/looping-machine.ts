@@ -5,21 +5,21 @@ import { checkNumber } from '../../../base/core/options.js';
 import type { HeuristicOutcome, Vote } from './participant.js';
 import type { CommitCommand, CommitOutput, JournalLost } from './protocol.js';
 
-/** What a {@link LoopingMachine} needs of its state. */
+/** The state that a {@link LoopingMachine} requires. */
 interface RoundState {
   readonly id: NodeId;
   /** The transactions that this node coordinates. */
   readonly coordinated: object;
-  /** Those in which it takes part. */
+  /** The transactions in which this node is a participant. */
   readonly joined: object;
   /** `-Infinity` until the machine has started. */
   readonly timers: { round: number };
 }
 
-/** The options of all protocols that work in rounds, checked and complete. */
+/** The validated options, with defaults, of all protocols that retry in rounds. */
 export interface RoundOptions {
   readonly retryMs: number;
-  /** How often the timer comes before those are given up who are silent. */
+  /** Retry rounds before an unresponsive node times out. */
   readonly maxRounds: number;
   readonly maxTransactions: number;
 }
@@ -66,9 +66,10 @@ interface Participating extends Role<unknown, unknown, never, never> {
 }
 
 /**
- * A machine whose node may be coordinator and participant of one transaction. What a node sends itself arrives within the same
- * step, without waiting for the disk: all that leaves the node waits for what was written before, the first record included.
- * One timer serves all transactions: its roles have a round every `retryMs` while there are any.
+ * A state machine whose node may be both coordinator and participant of a transaction. Messages to itself are delivered
+ * within the same step, without waiting for the disk. That is safe because anything that leaves the node waits for all
+ * earlier writes, including the first record. One timer runs a round of both roles every `retryMs` while any
+ * transaction is open.
  */
 export abstract class LoopingMachine<Message, Write, State extends RoundState> extends BaseMachine<
   Message,
@@ -87,7 +88,7 @@ export abstract class LoopingMachine<Message, Write, State extends RoundState> e
     this.#retryMs = retryMs;
   }
 
-  /** For the roles. */
+  /** The effects passed to both roles. */
   protected readonly effects: RoleEffects<Message, Write> = {
     write: (record) => this.write(record),
     send: (to, message) => {
@@ -102,7 +103,7 @@ export abstract class LoopingMachine<Message, Write, State extends RoundState> e
     outputAtOnce: (output) => this.outputAtOnce(output as CommitOutput),
   };
 
-  /** Takes one input in. */
+  /** Processes one input, then any messages that the node sent to itself. */
   override step(input: Input<Message, CommitCommand>, now: number): void {
     super.step(input, now);
     for (let message = this.#toSelf.shift(); message !== undefined; message = this.#toSelf.shift()) {
@@ -135,16 +136,19 @@ function isEmpty(record: object): boolean {
   return true;
 }
 
-/** What the roles of a machine do: as the methods of `BaseMachine`, but that a node may send messages to itself. */
+/**
+ * The effects available to a role. They match the methods of `BaseMachine`, except that a node may send messages to
+ * itself.
+ */
 export interface RoleEffects<Message, Write> {
   /** Makes a record durable. */
   write(record: Write): void;
-  /** Sends a message once all that was written is durable. */
+  /** Sends a message once all earlier writes are durable. */
   send(to: NodeId, message: Message): void;
-  /** Sends a message that stays right if a crash takes back what is not durable yet. */
+  /** Sends a message immediately. It must stay valid if a crash loses the pending writes. */
   sendAtOnce(to: NodeId, message: Message): void;
-  /** Tells the host something once all that was written is durable. */
+  /** Emits an output once all earlier writes are durable. */
   output(output: CommitOutput): void;
-  /** Tells the host something that stays right if a crash takes back what is not durable yet. */
+  /** Emits an output immediately. It must stay valid if a crash loses the pending writes. */
   outputAtOnce(output: CommitOutput | JournalLost): void;
 }

@@ -7,13 +7,16 @@ import type { CommitDecision, HeuristicOutcome, Vote } from './participant.js';
 /** The most participants that a transaction may have. */
 export const MAX_PARTICIPANTS = 64;
 
-/** Whether a value can name a transaction: 1 to 128 printable ASCII characters without spaces, and nothing that all objects have. */
+/**
+ * Whether a value can name a transaction: 1 to 128 printable ASCII characters without spaces, and not a property of
+ * `Object.prototype`.
+ */
 function isTransactionName(value: unknown): value is string {
   return isNodeId(value) && !(value in {});
 }
 
 /**
- * Returns the name of a transaction.
+ * Validates and returns a transaction name.
  *
  * @throws InvalidOptionError
  */
@@ -28,19 +31,19 @@ export function checkNodeIds(option: string, ids: Iterable<NodeId>): readonly No
   return checkList(option, ids, 'node ids').map((id) => checkNodeId(option, id));
 }
 
-/** The participants of a transaction, each once and in order. @throws InvalidOptionError */
+/** Validates, deduplicates and sorts the participants of a transaction. @throws InvalidOptionError */
 export function checkParticipants(participants: Iterable<NodeId>): readonly NodeId[] {
   const distinct = [...new Set(checkNodeIds('participants', participants))].sort();
   if (distinct.length > 0 && distinct.length <= MAX_PARTICIPANTS) return distinct;
   throw new InvalidOptionError('participants', distinct.length, `a list of 1 to ${MAX_PARTICIPANTS} node ids`);
 }
 
-/** Checks that a value from outside is one of these. */
+/** Creates a parser that accepts only the given values. */
 export function oneOf<Value>(...values: readonly Value[]): Parse<Value> {
   return (given) => values.find((value) => value === given);
 }
 
-/** Adds those optional fields that are valid. Version 0.2.0 has none of them. */
+/** Copies the valid optional fields of `input` to `parsed`. Version 0.2.0 writes none of these fields. */
 export function withOptional<Value extends object>(
   parsed: Value | undefined,
   given: unknown,

@@ -35,7 +35,7 @@ export interface CommitNodeOptions extends NodeOptions, ReportOptions {
   readonly callTimeoutMs?: number;
 }
 
-/** {@link CommitNodeOptions}, checked and complete. */
+/** {@link CommitNodeOptions}, validated and with defaults. */
 export type ResolvedCommitNodeOptions = Required<Omit<CommitNodeOptions, 'members' | keyof ReportOptions>> &
   ReportOptions;
 
@@ -45,7 +45,7 @@ const KEYS = 'transport journal clock group participant protocol members callTim
 const NOTHING_TO_COMMIT: Participant = { prepare: () => 'no', commit: () => {}, abort: () => {} };
 
 /**
- * Checks options, fills in the defaults, and tells the transport where the nodes are.
+ * Checks options, fills in the defaults, and registers the nodes' addresses with the transport.
  *
  * @throws InvalidOptionError naming the option, the value and what is allowed
  */

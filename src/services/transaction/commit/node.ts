@@ -282,7 +282,10 @@ function logMissingError({ transaction, participant }: JournalLost & { type: 'lo
   return new QuorateError('decision-log-missing', `${found}; ${remedy}`, { outcome: 'unknown' });
 }
 
-/** Only a warning: a crash before the node's very first vote looks the same. */
+/**
+ * The message for prepared transactions with an empty journal. It is only a warning, because a crash before the node's
+ * very first vote looks the same.
+ */
 function unknownWork(id: NodeId, prepared: readonly string[]): string {
   const found = `the journal of ${id} is empty, so it aborts the prepared transactions ${prepared.join(', ')}`;
   return `${found}; if the journal was lost, check whether other participants have committed them`;

@@ -32,15 +32,18 @@ export interface CommitOperatorOptions {
   readonly clock?: Clock;
 }
 
-/** How many entries of each list are sent: they must fit into a message. */
+/** The maximum entries sent per list, so that a report fits in one message. */
 export const MAX_SHOWN = 500;
 
-/** The pauses before a node is asked again that is not connected yet. */
+/** The backoff between requests to a node that is not connected yet. */
 const BACK_OFF = { backoffMs: 50, maxBackoffMs: 200 };
 
 const channelOf = (transport: Transport, group: string): Channel => transport.channel(`${group}/operator`);
 
-/** Lets a {@link CommitOperator} see and settle what a node has. Whoever may take part in the protocol may do that, too. */
+/**
+ * Serves the report and settle requests of a {@link CommitOperator}. Any peer that may take part in the protocol may
+ * send them.
+ */
 export function serveOperators(node: CommitNode, options: ResolvedCommitNodeOptions): Requests {
   const handler = async (body: unknown): Promise<unknown> => {
     const { type, transaction, decision, reason } = Object(body) as Readonly<Record<string, unknown>>;

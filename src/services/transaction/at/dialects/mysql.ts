@@ -29,13 +29,13 @@ import { digestOf, LOG, parseName, quoted, SHARE_LOG, tableName, UNRECORDED, typ
 const ask = (query: Query, text: string, ...values: unknown[]) =>
   statement('mysql', `${text} ${ALL_ROWS}`)(query, ...values);
 
-/** A text that means the same in each `sql_mode` and character set. */
+/** A string literal that has the same value in every `sql_mode` and character set. */
 function literal(text: string): string {
   const bytes = Array.from(encoder.encode(text), (byte) => byte.toString(16).padStart(2, '0'));
   return `_utf8mb4 x'${bytes.join('')}'`;
 }
 
-/** In the catalog's statements `$1` is the schema or null, and `$2` the table. */
+/** In the catalog queries below, `$1` is the schema or null, and `$2` is the table. */
 const SCHEMA = 'COALESCE($1, DATABASE())';
 
 const COLUMNS = `
@@ -72,31 +72,43 @@ const RECORDED = `
 const PREDECESSORS = `
   SELECT event_object_table AS name FROM information_schema.triggers WHERE event_object_schema = ${SCHEMA} AND trigger_name = $2`;
 
-/** To other users, a table seems to have no triggers. */
+/** Lists the users with the TRIGGER privilege. Triggers are invisible to all other users. */
 const SEES_TRIGGERS = `
   SELECT grantee, CURRENT_USER() AS me FROM (SELECT grantee, privilege_type FROM information_schema.user_privileges UNION ALL
     SELECT grantee, privilege_type FROM information_schema.schema_privileges WHERE ${SCHEMA} LIKE table_schema) p
   WHERE privilege_type = 'TRIGGER'`;
 
-/** Takes each stored date, and a key of 0, as it is. How the driver must escape stays the same. */
+/**
+ * An `sql_mode` that accepts any stored date, and a key of 0, unchanged. It preserves the escaping mode that the driver
+ * relies on.
+ */
 const EXACT_MODE = `sql_mode = CONCAT_WS(',', 'STRICT_ALL_TABLES,NO_AUTO_VALUE_ON_ZERO,ALLOW_INVALID_DATES',
   IF(@@sql_mode LIKE '%NO_BACKSLASH_ESCAPES%', 'NO_BACKSLASH_ESCAPES', NULL))`;
 
-/** MariaDB takes a DELETE with a join for one without a key. MySQL skips this comment. */
+/**
+ * With `sql_safe_updates`, MariaDB treats a DELETE with a join as a DELETE without a key. MySQL ignores the `M!`
+ * comment.
+ */
 const DELETE = '/*M! SET STATEMENT sql_safe_updates = 0 FOR */ DELETE';
 
-/** How often an installation tries to get its locks, and the pauses in which other writers go on. */
+/** How often an installation tries to acquire its locks, and the backoff that lets other writers proceed. */
 const [MAX_ATTEMPTS, BACK_OFF] = [10, { backoffMs: 50, maxBackoffMs: 750 }];
 
 const isTimestamp = ({ type }: Column): boolean => type.startsWith('timestamp');
 
-/** A value by its bytes: texts that differ may be equal, a `float` as text has lost digits, and a local time may come twice. */
+/**
+ * Casts a value to bytes for exact comparison. Different strings may compare equal, a `float` loses digits as a string,
+ * and a local time may occur twice.
+ */
 function exactly(column: Column, value: string): string {
   if (isTimestamp(column)) return `CAST(IF(${value} + 0 = 0, 0, UNIX_TIMESTAMP(${value})) AS BINARY)`;
   return `CAST(${/^(float|double|bit)/.test(column.type) ? `${value} + 0` : value} AS BINARY)`;
 }
 
-/** Changes to UTC only if local time cannot name a timestamp of the images, since the user's triggers see that change too. */
+/**
+ * Switches to UTC only if a timestamp in the images is ambiguous in local time, because the switch also affects the
+ * user's triggers.
+ */
 const guard: Dialect['guard'] = async (query, { undo, columns }, seqs) => {
   const isAmbiguous = columns
     .filter(isTimestamp)
@@ -113,7 +125,7 @@ const guard: Dialect['guard'] = async (query, { undo, columns }, seqs) => {
 const isSame = (columns: readonly Column[]): string =>
   all(columns, (column) => `${exactly(column, `OLD.${column.name}`)} <=> ${exactly(column, `NEW.${column.name}`)}`);
 
-/** MySQL copies a timestamp by way of its local time. */
+/** Runs a statement in UTC, because MySQL converts a timestamp to local time and back when copying it. */
 const inUtc = (text: string): string => `
   BEGIN
     DECLARE own_zone varchar(64) DEFAULT @@time_zone;
@@ -121,13 +133,17 @@ const inUtc = (text: string): string => `
     SET time_zone = '+00:00'; ${text} SET time_zone = own_zone;
   END;`;
 
-/** Locks and records a change. Only a branch reads columns outside the key, so other writers go on when one is dropped. */
+/**
+ * The body of the trigger that locks a row and records its change. Non-key columns are read only within a branch, so
+ * dropping such a column does not break other writers.
+ */
 function recorder(table: TrackedTable, database: string, sides: readonly Side[]): string {
   // In a trigger, the default database is that of its table.
   const [log, home] =
     table.schema === null ? [LOG, 'DATABASE()'] : [`${quoted('mysql', database)}.${LOG}`, literal(database)];
   const { undo, lock, columns, key } = table;
-  // A writer that only looks inserts a row too. A search for a missing row would lock the gap, and so other rows.
+  // A writer that only checks the lock also inserts a row. Searching for a missing row would take a gap lock, which
+  // blocks other rows.
   const takeLock = (row: Side): string => `
     INSERT INTO ${lock} (${lockColumns(table)})
       VALUES (${list(key, ({ name }) => `${row}.${name}`)}, IF(is_recorded, tx, ''), IF(is_recorded, @quorate_branch, ''))
@@ -158,10 +174,10 @@ function recorder(table: TrackedTable, database: string, sides: readonly Side[])
     END IF;`;
 }
 
-/** Tells the table that is being restored from those that its triggers write to. */
+/** A numeric table ID that distinguishes the table being restored from tables that its triggers write to. */
 const idOf = ({ table }: TableName): number => parseInt(digestOf(table), 16);
 
-/** Writes the old image over what the user's triggers made of the row that is being restored. */
+/** The body of the trigger that resets the restored row to its old image, overriding the user's triggers. */
 function keeper(table: TrackedTable): string {
   const set = insertable(table).map(({ name, old, had }) => {
     const image = (column: string): string => `(SELECT ${column} FROM ${table.undo} WHERE seq = @quorate_undoing)`;
@@ -189,7 +205,10 @@ async function createTriggers(query: Query, table: TrackedTable, stamp: string):
   ];
 }
 
-/** The images go through variables, since a trigger may not write to a table that its statement reads. */
+/**
+ * Copies the image into variables first, because a trigger may not write to a table that the triggering statement
+ * reads.
+ */
 function restore({ table, kind, at, seqs: [seq] }: Restore): readonly string[] {
   const { sql, undo, key } = table;
   const columns = kind === 'delete' ? [] : insertable(table);
@@ -213,7 +232,7 @@ function restore({ table, kind, at, seqs: [seq] }: Restore): readonly string[] {
 const migrate: Dialect['migrate'] = (database, name, work) => {
   const attempt = () =>
     database.connection(async (query, discard) => {
-      discard(); // its settings and locks end with it
+      discard(); // closing the connection drops its settings and locks
       // A trigger keeps the mode in which it was created.
       await query(`SET SESSION lock_wait_timeout = 1, autocommit = 1, ${EXACT_MODE}, ${TRANSACTIONAL_ENGINE}`);
       const turn = `quorate_${digestOf(name.table)}`;
@@ -232,7 +251,7 @@ const migrate: Dialect['migrate'] = (database, name, work) => {
   return retryTemporary({ ...BACK_OFF, clock: database.clock, random: systemRandom }, attempt, mayRetry);
 };
 
-/** Without this, writers would find the table between the end of one trigger and the creation of the next. */
+/** Blocks writers, which could otherwise change the table after a trigger is dropped and before it is recreated. */
 async function lockTables(query: Query, name: TableName): Promise<void> {
   const isThere = (await mysql.columns(query, name, 'table')).length > 0;
   const tables = [...(isThere ? [name.sql] : []), name.undo, name.lock];
@@ -243,7 +262,10 @@ async function lockTables(query: Query, name: TableName): Promise<void> {
   });
 }
 
-/** The log misses a table whose rows changed only in a new column. Triggers of an earlier release write only to the log. */
+/**
+ * Prefers the `names` that the triggers reported, because the log misses a table whose rows changed only in a new
+ * column. Falls back to the log, because triggers of an earlier release write only there.
+ */
 async function writtenTables(query: Query, { transaction, branch }: BranchNames, names: string[]): Promise<string[]> {
   if (names.length > 0) return names;
   const logged = `SELECT DISTINCT table_name AS name FROM ${LOG} WHERE transaction_id = $1 AND branch = $2`;
@@ -258,7 +280,7 @@ async function touched(query: Query, names: BranchNames): Promise<Touched[]> {
   for (const name of await writtenTables(query, names, entries('names'))) {
     const shown = await query(`SHOW CREATE TABLE ${parseName('mysql', name).sql}`).catch((error: unknown) => {
       if (faultOf(error) === 'conflict' || faultOf(error) === 'lost') throw error;
-      return []; // only a trigger wrote to it, and this user may not look at it
+      return []; // only a trigger wrote to the table, and this user may not inspect it
     });
     const version = JSON.stringify(shown).replace(/ AUTO_INCREMENT=\d+/, '');
     const doubt = entries('elsewhere').includes(name) ? elsewhere : undefined;
@@ -318,13 +340,13 @@ export const mysql: Dialect = {
 
   columns: async (query, { schema, table, suffix }, of) =>
     (await ask(query, COLUMNS, schema, of === 'table' ? table : `quorate_${of}_${suffix}`)).map(columnOf),
-  // A row has at most 65,535 bytes, beside those of its texts and blobs.
+  // A row is limited to 65,535 bytes, not counting TEXT and BLOB columns.
   imageType: ({ type, isKey }) =>
     isKey ? type : type.replace(/^(var)?char\(\d+\)/, 'text').replace(/^varbinary\(\d+\)/, 'blob'),
   own: (_, { sql }) => Promise.resolve(sql),
   async triggers(query, { schema, table }) {
     const rows = await ask(query, TRIGGERS, schema, table);
-    // One of ours that a user's trigger follows does not do its job.
+    // Our BEFORE trigger is ineffective if a user's trigger fires after it.
     const isFollowed = (at: number): boolean =>
       rows.slice(at + 1).some((row) => isTrue(row['is_before']) && row['event'] === rows[at]!['event']);
     return rows.map(triggerOf).map((each, at) => ({ ...each, isEnabled: !(each.isBefore && isFollowed(at)) }));
@@ -384,7 +406,7 @@ export const mysql: Dialect = {
     const added = list(table.key, (column) => `ADD ${column.new} ${column.type} NOT NULL`);
     return [`ALTER TABLE ${table.lock} DROP ${index}, ${dropped}, ${added}, ADD ${keyOf(table)}`];
   },
-  // An insert into a unique index locks the rows beside it, unlike one into a primary key.
+  // An insert into a unique index also locks adjacent rows; an insert into a primary key does not.
   upgradeLock: (table, before) =>
     before.some(({ isKey }) => isKey)
       ? []

@@ -9,7 +9,7 @@ const ask = (query: Query, text: string, ...values: unknown[]) => statement('pos
 
 const literal = (text: string): string => `E'${text.replace(/['\\]/g, '$&$&')}'`;
 
-/** `$1` is the table, `$2` that of its images. A domain gives way to its base type, since it may forbid null. */
+/** `$1` is the table, `$2` its undo table. A domain is replaced by its base type, because it may forbid null. */
 const COLUMNS = `
   SELECT attname AS label, attgenerated <> '' AS is_generated, attidentity = 'a' AS is_identity,
     COALESCE(attnum = ANY((indkey::int2[])[0:indnkeyatts - 1]), false) AS is_key,
@@ -28,7 +28,7 @@ const TRIGGERS = `
   FROM pg_trigger JOIN pg_proc p ON p.oid = tgfoid
   WHERE tgrelid = to_regclass($1) AND NOT tgisinternal AND tgparentid = 0 ORDER BY tgname`;
 
-/** Partitions are left out: they have the triggers of their table. */
+/** Partitions are excluded because they inherit their parent's triggers. */
 const DEPENDENTS = `
   SELECT oid::regclass::text AS name FROM pg_class WHERE oid IN (
     SELECT conrelid FROM pg_constraint WHERE contype = 'f' AND confrelid = to_regclass($1) AND conparentid = 0
@@ -46,7 +46,10 @@ const DOUBTS = `
   UNION ALL SELECT 'it is unlogged, so a crash empties it; run ALTER TABLE ... SET LOGGED'
     FROM pg_class WHERE oid = to_regclass($1) AND relpersistence = 'u'`;
 
-/** The locks of the transaction also show tables whose triggers are gone or off, and partitions, which inherit no trigger for TRUNCATE. */
+/**
+ * Reads the transaction's locks as well as the log. The locks also reveal tables whose triggers are dropped or
+ * disabled, and partitions, which do not inherit the TRUNCATE trigger.
+ */
 const TOUCHED = `
   SELECT table_name, is_truncated, current_setting('session_replication_role') = 'replica' AND NOT is_logged AS is_off, concat(
     (SELECT string_agg(xmin::text, ' ' ORDER BY attnum) FROM pg_attribute WHERE attrelid = id AND attnum > 0), '/',
@@ -68,7 +71,7 @@ const TOUCHED = `
     GROUP BY id) l
   WHERE length(table_name) <= ${MAX_TEXT_LENGTH}`;
 
-/** By the column of {@link TOUCHED} that shows each. */
+/** Warnings, keyed by the column of {@link TOUCHED} that signals them. */
 const TOUCHED_DOUBTS = {
   is_off: 'session_replication_role is replica, so its triggers do not run; set it to origin',
   is_truncated: 'a branch has truncated or altered one of its partitions, which is not undone; use DELETE',
@@ -88,7 +91,10 @@ const PREDECESSORS = `
 /** Without this, nothing can be deleted from a published table that has no primary key. */
 const identifyRows = ({ lock }: TableName): string => `ALTER TABLE ${lock} REPLICA IDENTITY FULL`;
 
-/** What the triggers need to be independent of the writer's `search_path`. `$1` is the table; the others are beside it. */
+/**
+ * Fully qualified names, which make the triggers independent of the writer's `search_path`. `$1` is the table, `$2` its
+ * undo table and `$3` its lock table.
+ */
 const PLACES = `
   SELECT (pg_identify_object('pg_class'::regclass, to_regclass($2), 0)).identity AS undo,
     (pg_identify_object('pg_class'::regclass, to_regclass($3), 0)).identity AS lock,
@@ -99,7 +105,7 @@ const PLACES = `
 
 const UNDOING = "current_setting('quorate.undoing', true)";
 
-/** Locks and records a change. */
+/** The body of the trigger that locks a row and records its change. */
 function recorder(table: TrackedTable, log: string): string {
   const { undo, lock, key } = table;
   const takeLock = (row: 'OLD' | 'NEW'): string => `
@@ -109,7 +115,7 @@ function recorder(table: TrackedTable, log: string): string {
     END IF;
     SELECT transaction_id INTO holder FROM ${lock} WHERE ${isLockOf(table, row)};
     IF holder <> tx THEN RAISE lock_not_available USING MESSAGE = '${LOCKED_BY_BRANCH}', TABLE = TG_TABLE_NAME; END IF;`;
-  // An older snapshot does not show the lock of a deleted row, but an insert fails on it.
+  // An older snapshot cannot see the lock on a deleted row, but an insert still conflicts with that lock.
   const probe = `
     IF NOT is_recorded AND current_setting('transaction_isolation') <> 'read committed'
       AND (${all(key, ({ name }) => `OLD.${name} = NEW.${name}`)}) IS NOT TRUE THEN
@@ -145,7 +151,7 @@ function recorder(table: TrackedTable, log: string): string {
     END`;
 }
 
-/** Writes the old image over what the user's triggers made of the row that is being restored. */
+/** The body of the trigger that resets the restored row to its old image, overriding the user's triggers. */
 function keeper(table: TrackedTable): string {
   const set = insertable(table).map(({ name, old, had }) => {
     const assignment = `NEW.${name} := image.${old};`;
@@ -171,12 +177,13 @@ async function createTriggers(query: Query, table: TrackedTable, stamp: string):
   const [record, keep] = [`${table.undo}()`, `${prefix}quorate_keep_${suffix}()`];
   const create = (name: string, rights: string, body: string): string =>
     `CREATE OR REPLACE FUNCTION ${name} RETURNS trigger LANGUAGE plpgsql ${rights} AS ${literal(`/* ${stamp} */${body}`)}`;
-  // Other writers need no rights on the tables beside this one. A scan of the locks would make serializable writers conflict.
+  // With SECURITY DEFINER, other writers need no permissions on the helper tables. A sequential scan of the lock table
+  // would make serializable writers conflict.
   const asInstaller = `SECURITY DEFINER SET enable_seqscan = off SET jit = off SET search_path = pg_catalog, ${place('operators')}, pg_temp`;
   return [
     create(record, asInstaller, recorder(placed, place('log'))),
     `REVOKE ALL ON FUNCTION ${record} FROM PUBLIC`,
-    `GRANT EXECUTE ON FUNCTION ${record} TO ${place('owner')}`, // to add partitions
+    `GRANT EXECUTE ON FUNCTION ${record} TO ${place('owner')}`, // needed to add partitions
     create(keep, '', keeper(placed)),
     `CREATE TRIGGER quorate_${suffix} AFTER INSERT OR UPDATE OR DELETE ON ${sql} FOR EACH ROW EXECUTE FUNCTION ${record}`,
     `CREATE TRIGGER quorate_t_${suffix} BEFORE TRUNCATE ON ${sql} FOR EACH STATEMENT EXECUTE FUNCTION ${record}`,
@@ -195,7 +202,7 @@ export const postgres: Dialect = {
   checksStatements: true,
   equals: '=',
   isUndoing: `${UNDOING} <> ''`,
-  // Settings end with the transaction.
+  // No teardown is needed: the settings are local to the transaction.
   branch: {
     begin: ["SELECT set_config('quorate.transaction', $1, true), set_config('quorate.branch', $2, true)"],
     end: [],
@@ -248,7 +255,7 @@ export const postgres: Dialect = {
 
   migrate: (database, { sql, suffix }, work) =>
     database.transaction(async (query) => {
-      await query('SET TRANSACTION ISOLATION LEVEL READ COMMITTED'); // to see what the installation before this one did
+      await query('SET TRANSACTION ISOLATION LEVEL READ COMMITTED'); // to see the previous installation's changes
       await ask(query, 'SELECT 1 FROM pg_advisory_xact_lock(hashtext($1))', `quorate_undo_${suffix}`);
       await query("SET LOCAL lock_timeout = '1s'");
       return work(query, async () => {
@@ -258,7 +265,7 @@ export const postgres: Dialect = {
     }),
   createLock: (table) => [...createLock('postgres', table), identifyRows(table)],
   rekeyLock: (table, before) => [
-    // Not a new table, which would have lost its grants.
+    // Alter the table, because recreating it would lose its grants.
     ...before.map(({ label }) => `ALTER TABLE ${table.lock} DROP ${quoted('postgres', label)}`),
     ...table.key.map((column) => `ALTER TABLE ${table.lock} ADD ${column.new} ${column.type}`),
     createLock('postgres', table)[1]!,
@@ -266,7 +273,7 @@ export const postgres: Dialect = {
   ],
   upgradeLock: (table) => [identifyRows(table)],
   retype(table, column, type) {
-    // A cast to a type with a length would cut values short.
+    // Casting to a type with a length would truncate values.
     const target = /^(character|bit)/.test(type) ? widest(type) : type;
     const alter = `ALTER TABLE ${table} ALTER ${column} TYPE ${type} USING ${column}`;
     const block = `BEGIN ${alter}::${target}; EXCEPTION WHEN cannot_coerce THEN ${alter}::text::${target}; END`;

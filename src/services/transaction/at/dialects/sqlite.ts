@@ -19,11 +19,11 @@ const ask = (query: Query, text: string, ...values: unknown[]) => statement('sql
 
 const literal = (text: string): string => `'${text.replaceAll("'", "''")}'`;
 
-/** Has a row only within an undo: the number of the change that is being restored. */
+/** A table that has a row only during an undo, with the sequence number of the change being restored. */
 const UNDOING = 'quorate_undoing';
 const CREATE_UNDOING = `CREATE TABLE IF NOT EXISTS ${UNDOING} (seq integer)`;
 
-/** Only in a STRICT table does `ANY` keep a value as it is; in others, no type does so. */
+/** `ANY` preserves a value only in a STRICT table. In other tables, a column without a type has that effect. */
 const COLUMNS = `
   SELECT c.name AS label, hidden IN (2, 3) AS is_generated, pk > 0 AS is_key,
     CASE upper(type) WHEN 'ANY' THEN CASE WHEN substr($1, 1, 8) = 'quorate_' THEN type ELSE '' END ELSE type END AS type
@@ -38,7 +38,10 @@ const DEPENDENTS = `
   WHERE m.type = 'table' AND f."table" = $1 COLLATE NOCASE
     AND (f.on_delete NOT IN ('NO ACTION', 'RESTRICT') OR f.on_update NOT IN ('NO ACTION', 'RESTRICT'))`;
 
-/** Also tables that a migration has built again, without their triggers; so also all whose names are not their suffixes. */
+/**
+ * Tables that may be installed. Includes tables that a migration rebuilt without their triggers, and therefore every
+ * table whose name differs from its suffix.
+ */
 const INSTALLED = `
   SELECT tbl_name AS name FROM sqlite_master WHERE type = 'trigger' AND substr(name, 1, 10) = 'quorate_i_'
   UNION SELECT substr(name, 14) FROM sqlite_master WHERE type = 'table' AND substr(name, 1, 13) = 'quorate_lock_'
@@ -64,7 +67,7 @@ const isExactly = (one: string, other: string): string =>
 /** The table that holds the rows which the running statement may replace. */
 const heldOf = ({ suffix }: TableName): string => `quorate_held_${suffix}`;
 
-/** The terms of a CREATE INDEX, and its condition. */
+/** Extracts the indexed expressions and the WHERE condition from a CREATE INDEX statement. */
 function parseIndex(text: string): { readonly terms: string; readonly where: string } {
   let [depth, start] = [0, 0];
   for (const { 0: token, index } of text.matchAll(/'[^']*'|"[^"]*"|`[^`]*`|\[[^\]]*\]|[()]/g)) {
@@ -93,8 +96,9 @@ async function conflictsOf(query: Query, { table, key }: TrackedTable): Promise<
 }
 
 /**
- * Locks and records the rows that REPLACE has deleted. SQLite runs no trigger for them without `recursive_triggers`, and that setting would break
- * the user's own triggers. So the rows in the way are held before a change, and those that are gone after it were replaced.
+ * Locks and records the rows that REPLACE has deleted. SQLite runs no trigger for them without `recursive_triggers`,
+ * and that setting would break the user's own triggers. So conflicting rows are copied before a change; any that are
+ * missing afterwards were replaced.
  */
 function recordReplaced(table: TrackedTable, isUpdate: boolean): string {
   const { sql, undo, lock, key } = table;
@@ -115,7 +119,7 @@ function recordReplaced(table: TrackedTable, isUpdate: boolean): string {
     DELETE FROM ${heldOf(table)} ${isUpdate ? `WHERE _rowid_ IN (SELECT h._rowid_ FROM ${gone})` : ''};`;
 }
 
-/** Locks and records a change. */
+/** The body of the trigger that locks a row and records its change. */
 function recorder(table: TrackedTable, sides: readonly Side[]): string {
   const { undo, lock, columns, key } = table;
   const isSame = all(columns, ({ name }) => isExactly(`OLD.${name}`, `NEW.${name}`));
@@ -176,7 +180,7 @@ export const sqlite: Dialect = {
     begin: ['PRAGMA defer_foreign_keys = ON', CREATE_UNDOING, `INSERT INTO ${UNDOING} VALUES (0)`],
     end: [`DELETE FROM ${UNDOING}`],
   },
-  checkDeferred: [], // only COMMIT does
+  checkDeferred: [], // only COMMIT runs deferred checks
 
   async columns(query, { schema, table, suffix }, of) {
     if (schema !== null) return []; // triggers of an attached database cannot reach the log
@@ -186,7 +190,7 @@ export const sqlite: Dialect = {
   own: (_, { sql }) => Promise.resolve(sql),
   async triggers(query, { table }) {
     const triggers = (await ask(query, TRIGGERS, table)).map(triggerOf);
-    // Ours must see a change before the user's triggers make the next one, and the newest trigger runs first.
+    // Our triggers must see a change before the user's triggers cause another, and the newest trigger fires first.
     return triggers.map((each, at) => ({ ...each, isEnabled: !isOurs(each) || triggers.slice(0, at).every(isOurs) }));
   },
   dependents: async (query, { table }) => namesOf(await ask(query, DEPENDENTS, table)),
@@ -208,7 +212,7 @@ export const sqlite: Dialect = {
   rekeyLock: (table) => [`DROP TABLE ${table.lock}`, ...createLock('sqlite', table)],
   upgradeLock: () => [],
   retype(table, column, type, isLock) {
-    if (isLock) return []; // its values are only compared with those of the table, and an index holds the column
+    if (isLock) return []; // lock keys are only compared with the table's keys, and the column is indexed
     return [
       `ALTER TABLE ${table} ADD retyped ${type}`,
       `UPDATE ${table} SET retyped = ${column}`,
@@ -222,7 +226,7 @@ export const sqlite: Dialect = {
   dropHelpers: (name) => [`DROP TABLE IF EXISTS ${heldOf(name)}`],
 
   fingerprint(columns, valueOf) {
-    // In halves, since SQLite limits the depth of an expression.
+    // Concatenate as a balanced tree, because SQLite limits the depth of an expression.
     const join = (part: readonly Column[]): string =>
       part.length === 1
         ? fingerprintOf(valueOf(part[0]!))
