@@ -13,31 +13,31 @@ export const ERROR_FIELD = 'quorate-error';
  */
 export const callTimeouts = /* @__PURE__ */ new WeakMap<AbortSignal, number>();
 
-/** The value of {@link ERROR_FIELD}. Handlers can choose any text as a code. */
+/** Formats an error for {@link ERROR_FIELD}. A handler may use any string as a code, so unsafe codes become `other`. */
 export function formatErrorField({ code, outcome }: Pick<QuorateError, 'code' | 'outcome'>): string {
   return `${/^[\w.-]{1,64}$/.test(code) ? code : 'other'}; ${outcome}`;
 }
 
-/** The error in a value of {@link ERROR_FIELD}; `undefined` when there is none. */
+/** Parses an {@link ERROR_FIELD} value. Returns `undefined` if it is missing or invalid. */
 export function parseErrorField(value: string | null | undefined): QuorateError | undefined {
   const [, code, outcome] = /^([\w.-]+); (failed|unknown)$/.exec(value ?? '') ?? [];
   if (code === undefined) return undefined;
   return new QuorateError(code, `answered ${code}`, { outcome: outcome === 'failed' ? 'failed' : 'unknown' });
 }
 
-/** Whether an error says something of the call, and nothing of the health of the server. */
+/** Whether an error concerns only this call, and does not indicate an unhealthy server. */
 export function isAnswer(error: unknown): boolean {
   return !isQuorateError(error) || meaningOf(error).fault !== 'server';
 }
 
-/** Whether it is safe to send a call again, and another server may do better. A timeout leaves no time for that. */
+/** Whether a retry is safe and might succeed on another server. After a timeout, no time is left for a retry. */
 export function mayRepeatCall(error: unknown, idempotent: boolean): boolean {
   if (isAnswer(error) || isQuorateError(error, 'timeout')) return false;
   const { duration, outcome } = meaningOf(error);
   return duration === 'temporary' && (idempotent || outcome === 'failed');
 }
 
-/** Whether an answer counts against its server. @param errorField - its {@link ERROR_FIELD} */
+/** Whether a response counts as a server failure. @param errorField - the response's {@link ERROR_FIELD} */
 export function isFailure(status: number, errorField: string | null | undefined): boolean {
   if (status < 500) return false;
   const error = parseErrorField(errorField);

@@ -2,12 +2,12 @@ import { InvalidOptionError } from '../../base/core/errors.js';
 import { checkList } from '../../base/core/options.js';
 import { unlessThrown } from '../../base/core/returned.js';
 
-/** What the header `Host` may have: names, numbers of IPv4, and IPv6 in brackets; with a port. */
+/** A valid `Host` header: a name, an IPv4 address or a bracketed IPv6 address, with an optional port. */
 const HOST = /^(?:[\w.-]+|\[[\da-f:.]+\])(?::\d{1,5})?$/i;
 
 /**
- * The host names under which requests are answered. A page of another site can have its own name lead to this machine, and then read
- * answers as if they were its own; `Host` still has that name. An address has no owner who could do so, so all addresses are fine.
+ * An allowlist of host names, to prevent DNS rebinding: another site can point its name at this machine and read the
+ * responses, but `Host` still carries that name. IP addresses cannot be rebound, so they are always allowed.
  */
 export class Hosts {
   readonly #names: ReadonlySet<string>;
@@ -32,13 +32,13 @@ export class Hosts {
   }
 }
 
-/** The name alone, in the form that URLs have; `null` when it is not one. */
+/** Returns the normalised host name without the port, or `null` if the host is invalid. */
 function nameIn(host: string): string | null {
   if (!HOST.test(host)) return null;
   return unlessThrown(() => new URL(`http://${host}`).hostname) ?? null;
 }
 
-/** RFC 6761 gives these names to the machine itself. */
+/** RFC 6761 reserves these names for the loopback interface. */
 function isLoopbackName(name: string): boolean {
   return name === 'localhost' || name.endsWith('.localhost');
 }

@@ -1,18 +1,18 @@
 import { QuorateError } from '../../base/core/errors.js';
 
-/** For which host a request is, with its port. */
+/** The request's host, including the port. */
 export function hostOf({ headers, url }: Request): string {
   return headers.get('host') ?? new URL(url).host;
 }
 
-/** Whether a request has a header that browsers add, and pages cannot remove. Every POST of a page has one. */
+/** Whether a request has a header that browsers add and scripts cannot remove. Every browser POST has one. */
 export function isFromBrowser({ headers }: Request): boolean {
   return headers.has('origin') || headers.has('sec-fetch-site');
 }
 
 /**
- * Refuses a request of which the browser says that a page of another site made it. Browsers say so only over HTTPS and on loopback, so
- * also demand JSON, or use {@link checkOrigin}.
+ * Rejects a request that `Sec-Fetch-Site` marks as cross-site. Browsers send that header only over HTTPS and on
+ * loopback, so also require JSON, or use {@link checkOrigin}.
  *
  * @throws QuorateError with code `cross-site`
  */
@@ -22,7 +22,8 @@ export function checkSite({ headers }: Request): void {
 }
 
 /**
- * As {@link checkSite}, for servers that take bodies of any type: where the browser does not name the site, `Origin` must be the host.
+ * Like {@link checkSite}, for servers that accept any content type. Without `Sec-Fetch-Site`, `Origin` must match the
+ * host.
  *
  * @throws QuorateError with code `cross-site`
  */

@@ -7,7 +7,7 @@ const REDIRECTS = [301, 302, 303, 307, 308];
 const BODY_FIELDS = ['content-encoding', 'content-language', 'content-length', 'content-location', 'content-type'];
 const ORIGIN_FIELDS = ['authorization', 'cookie', 'host', 'proxy-authorization'];
 
-/** The warning when a user's own `fetch` has followed a redirect of a request that must not be repeated. */
+/** The warning for a custom `fetch` that followed a redirect of a non-idempotent request. */
 export const UNSEEN_REDIRECT =
   "the option fetch of balancedFetch hides redirects, so a POST can run twice if its server stops after one; pass redirect: 'manual' with such requests";
 
@@ -21,7 +21,10 @@ export function followsRedirects({ init, original }: BalancedRequest): boolean {
   return (init?.redirect ?? original?.redirect ?? 'follow') === 'follow';
 }
 
-/** Whether a request needs {@link fetchNotingRedirect}, and can use it. Browsers, which have an `origin`, hide redirects. */
+/**
+ * Whether a request needs {@link fetchTrackingRedirect} and can use it. Browsers (detected by the global `origin`) hide
+ * redirects.
+ */
 export function mustNoteRedirect(request: BalancedRequest): boolean {
   const { canRepeat, init, original } = request;
   if (!canRepeat || isRepeatable(request) || !followsRedirects(request)) return false;
@@ -29,7 +32,7 @@ export function mustNoteRedirect(request: BalancedRequest): boolean {
 }
 
 /**
- * Calls the global `fetch`, but follows the first redirect itself, by the same rules, and notes it in the attempt.
+ * Calls the global `fetch`, but follows the first redirect itself, by the same rules, and records it in the attempt.
  * Otherwise a refused connection after a redirect would look as if the server had never got the request.
  */
 export async function fetchNotingRedirect(

@@ -1,18 +1,21 @@
 import { unlessThrown } from '../../base/core/returned.js';
 
-/** A stream is no longer kept once a further chunk follows this many bytes. */
+/** The replay buffer's limit for a streamed body. One more chunk after this many bytes disables replay. */
 const MAX_KEPT_BYTES = 1024 * 1024;
-/** The same for a string, form or blob, which may stand for a large file. */
+/** The replay buffer's limit for a string, form or blob, which may be backed by a large file. */
 const MAX_LOADED_BYTES = 64 * MAX_KEPT_BYTES;
 
-/** The Fetch standard refuses this mode for a body that was created from a stream, and leaves that body unused. */
+/**
+ * Takes a request's body unless it was created from a stream. The Fetch standard rejects `no-cors` for such a body, and
+ * leaves it unused.
+ */
 function takeUnlessStreamed(request: Request): ReadableStream<Uint8Array> | undefined {
   return unlessThrown(() => new Request(request, { method: 'POST', mode: 'no-cors' }).body!);
 }
 
 let detectsStreams: boolean | undefined;
 
-/** Takes the body of a request if it has a fixed length, and the platform can tell. */
+/** Takes the body of a request if it has a fixed length, and the platform can detect that. */
 function takeFixedBody(request: Request): ReadableStream<Uint8Array> | undefined {
   detectsStreams ??= !takeUnlessStreamed(
     new Request(request.url, { method: 'POST', body: new ReadableStream(), duplex: 'half' } as RequestInit),
@@ -20,7 +23,10 @@ function takeFixedBody(request: Request): ReadableStream<Uint8Array> | undefined
   return detectsStreams ? takeUnlessStreamed(request) : undefined;
 }
 
-/** A position in the body. `read` is set once an attempt has asked for the chunk there; it gives nothing at the end. */
+/**
+ * A node in the linked list of chunks. `read` is set once an attempt requests the chunk, and resolves with `undefined`
+ * at the end of the body.
+ */
 interface Position {
   read?: Promise<{ readonly chunk: Uint8Array; readonly next: Position } | undefined>;
 }
@@ -39,7 +45,7 @@ export class ReplayableBody {
   #reader!: ReadableStreamDefaultReader<Uint8Array>;
   #prepared: Promise<void> | undefined;
 
-  /** @param signal - the caller's */
+  /** @param signal - the caller's abort signal */
   constructor(request: Request, signal: AbortSignal | undefined) {
     this.#request = request;
     this.#signal = signal;
@@ -59,7 +65,7 @@ export class ReplayableBody {
     this.#reader = (fixed ?? this.#request.body!).getReader();
     this.#reader.closed.catch(() => (this.#start = undefined));
     if (fixed === undefined) return;
-    // Read ahead, so that it is sent with `Content-Length`. Some servers take a chunked body for an empty one.
+    // Buffer the body, so that it is sent with `Content-Length`. Some servers treat a chunked body as empty.
     this.#maxBytes = MAX_LOADED_BYTES;
     const chunks: Uint8Array[] = [];
     for (let position = this.#start ?? {}; this.#bytes < MAX_LOADED_BYTES;) {

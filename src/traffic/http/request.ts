@@ -5,11 +5,11 @@ import { checkSignal } from '../../base/waiting/index.js';
 import type { Repeatable } from './attempts.js';
 import { ReplayableBody } from './replayable-body.js';
 
-/** What `fetch` was called with, read for what each attempt needs. */
+/** The arguments of a `fetch` call, normalised for use by each attempt. */
 export interface BalancedRequest extends Repeatable {
-  /** Ends the whole call. */
+  /** Aborts the whole call. */
   readonly signal: AbortSignal | undefined;
-  /** The request that was given in place of a path. */
+  /** The caller's `Request`, if one was passed instead of a path. */
   readonly original: Request | undefined;
   readonly init: RequestInit | undefined;
   /** The body of `original`, if it is kept for retries. */
@@ -18,13 +18,16 @@ export interface BalancedRequest extends Repeatable {
 
 const NO_HEADERS = {};
 
-/** How the `fetch` of Node.js refuses headers that a `Request` takes, such as `Expect` or a wrong length. */
+/**
+ * The error codes with which Node.js `fetch` rejects headers that `Request` accepts, such as `Expect` or a wrong
+ * length.
+ */
 const REFUSED = /^UND_ERR_(?:INVALID_ARG|NOT_SUPPORTED|REQ_CONTENT_LENGTH_MISMATCH)$/;
 
 /**
- * @param origin - what whole URLs must begin with; undefined when there may be none
- * @param needsHeaders - whether anything looks at the headers: to gather them takes time
- * @throws InvalidOptionError for what is not a path, or the URL of another origin; the reason of the signal
+ * @param origin - the required origin of full URLs; `undefined` if only paths are allowed
+ * @param needsHeaders - whether the balancer reads the headers, which are costly to collect
+ * @throws InvalidOptionError unless the input is a path or a URL of `origin`; the signal's reason if it has aborted
  */
 export function readRequest(
   input: string | URL | Request,
@@ -48,7 +51,10 @@ export function readRequest(
   };
 }
 
-/** `fetch` reads its arguments at the call, so callers may reuse them while an attempt is still to come. */
+/**
+ * Copies the arguments for later attempts. Callers may modify them after the call, because native `fetch` reads them
+ * immediately.
+ */
 function copyOf(init: RequestInit): RequestInit {
   const { headers, body, ...copy } = init;
   return {
@@ -76,7 +82,7 @@ function copyOfBody(body: Required<RequestInit>['body']): typeof body {
 /**
  * Makes a `Request` with a body repeatable. Such a body is always a stream, even if it was created from a string.
  *
- * @param isSafe - whether a retry of this request can be told to be harmless
+ * @param isSafe - whether it is possible to determine that a retry of this request is safe
  */
 export function keepBody(request: BalancedRequest, isSafe: (request: BalancedRequest) => boolean): BalancedRequest {
   const { original, init, signal } = request;
@@ -102,7 +108,7 @@ export function inputFor(url: string, { original, keptBody }: BalancedRequest, h
   return new Request(url, new Proxy(original, { get }));
 }
 
-/** What does not begin with a slash could name another host, when it is put behind that of a server. */
+/** Extracts the path. It must start with a slash, or appending it to a server's origin could change the host. */
 function pathOf(url: string, origin: string | undefined): string {
   if (url.startsWith('/')) return url;
   if (origin !== undefined && url.startsWith(origin)) {
@@ -115,29 +121,33 @@ function pathOf(url: string, origin: string | undefined): string {
   throw new InvalidOptionError('the URL of the request', url, `a path that begins with /${allowed}`);
 }
 
-/** Whether a body is gone when it was sent once. */
+/** Whether a body can be read only once. */
 function isStream(body: NonNullable<RequestInit['body']>): boolean {
   return typeof body === 'object' && ('getReader' in body || Symbol.asyncIterator in body);
 }
 
 /**
- * Whether a request can be sent at all: `fetch` rejects what it is wrongly called with in the same way as what the network does.
+ * Throws if the request itself is invalid. This check is needed because `fetch` rejects in the same way for invalid
+ * arguments and for network errors.
  *
- * @param error - what `fetch` has rejected with
+ * @param error - the error from `fetch`
  * @throws TypeError
  */
 export function checkRequest(url: string, { original, init }: BalancedRequest, error: unknown): void {
   if (causesOf(error).some((cause) => REFUSED.test(String((cause as { readonly code?: unknown }).code)))) throw error;
   const { body } = init ?? {};
-  // Streams are used up by then. Whether there may be a body does not depend on what is in it.
+  // Use an empty body: a stream is already consumed, and the content does not affect validity.
   new Request(original === undefined ? url : new Request(url, { method: original.method }), {
     ...init,
-    signal: null, // a Request would leave a listener there
+    signal: null, // a Request would leak a listener on the signal
     ...(body === undefined || body === null ? {} : { body: '' }),
   });
 }
 
-/** Whether an attempt has failed because the caller's stream did, as an upload does whose own client leaves. Only Node.js tells. */
+/**
+ * Whether an attempt failed because the caller's body stream did, as when a relayed upload is interrupted. Detectable
+ * only in Node.js.
+ */
 export function hasBrokenBody({ original, init }: BalancedRequest, error: unknown): boolean {
   const body = Object(init?.body ?? original?.body) as Readonly<Record<PropertyKey, unknown>>;
   return (

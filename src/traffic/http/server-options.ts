@@ -31,9 +31,9 @@ export type ListedServer = Required<Omit<Endpoint, 'zone'>>;
 export type ParseName = (option: string, server: unknown) => string;
 
 /**
- * The servers of a list, as URLs without a path, each with its weight and priority.
+ * Parses a server list into canonical names, weights and priorities.
  *
- * @param skip - when it is given, invalid entries are left out, and it gets their errors
+ * @param skip - if set, invalid entries are skipped and their errors are passed to it
  * @throws InvalidOptionError naming the entry
  */
 export function parseServers(
@@ -60,7 +60,7 @@ function parseServer(option: string, server: HttpServer, parseName: ParseName): 
 }
 
 /**
- * The URL of a server as all names of it are written: `http://10.0.0.1:8080`.
+ * Returns a server's canonical URL, such as `http://10.0.0.1:8080`.
  *
  * @throws InvalidOptionError
  */
@@ -75,7 +75,7 @@ export function parseOrigin(option: string, server: unknown): string {
   throw new InvalidOptionError(option, server, allowed);
 }
 
-/** Begins anywhere, or the first requests of all clients that start together would go to the same server. */
+/** Rotates a list by a random offset, so that clients that start together do not all pick the same server first. */
 export function rotate<T>(list: readonly T[], random: () => number): T[] {
   const start = Math.floor(random() * list.length);
   return [...list.slice(start), ...list.slice(0, start)];
@@ -173,9 +173,9 @@ export const SERVERS_KEYS = `servers checks ejection balancer maxAttempts budget
   autoDrainMs onError log signal random clock`;
 
 /**
- * By what requests stay with a server: the name of a header field or of a cookie.
+ * Validates the `sticky` option, which names a header or a cookie.
  *
- * @throws InvalidOptionError unless it is one of both
+ * @throws InvalidOptionError unless exactly one of them is set
  */
 export function checkSticky(sticky: unknown): { readonly header?: string; readonly cookie?: string } {
   const given = Object(sticky) as { readonly header?: string; readonly cookie?: string };

@@ -53,7 +53,7 @@ interface PoolOptions<Context> extends Omit<ServersOptions, 'balancer' | 'checks
   readonly connectTimeoutMs?: number;
 }
 
-/** 30 s, unless the user allows one step of a request a longer, finite time. */
+/** 30 s, or the attempt, connect or queue timeout if one of them is longer and finite. */
 function defaultTimeoutMs<Context>({
   attemptTimeoutMs = 0,
   connectTimeoutMs = 0,
@@ -69,22 +69,22 @@ export const ANY_TIME = { min: 0, max: Infinity, integer: false };
 
 type Picker<Context> = Pick<Balancer<Context>, 'pick'>;
 
-/** What a pool is made with besides the options. */
+/** The settings that a pool gets from its owner rather than from the user's options. */
 export interface PoolParts<Context> {
-  /** What it belongs to, for errors. */
+  /** The name of the pool's owner, for error messages. */
   readonly name: string;
   readonly checks: HealthChecksOptions | IsHealthyOptions | undefined;
   /** @defaultValue `parseOrigin` */
   readonly parseName?: ParseName;
-  /** Creates the balancer of one priority level, unless the user passed a balancer. @defaultValue that for HTTP */
+  /** Creates the balancer of one priority level, unless the user passed a balancer. @defaultValue `httpStrategy` */
   readonly strategy?: (clock: Clock) => Balancer<Context>;
   /** Returns the session key of a request; undefined without sticky sessions. */
   readonly stickyKey: ((request: Context) => string | undefined) | undefined;
 }
 
 /**
- * The servers of a balanced `fetch` or of a proxy, and all that chooses among them: a balancer with ejection, checks and
- * sessions around it, draining, and a source that says which servers there are.
+ * The servers of a balanced `fetch` or a proxy. Wraps the balancer with outlier ejection, health checks and sticky
+ * sessions, and handles draining and discovery.
  */
 export class ServerPool<Context = HttpRequest> {
   readonly clock: Clock;
@@ -93,7 +93,7 @@ export class ServerPool<Context = HttpRequest> {
   readonly #attemptTimeoutMs: number;
   readonly budget: RetryBudget;
   readonly defaults: DefaultLimits;
-  /** With all its layers. */
+  /** The balancer, wrapped in all its layers. */
   readonly balancer: Balancer<Context>;
   /** The queue of a `ConnectionLimits` among the layers. */
   readonly queue: ServerQueue | undefined;
@@ -111,7 +111,10 @@ export class ServerPool<Context = HttpRequest> {
   readonly #usesPriorities: boolean;
   #priorities = new Map<string, number>();
   #closed: Promise<void> | undefined;
-  /** Requests await it. Resolves when a source has given its first list, or none for too long; then undefined. */
+  /**
+   * Requests wait for this promise, which resolves when the source yields its first list or times out. `undefined`
+   * afterwards.
+   */
   firstList: Promise<void> | undefined;
   /** Why the source last failed, or what was wrong with its list. */
   #sourceError: unknown;
@@ -162,14 +165,14 @@ export class ServerPool<Context = HttpRequest> {
   }
 
   /**
-   * Keeps the servers as a source says they are, until the pool closes. Resolves when the first list was taken, or did
-   * not come in time; until then the process is kept alive, since nothing else may be open.
+   * Applies each list from a source until the pool closes. Resolves after the first list or a timeout, and keeps the
+   * process alive until then, since nothing else may be open.
    */
   async #follow(source: Source, onError: Report): Promise<void> {
     const { signal } = this.#closing;
     const known = deferred();
     const lists = Object.assign(this.#endpointsOf(source, onError), { skipInvalid: skipsInvalid(source) });
-    // The list is put in its place as soon as the listener returns.
+    // The list is applied as soon as `onEndpoints` returns.
     followEndpoints(this.#servers, lists, { signal, onError, onEndpoints: () => known.resolve() })
       .catch((error: unknown) => {
         if (!signal.aborted) onError(error);
@@ -179,11 +182,11 @@ export class ServerPool<Context = HttpRequest> {
   }
 
   /**
-   * The lists with URLs in place of whatever names their servers have. One that cannot be read is passed over, and
-   * reported; of a source with `skipInvalid` only its invalid entries are.
+   * Yields a source's lists with canonical server names. An invalid list is reported and skipped; with `skipInvalid`,
+   * only its invalid entries are.
    */
   async *#endpointsOf(source: Source, onError: Report): AsyncGenerator<readonly Endpoint[]> {
-    // A generator that waits cannot be returned, so without the signal the source would run until its next list.
+    // `return()` cannot interrupt a waiting generator, so without the signal the source would run until its next list.
     for await (const list of untilAborted(source, this.#closing.signal)) {
       const errors: unknown[] = [];
       let parsed: ListedServer[] = [];
@@ -195,14 +198,14 @@ export class ServerPool<Context = HttpRequest> {
       for (const error of errors) onError(error);
       if (parsed.length === 0 && errors.length > 0) continue;
       yield this.#prepare(parsed).map(([node, weight]) => ({ node, weight }));
-      this.#servers.arrange(parsed); // it is in its place when the next one is asked for
+      this.#servers.arrange(parsed); // the list has been applied by the time `yield` resumes
     }
   }
 
-  /** Notes the priorities of a new list, and returns its servers in the order in which to add them. */
+  /** Records the priorities of a new list, and returns its servers in the order in which to add them. */
   #prepare(list: readonly ListedServer[]): [url: string, weight: number][] {
     this.#priorities = new Map(list.map(({ node, priority }) => [node, priority]));
-    // A standby gets requests only once all servers before it are out, however many they are.
+    // A standby gets requests only when all preferred servers are out, so all of them must be ejectable.
     const hasStandby = this.#usesPriorities && new Set(this.#priorities.values()).size > 1;
     if (this.#hasDefaultEjection) this.#ejection!.outlierDetector.maxEjected = hasStandby ? 1 : MAX_EJECTED;
     return rotate(list, this.#random).map(({ node, weight }) => [node, weight]);
@@ -212,17 +215,21 @@ export class ServerPool<Context = HttpRequest> {
     return this.#closed !== undefined;
   }
 
-  /** The time that is left at the first attempt. Only a queue can have used some. */
+  /** The time left for the first attempt. Only waiting in the queue can have reduced it. */
   leftAtFirst(deadline: number, timeoutMs = this.timeoutMs): number {
     return this.queue === undefined ? timeoutMs : Math.max(0, deadline - this.clock.now());
   }
 
-  /** How long the next attempt of a request may take, of the time that is left for all. */
+  /** The timeout for a request's next attempt, given the request's remaining time. */
   attemptMs(request: Repeatable, leftMs = this.timeoutMs): number {
     return isRepeatable(request) ? Math.min(leftMs, this.#attemptTimeoutMs) : leftMs;
   }
 
-  /** A server for the first attempt of a request. @throws NoServerError, ClosedError, and what else a balancer throws */
+  /**
+   * Picks a server for a request's first attempt.
+   *
+   * @throws NoServerError, ClosedError, or any other error of the balancer
+   */
   pick(request: Context, picker: Picker<Context> = this.balancer): Turn {
     if (this.#closed !== undefined) throw new ClosedError(this.#name);
     try {
@@ -234,20 +241,25 @@ export class ServerPool<Context = HttpRequest> {
     }
   }
 
-  /** When all others are down or draining, an ejected server may be the only healthy one. Returns whether there is one. */
+  /**
+   * Readmits one ejected server, which may be the only healthy one if all others are down or draining. Returns whether
+   * it did.
+   */
   #endAnEjection(): boolean {
     if (!this.#hasDefaultEjection) return false;
     const ejected = this.#servers.all().find((server) => server.weight > 0 && this.#stateOf(server) === 'ejected');
     return ejected !== undefined && this.#ejection!.endEjection(ejected.url);
   }
 
-  /** As `pick`, but waits in the queue, at most for the time that the request has left. Only for a pool with a queue. */
+  /**
+   * Like `pick`, but waits in the queue, at most for the time that the request has left. Only for a pool with a queue.
+   */
   acquire(request: Context, leftMs: number, signal: AbortSignal | undefined, picker?: Picker<Context>): Promise<Turn> {
     const queue = this.queue!;
     return queue.acquire(() => this.pick(request, picker), { signal, timeoutMs: Math.min(leftMs, queue.timeoutMs) });
   }
 
-  /** An attempt on a server that was picked from the balancer. */
+  /** Wraps a balancer's lease, so that the attempt is counted on its server. */
   turnOf(lease: Lease): Turn {
     return new Turn(this.#servers.get(lease.node)!, lease);
   }
@@ -260,7 +272,7 @@ export class ServerPool<Context = HttpRequest> {
     this.#servers.arrange(list);
   }
 
-  /** What is known of each server, in the order of the list. */
+  /** The status of each server, in list order. */
   status(): ServerStatus[] {
     const checked = new Map(this.#checks?.status().map(({ node, error }) => [node, error]));
     return this.#servers.all().map((server) => {
@@ -286,21 +298,21 @@ export class ServerPool<Context = HttpRequest> {
     return `no server is available: ${reasons.join('; ')}`;
   }
 
-  /** Gives a server no further requests. Resolves when it has none in flight. @throws InvalidOptionError */
+  /** Stops sending requests to a server. Resolves when it has none in flight. @throws InvalidOptionError */
   async drain(url: string, options?: { readonly timeoutMs?: number }): Promise<void> {
     checkOptionKeys('drain', options, 'timeoutMs', this.#warnOnce);
     const timeoutMs = checkNumber('timeoutMs', options?.timeoutMs ?? Infinity, ANY_TIME);
     await this.#servers.drain(this.#parseName('server', url), timeoutMs);
   }
 
-  /** Gives a server requests again. @throws InvalidOptionError */
+  /** Sends requests to a drained server again. @throws InvalidOptionError */
   resume(url: string): void {
     this.#servers.resume(this.#parseName('server', url));
   }
 
   /**
-   * Refuses further requests, and ends checks and the source. Resolves when no request is in flight, or after `timeoutMs`. Twice is
-   * harmless.
+   * Rejects new requests, and stops health checks and discovery. Resolves when no request is in flight, or after
+   * `timeoutMs`. Idempotent.
    */
   close(): Promise<void> {
     return (this.#closed ??= this.#close());
@@ -341,7 +353,7 @@ export function pathChecks(
   return { check: check(path), ...options };
 }
 
-/** Servers that come as one list after another. */
+/** A discovery source, which yields the full server list on each change. */
 type Source = AsyncIterable<Iterable<HttpServer>>;
 
 function isSource(servers: ServersOptions['servers']): servers is Source {

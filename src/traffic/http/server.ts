@@ -31,10 +31,10 @@ export interface ServerStatus {
 
 type DrainCause = 'drain' | 'autoDrainMs';
 
-/** A server, and what its requests have come to. */
+/** A server in a pool, with its open requests and counters. */
 export class Server {
   readonly url: string;
-  /** With its port, as in the field `Host`. */
+  /** The host and port, as in the `Host` header. */
   readonly host: string;
   weight: number;
   isDraining = false;
@@ -42,9 +42,9 @@ export class Server {
   requests = 0;
   failures = 0;
   lastError: unknown = null;
-  /** Resolves when it has no request any more; there while somebody waits for that. */
+  /** Resolves when the last open request ends. Set only while `whenIdle` is waiting. */
   idle: Deferred | undefined;
-  /** The running timeouts of drains, each with what started it. */
+  /** The pending drain timeouts, each with its cause. */
   readonly #drainTimers = new Map<Cancel, DrainCause>();
 
   constructor(url: string, weight: number) {
@@ -78,17 +78,17 @@ export class Server {
     for (const [cancel, startedBy] of this.#drainTimers) if (startedBy === cause) cancel();
   }
 
-  /** Resolves when it has no open request. */
+  /** Resolves when the server has no open request. */
   async whenIdle(): Promise<void> {
     if (this.inFlight > 0) await (this.idle ??= deferred()).promise;
   }
 }
 
-/** A server for one attempt of a request. */
+/** One attempt's use of a server. The attempt counts as in flight until `done` is called. */
 export class Turn implements Placed {
   readonly server: Server;
   place = 0;
-  /** Breaks off the attempt when a drain times out. Set by the code that sends it. */
+  /** Aborts the attempt when a drain times out. Set by the code that sends the request. */
   abort: ((error: Error) => void) | undefined;
   #lease: Lease | undefined;
 
@@ -99,7 +99,7 @@ export class Turn implements Placed {
     server.requests++;
   }
 
-  /** The attempt is over, however it ended. More than once is harmless. */
+  /** Releases the server and reports the result to the balancer. Idempotent. */
   done(result?: RequestResult): void {
     const lease = this.#lease;
     if (lease === undefined) return;
@@ -114,7 +114,7 @@ export class Turn implements Placed {
   }
 }
 
-/** The servers that there are, by their URLs. What is added or removed here is so in the balancer and the checks as well. */
+/** A pool's servers by URL. Additions and removals are also applied to the balancer and the health checks. */
 export class Servers {
   readonly #servers = new Map<string, Server>();
   /** Removed servers whose requests are still open. */
@@ -134,7 +134,7 @@ export class Servers {
     checks?.subscribe((url) => this.#updateAutoDrain(url));
   }
 
-  /** Their URLs, for `replaceNodes`. */
+  /** The servers' URLs, for `replaceNodes`. */
   get nodes(): readonly string[] {
     return [...this.#servers.keys()];
   }
@@ -150,7 +150,7 @@ export class Servers {
   }
 
   remove(url: string): void {
-    this.#balancer.remove(url); // first, since checks say of a node that leaves them that it is well
+    this.#balancer.remove(url); // first, because the health checks report a removed node as healthy
     const server = this.#servers.get(url);
     if (server === undefined) return;
     this.#servers.delete(url);
@@ -197,7 +197,7 @@ export class Servers {
     await Promise.all([...this.all(), ...this.#leaving].map((server) => server.whenIdle()));
   }
 
-  /** Puts those that there are into the order of a list, whatever order they were added in. */
+  /** Reorders the servers to match `list`, regardless of the order in which they were added. */
   arrange(list: readonly ListedServer[]): void {
     for (const { node: url } of list) {
       const server = this.#servers.get(url);
@@ -211,12 +211,12 @@ export class Servers {
     return this.#servers.get(url);
   }
 
-  /** All, in the order of the list. */
+  /** All servers, in list order. */
   all(): Server[] {
     return [...this.#servers.values()];
   }
 
-  /** There are several if a server left the list with open requests, and came back. */
+  /** All entries for a URL. There are several if a server was removed with open requests and then added again. */
   #named(url: string): Server[] {
     return [this.#servers.get(url), ...this.#leaving].filter((server): server is Server => server?.url === url);
   }

@@ -7,7 +7,7 @@ import { encoder } from '../../base/core/utf8.js';
  */
 export type Token = string | Readonly<Record<string, string>>;
 
-/** Who gave a command, where there is one token for all. */
+/** The name recorded for commands when a single shared token is used. */
 const OPERATOR = 'operator';
 
 /** Long enough that a random token cannot be guessed. */
@@ -15,12 +15,12 @@ const MIN_LENGTH = 16;
 
 const HMAC = { name: 'HMAC', hash: 'SHA-256' };
 
-/** The tokens that open an inspection or a gateway. */
+/** The bearer tokens that grant access to an inspection or a gateway. */
 export class Tokens {
   readonly #byName: readonly (readonly [name: string, token: string])[];
   #key: Promise<CryptoKey> | null = null;
 
-  /** @throws InvalidOptionError, which does not repeat the token */
+  /** @throws InvalidOptionError, whose message never includes the token */
   constructor(option: Token | undefined) {
     const named = typeof option === 'string' ? { [OPERATOR]: option } : option;
     this.#byName = Object.entries(named ?? {});
@@ -31,12 +31,12 @@ export class Tokens {
     throw new InvalidOptionError('token', 'too short or malformed', allowed);
   }
 
-  /** Whether there are any. */
+  /** Whether any token is configured. */
   get exist(): boolean {
     return this.#byName.length > 0;
   }
 
-  /** Whose token a request has in its header `Authorization`; `null` for none that is known. */
+  /** Returns the owner of the token in an `Authorization` header, or `null` if the token is missing or unknown. */
   async ownerOf(authorization: string | null): Promise<string | null> {
     const [, given] = /^Bearer (\S+)$/i.exec(authorization ?? '') ?? [];
     if (given === undefined) return null;

@@ -4,24 +4,28 @@ import { tryParseJson } from '../../base/core/json.js';
 import { decoder } from '../../base/core/utf8.js';
 import { describeCall, type ApiCall } from './calls.js';
 
-/** A JSON object from the server, of which nothing is checked yet. */
+/** An unvalidated JSON object from the server. */
 export type Fields = Readonly<Record<string, unknown>>;
 
 const LINE_FEED = 10;
 
-/** The fields of a value; none if it is not an object. */
+/** Returns the value if it is an object, and otherwise an empty object. */
 export function fieldsOf(value: unknown): Fields {
   return typeof value === 'object' && value !== null ? (value as Fields) : {};
 }
 
-/** The whole body. @throws QuorateError with code `too-large` */
+/** Reads the whole body as a string. @throws QuorateError with code `too-large` */
 export async function readWhole(call: ApiCall, body: AsyncIterable<Uint8Array>, maxBytes: number): Promise<string> {
   const whole = new Gathered();
   for await (const piece of body) gather(call, whole, piece, maxBytes);
   return takeText(whole);
 }
 
-/** The lines of a body as they arrive, without empty ones. @throws QuorateError with code `too-large` for a longer line */
+/**
+ * Yields a body's non-empty lines as they arrive.
+ *
+ * @throws QuorateError with code `too-large` if a line exceeds `maxBytes`
+ */
 export async function* readLines(
   call: ApiCall,
   body: AsyncIterable<Uint8Array>,

@@ -1,21 +1,21 @@
 import { InvalidOptionError } from '../../base/core/errors.js';
 
-/** A kind of object that lives in a namespace. */
+/** A namespaced Kubernetes resource type. */
 export interface Resource {
-  /** Such as `coordination.k8s.io`. */
+  /** The API group, such as `coordination.k8s.io`. */
   readonly group: string;
-  /** Such as `v1`. */
+  /** The API version, such as `v1`. */
   readonly version: string;
-  /** Such as `leases`. */
+  /** The plural resource name, such as `leases`. */
   readonly plural: string;
 }
 
-/** A call of the API, in the terms of a Role. */
+/** An API call, described by verb and resource as in an RBAC Role. */
 export interface ApiCall {
   readonly verb: keyof typeof METHODS;
   readonly resource: Resource;
   readonly namespace: string;
-  /** Of the object; not for `create`, `list` and `watch`. */
+  /** The object's name. Omitted for `create`, `list` and `watch`. */
   readonly name?: string;
   readonly query?: Readonly<Record<string, string>>;
   readonly body?: object;
@@ -32,13 +32,13 @@ export function pathOf({ verb, resource, namespace, name, query }: ApiCall): str
   return search === '' ? `/${path}` : `/${path}?${search}`;
 }
 
-/** A call in words: `get leases "jobs" in the namespace default`. */
+/** Describes a call for error messages: `get leases "jobs" in the namespace default`. */
 export function describeCall({ verb, resource, namespace, name }: ApiCall): string {
   return `${verb} ${resource.plural}${name === undefined ? '' : ` "${name}"`} in the namespace ${namespace}`;
 }
 
 /**
- * Returns an option that is a DNS label, as the names of namespaces, services and ports are.
+ * Checks that an option is a DNS label, as the names of namespaces, services and ports must be.
  *
  * @throws InvalidOptionError
  */

@@ -9,25 +9,25 @@ import { parseObject, readLines, readWhole, type Fields } from './answers.js';
 import { describeCall, METHODS, pathOf, type ApiCall } from './calls.js';
 import { errorOfAnswer } from './errors.js';
 
-/** What each side proves itself with. */
+/** The client's bearer token, and the certificate authority that verifies the server. */
 export interface Credentials {
   readonly token: string;
-  /** As PEM; `undefined` for the authorities that Node.js trusts. */
+  /** The CA certificate as PEM; `undefined` uses the default trust store of Node.js. */
   readonly ca: string | undefined;
 }
 
 /** An HTTP request to the API server. */
 export interface ApiRequest extends Credentials {
   readonly method: string;
-  /** With its query. */
+  /** The path, including the query string. */
   readonly path: string;
-  /** JSON. */
+  /** The request body, as JSON. */
   readonly body: string | undefined;
-  /** Ends the request, and the body of its answer. */
+  /** Aborts the request and its response body. */
   readonly signal: AbortSignal;
 }
 
-/** The beginning of an HTTP answer. */
+/** An HTTP response whose body has not been read yet. */
 export interface ApiAnswer {
   readonly status: number;
   /** The header `Retry-After`. */
@@ -36,9 +36,9 @@ export interface ApiAnswer {
   readonly body: AsyncIterable<Uint8Array>;
 }
 
-/** All I/O of a client, so that tests can play the server. */
+/** All I/O of a client, behind an interface so that tests can fake the server. */
 export interface ApiConnection {
-  /** @param wereRefused - the server has just refused the last ones, so no copy will do */
+  /** @param wereRefused - bypass any cache, because the server has just rejected the previous credentials */
   credentials(wereRefused: boolean): Promise<Credentials>;
   send(request: ApiRequest): Promise<ApiAnswer>;
   close(): void;
@@ -54,16 +54,16 @@ export interface ClientSettings {
   readonly clock: Clock;
 }
 
-/** What ends a call. */
+/** The cancellation and timeout options of a call. */
 export interface CallLimit {
   readonly signal?: AbortSignal | undefined;
-  /** @defaultValue that of the client */
+  /** @defaultValue the client's timeout */
   readonly timeoutMs?: number | undefined;
   /** For work in the background: neither the wait nor its socket keeps the process alive. @defaultValue false */
   readonly letsProcessEnd?: boolean | undefined;
 }
 
-/** Gets what a watch receives. What it throws ends the watch. */
+/** Receives a watch's events. An error thrown by the listener ends the watch. */
 export interface WatchListener {
   /** The server has accepted the watch. */
   opened(): void;
@@ -78,7 +78,7 @@ export class KubernetesClient implements AsyncDisposable {
   readonly namespace: string;
   /** @internal */
   readonly clock: Clock;
-  /** The time limit of a request. @internal */
+  /** The request timeout. @internal */
   readonly timeoutMs: number;
   readonly #settings: ClientSettings;
   readonly #closing = new AbortController();
@@ -109,10 +109,10 @@ export class KubernetesClient implements AsyncDisposable {
   }
 
   /**
-   * Makes one watch, in the background, and resolves when the server ends it. The server has the client's time limit to accept it, and
-   * again to end it after `seconds`: a connection can fall silent for good.
+   * Runs one watch in the background, and resolves when the server ends it. To detect dead connections, the client's
+   * timeout applies both to opening the watch and to its end after `seconds`.
    *
-   * @throws as {@link KubernetesClient.request}
+   * @throws the same errors as {@link KubernetesClient.request}
    * @internal
    */
   async watch(call: ApiCall, seconds: number, signal: AbortSignal, listener: WatchListener): Promise<void> {
@@ -165,7 +165,7 @@ export class KubernetesClient implements AsyncDisposable {
     );
   }
 
-  /** An answer with a status of success. */
+  /** Sends a call and returns its 2xx response. Retries once after a 401 if the token has changed. */
   async #open(call: ApiCall, signal: AbortSignal): Promise<ApiAnswer> {
     const { connection, maxAnswerBytes } = this.#settings;
     const request = {
@@ -180,7 +180,7 @@ export class KubernetesClient implements AsyncDisposable {
       const { token } = credentials;
       const answer = await connection.send({ ...request, ...credentials });
       if (answer.status >= 200 && answer.status < 300) return answer;
-      // The status counts, whatever becomes of the body.
+      // Ignore errors while reading the body: the status determines the error.
       const text = withoutToken(await readWhole(call, answer.body, maxAnswerBytes).catch(() => ''), token);
       if (answer.status === 401 && isFirst) credentials = await connection.credentials(true);
       if (credentials.token !== token) continue;
@@ -202,7 +202,7 @@ export class KubernetesClient implements AsyncDisposable {
 }
 
 /**
- * Returns an argument that is a client.
+ * Checks that an argument is a Kubernetes client.
  *
  * @throws InvalidOptionError
  */
@@ -211,7 +211,10 @@ export function checkClient(client: KubernetesClient): KubernetesClient {
   throw new InvalidOptionError('client', client, 'the result of await connectKubernetes()');
 }
 
-/** A proxy may quote the request in its answer. A very short token, as tests have, is also a part of other words. */
+/**
+ * Redacts the token, because a proxy may echo the request. A very short token, as in tests, is matched with its prefix
+ * so that ordinary words are not redacted.
+ */
 function withoutToken(text: string, token: string): string {
   return text.replaceAll(token.length < 8 ? `Bearer ${token}` : token, '[token]');
 }

@@ -7,13 +7,16 @@ import { Deadlines, onDeadline } from '../../../base/waiting/index.js';
 import type { Server } from '../server.js';
 import { asStream, PatientSocket } from './patient-socket.js';
 
-/** The most connections that wait for another request, at one server. */
+/** The maximum number of idle keep-alive connections per server. */
 const MAX_IDLE = 1000;
 
-/** How much sooner than its server announces a connection is closed: a request sent just then may not arrive in time. */
+/**
+ * Idle connections close this long before the server's announced timeout, so that a request does not race with the
+ * server's close.
+ */
 const MARGIN_MS = 1000;
 
-/** How connections to servers are made and kept. */
+/** The settings for opening and pooling connections to servers. */
 export interface AgentSettings {
   readonly clock: Clock;
   readonly tls: ConnectionOptions | undefined;
@@ -22,11 +25,11 @@ export interface AgentSettings {
   readonly maxHeaderBytes: number;
 }
 
-/** An agent for each server, and one timer for the idle connections of all. */
+/** One HTTP agent per server, with a shared timer for idle connections. */
 export class Agents {
   readonly settings: AgentSettings;
   readonly #agents = new WeakMap<Server, ServerAgent>();
-  /** When each connection is closed for being idle; `Infinity` while it is used. */
+  /** The idle deadline of each connection; `Infinity` while it is in use. */
   readonly #until = new Map<Socket, number>();
   readonly #deadlines: Deadlines<Socket>;
   #isClosed = false;
@@ -47,7 +50,7 @@ export class Agents {
     return agent;
   }
 
-  /** Closes a connection unless it is used within this time. Returns whether it is kept at all. */
+  /** Schedules an idle connection to close after `ms`. Returns `false` if it must not be pooled at all. */
   keep(socket: Socket, ms: number): boolean {
     if (ms <= 0 || this.#isClosed) return false;
     const deadline = this.settings.clock.now() + ms;
@@ -64,12 +67,12 @@ export class Agents {
     this.#until.set(socket, Infinity);
   }
 
-  /** A connection has closed. */
+  /** Stops tracking a closed connection. */
   forget(socket: Socket): void {
     this.#until.delete(socket);
   }
 
-  /** Closes the connections that nobody uses, and keeps no more. */
+  /** Closes the idle connections and stops pooling. */
   close(): void {
     this.#isClosed = true;
     this.#deadlines.close();
@@ -81,9 +84,9 @@ export class Agents {
 export class ServerAgent extends Agent {
   readonly address: Address;
   readonly settings: AgentSettings;
-  /** The event after which a new connection takes a request. */
+  /** The socket event that signals that a new connection is ready for a request. */
   readonly connected: 'connect' | 'secureConnect';
-  /** The field `Keep-Alive` of the server's last answer. */
+  /** The `Keep-Alive` header of the server's last response. */
   keepAliveHint: string | undefined;
   readonly #all: Agents;
 
@@ -110,9 +113,9 @@ export class ServerAgent extends Agent {
       this.#all.forget(socket);
     });
     socket.on('data', () => {
-      if (this.#all.isIdle(socket)) socket.destroy(); // it would be taken for the answer to the next request
+      if (this.#all.isIdle(socket)) socket.destroy(); // stray data would be parsed as the next response
     });
-    // Node.js writes a head with `Expect` in the default encoding.
+    // Node.js writes the headers of a request with `Expect` in the socket's default encoding.
     return socket.setDefaultEncoding('latin1');
   }
 
@@ -127,7 +130,7 @@ export class ServerAgent extends Agent {
     try {
       return connectSecurely({ ...options, socket: stream });
     } catch (error) {
-      stream.destroy(); // nobody would hear its errors
+      stream.destroy(); // it has no error listener
       throw error;
     }
   }
@@ -144,13 +147,13 @@ export class ServerAgent extends Agent {
   }
 }
 
-/** Where a server listens. */
+/** A server's host and port. */
 export interface Address {
   readonly host: string;
   readonly port: number;
 }
 
-/** Where a URL leads. */
+/** Returns a URL's host and port, using the protocol's default port if there is none. */
 export function addressOf(url: string): Address {
   const { protocol, hostname, port } = new URL(url);
   return { host: hostname.replace(/^\[|\]$/g, ''), port: Number(port) || (protocol === 'https:' ? 443 : 80) };

@@ -11,18 +11,18 @@ import {
 } from './fields.js';
 import { http2StreamOf } from './outgoing.js';
 
-/** The beginning of a server's answer. */
+/** The status line and headers of a server's response. */
 export interface AnswerHead {
   readonly status: number;
   readonly message: string;
-  /** Those for the client, without the length. */
+  /** The headers to forward to the client, without `Content-Length`. */
   fields: Fields;
-  /** The length of the body. To a HEAD, and with 304, it says how long the body would be. */
+  /** `Content-Length`. For HEAD and for status 304, it is the length that the body would have. */
   length?: string;
-  /** The names of the trailers, if there are chunks for them to follow. */
+  /** The `Trailer` header, if the body is chunked. */
   trailer?: string;
   keepAlive?: string;
-  /** Why it cannot be passed on, although the parser took it. */
+  /** Why the response cannot be forwarded, although the parser accepted it. */
   flaw?: string;
 }
 
@@ -50,32 +50,32 @@ export function answerHead(answer: IncomingMessage | InformationEvent): AnswerHe
   return head;
 }
 
-/** Several fields with one name are a list. */
+/** Joins repeated headers into a comma-separated list. */
 function join(before: string | undefined, value: string): string {
   return before === undefined ? value : `${before}, ${value}`;
 }
 
-/** The same fields, with other cookies. */
+/** Returns the headers with their `Set-Cookie` values transformed by `setCookies`. */
 export function withSetCookies(fields: Fields, setCookies: (cookies: readonly string[]) => readonly string[]): Fields {
   const cookies = setCookies(byName(fields).get('set-cookie') ?? []).flatMap((cookie) => ['Set-Cookie', cookie]);
   return [...filterFields(fields, (name) => name !== 'set-cookie'), ...cookies];
 }
 
-/** The head of an answer in HTTP/1.1, for where `node:http` writes none. */
+/** Serialises an HTTP/1.1 status line and headers, for writing directly to a socket. */
 export function headText(status: number, message: string, fields: Fields): string {
   let text = `HTTP/1.1 ${status} ${message}\r\n`;
   for (let i = 0; i < fields.length; i += 2) text += `${fields[i]}: ${fields[i + 1]}\r\n`;
   return `${text}\r\n`;
 }
 
-/** Passes the head of an answer on. @throws what Node.js says of a head that it cannot write */
+/** Forwards a response's status and headers to the client. @throws if Node.js rejects them */
 export function writeHead(response: ServerResponse, head: AnswerHead, changes: Changes | undefined): void {
   const { status, message, length, trailer } = head;
   const { httpVersion, method } = response.req;
   const fields = [...head.fields];
   const hasChunks = httpVersion === '1.1' && method !== 'HEAD' && status !== 204 && status !== 304;
   if (trailer !== undefined && hasChunks) fields.push('Trailer', trailer);
-  // The length comes last: behind it `node:http` changes the bytes of Content-Disposition.
+  // Add the length last, because `node:http` re-encodes a Content-Disposition header that follows it.
   if (length !== undefined) fields.push('Content-Length', length);
   for (const name of changes?.removed ?? []) response.removeHeader(name);
   const own = response.getHeaderNames();
@@ -85,21 +85,24 @@ export function writeHead(response: ServerResponse, head: AnswerHead, changes: C
     if (http2StreamOf(response) === undefined) response.writeHead(status, message);
     else response.writeHead(status);
   } catch (error) {
-    // The page that takes its place gets none of these fields.
+    // Restore the original headers, so that the error page carries none of the server's.
     for (const name of response.getHeaderNames()) response.removeHeader(name);
     own.forEach((name, i) => response.setHeader(name, values[i]!));
     throw error;
   }
 }
 
-/** Fields that are lists, to which both the program and the server add. */
+/** List-valued headers, for which the application's and the server's values are combined. */
 const LISTS =
   /^(?:set-cookie|vary|link|via|cache-control|server-timing|www-authenticate|content-security-policy(?:-report-only)?)$/;
 
-/** Fields that describe what the server has sent. */
+/** Headers that describe the server's response, so the server's value wins. */
 const OF_BODY = /^(?:content-.*|etag|last-modified|location|trailer)$/;
 
-/** Adds the fields of a server to those that middleware has set. Twice `Access-Control-Allow-Origin` would be invalid. */
+/**
+ * Merges a server's headers with those set by middleware. Avoids duplicates, which are invalid for headers such as
+ * `Access-Control-Allow-Origin`.
+ */
 function mergeFields(response: ServerResponse, own: string[], fields: Fields): void {
   for (let i = 0; i < fields.length; i += 2) {
     const name = fields[i]!;
@@ -109,25 +112,28 @@ function mergeFields(response: ServerResponse, own: string[], fields: Fields): v
       own = own.filter((other) => other !== key);
       response.removeHeader(key);
     }
-    // Not `appendHeader`, which would change a list that the program may share among its answers.
+    // Avoid `appendHeader`, which would mutate an array that the application may share between responses.
     const before = response.getHeader(key);
     if (before === fields[i + 1] && http2StreamOf(response)) continue; // Node.js refuses many repeated fields in HTTP/2
     response.setHeader(name, before === undefined ? fields[i + 1]! : [before, fields[i + 1]!].flat().map(String));
   }
 }
 
-/** Passes on an answer with a status from 102 to 199. It is advice: a client that cannot take it now goes without. */
+/**
+ * Forwards an informational response (102 to 199). It is optional, so it is dropped if the client cannot receive it
+ * now.
+ */
 export function writeInformation(response: ServerResponse, information: InformationEvent): void {
   const { status, message, fields, flaw } = answerHead(information);
   if (flaw !== undefined || response.headersSent) return;
   const stream = http2StreamOf(response);
   if (stream === undefined) {
-    const { socket, req } = response; // no socket while an earlier answer is written
+    const { socket, req } = response; // no socket while an earlier pipelined response is being written
     if (req.httpVersion !== '1.1' || socket?.writable !== true || socket.writableNeedDrain) return;
     socket.write(headText(status, message, fields), 'latin1');
     return;
   }
-  // HTTP/2 refuses some fields, and the answer is complete without them.
+  // Ignore errors: HTTP/2 rejects some headers, and an informational response is optional.
   unlessThrown(() => stream.additionalHeaders({ ...Object.fromEntries(byName(fields)), ':status': status }));
 }
 
@@ -137,6 +143,6 @@ export function awaitsContinue(response: ServerResponse): boolean {
   if (headers.expect === undefined || httpVersion === '1.0' || !/\b100-continue\b/i.test(headers.expect)) return false;
   const stream = http2StreamOf(response);
   if (stream !== undefined) return (stream.sentInfoHeaders?.length ?? 0) === 0;
-  // No public member tells. Without this one a client would get a second 100, which HTTP allows.
+  // There is no public API for this. If the field disappears, the client gets a second 100, which HTTP allows.
   return (response as { readonly _sent100?: boolean })._sent100 !== true;
 }

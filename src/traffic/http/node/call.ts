@@ -9,25 +9,25 @@ import type { Fields } from './fields.js';
 import type { Flushable } from './outgoing.js';
 import type { RequestHead } from './request.js';
 
-/** Hears what becomes of a call. After `onEnd`, `onFailure` or `onUpgrade` nothing follows. */
+/** Receives the events of an {@link UpstreamCall}. `onEnd`, `onFailure` and `onUpgrade` are final. */
 export interface CallListener {
-  /** There is a connection: the request can be written. */
+  /** The connection is open, so the request can be written. */
   onReady(call: Call): void;
-  /** The server says something before it answers: a status from 100 to 199. */
+  /** The server sent an informational (1xx) response. */
   onInformation?(information: InformationEvent): void;
-  /** The answer begins. The listener calls `passBody` or `abandon`. */
+  /** The response headers have arrived. The listener must call `pipeBody` or `abandon`. */
   onAnswer(head: AnswerHead, answer: IncomingMessage): void;
-  /** The server goes on with another protocol, of which these are the first bytes. */
+  /** The server switched protocols. `first` holds the first bytes of the new protocol. */
   onUpgrade?(head: AnswerHead, answer: IncomingMessage, socket: Socket, first: Buffer): void;
-  /** A part of the body was passed on, and more is awaited. */
+  /** A chunk of the body was forwarded, and more is expected. */
   onProgress(): void;
-  /** The answer is complete. `last` is the part of its body that was not passed on yet. */
+  /** The response is complete. `last` is the part of the body that has not been forwarded yet. */
   onEnd(last: Buffer | null, trailers: Fields): void;
-  /** There will be no answer, or not all of it. */
+  /** The call failed before the response was complete. */
   onFailure(error: Error): void;
 }
 
-/** Writing it sends a head that waits for its body. `flushHeaders` would change bytes beyond ASCII. */
+/** Writing this empty buffer flushes pending headers. `flushHeaders` would corrupt non-ASCII bytes. */
 export const NO_BYTES = Buffer.alloc(0);
 
 /** One request from the proxy to one server, sent with the `node:http` client. */
@@ -55,9 +55,9 @@ export class Call {
       path,
       headers: fields,
       maxHeaderSize: settings.maxHeaderBytes,
-      insecureHTTPParser: false, // whatever flags the process has
+      insecureHTTPParser: false, // even if the process runs with --insecure-http-parser
     });
-    this.outgoing.maxHeadersCount = 0; // or those beyond a thousand would be dropped silently
+    this.outgoing.maxHeadersCount = 0; // otherwise headers beyond 1,000 are silently dropped
     this.outgoing
       .on('information', (information) => this.#listener?.onInformation?.(information))
       .on('response', (answer) => this.#answered(answer))
@@ -76,7 +76,7 @@ export class Call {
     const { outgoing } = this;
     const { connected, settings } = this.#agent;
     if (!outgoing.reusedSocket) outgoing.once('socket', (socket) => socket.once(connected, () => this.#ready()));
-    // Node.js sends a head with `Expect` by itself, so that it is too late to check.
+    // With `Expect`, Node.js sends the headers immediately, so it is too late to check.
     else if (checksFirst && !this.#own.includes('expect'))
       soon(settings.clock, () => soon(settings.clock, () => this.#ready()));
     else this.#ready();
@@ -128,12 +128,13 @@ export class Call {
   /** Streams the response body to the client, no faster than the client reads. */
   passBody(client: Writable & Flushable): void {
     const answer = this.#answer!;
-    // By then the parser has seen all that came with the head, which for most answers is all.
+    // By the next tick, the parser has consumed the data that arrived with the headers, which is usually the whole
+    // body.
     process.nextTick(() => {
       if (this.#listener === undefined) return;
       const last = answer.complete ? (answer.read(answer.readableLength) as Buffer | null) : null;
       answer.on('end', () => this.#ended(last));
-      if (answer.complete) return void answer.read(); // finds the end
+      if (answer.complete) return void answer.read(); // triggers `end`
       const pass = (data: Buffer): void => {
         this.#listener?.onProgress();
         if (!client.write(data)) answer.pause();
@@ -179,7 +180,7 @@ export class Call {
   abandon(): void {
     this.#listener = undefined;
     this.outgoing.destroy();
-    this.outgoing.socket?.destroy(); // also when the answer has just ended
+    this.outgoing.socket?.destroy(); // even if the response has just ended
   }
 }
 
@@ -187,7 +188,7 @@ function unasked(): MalformedError {
   return new MalformedError('the server sent a response or a protocol upgrade that was not requested');
 }
 
-/** A connection has ended before the answer. Code `connection-lost`. */
+/** The connection closed before the response was complete. Code `connection-lost`. */
 class ConnectionLostError extends QuorateError {
   static override get name(): string {
     return 'ConnectionLostError';

@@ -30,21 +30,21 @@ const TEXTS: Readonly<Record<ProxyFailure['status'], string>> = {
   504: 'The server took too long to answer. Please try again.',
 };
 
-/** What has gone wrong, as a status. */
+/** Maps an error to the status that the client gets. */
 export function failureOf(error: unknown): ProxyFailure {
   if (isQuorateError(error, 'malformed')) return { status: 400, error };
   if (!(error instanceof NoAnswerError)) return { status: 503, error };
   return { status: isQuorateError(error.cause, 'timeout') ? 504 : 502, error };
 }
 
-/** The page that a program made. @throws InvalidOptionError when it cannot be sent */
+/** Validates a custom error page. @throws InvalidOptionError if it cannot be sent */
 export function checkPage(page: ErrorPage): ErrorPage {
   const { type, body } = Object(page) as Partial<ErrorPage>;
   if (typeof type === 'string' && /^[\t -~]+$/.test(type) && typeof body === 'string') return page;
   throw new InvalidOptionError('the result of errorPage', page, "like { type: 'text/html', body: '<h1>Sorry</h1>' }");
 }
 
-/** A page in HTML for people, and JSON for programs that ask for it. Names no server. */
+/** The default error page: HTML if the client accepts it, otherwise JSON. It reveals no server addresses. */
 export function errorPage({ status }: ProxyFailure, request: IncomingMessage): ErrorPage {
   const title = STATUS_CODES[status]!;
   const text = TEXTS[status];

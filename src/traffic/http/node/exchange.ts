@@ -13,16 +13,18 @@ import { Proxied } from './proxied.js';
 import type { ProxyHost } from './proxy-host.js';
 import { forwardsLeft, requestBody } from './request.js';
 
-/** Bodies up to this size are written together with the head, as a text, which costs less than two pieces. */
+/** Bodies up to this size are sent as a string in the same write as the headers, which is cheaper than two writes. */
 const SMALL_BYTES = 4096;
 
-/** How long a server has to refuse a body before the client is asked for it anyway. Some never send `100 Continue`. */
+/**
+ * How long to wait for the server's `100 Continue` before sending one to the client anyway. Some servers never send it.
+ */
 const CONTINUE_MS = 1000;
 
 const WAS_READ =
   'the body of the request was read already; call the proxy before any body parser, such as express.json()';
 
-/** A request of a client, and the answer of a server to it. */
+/** Proxies one ordinary HTTP request and its response. */
 export class Exchange extends Proxied {
   readonly #response: ServerResponse;
   #awaitsContinue = false;
@@ -53,7 +55,7 @@ export class Exchange extends Proxied {
     } else if (this.body) {
       if (request.readableDidRead || request.readableEnded || request.readableEncoding !== null)
         throw new QuorateError('invalid-option', WAS_READ);
-      request.pause(); // until there is a connection, also when the program listens to it
+      request.pause(); // until connected, even if the application listens for data
       request.on('data', (data: Buffer) => this.#bodyRead(data)).on('end', () => this.#bodyEnded());
       this.#awaitsContinue = awaitsContinue(response);
       if (this.#awaitsContinue) this.ownFields = ['expect', '100-continue'];
@@ -66,10 +68,10 @@ export class Exchange extends Proxied {
     super.send(turn);
   }
 
-  /** The body is read once there is a connection: until then another server can be asked. */
+  /** Starts reading the body only once connected, so that a failed connection can be retried on another server. */
   onReady({ outgoing }: Call): void {
     if (!this.body) return void outgoing.end();
-    if (this.request.readableEnded) return this.#bodyEnded(); // it was empty
+    if (this.request.readableEnded) return this.#bodyEnded(); // the body was empty
     this.request.resume();
     outgoing.on('drain', () => this.call?.outgoing === outgoing && this.request.resume()).write(NO_BYTES);
     if (this.#awaitsContinue) this.#cancelContinue = this.host.pool.clock.after(CONTINUE_MS, () => this.#continue());
@@ -81,7 +83,7 @@ export class Exchange extends Proxied {
   }
 
   #bodyRead(data: Buffer): void {
-    if (this.call === undefined) return; // the answer came before the end of the request; the rest is read and dropped
+    if (this.call === undefined) return; // the response finished early, so discard the rest of the request
     this.isBodyBegun = true;
     if (this.isAnswered) this.onProgress();
     else this.awaitAnswer(this.host.pool.timeoutMs);
@@ -125,7 +127,7 @@ export class Exchange extends Proxied {
     const response = this.#response;
     const { status } = failure;
     const { headers, body } = this.host.pageFor(failure, this.request);
-    // Where a malformed request ends is not certain.
+    // Close after a malformed request, because the start of the next request is unknown.
     if (status === 400 || this.host.isClosing) response.shouldKeepAlive = false;
     if (http2StreamOf(response) === undefined) response.statusMessage = STATUS_CODES[status]!;
     response.writeHead(status, headers).end(body);
@@ -141,6 +143,6 @@ export class Exchange extends Proxied {
     super.end(result);
     this.host.ended(this);
     this.#cancelContinue?.();
-    this.request.resume(); // what is left of its body is dropped
+    this.request.resume(); // discard the rest of the request body
   }
 }

@@ -52,7 +52,10 @@ async function serve(
   if (hasLeft(outgoing)) return;
   const gone = new AbortController();
   let reported: unknown;
-  /** A body that is lost is reported at once, since the handler may swallow the error. It may also throw it. */
+  /**
+   * A lost request body is reported immediately, because the handler may swallow the error. If the handler rethrows it,
+   * do not report it twice.
+   */
   const reportOnce = (error: unknown): void => {
     if (error === undefined || error !== reported) report((reported = error));
   };
@@ -77,7 +80,7 @@ function answer(
   signal: AbortSignal,
   warnOnce: WarnOnce,
 ): Response | Promise<Response> {
-  // It asks about the server as a whole, and has no URL.
+  // `OPTIONS *` refers to the whole server, and has no URL for the handler.
   if (incoming.method === 'OPTIONS' && incoming.url === '*') return new Response(null, { status: 204 });
   let request: Request;
   try {
@@ -85,6 +88,6 @@ function answer(
   } catch (error) {
     return new Response(`${reasonOf(error)}\n`, { status: 400, headers: { 'x-content-type-options': 'nosniff' } });
   }
-  onAbort(signal, () => request); // keeps it: the signal of a request that was collected never aborts
+  onAbort(signal, () => request); // retain the request: if it is garbage collected, its signal never aborts
   return handler(request);
 }

@@ -2,16 +2,17 @@ import type { IncomingMessage } from 'node:http';
 import { escapeBytes, splitTarget } from '../../balancer/keys/http-request.js';
 import type { Upload } from './upload.js';
 
-/** A name or an address, with or without a port: nothing that a URL would take for a user, a path or a query. */
+/** A host with an optional port. Excludes characters that URL parsing would treat as credentials, a path or a query. */
 const AUTHORITY = /^(?:[\w.~!$&'()*+,;=-]+|\[[\da-f:.]+\])(?::\d*)?$/i;
 
-/** What a URL does not keep in a path: a backslash, and the segments `.` and `..`, also as `%2e`. */
+/** Path elements that URL parsing normalises: a backslash, and the segments `.` and `..`, even as `%2e`. */
 const CHANGED_BY_URL = /\\|\/(?:\.|%2e){1,2}(?:\/|$)/i;
 
 /**
- * The request of `fetch` for one of Node.js. Its path is the one that was sent, so a rule of a proxy in front holds for the handler too.
+ * Converts a Node.js request to a fetch `Request`. The path is never normalised, so the handler sees the path that a
+ * front proxy checked.
  *
- * @throws TypeError when there is none: for a bad target or host, and for the methods that `fetch` forbids, such as TRACE
+ * @throws TypeError for an invalid target or host, and for methods that `fetch` forbids, such as TRACE
  */
 export function toRequest(incoming: IncomingMessage, upload: Upload, signal: AbortSignal): Request {
   const { method = 'GET', socket } = incoming;
@@ -32,7 +33,10 @@ export function toRequest(incoming: IncomingMessage, upload: Upload, signal: Abo
   return new Request(url, { method, headers, signal, body, duplex: 'half' } as RequestInit);
 }
 
-/** HTTP/1.0 may name no host. Of several, Node.js keeps the first, and a proxy in front may have kept another. */
+/**
+ * Defaults to `localhost`, because HTTP/1.0 may omit the host. Duplicate `Host` headers yield an invalid host, because
+ * Node.js and a front proxy may pick different ones.
+ */
 function hostOf({ headers, rawHeaders }: IncomingMessage): string {
   const names = rawHeaders.filter((name, at) => at % 2 === 0 && name.toLowerCase() === 'host');
   if (names.length > 1) return '';

@@ -9,22 +9,25 @@ interface Exchange {
   readonly incoming: IncomingMessage;
   readonly outgoing: ServerResponse & Flushable;
   readonly upload: Upload;
-  /** Aborts when the client leaves, or a middleware answers it. */
+  /** Aborts when the client disconnects, or when middleware responds first. */
   readonly gone: AbortSignal;
   /** Whether the handler's answer was ended. */
   isEnded: boolean;
 }
 
-/** Fields about the connection, which is not the handler's. HTTP/2 forbids them. */
+/** Hop-by-hop headers, which the handler does not control. HTTP/2 forbids them. */
 const OF_CONNECTION = new Set(['connection', 'keep-alive', 'proxy-connection', 'transfer-encoding', 'upgrade']);
 
-/** Fields that add to what a middleware has set. All others replace it. */
+/** Headers that are appended to the values set by middleware. All other headers replace those values. */
 const ADDED = new Set(['set-cookie', 'vary']);
 
-/** Codings that `fetch` decodes. It leaves the fields that describe them. */
+/** Content encodings that `fetch` decodes, without removing the headers that describe them. */
 const DECODED = /^(?:(?:x-)?gzip|deflate|br)$/i;
 
-/** Sends a response of `fetch`: with its length if all of it is there, else the head at once, and the body as fast as the client reads. */
+/**
+ * Writes a fetch `Response`. A body that is already complete is sent with its length. Otherwise the headers are flushed
+ * and the body is streamed with backpressure.
+ */
 export async function sendResponse(response: Response, exchange: Exchange): Promise<void> {
   const reader = response.body?.getReader() as ReadableStreamDefaultReader<Uint8Array> | undefined;
   const cancel = (): void => void reader?.cancel().catch(() => {});
@@ -82,8 +85,8 @@ async function sendStream(
   outgoing.flushHeaders();
   let room: Deferred | undefined;
   outgoing.on('drain', () => room?.resolve());
-  closed.catch((error: unknown) => room?.reject(error)); // a client that does not read would keep its buffers
-  /** A function of its own, so that an idle stream does not keep its last chunk. Resolves with false at the end. */
+  closed.catch((error: unknown) => room?.reject(error)); // otherwise a client that stops reading would keep the buffers alive
+  /** A separate function, so that an idle stream does not keep its last chunk. Resolves with false at the end. */
   const writeNext = async (): Promise<boolean> => {
     const { value } = await read();
     if (value === undefined) return false;
@@ -103,7 +106,8 @@ async function end(exchange: Exchange, last: Uint8Array | string): Promise<void>
   exchange.isEnded = true;
   outgoing.end(last);
   if (await drained) return;
-  // A client of HTTP/2 may keep its side of a stream open, and be slow to read. The last frame of its answer is that of the trailers.
+  // An HTTP/2 client may keep its side of the stream open and read slowly. Destroy the stream only after the trailers,
+  // the response's last frame.
   const stream = http2StreamOf(outgoing);
   if (stream?.writableFinished === false) stream.once('wantTrailers', () => setImmediate(() => stream.destroy()));
   else socket.destroy();

@@ -1,7 +1,7 @@
 import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
 import { checkToken } from '../../balancer/keys/http-request.js';
 
-/** Header fields: names and values in turns, as in `rawHeaders`. */
+/** Headers as a flat array of alternating names and values, as in `rawHeaders`. */
 export type Fields = readonly string[];
 
 /**
@@ -11,14 +11,14 @@ export type Fields = readonly string[];
  */
 export type HeaderChanges = Readonly<Record<string, string | number | readonly string[] | null>>;
 
-/** Changes that were checked. */
+/** Validated {@link HeaderChanges}. */
 export interface Changes {
-  /** In lower case. */
+  /** The names of the headers to remove, in lower case. */
   readonly removed: ReadonlySet<string>;
   readonly added: Fields;
 }
 
-/** Fields that are for one connection (RFC 9110, section 7.6.1), or say where a body ends. The proxy writes its own. */
+/** Hop-by-hop headers (RFC 9110, section 7.6.1) and body framing headers. The proxy sets these itself. */
 export const OF_CONNECTION: ReadonlySet<string> = new Set([
   ...['connection', 'keep-alive', 'proxy-connection', 'te', 'trailer', 'transfer-encoding'],
   ...['upgrade', 'http2-settings', 'content-length'],
@@ -27,13 +27,13 @@ export const OF_CONNECTION: ReadonlySet<string> = new Set([
 /** A token of RFC 9110. */
 const NAME = /^[\w!#$%&'*+.^`|~-]+$/;
 
-/** What is not one byte, or could end a line. */
+/** Characters that are invalid in a header value: control characters, and characters above one byte. */
 export const NOT_SENDABLE = /[^\t\x20-\x7e\x80-\xff]/;
 
 /**
- * Adds a field that a program may have made.
+ * Validates and appends a header that may come from the application.
  *
- * @param source - where it was found, for errors, which never show the value
+ * @param source - the header's origin, for error messages, which never include the value
  * @throws QuorateError `invalid-option` when the name or the value cannot be sent
  */
 export function addField(fields: string[], name: string, value: unknown, source: string): void {
@@ -54,7 +54,7 @@ function whyNotSendable(value: unknown): string {
 }
 
 /**
- * Reads an option that gives changes, or a function that makes them. The first are checked at once.
+ * Normalises a header option, an object or a function, to a function. An object is validated immediately.
  *
  * @throws InvalidOptionError; so does the function that it returns
  */
@@ -69,7 +69,7 @@ export function changesOption<Context extends readonly unknown[]>(
 }
 
 function checkChanges(source: string, given: unknown): Changes {
-  if (given instanceof Promise) given.catch(() => {}); // it is refused, whatever becomes of it
+  if (given instanceof Promise) given.catch(() => {}); // promises are refused below; avoid an unhandled rejection
   if (Object.prototype.toString.call(given) !== '[object Object]')
     throw new InvalidOptionError(source, given, "a plain object such as { 'x-user': 'ann', cookie: null }");
   const removed = new Set<string>();
@@ -84,18 +84,18 @@ function checkChanges(source: string, given: unknown): Changes {
   return { removed, added };
 }
 
-/** The fields for whose names, in lower case, `keeps` holds. */
+/** Returns the headers whose lower-case name satisfies `predicate`. */
 export function filterFields(fields: Fields, keeps: (name: string) => boolean): string[] {
   return fields.filter((_, i) => keeps(fields[i - (i % 2)]!.toLowerCase()));
 }
 
-/** The fields that a message declares to be for its connection only, if there are any. */
+/** The additional hop-by-hop headers that a `Connection` header lists, if any. */
 export function namedByConnection(connection: string | undefined): ReadonlySet<string> | undefined {
   if (connection === undefined || connection === 'keep-alive' || connection === 'close') return undefined;
   return new Set(connection.toLowerCase().split(/[ \t,]+/));
 }
 
-/** Fields by their names in lower case. */
+/** Groups header values by lower-case name. */
 export function byName(fields: Fields): Map<string, string[]> {
   const values = new Map<string, string[]>();
   for (let i = 0; i < fields.length; i += 2) {
@@ -105,11 +105,13 @@ export function byName(fields: Fields): Map<string, string[]> {
   return values;
 }
 
-/** Fields that could change what was read before them (RFC 9110, section 6.5.1). */
+/**
+ * Headers that are forbidden as trailers, because they affect how the message is processed (RFC 9110, section 6.5.1).
+ */
 const NOT_BEHIND =
   /^(?:authorization|cache-control|content-(?:encoding|range|type)|(?:set-)?cookie|expect|host|proxy-.*)$/;
 
-/** The trailers that may be passed on, for `addTrailers`. */
+/** The trailers that may be forwarded, in the format of `addTrailers`. */
 export function trailersOf(trailers: Fields): Record<string, string> {
   const joined = Array.from(byName(trailers), ([name, values]) => [name, values.join(', ')] as const);
   const isAllowed = (name: string): boolean => NAME.test(name) && !OF_CONNECTION.has(name) && !NOT_BEHIND.test(name);

@@ -48,10 +48,13 @@ export interface GracefulServerStatus {
   readonly requests: number;
 }
 
-/** A client may be sending on a connection that looks idle. So those are closed only when no answer has ended for this long. */
+/**
+ * Idle connections are closed only after no response has ended for this long, because a client may just be sending its
+ * next request.
+ */
 export const QUIET_MS = 1000;
 
-/** Twice the connections that the system keeps waiting by default. Each turn of the event loop accepts at least one. */
+/** Twice the default listen backlog. Each event loop turn accepts at least one connection. */
 const MAX_ACCEPT_TURNS = 1024;
 
 /**
@@ -77,9 +80,9 @@ export class GracefulServer implements AsyncDisposable {
   readonly #report: Report;
   readonly #release: Cancel[] = [];
   readonly #sockets = new Set<Socket>();
-  /** Of `node:https`: the same connections, without the bytes of their handshakes. */
+  /** For `node:https`: the TLS sockets of the same connections. Their `bytesRead` excludes the handshake. */
   readonly #secureSockets = new Set<Socket>();
-  /** The open response of each connection that has had a request; of pipelined ones the last. */
+  /** The latest open response on each connection that has had a request; `null` once that response has closed. */
   readonly #latest = new Map<Socket, ServerResponse | null>();
   readonly #stopped = new AbortController();
   #state: GracefulServerStatus['state'] = 'open';
@@ -152,7 +155,7 @@ export class GracefulServer implements AsyncDisposable {
     server.on('connection', (socket) => {
       this.#accepted++;
       keepWhileOpen(this.#sockets, socket);
-      // These take the place of `request` as soon as they have any listener, so ours must not be the only one.
+      // These events replace `request` as soon as they have a listener, so listen only if the application does.
       for (const event of ['checkContinue', 'checkExpectation'])
         if (server.off(event, add).listenerCount(event) > 0) server.prependListener(event, add);
     });
@@ -185,10 +188,13 @@ export class GracefulServer implements AsyncDisposable {
     for (const release of this.#release) release();
   }
 
-  /** Clients have sent their requests on connections that wait to be accepted, and the system would reset these. */
+  /**
+   * Accepts the connections in the listen backlog. Their clients have already sent requests, and closing the listener
+   * would reset them.
+   */
   async #acceptWaiting(): Promise<void> {
     const nextTurn = (): Promise<void> => new Promise((resolve) => soon(this.#clock, resolve));
-    await nextTurn(); // the present one may have looked already
+    await nextTurn(); // the current turn may already have polled for connections
     for (let turn = 0, before = -1; turn < MAX_ACCEPT_TURNS && before < this.#accepted; turn++) {
       before = this.#accepted;
       await nextTurn();
@@ -198,7 +204,8 @@ export class GracefulServer implements AsyncDisposable {
   #sweepLater(): void {
     this.#stopSweeping?.();
     this.#stopSweeping = onDeadline(this.#clock, QUIET_MS, () => {
-      // Node.js takes a connection for idle while the end of its answer is still being sent, and for busy before its first request.
+      // Node.js treats a connection as idle while the end of its response is still being flushed, and as busy before
+      // its first request.
       if (!this.#responses.some(({ writableEnded }) => writableEnded)) this.#server.closeIdleConnections();
       for (const socket of [...this.#sockets, ...this.#secureSockets]) if (socket.bytesRead === 0) socket.destroy();
       this.#sweepLater();
@@ -209,7 +216,7 @@ export class GracefulServer implements AsyncDisposable {
     const { length } = this.#responses.filter(({ headersSent }) => !headersSent);
     if (length > 0) this.#report(new TimeoutError(`${length} of the open requests`, this.#timeoutMs));
     this.#server.closeAllConnections();
-    for (const socket of this.#sockets) socket.destroy(); // those that were upgraded
+    for (const socket of this.#sockets) socket.destroy(); // upgraded connections
   }
 }
 
@@ -217,7 +224,7 @@ function keepWhileOpen(sockets: Set<Socket>, socket: Socket): void {
   sockets.add(socket.once('close', () => sockets.delete(socket)));
 }
 
-/** As `server.close()`, but leaves idle connections open. Resolves when all connections have closed. */
+/** Like `server.close()`, but leaves idle connections open. Resolves when all connections have closed. */
 function stopListening(server: Server): Promise<true> {
   return new Promise((resolve) => {
     server.closeIdleConnections = () => {};

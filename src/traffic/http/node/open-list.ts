@@ -1,12 +1,12 @@
 /** An item of an {@link OpenList}. */
 export interface Placed {
-  /** Where it is in its list. */
+  /** The item's index in its list. */
   place: number;
 }
 
 /**
- * Items that come and go quickly; O(1) for each. The tables that a `Set` leaves behind would keep every request alive
- * until the next full garbage collection, which costs 20 MB.
+ * An unordered collection of short-lived items, with O(1) add and delete. A `Set` would cost 20 MB, because its
+ * discarded hash tables retain every request until the next full garbage collection.
  */
 export class OpenList<Item extends Placed> {
   readonly #items: Item[] = [];
@@ -19,7 +19,7 @@ export class OpenList<Item extends Placed> {
     item.place = this.#items.push(item) - 1;
   }
 
-  /** Returns whether it was there. */
+  /** Removes an item, and returns whether it was in the list. */
   delete(item: Item): boolean {
     if (this.#items[item.place] !== item) return false;
     const last = this.#items.pop()!;
@@ -27,7 +27,7 @@ export class OpenList<Item extends Placed> {
     return true;
   }
 
-  /** A copy. */
+  /** Returns a copy of the items. */
   all(): Item[] {
     return [...this.#items];
   }

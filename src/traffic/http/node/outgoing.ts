@@ -3,12 +3,15 @@ import type { Http2ServerResponse, ServerHttp2Stream } from 'node:http2';
 import type { Socket } from 'node:net';
 import { unlessThrown } from '../../../base/core/returned.js';
 
-/** What the middleware `compression` makes of a response. It holds back what is written, and cannot remove a listener for `drain`. */
+/**
+ * A response patched by the `compression` middleware. It buffers writes until `flush`, and cannot remove `drain`
+ * listeners.
+ */
 export interface Flushable {
   readonly flush?: () => void;
 }
 
-/** For each connection, the listeners of responses that wait behind another one. */
+/** For each connection, the close listeners of its queued pipelined responses. */
 const pipelined = new WeakMap<Socket, Set<() => void>>();
 
 /** The stream of a client that speaks HTTP/2. */
@@ -16,7 +19,7 @@ export function http2StreamOf(response: ServerResponse): ServerHttp2Stream | und
   return response.req.httpVersionMajor === 2 ? (response as unknown as Http2ServerResponse).stream : undefined;
 }
 
-/** Whether the client has left already, as while a middleware had its request. */
+/** Whether the client has already disconnected, for example while middleware was running. */
 export function hasLeft(response: ServerResponse): boolean {
   const stream = http2StreamOf(response);
   if (stream !== undefined) return stream.closed || stream.destroyed;
@@ -24,8 +27,8 @@ export function hasLeft(response: ServerResponse): boolean {
 }
 
 /**
- * Ends a response so that its client does not take it for a whole one, for which HTTP/2 needs an error. A stream is reset in a later turn:
- * Node.js 20 spins for ever if that happens while it handles the reset of another that has unsent data.
+ * Aborts a response so that the client cannot mistake it for a complete one; HTTP/2 needs an error for that. The reset
+ * is deferred, because Node.js 20 loops forever if it happens during the reset of another stream with unsent data.
  */
 export function cutShort(response: ServerResponse, cause?: unknown): void {
   // In HTTP/1.0, closing is the normal end of a body. Only plain TCP can be reset: other sockets throw.
@@ -35,8 +38,8 @@ export function cutShort(response: ServerResponse, cause?: unknown): void {
 }
 
 /**
- * Calls a listener, maybe more than once, when a response takes nothing more: it was ended, by whichever part of the program, or its
- * client has left. Its own `close` does not come for a HEAD of HTTP/2, nor for one that waits behind another.
+ * Calls a listener, possibly more than once, when a response has ended or its client has disconnected. The `close`
+ * event alone is not enough: it does not fire for HEAD in HTTP/2, or for a queued pipelined response.
  */
 export function onOver(response: ServerResponse, listener: () => void): void {
   response.on('close', listener).on('error', listener);

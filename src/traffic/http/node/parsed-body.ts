@@ -3,10 +3,10 @@ import { isBytes } from '../../../base/core/bytes.js';
 import { tryParseJson } from '../../../base/core/json.js';
 import { warn } from '../../../base/core/report.js';
 
-/** What body parsers add to a request. */
+/** A request with the fields that body parsers add. */
 interface ParsedRequest extends IncomingMessage {
   readonly body?: unknown;
-  /** The bytes, which Nest and others can keep beside what they parsed. */
+  /** The raw bytes, which Nest and other frameworks can keep next to the parsed body. */
   readonly rawBody?: unknown;
   /** Whether a parser of Express 4 has read the body. */
   readonly _body?: boolean;
@@ -17,10 +17,10 @@ const JSON_TYPE = /^[^;]*[/+]json\s*(;|$)/i;
 const FORM_TYPE = /^application\/x-www-form-urlencoded\s*(;|$)/i;
 
 /**
- * The body of a request that a body parser has read, from what the parser left. Changes `headers` to describe it: parsers inflate it, and
- * decode its charset.
+ * Rebuilds a request body that a body parser has consumed. Updates `headers` to match, because parsers decompress the
+ * body and decode its charset.
  *
- * @throws Error if what was sent cannot be told
+ * @throws Error if the original body cannot be determined
  */
 export function restoreBody(incoming: ParsedRequest, headers: Headers): Uint8Array {
   const type = headers.get('content-type') ?? '';
@@ -44,11 +44,11 @@ export function restoreBody(incoming: ParsedRequest, headers: Headers): Uint8Arr
   return bytes;
 }
 
-/** @param length - of the text that was sent, in bytes; NaN if that is not known */
+/** @param length - the length of the original body in bytes; NaN if unknown */
 function textOf({ body, _body: wasParsed }: ParsedRequest, type: string, length: number): string | undefined {
   if (typeof body === 'string') {
     if (Buffer.byteLength(body) === length) return body;
-    if (!JSON_TYPE.test(type)) return body.includes('\uFFFD') ? undefined : body; // bytes that were taken for text
+    if (!JSON_TYPE.test(type)) return body.includes('\uFFFD') ? undefined : body; // binary data that was decoded as text
     // A parsed string is shorter than its JSON. Without the length, `1` may have been sent as 1 or as "1".
     return Number.isNaN(length) && isJson(body) ? undefined : JSON.stringify(body);
   }
@@ -62,7 +62,7 @@ function isJson(text: string): boolean {
   return tryParseJson(text) !== undefined;
 }
 
-/** Nothing for a number such as 1e999, which would become null. */
+/** Serialises a JSON body. Returns `undefined` if it has a number such as 1e999, which would become null. */
 function jsonOf(body: unknown): string | undefined {
   let largest = 0;
   const text = JSON.stringify(body, (_, value: unknown) => {
@@ -75,7 +75,7 @@ function jsonOf(body: unknown): string | undefined {
   return text;
 }
 
-/** Nothing for nested fields, whose names can be written in several ways. */
+/** Serialises a form body. Returns `undefined` for nested fields, whose names have several possible encodings. */
 function formOf(body: unknown): string | undefined {
   if (typeof body !== 'object' || body === null) return undefined;
   const pairs = Object.entries(body).flatMap(([name, values]: [string, unknown]) =>

@@ -22,7 +22,7 @@ function patiently(done: Done): Done {
   return (error) => done(error?.code === 'EPIPE' || error?.code === 'ECONNRESET' ? null : error);
 }
 
-/** A socket as a plain stream, for TLS to run on. Given the socket itself, TLS would write past its methods. */
+/** Wraps a socket in a plain stream for TLS. Given the socket itself, TLS would bypass the overridden write methods. */
 export function asStream(socket: Socket): Duplex {
   const stream = new Duplex({
     read: () => socket.resume(),

@@ -15,32 +15,32 @@ import type { Placed } from './open-list.js';
 import type { ProxyHost } from './proxy-host.js';
 import { requestHead, type RequestBody } from './request.js';
 
-/** The base of `Exchange` and `Upgrade`: the time limit, the attempts and the end of a request. */
+/** The base class of `Exchange` and `Upgrade`. Handles a proxied request's timeouts, retries and cleanup. */
 export abstract class Proxied implements Repeatable, CallListener, Placed {
   readonly request: IncomingMessage;
-  /** When it is given up, by the clock of the pool. */
+  /** When the current wait times out, by the pool's clock. */
   due = Infinity;
   place = 0;
   protected readonly host: ProxyHost;
   protected body: RequestBody;
-  /** What the proxy asks of the server for its own connection. */
+  /** The hop-by-hop headers that the proxy adds for its connection to the server. */
   protected ownFields: Fields = [];
-  /** Whether some of the body was read, which is gone then. */
+  /** Whether part of the body has been consumed, which rules out a retry. */
   protected isBodyBegun = false;
   protected isOver = false;
-  /** What the balancer learns when the whole answer has come. */
+  /** The result to report to the balancer once the response is complete. */
   protected result = ANSWERED;
   protected turn: Turn | undefined;
   protected call: Call | undefined;
   /** The cookie session, if the proxy is sticky by cookie. */
   #session: CookiePick | undefined;
   #changes: Changes | undefined;
-  /** Takes the request out of the queue. Only if the pool has one. */
+  /** Removes the request from the pool's queue. Set only if the pool has a queue. */
   #leaveQueue: AbortController | undefined;
   #attempts: Attempts | undefined;
-  /** When there is no time left for an answer to begin. */
+  /** The deadline for the response to start, across all attempts. */
   #until = 0;
-  /** What is awaited, and for how long. */
+  /** A description of the current wait, for the timeout error. `#limitMs` is its timeout. */
   #what = '';
   #limitMs = 0;
 
@@ -65,19 +65,19 @@ export abstract class Proxied implements Repeatable, CallListener, Placed {
     return !this.isBodyBegun && this.call?.isTooLarge !== true;
   }
 
-  /** Whether the client has been given the head of an answer. */
+  /** Whether response headers have been sent to the client. */
   protected abstract readonly isAnswered: boolean;
 
-  /** Whether it is the client that everything waits for. */
+  /** Whether progress is blocked by the client rather than the server. */
   protected abstract readonly isClientSlow: boolean;
 
-  /** Looks at the request before a server is picked. @throws when it cannot be passed on */
+  /** Validates and prepares the request before a server is picked. @throws if it cannot be forwarded */
   protected abstract prepare(): void;
 
-  /** Answers in place of a server. */
+  /** Sends the proxy's own error response. */
   protected abstract refuse(failure: ProxyFailure): void;
 
-  /** Breaks off an answer, so that nobody takes a part for the whole. */
+  /** Aborts a started response, so that the client cannot mistake it for a complete one. */
   protected abstract cut(error: unknown): void;
 
   abstract onReady(call: Call): void;
@@ -106,7 +106,7 @@ export abstract class Proxied implements Repeatable, CallListener, Placed {
     this.send(turn);
   }
 
-  /** Waits in the queue, which has its own time limit. */
+  /** Sends the request once the queue grants a server. The queue enforces its own timeout. */
   #sendLater(waiting: Promise<Turn | undefined>): void {
     this.due = Infinity;
     if (this.body) this.request.pause();
@@ -121,7 +121,7 @@ export abstract class Proxied implements Repeatable, CallListener, Placed {
     else this.send(turn);
   }
 
-  /** Sends the request to the server of a turn. */
+  /** Sends the request to the leased server. */
   protected send(turn: Turn): void {
     const { agents, preserveHost, forwarded, pool } = this.host;
     this.turn = turn;
@@ -162,7 +162,7 @@ export abstract class Proxied implements Repeatable, CallListener, Placed {
     else this.#sendOrFail(next);
   }
 
-  /** Judges an answer. Returns whether the request goes to another server. */
+  /** Classifies a response, and retries on another server if appropriate. Returns whether it retried. */
   protected asksAnother(head: AnswerHead): boolean {
     if (head.status < 400) return false;
     const turn = this.turn!;
@@ -182,7 +182,11 @@ export abstract class Proxied implements Repeatable, CallListener, Placed {
     return true;
   }
 
-  /** Gives an answer the fields that the client is to get. Returns what the program asks for. @throws its mistakes */
+  /**
+   * Applies `responseHeaders` and the session cookie to a response, and returns the option's changes.
+   *
+   * @throws if the option fails or is invalid
+   */
   protected changeFields(head: AnswerHead, answer: IncomingMessage): Changes | undefined {
     const changes = this.host.responseHeaders?.(answer, this.request);
     if (changes !== undefined)
@@ -193,7 +197,7 @@ export abstract class Proxied implements Repeatable, CallListener, Placed {
     return changes;
   }
 
-  /** From now on the answer has so long to begin. */
+  /** Restarts the timeout for the response headers. */
   protected awaitAnswer(ms: number): void {
     this.#limit('the server', ms);
   }
@@ -205,7 +209,7 @@ export abstract class Proxied implements Repeatable, CallListener, Placed {
     this.host.deadlines.add(this, this.due);
   }
 
-  /** Its time is up. */
+  /** Handles a timeout. */
   expire(): void {
     const limitMs = Math.round(this.#limitMs);
     this.due = Infinity;
@@ -215,7 +219,7 @@ export abstract class Proxied implements Repeatable, CallListener, Placed {
     this.call!.fail(new TimeoutError(this.#what, limitMs, { outcome: this.call!.isSent ? 'unknown' : 'failed' }));
   }
 
-  /** Ends it without the whole answer, and reports why. */
+  /** Ends the request without a complete response, and reports the error. */
   fail(result: RequestResult, error: unknown, failure = failureOf(error)): void {
     this.abandon(result);
     if (!this.isAnswered) return this.refuse(failure);
@@ -223,20 +227,20 @@ export abstract class Proxied implements Repeatable, CallListener, Placed {
     this.host.report(error, this.request);
   }
 
-  /** Cuts the connection for a routine reason, which goes to `onError` but not to the log. */
+  /** Closes the connection for a routine reason, which goes to `onError` but not to the log. */
   drop(error: unknown): void {
     this.abandon(ABORTED);
     this.cut(error);
     this.host.mention(error, this.request);
   }
 
-  /** Ends it, and with it what the server is doing. More than once is harmless. */
+  /** Ends the request and aborts the call to the server. Idempotent. */
   protected abandon(result: RequestResult): void {
     this.call?.abandon();
     this.end(result);
   }
 
-  /** Frees the server. More than once is harmless. */
+  /** Releases the server. Idempotent. */
   protected end(result: RequestResult): void {
     this.isOver = true;
     this.#leaveQueue?.abort();

@@ -42,7 +42,7 @@ const KEYS = `${SERVERS_KEYS} sticky trustedProxies forwarded preserveHost tls s
   requestHeaders responseHeaders connectTimeoutMs idleTimeoutMs maxHeaderBytes` as const;
 const COOKIE_KEYS = 'maxIdleMs maxLifeMs path domain secure sameSite whenUnavailable';
 
-/** The servers, the connections to them, and what is under way. */
+/** The state that all requests of a reverse proxy share: settings, servers, connections and requests in flight. */
 export class ProxyHost {
   readonly pool: ServerPool;
   readonly sessions: CookieSessions<HttpRequest> | undefined;
@@ -57,7 +57,7 @@ export class ProxyHost {
   readonly requestHeaders: ((request: IncomingMessage) => Changes) | undefined;
   readonly responseHeaders: ((answer: IncomingMessage, request: IncomingMessage) => Changes) | undefined;
   isClosing = false;
-  /** Each connection is looked at once. */
+  /** Client information, cached per connection. */
   readonly #clients = new WeakMap<Socket, Client>();
   readonly #trusted: (address: string) => boolean;
   readonly #page: NonNullable<ReverseProxyOptions['errorPage']>;
@@ -94,11 +94,11 @@ export class ProxyHost {
       this.agents = new Agents(agentSettings(options, this.pool));
       if (sticky !== undefined && 'cookie' in sticky) {
         this.sessions = sessionsOf(this.pool, sticky);
-        // A retry needs only `pick` and the balancers inside.
+        // The cast is safe: a retry uses only `pick` and the inner balancers.
         if (sticky.whenUnavailable === 'refuse') this.retryBalancer = this.sessions as unknown as Balancer<HttpRequest>;
       }
     } catch (error) {
-      void this.pool.close(); // its checks and its source have begun
+      void this.pool.close(); // the pool has already started its health checks and discovery
       throw error;
     }
     this.deadlines = new Deadlines({
@@ -123,7 +123,7 @@ export class ProxyHost {
     open.add(one);
     const { firstList } = this.pool;
     if (firstList === undefined) return one.begin();
-    one.request.pause(); // the program may listen to its body, which would be gone
+    one.request.pause(); // otherwise an application's `data` listener would consume the body
     void firstList.then(() => one.begin());
   }
 
@@ -144,25 +144,25 @@ export class ProxyHost {
     return client;
   }
 
-  /** Reports what needs no warning, such as a malformed request. */
+  /** Reports a routine error, such as a malformed request, but only if `onError` is set. */
   mention(error: unknown, request: IncomingMessage): void {
     if (this.#hearsAll) this.report(error, request);
   }
 
-  /** Reports why a client got the page for errors. */
+  /** Reports why a client got the error page. */
   refused({ status, error }: ProxyFailure, request: IncomingMessage): void {
     if (status === 400) this.mention(error, request);
     else this.report(error, request);
   }
 
-  /** What a client gets when no server has answered. */
+  /** Builds the error response for a request that no server answered. */
   pageFor(failure: ProxyFailure, request: IncomingMessage): { headers: Record<string, string>; body: string } {
     const { type, body } = this.#ownPage(failure, request) ?? errorPage(failure, request);
     const length = String(Buffer.byteLength(body));
     return { headers: { 'Content-Type': type, 'Content-Length': length, 'Cache-Control': 'no-store' }, body };
   }
 
-  /** The page of the program; undefined when there is an error in it. */
+  /** Renders the page of the `errorPage` option. Returns `undefined` if it throws or is invalid. */
   #ownPage(failure: ProxyFailure, request: IncomingMessage): ErrorPage | undefined {
     try {
       return checkPage(this.#page(failure, request));
@@ -210,7 +210,7 @@ function sessionsOf(
   { cookie, secret = randomBytes(32), ...options }: StickyCookie,
 ): CookieSessions<HttpRequest> {
   const signer = hmacSigner(secret);
-  // An id is signed for another purpose than a cookie, so that neither can stand for the other.
+  // The prefix separates server id signatures from cookie signatures, so that neither can be used as the other.
   return new CookieSessions(pool.balancer, {
     ...pickOptions(options, COOKIE_KEYS),
     name: cookie,

@@ -11,44 +11,44 @@ import {
   type Fields,
 } from './fields.js';
 
-/** Who has opened a connection to the proxy. */
+/** The peer of an incoming connection. */
 export interface Client {
   readonly address: string;
   readonly proto: 'http' | 'https';
-  /** Whether it is a proxy whose word is taken for where requests come from. */
+  /** Whether the peer is a trusted proxy, whose forwarding headers are accepted. */
   readonly isTrusted: boolean;
 }
 
-/** How a request is passed on. */
+/** The settings for forwarding one request. */
 export interface RequestHeadOptions {
   readonly client: Client;
-  /** The name of the server, as in the field `Host`. */
+  /** The server's host, in the format of the `Host` header. */
   readonly host: string;
-  /** Whether the server gets the `Host` of the client in its place, if that has sent one. */
+  /** Whether to send the client's `Host` header, if any, instead of `host`. */
   readonly preserveHost: boolean;
   /** Whether `Forwarded` is written besides `X-Forwarded-For`, `-Host` and `-Proto`. */
   readonly forwarded: boolean;
-  /** The cookies for the server; undefined for those of the client. */
+  /** The `Cookie` header to send; `undefined` forwards the client's. */
   readonly cookie: string | undefined;
-  /** What the option `requestHeaders` asks for. */
+  /** The changes from the `requestHeaders` option. */
   readonly changes: Changes | undefined;
-  /** What the proxy asks of the server for its own connection, such as `Upgrade`. */
+  /** The hop-by-hop headers that the proxy adds, such as `Upgrade`. */
   readonly own: Fields;
 }
 
-/** A request as it goes to a server, without its body. */
+/** The method, path and headers of a forwarded request. */
 export interface RequestHead {
   readonly method: string;
   readonly path: string;
   readonly fields: Fields;
-  /** Those of them that are for the proxy's own connection. */
+  /** The hop-by-hop headers that the proxy added to `fields`. */
   readonly own: Fields;
 }
 
 /** The framing of the body, which the proxy writes itself. */
 export type RequestBody = number | 'chunked' | undefined;
 
-/** Fields that the proxy writes itself, or that are meant for it. */
+/** Headers that the proxy sets or consumes itself. */
 const OWN = [
   ...OF_CONNECTION,
   ...['proxy-authorization', 'expect', 'host', 'via', 'forwarded'],
@@ -62,7 +62,7 @@ const OF_PROXIES = [
   ...['x-real-ip', 'x-client-ip', 'x-original-url', 'x-rewrite-url'],
 ];
 
-/** Those that are not passed on: for each, whether that holds for trusted proxies, too. */
+/** Headers that are not forwarded. The value is `true` if the header is dropped even from trusted proxies. */
 const DROPPED: ReadonlyMap<string, boolean> = new Map([
   ...OWN.map((name) => [name, true] as const),
   ...OF_PROXIES.map((name) => [name, false] as const),
@@ -71,12 +71,12 @@ const DROPPED: ReadonlyMap<string, boolean> = new Map([
 /** The characters that are unambiguous in a request target. */
 const TARGET = /^[\x21-\x7e\x80-\xff]+$/;
 
-/** For other methods `node:http` would announce chunks when it is given no length. */
+/** Methods that need no `Content-Length: 0`. For all others, `node:http` would default to chunked encoding. */
 const WITHOUT_BODY: ReadonlySet<string> = new Set(['GET', 'HEAD', 'DELETE', 'OPTIONS', 'TRACE']);
 
 /**
- * Where the body of a request ends. What could be read in two ways is refused: a server that reads it in the other way would take a part
- * of the body for the next request.
+ * Determines a request's body framing. Rejects ambiguous framing, with which a server could read part of the body as
+ * the next request (request smuggling).
  *
  * @throws MalformedError
  */
@@ -97,14 +97,14 @@ export function requestBody(request: IncomingMessage): RequestBody {
   throw new MalformedError('the request has a Content-Length that is not a number');
 }
 
-/** How many more proxies may pass a request on (RFC 9110, section 7.6.2); undefined for any number. */
+/** The request's `Max-Forwards` (RFC 9110, section 7.6.2); `undefined` if there is no limit. */
 export function forwardsLeft({ method, headers }: IncomingMessage): number | undefined {
   if (method !== 'OPTIONS' && method !== 'TRACE') return undefined;
   const left = String(headers['max-forwards']);
   return /^\d{1,15}$/.test(left) ? Number(left) : undefined;
 }
 
-/** The path that is asked for, and the host if the target names one, which then counts (RFC 9112, section 3.2.2). */
+/** Splits the request target into a path and an optional host, which overrides `Host` (RFC 9112, section 3.2.2). */
 function targetOf({ url = '', method }: IncomingMessage): { path: string; host: string | undefined } {
   if (!TARGET.test(url)) throw new MalformedError('the target of the request has characters that must be encoded');
   if (url.startsWith('/') || (url === '*' && method === 'OPTIONS')) return { path: url, host: undefined };
@@ -113,7 +113,11 @@ function targetOf({ url = '', method }: IncomingMessage): { path: string; host: 
   return { path: path.startsWith('/') ? path : `/${path}`, host };
 }
 
-/** @throws MalformedError for a mistake of the client; QuorateError `invalid-option` for one of the program */
+/**
+ * Builds the head of the forwarded request.
+ *
+ * @throws MalformedError if the client is at fault; QuorateError `invalid-option` if the application is
+ */
 export function requestHead(request: IncomingMessage, body: RequestBody, options: RequestHeadOptions): RequestHead {
   const { headers, method = 'GET' } = request;
   const { client, cookie, changes, own } = options;
@@ -124,9 +128,9 @@ export function requestHead(request: IncomingMessage, body: RequestBody, options
   let fields: string[] = [];
   add(fields, request, 'host', options.preserveHost ? host : options.host);
   for (const name in headers) {
-    const key = name.toLowerCase(); // programs write names as they like
+    const key = name.toLowerCase(); // the application may have added names in any case
     if (isDropped(key, client) || named?.has(key) === true) continue;
-    if (key.includes('_') && isDropped(key.replaceAll('_', '-'), client)) continue; // some servers read both as one
+    if (key.includes('_') && isDropped(key.replaceAll('_', '-'), client)) continue; // some servers treat _ as -
     if (key === 'max-forwards' && left !== undefined) fields.push(name, String(left - 1));
     else if (key !== 'cookie' || cookie === undefined) add(fields, request, name, headers[name]);
     else if (cookie !== '') add(fields, request, name, cookie);
@@ -140,13 +144,16 @@ export function requestHead(request: IncomingMessage, body: RequestBody, options
   fields.push(...own);
   if (headers.te !== undefined && /\btrailers\b/i.test(String(headers.te)))
     fields.push('connection', 'te', 'te', 'trailers');
-  // The length comes last: behind it `node:http` changes the bytes of Content-Disposition.
+  // Add the length last, because `node:http` re-encodes a Content-Disposition header that follows it.
   if (body === 'chunked') fields.push('transfer-encoding', 'chunked');
   else if (body !== undefined || !WITHOUT_BODY.has(method)) fields.push('content-length', String(body ?? 0));
   return { method, path: target.path, fields, own };
 }
 
-/** Adds a value of `request.headers`, where a lenient parser or the program may have put anything. */
+/**
+ * Validates and appends a value from `request.headers`, which a lenient parser or the application may have set to
+ * anything.
+ */
 function add(fields: string[], { rawHeaders }: IncomingMessage, name: string, value: unknown): void {
   try {
     addField(fields, name, value, 'request.headers');
@@ -164,7 +171,7 @@ function isDropped(name: string, { isTrusted }: Client): boolean {
 /** Replaces the forwarding headers of an untrusted client. */
 const NOTHING: IncomingMessage['headers'] = {};
 
-/** Where the request comes from: what a trusted proxy says, and behind it what is seen here. */
+/** Adds the forwarding headers: any values from a trusted proxy, followed by this hop. */
 function addForwarded(fields: string[], request: IncomingMessage, host: string, options: RequestHeadOptions): void {
   const { headers, httpVersion } = request;
   const { address, proto, isTrusted } = options.client;

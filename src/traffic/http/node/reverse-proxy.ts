@@ -104,7 +104,7 @@ export interface ReverseProxy extends AsyncDisposable {
  */
 export function reverseProxy(options: ReverseProxyOptions): ReverseProxy {
   const proxy = new ProxyHost(options);
-  // The objects of HTTP/2 stand in for those of HTTP/1.1; `http2StreamOf` is asked where they differ.
+  // HTTP/2 compatibility objects are treated as HTTP/1.1 objects. Code checks `http2StreamOf` where they differ.
   const listener = (
     request: IncomingMessage | Http2ServerRequest,
     response: ServerResponse | Http2ServerResponse,

@@ -11,23 +11,23 @@ import { Proxied } from './proxied.js';
 import type { ProxyHost } from './proxy-host.js';
 import { requestBody } from './request.js';
 
-/** The most that is read of a client before its server agrees. Few clients send anything by then. */
+/** The maximum bytes buffered from a client before the server accepts the upgrade. Few clients send any. */
 const MAX_EARLY_BYTES = 65_536;
 
 const ONLY_GET =
   'only a GET without a body can be upgraded; set shouldUpgradeCallback on the server to forward other requests without an upgrade';
 
 /**
- * A request that goes on with another protocol, such as a WebSocket: once the server agrees, bytes pass both ways until one side leaves.
- * The server counts as busy for as long.
+ * Proxies a protocol upgrade, such as a WebSocket. Once the server accepts, bytes are piped both ways, and the server
+ * counts as busy until one side disconnects.
  */
 export class Upgrade extends Proxied {
   protected isAnswered = false;
   readonly #socket: Duplex;
-  /** Bytes that came before the upgrade. Without reading them, the proxy would not notice that the client leaves. */
+  /** Bytes received before the upgrade. They must be read, or the proxy would not notice a client disconnect. */
   readonly #early: Buffer[];
   #earlyBytes = 0;
-  /** Whether one side has said all, so that only the end is awaited. */
+  /** Whether one side has finished sending, so that the proxy is only waiting for the connection to close. */
   #isAllSaid = false;
 
   constructor(request: IncomingMessage, socket: Duplex, first: Buffer, host: ProxyHost) {
@@ -61,7 +61,7 @@ export class Upgrade extends Proxied {
     if (this.#socket.destroyed) return this.#closed();
     if (this.method !== 'GET' || (requestBody(this.request) ?? 0) !== 0) throw new MalformedError(ONLY_GET);
     const { upgrade = '' } = this.headers;
-    if (/\bh2c\b/i.test(upgrade)) return; // requests in a tunnel of HTTP/2 would pass unchecked
+    if (/\bh2c\b/i.test(upgrade)) return; // requests in an HTTP/2 tunnel would bypass the proxy's checks
     const fields = ['connection', 'upgrade'];
     addField(fields, 'upgrade', upgrade, 'request.headers');
     this.ownFields = fields;
@@ -98,7 +98,7 @@ export class Upgrade extends Proxied {
     this.onProgress();
   }
 
-  /** The server does not want to change: its answer is passed on, and is the last one of both connections. */
+  /** The server declined the upgrade. Forwards its response, and then closes both connections. */
   onAnswer(head: AnswerHead, answer: IncomingMessage): void {
     if (this.asksAnother(head)) return;
     const length = head.length === undefined ? [] : ['Content-Length', head.length];
@@ -113,7 +113,7 @@ export class Upgrade extends Proxied {
     this.#awaitClient();
   }
 
-  /** Returns whether it could. */
+  /** Writes the response head to the client. Returns `false` if the request failed instead. */
   #writeHead(head: AnswerHead, answer: IncomingMessage, own: Fields): boolean {
     try {
       this.changeFields(head, answer);

@@ -3,30 +3,35 @@ import { systemClock } from '../../../base/core/system.js';
 import { deferred, waitAtMost } from '../../../base/waiting/index.js';
 import { restoreBody } from './parsed-body.js';
 
-/** How much of a body is still read after the answer, to keep the connection. As much as a call may have by default. */
+/**
+ * How much of a request body is drained after the response, to keep the connection reusable. Equals the default RPC
+ * size limit.
+ */
 export const MAX_DRAINED_BYTES = 8 << 20;
 
-/** How long a client that sends more than that has to read the answer, before its connection is closed. */
+/**
+ * How long a client that exceeds {@link MAX_DRAINED_BYTES} gets to read the response before its connection is closed.
+ */
 const LINGER_MS = 2000;
 
-/** How much is read before the handler asks for it. */
+/** How much of the body is buffered before the handler reads it. */
 const READ_AHEAD = { highWaterMark: 64 << 10, size: (piece: Uint8Array) => piece.length };
 
-/** The body of a request of Node.js: it goes to the handler, and what the handler leaves is drained. */
+/** Streams a Node.js request body to the handler, and drains any part that the handler does not read. */
 export class Upload {
   readonly #incoming: IncomingMessage;
   readonly #onLost: (error: unknown) => void;
-  /** Where the pieces go; `null` when nobody wants them. */
+  /** The stream that receives the chunks; `null` if they are discarded. */
   #target: { readonly stream: ReadableStream; readonly controller: ReadableStreamDefaultController } | null = null;
   #isDraining = false;
 
-  /** @param onLost - told when the handler reads a body that a middleware has used up */
+  /** @param onLost - called when the handler reads a body that middleware has consumed */
   constructor(incoming: IncomingMessage, onLost: (error: unknown) => void) {
     this.#incoming = incoming;
     this.#onLost = onLost;
   }
 
-  /** Whether more may be still to come than is drained. */
+  /** Whether the rest of the body may exceed {@link MAX_DRAINED_BYTES}. */
   get mayBeTooLong(): boolean {
     const { complete, headers } = this.#incoming;
     if (complete) return false;
@@ -34,7 +39,7 @@ export class Upload {
     return this.#incoming.httpVersionMajor > 1 || Number(headers['content-length']) > MAX_DRAINED_BYTES;
   }
 
-  /** The body for the handler. If a middleware has read it, `headers` are changed to describe what is left. */
+  /** Returns the body for the handler. If middleware has consumed it, rebuilds it and updates `headers` to match. */
   body(headers: Headers): ReadableStream<Uint8Array> | Uint8Array {
     if (!this.#incoming.readableDidRead) return this.#incoming.readableEnded ? new Uint8Array(0) : this.#stream();
     try {
@@ -44,11 +49,14 @@ export class Upload {
         this.#onLost(error);
         throw error;
       };
-      return new ReadableStream({ pull }, { highWaterMark: 0 }); // no fault, unless the handler needs the body
+      return new ReadableStream({ pull }, { highWaterMark: 0 }); // fails only if the handler reads the body
     }
   }
 
-  /** Reads the rest, once the answer is written. Resolves with false if there is too much: the connection must then be closed. */
+  /**
+   * Drains the body after the response is written. Resolves with `false` if it is too long, and the connection must
+   * then be closed.
+   */
   async drain(): Promise<boolean> {
     const incoming = this.#incoming;
     const { socket } = incoming;
@@ -65,7 +73,7 @@ export class Upload {
       tooLong.resolve();
     });
     incoming.once('end', end);
-    socket.once('close', end); // after the answer, Node.js no longer tells the request
+    socket.once('close', end); // after the response, the request no longer gets `close`
     if (!this.mayBeTooLong) await tooLong.promise;
     const hasEnded = await waitAtMost({ clock: systemClock, timeoutMs: LINGER_MS }, ended.promise);
     socket.off('close', end);
@@ -87,7 +95,7 @@ export class Upload {
     this.#target = { stream, controller };
     const cut = (): void => this.#fail('the client left before it had sent the whole body');
     incoming.on('data', (piece: Buffer | string) => this.#take(piece));
-    incoming.once('aborted', cut).once('close', cut); // HTTP/2 ends a body that was aborted like a whole one
+    incoming.once('aborted', cut).once('close', cut); // HTTP/2 emits `end` even for an aborted body
     incoming.once('end', () => {
       this.#target?.controller.close();
       this.#target = null;
