@@ -46,12 +46,15 @@ export type CommitOutput =
   /** A participant did not do what was decided. */
   | { readonly type: 'heuristic'; readonly report: HeuristicReport };
 
-/** A further output of a machine that was created with an identity: a node may have forgotten a transaction. */
+/**
+ * Additional outputs of a machine created with a journal identity. Each reports that a node may have lost its records
+ * of a transaction.
+ */
 export type JournalLost =
   | { readonly type: 'journalLost'; readonly transaction: string; readonly acceptor: NodeId }
-  /** This coordinator began it with another journal, and now tells the participant to abort. */
+  /** This coordinator began the transaction with a different journal, and now tells the participant to abort. */
   | { readonly type: 'decisionLost'; readonly transaction: string; readonly participant: NodeId }
-  /** This coordinator began it with a decision log, and cannot answer the participant without that log. */
+  /** This coordinator began the transaction with a decision log, and cannot answer the participant without that log. */
   | { readonly type: 'logMissing'; readonly transaction: string; readonly participant: NodeId };
 
 /** Reports a participant whose outcome differs from the transaction's decision. An operator must repair the data. */
@@ -126,7 +129,7 @@ export interface CommitProtocol<Message, Write, State> {
   status(state: State): CommitStatus;
   /** Where decisions are recorded, if the machine emits `record` outputs. */
   readonly decisions?: DecisionLog;
-  /** The acceptors, which all nodes must list alike. @internal */
+  /** The acceptors. All nodes must have the same list. @internal */
   readonly acceptors?: readonly NodeId[];
 }
 
@@ -159,7 +162,7 @@ export interface DecisionLog {
   unfinished(): Promise<readonly DecisionRecord[]>;
 }
 
-/** The status of a node at which these wait. */
+/** Builds a node's status from its waiting transactions. */
 export function statusOf(transactions: Iterable<WaitingTransaction>): CommitStatus {
   const waiting = [...transactions];
   const inDoubt = waiting.filter(({ role }) => role === 'participant').map(({ transaction }) => transaction);

@@ -1,10 +1,10 @@
 import type { DecisionLog, DecisionRecord } from './protocol.js';
 import type { Answer, RepeatedCalls, ReportProblem } from './repeated-calls.js';
 
-/** After how many attempts in a row a failure is reported: after 3 to 6 seconds, since an election takes some. */
+/** Consecutive failures before one is reported. That takes 3 to 6 seconds, which allows for a leader election. */
 const REPORTED_AFTER = 7;
 
-/** Asks a {@link DecisionLog} for a machine, until it answers. */
+/** Calls a {@link DecisionLog} on behalf of a protocol machine, retrying until each call succeeds. */
 export class Recorder {
   readonly #decisions: DecisionLog;
   readonly #answer: Answer;
@@ -18,23 +18,23 @@ export class Recorder {
     this.#repeated = repeated;
   }
 
-  /** Records a decision, and answers with the one that counts. */
+  /** Proposes a decision, and passes the winning decision to the machine. */
   record({ transaction, attempt, decision, participants }: DecisionRecord): void {
     const wanted = { transaction, attempt, decision, participants };
     this.#repeat(async () => {
       const found = await this.#decisions.record(wanted);
-      // Who asked about an abort must hear of it, and who takes part in a commit.
+      // An abort goes to the participants of this proposal, a commit to the participants of the winning record.
       const counts = found.decision === 'aborted' ? { ...wanted, decision: found.decision } : found;
       this.#answer({ type: 'recorded', ...counts });
     });
   }
 
-  /** Forgets a transaction that is over everywhere. */
+  /** Marks a transaction as finished on all participants. */
   forget(transaction: string): void {
     this.#repeat(() => this.#decisions.forget(transaction));
   }
 
-  /** Goes on with what other coordinators, or this one before a restart, have not finished. */
+  /** Resumes the commits that other coordinators, or this one before a restart, left unfinished. */
   resume(): void {
     this.#repeat(async () => {
       for (const found of await this.#decisions.unfinished()) this.#answer({ type: 'recorded', ...found });

@@ -1,8 +1,8 @@
-/** How many committed transactions a node remembers after they are over: once to twice this. */
+/** The size of one generation. A node retains between one and two generations of finished commits. */
 const GENERATION = 10_000;
 
 /**
- * A value for each of the latest committed transactions that are over. Plain data.
+ * A bounded, two-generation map of the most recently finished commits, as plain data.
  *
  * @inline
  */
@@ -12,7 +12,7 @@ export interface Remembered<Value> {
   count: number;
 }
 
-/** The memory of a node that has never run. */
+/** Creates an empty history. */
 export const nothingRemembered = <Value>(): Remembered<Value> => ({ recent: {}, older: {}, count: 0 });
 
 /** Adds a transaction. When the recent generation is full, it replaces the older one. */
@@ -22,7 +22,7 @@ export function remember<Value>(remembered: Remembered<Value>, transaction: stri
   Object.assign(remembered, { recent: {}, older: remembered.recent, count: 0 });
 }
 
-/** The value of a transaction, unless it is forgotten. */
+/** The value of a transaction, or `undefined` if it is unknown or was evicted. */
 export function recall<Value>(remembered: Remembered<Value> | undefined, transaction: string): Value | undefined {
   return remembered?.recent[transaction] ?? remembered?.older[transaction];
 }

@@ -3,20 +3,20 @@ import { reasonOf } from '../../../base/core/reason.js';
 import { retryForever } from '../../../base/waiting/index.js';
 import type { CommitCommand } from './protocol.js';
 
-/** Gives the result of a call to the machine. */
+/** Passes the result of a call to the protocol machine. */
 export type Answer = (command: CommitCommand) => void;
 
-/** Reports that something failed: the message says what, and `cause` is the error. */
+/** Reports a failure. The error's message names the operation, and its `cause` is the original error. */
 export type ReportProblem = (transaction: string | null, error: Error) => void;
 
 const BACK_OFF = { backoffMs: 100, maxBackoffMs: 10_000 };
 
-/** An error that says what failed. */
+/** Wraps an error with a description of the failed operation. */
 export function problemOf(what: string, cause: unknown): Error {
   return new Error(`${what}: ${reasonOf(cause)}`, { cause });
 }
 
-/** Calls that a node repeats in the background after any error, until they succeed or the node closes. */
+/** Retries calls in the background after any error, until they succeed or the node closes. */
 export class RepeatedCalls {
   readonly #clock: Clock;
   readonly #closing = new AbortController();
@@ -25,7 +25,11 @@ export class RepeatedCalls {
     this.#clock = clock;
   }
 
-  /** Never rejects. @param what - begins the message of each error */
+  /**
+   * Retries `call` until it succeeds. Never rejects.
+   *
+   * @param description - the prefix of each error message
+   */
   async run(what: string, call: () => Promise<void>, failed: (error: Error, attempts: number) => void): Promise<void> {
     const { signal } = this.#closing;
     let attempts = 0;
@@ -33,14 +37,14 @@ export class RepeatedCalls {
       try {
         if (!signal.aborted) await call();
       } catch (cause) {
-        throw problemOf(what, cause); // also for `closed`: the user's own resource may be opened again
+        throw problemOf(what, cause); // retry `closed` errors too: the user's resource may be reopened
       }
     };
     const report = (error: unknown): void => failed(error as Error, ++attempts);
-    await retryForever({ ...BACK_OFF, clock: this.#clock, signal }, attempt, report).catch(() => {}); // it was closed
+    await retryForever({ ...BACK_OFF, clock: this.#clock, signal }, attempt, report).catch(() => {}); // rejects only on close
   }
 
-  /** Repeats nothing from now on. A call that is under way ends, and its answer counts for nothing. */
+  /** Stops all retries. A call in flight runs to completion, but its result is ignored. */
   close(): void {
     this.#closing.abort();
   }

@@ -7,7 +7,7 @@ import type { CommittedCommand, StateMachine } from '../../../replication/log/st
 import { decision, participants, transaction } from './names.js';
 import type { DecisionLog, DecisionRecord } from './protocol.js';
 
-/** How many decisions are known after they are over: once to twice this. */
+/** The size of one generation. The table retains between one and two generations of finished decisions. */
 const REMEMBERED = 100_000;
 
 type Command =

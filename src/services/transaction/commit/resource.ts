@@ -17,13 +17,16 @@ export interface StuckTransaction {
 
 const OUTCOMES: readonly unknown[] = ['committed', 'aborted', 'mixed'] satisfies HeuristicOutcome[];
 
-/** Calls a {@link Participant} for a machine: one thing at a time for each transaction, and endings until they succeed. */
+/**
+ * Calls a {@link Participant} on behalf of a protocol machine. Calls are serialized per transaction, and `commit` and
+ * `abort` are retried until they succeed.
+ */
 export class Resource {
   readonly #participant: Participant;
   readonly #journal: CommitJournal;
   readonly #answer: Answer;
   readonly #report: ReportProblem;
-  /** The last call for each transaction that has one. */
+  /** The tail of each transaction's call queue. */
   readonly #calls = new Map<string, Promise<void>>();
   readonly #stuck = new Map<string, StuckTransaction>();
   readonly #repeated: RepeatedCalls;
@@ -42,19 +45,19 @@ export class Resource {
     this.#answer = answer;
   }
 
-  /** What the participant fails to end now. */
+  /** The transactions that the participant is currently failing to commit or abort. */
   get stuck(): readonly StuckTransaction[] {
     return [...this.#stuck.values()];
   }
 
-  /** Has the participant prepare, and answers with its vote. */
+  /** Calls the participant's `prepare`, and submits its vote. */
   prepare(transaction: string): void {
     this.#queue(transaction, async () => {
       this.#answer({ type: 'voted', transaction, vote: await this.#voteOn(transaction) });
     });
   }
 
-  /** Has the participant commit or abort, and answers when it has. */
+  /** Calls the participant's `commit` or `abort`, and submits `ended` on success. */
   end(transaction: string, decision: CommitDecision): void {
     const end = async (): Promise<void> => {
       const byHand = this.#journal.settlements.get(transaction);
@@ -73,9 +76,10 @@ export class Resource {
   }
 
   /**
-   * Has the participant end its part before the decision is known. That is written down first: the decision may come at any time.
+   * Commits or aborts the participant's work before the decision is known. The settlement is journaled first, because
+   * the decision may arrive at any time.
    *
-   * @throws what the participant throws
+   * @throws any error of the participant
    */
   settle(settlement: Settlement): Promise<void> {
     const { transaction, settled } = settlement;
@@ -108,7 +112,7 @@ export class Resource {
 
   async #call(transaction: string, decision: CommitDecision): Promise<Ending> {
     const ending = await this.#participant[decision === 'committed' ? 'commit' : 'abort'](transaction);
-    return OUTCOMES.includes(ending) ? ending : undefined; // such as what a driver resolved with
+    return OUTCOMES.includes(ending) ? ending : undefined; // ignore other values, such as a driver's result
   }
 }
 

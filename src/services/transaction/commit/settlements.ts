@@ -22,7 +22,7 @@ export interface Settlement {
 /** A {@link Settlement} as the journal keeps it. */
 export type SettlementRecord = Settlement & { readonly type: 'settlement' };
 
-/** How many are kept. */
+/** The maximum number of settlements retained. */
 const MAX_SETTLEMENTS = 1000;
 
 /** The longest reason, in characters. */
@@ -40,7 +40,7 @@ const RECORD: Kinds<SettlementRecord> = {
   },
 };
 
-/** The settlement that a record of a journal is; `undefined` for those of protocols. */
+/** Parses a journal record as a settlement. Returns `undefined` for a protocol's record. */
 export function parseSettlement(given: unknown): SettlementRecord | undefined {
   return parseKind(given, RECORD);
 }
@@ -54,11 +54,11 @@ export function checkSettlement(decision: CommitDecision, reason: string): void 
     throw new InvalidOptionError('reason', reason, allowed);
 }
 
-/** What operators ended by hand on a node: the last thousand. */
+/** The last 1,000 manual settlements on a node. */
 export class Settlements {
   readonly #all = new Map<string, Settlement>();
 
-  /** The first one first. */
+  /** All settlements, oldest first. */
   get all(): readonly Settlement[] {
     return [...this.#all.values()];
   }
@@ -67,7 +67,7 @@ export class Settlements {
     return this.#all.get(transaction);
   }
 
-  /** Adds one or replaces it. When there are too many, the oldest goes whose decision is known. */
+  /** Adds or replaces a settlement. Over the limit, evicts the oldest settlement whose decision is known. */
   set({ transaction, settled, reason, at, decided }: Settlement): void {
     this.#all.set(transaction, { transaction, settled, reason, at, decided });
     if (this.#all.size <= MAX_SETTLEMENTS) return;
@@ -76,8 +76,8 @@ export class Settlements {
   }
 
   /**
-   * @throws QuorateError with code `settled`: it was ended by hand in the other way
-   * @throws OverloadedError when all that are kept wait for their decisions
+   * @throws QuorateError with code `settled` if the transaction was already settled with the opposite decision
+   * @throws OverloadedError if the list is full and every entry still awaits its decision
    */
   check(transaction: string, decision: CommitDecision): void {
     const before = this.#all.get(transaction);

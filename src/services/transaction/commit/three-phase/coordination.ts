@@ -5,14 +5,17 @@ import type { CommitCommand } from '../protocol.js';
 import type { ResolvedThreePhaseOptions } from './options.js';
 import type { ThreePhaseMessage, ThreePhaseRecord, ThreePhaseState } from './state.js';
 
-/** The coordinator of three-phase commit. It writes nothing down: the participants can end a transaction without it. */
+/**
+ * The coordinator of three-phase commit. It persists nothing, because the participants can end a transaction without
+ * it.
+ */
 export class Coordination extends Role<
   ThreePhaseState,
   ResolvedThreePhaseOptions,
   ThreePhaseMessage,
   ThreePhaseRecord
 > {
-  /** A program wants a transaction committed. */
+  /** Handles a request to commit a transaction. */
   begin({ transaction, attempt, participants }: CommitCommand & { type: 'commit' }): void {
     const { coordinated } = this.state;
     const { maxTransactions: limit } = this.options;
@@ -24,7 +27,10 @@ export class Coordination extends Role<
     this.#ask(transaction);
   }
 
-  /** A participant votes. No participant pre-commits before all have voted yes, so that an abort needs no quorum until then. */
+  /**
+   * Handles a participant's vote. No participant pre-commits before all have voted yes, so that an abort needs no
+   * quorum until then.
+   */
   vote(from: NodeId, { transaction, attempt, vote }: ThreePhaseMessage & { type: 'vote' }): void {
     const open = this.state.coordinated[transaction];
     if (open?.attempt !== attempt || open.phase !== 'voting') return;
@@ -37,7 +43,7 @@ export class Coordination extends Role<
     this.#ask(transaction);
   }
 
-  /** A participant says how far it is: it has pre-committed, or others have ended the transaction. */
+  /** Handles a participant's phase report: it has pre-committed, or the participants have already decided. */
   hear(from: NodeId, { transaction, attempt, standing }: ThreePhaseMessage & { type: 'standing' }): void {
     const open = this.state.coordinated[transaction];
     if (open === undefined) return;
@@ -51,8 +57,9 @@ export class Coordination extends Role<
   }
 
   /**
-   * Repeats what was not answered. Once it has asked for pre-commits it can no more abort by itself. Without any vote it
-   * ends its attempt and gives no answer: an earlier attempt may have committed.
+   * Resends unanswered requests, and handles timeouts. After requesting pre-commits, the coordinator may no longer
+   * abort on its own. If no vote has arrived, it ends this attempt without answering the caller, because an earlier
+   * attempt may have committed.
    */
   round(): void {
     for (const [transaction, open] of Object.entries(this.state.coordinated)) {

@@ -30,7 +30,7 @@ export interface ThreePhaseOptions {
   readonly quorums?: (participants: number) => CommitQuorums;
 }
 
-/** {@link ThreePhaseOptions}, checked and complete. */
+/** {@link ThreePhaseOptions}, validated and with defaults. */
 export interface ResolvedThreePhaseOptions extends RoundOptions {
   readonly quorums: (participants: number) => CommitQuorums;
 }

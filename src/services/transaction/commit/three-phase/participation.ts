@@ -16,9 +16,9 @@ import {
 } from './state.js';
 
 /**
- * A participant of three-phase commit with quorums (Skeen 1982). When the coordinator is silent, each participant may end the
- * transaction: it asks the others how far they are, and gathers a quorum for a commit or for an abort. A participant helps towards
- * one of the two for good, and the quorums overlap, so that not both come about.
+ * A participant of three-phase commit with quorums (Skeen 1982). When the coordinator is silent, each participant may
+ * end the transaction: it polls the others for their phases, and gathers a commit or abort quorum. A participant joins
+ * only one of the two quorums, permanently, and they overlap, so at most one can form.
  */
 export class Participation extends Role<
   ThreePhaseState,
@@ -26,7 +26,7 @@ export class Participation extends Role<
   ThreePhaseMessage,
   ThreePhaseRecord
 > {
-  /** The coordinator wants a vote. While an earlier attempt may still commit, there is no answer. */
+  /** Handles a vote request. Sends no reply while an earlier attempt may still commit. */
   prepare(from: NodeId, { transaction, attempt, participants }: ThreePhaseMessage & { type: 'prepare' }): void {
     const joined = this.state.joined[transaction];
     const vote = (answer: 'yes' | 'no'): void =>
@@ -44,21 +44,21 @@ export class Participation extends Role<
     } else if (joined.phase === 'prepared') vote('yes');
   }
 
-  /** The resource here has voted. One that has only read takes part to the end, like the others. */
+  /** Handles the local resource's vote. A `read-only` vote counts as `yes`, so the node takes part to the end. */
   voted(transaction: string, vote: Vote): void {
     const joined = this.state.joined[transaction];
     if (joined?.phase !== 'preparing') return;
     const { attempt, coordinator } = joined;
     if (vote !== 'no') this.#become(transaction, joined, 'prepared');
     else {
-      // Nothing is kept: it may have committed and forgotten this, and be asked again by a late message.
+      // Keep no record: this may be a late request for a transaction that was already committed and forgotten.
       delete this.state.joined[transaction];
       this.effects.outputAtOnce({ type: 'end', transaction, decision: 'aborted' });
     }
     this.effects.send(coordinator, { type: 'vote', transaction, attempt, vote: vote === 'no' ? 'no' : 'yes' });
   }
 
-  /** Another node gathers a quorum for a decision. */
+  /** Handles a pre-commit or pre-abort request from a node that is gathering a quorum. */
   pre(from: NodeId, { transaction, attempt, decision }: ThreePhaseMessage & { type: 'pre' }): void {
     const joined = this.state.joined[transaction];
     if (joined?.attempt !== attempt || joined.phase === 'preparing') return;
@@ -66,7 +66,7 @@ export class Participation extends Role<
     this.effects.send(from, { type: 'standing', transaction, attempt, standing: joined.phase });
   }
 
-  /** Another node knows the decision. */
+  /** Handles a decision received from another node. */
   decided({ transaction, attempt, decision }: Attempt & { readonly decision: CommitDecision }): void {
     const joined = this.state.joined[transaction];
     if (joined?.attempt === attempt && !isDecided(joined.phase)) this.#become(transaction, joined, decision);
@@ -75,7 +75,7 @@ export class Participation extends Role<
       this.effects.outputAtOnce({ type: 'end', transaction, decision });
   }
 
-  /** Another participant is in doubt, or wants to know whether it can forget the transaction. */
+  /** Handles a poll from a participant that is in doubt, or is checking whether it can forget the transaction. */
   poll(from: NodeId, message: ThreePhaseMessage & { type: 'poll' }): void {
     const { transaction, attempt, participants, standing } = message;
     let joined = this.state.joined[transaction];
@@ -83,13 +83,13 @@ export class Participation extends Role<
       return this.effects.send(from, { type: 'standing', transaction, attempt, standing: 'committed' });
     }
     if (joined !== undefined && joined.attempt !== attempt) {
-      // The work here belongs to another attempt, so this one can never get all votes.
+      // The local work belongs to another attempt, so the polled attempt can never get all votes.
       return this.effects.send(from, { type: 'standing', transaction, attempt, standing: 'aborted' });
     }
     if (isDecided(standing)) this.decided({ transaction, attempt, decision: standing });
     else if (joined === undefined || joined.phase === 'preparing') {
       joined ??= this.state.joined[transaction] = joining({ attempt, participants }, 'preparing');
-      this.#become(transaction, joined, 'aborted'); // it has not voted, so no participant can have committed
+      this.#become(transaction, joined, 'aborted'); // this node has not voted, so no participant can have committed
     }
     const phase = joined?.phase ?? 'unknown';
     if (phase !== 'preparing') {
@@ -97,7 +97,7 @@ export class Participation extends Role<
     }
   }
 
-  /** Another participant says how far it is. */
+  /** Handles another participant's phase report. */
   hear(from: NodeId, { transaction, attempt, standing }: ThreePhaseMessage & { type: 'standing' }): void {
     const joined = this.state.joined[transaction];
     if (joined?.attempt !== attempt || !joined.participants.includes(from)) return;
@@ -107,7 +107,7 @@ export class Participation extends Role<
     this.#decideByQuorum(transaction, joined);
   }
 
-  /** The resource here has committed or aborted. */
+  /** Called when the local resource has committed or aborted. */
   ended(transaction: string, heuristic: HeuristicOutcome | null): void {
     const joined = this.state.joined[transaction];
     if (!joined?.isEnding || !isDecided(joined.phase)) return;
@@ -117,13 +117,16 @@ export class Participation extends Role<
     this.effects.outputAtOnce({ type: 'heuristic', report });
   }
 
-  /** The resource had this transaction prepared when the node opened. Unless that was written down, it never voted. */
+  /**
+   * Handles a transaction that the resource had prepared at startup. Without a journal record the node never voted, so
+   * it aborts.
+   */
   found(transaction: string): void {
     if (this.state.joined[transaction] !== undefined) return;
     this.effects.outputAtOnce({ type: 'end', transaction, decision: 'aborted' });
   }
 
-  /** Begins again with what the journal holds: the resource may not have done what it was told. */
+  /** Reapplies the decisions in the journal, because the resource may not have carried them out before the restart. */
   override start(): void {
     for (const [transaction, joined] of Object.entries(this.state.joined)) {
       joined.rounds = 1;
@@ -131,7 +134,10 @@ export class Participation extends Role<
     }
   }
 
-  /** Ends transactions whose coordinator is silent, and asks whether others that are decided can be forgotten. */
+  /**
+   * Runs the termination protocol for transactions whose coordinator is silent, and polls whether decided transactions
+   * can be forgotten.
+   */
   round(): void {
     const { maxRounds } = this.options;
     for (const [transaction, joined] of Object.entries(this.state.joined)) {
@@ -145,13 +151,16 @@ export class Participation extends Role<
     }
   }
 
-  /** Skeen's rule, by what the others said last: towards a commit if one has pre-committed, else towards an abort. */
+  /**
+   * Applies Skeen's rule to the last reported phases: move towards commit if any participant has pre-committed,
+   * otherwise towards abort.
+   */
   #gather(transaction: string, joined: Joined): void {
     const { attempt, participants } = joined;
     const { commit, abort } = this.options.quorums(participants.length);
     const [waiting, commits, aborts] = [this.#count(joined, 'prepared'), ...this.#helpers(joined)];
     const canCommit = commits > 0 && commits + waiting >= commit;
-    if (!canCommit && aborts + waiting < abort) return; // blocked until more of them are there
+    if (!canCommit && aborts + waiting < abort) return; // blocked until more participants are reachable
     const decision = canCommit ? 'committed' : 'aborted';
     this.#help(transaction, joined, decision);
     for (const id of this.#others(joined)) {
@@ -191,7 +200,7 @@ export class Participation extends Role<
     }
   }
 
-  /** It helps towards one decision for good. */
+  /** Moves to `pre-committed` or `pre-aborted`. The choice is permanent. */
   #help(transaction: string, joined: Joined, decision: CommitDecision): void {
     if (joined.phase !== 'prepared') return;
     this.#become(transaction, joined, decision === 'committed' ? 'pre-committed' : 'pre-aborted');
@@ -210,7 +219,9 @@ export class Participation extends Role<
     this.effects.output({ type: 'end', transaction, decision });
   }
 
-  /** No node will ask: all others know the decision, or have forgotten it. */
+  /**
+   * Forgets a transaction once all other participants know the decision or have forgotten it, so that none will ask.
+   */
   #forgetIfOver(transaction: string, joined: Joined): void {
     const isOver = (id: NodeId): boolean => {
       const standing = joined.standings[id];

@@ -86,7 +86,7 @@ function* waitingIn({ id, coordinated, joined }: ThreePhaseState): Generator<Wai
   }
 }
 
-/** Three-phase commit as a machine: a coordinator, and a participant that can take its place. */
+/** The three-phase commit state machine: a coordinator, and a participant that can take over from it. */
 class ThreePhaseMachine extends LoopingMachine<ThreePhaseMessage, ThreePhaseRecord, ThreePhaseState> {
   protected readonly coordination: Coordination;
   protected readonly participation: Participation;

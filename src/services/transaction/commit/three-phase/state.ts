@@ -4,8 +4,8 @@ import { nothingRemembered, recall, recallAll, remember, type Remembered } from 
 import type { Attempt } from '../two-phase/messages.js';
 
 /**
- * How far a participant is. `preparing`: its resource has not voted. `prepared`: it has voted yes. `pre-committed`, `pre-aborted`: it
- * helps towards a commit or an abort, and never towards the other one.
+ * A participant's phase. `preparing`: its resource has not voted. `prepared`: it has voted yes. `pre-committed`,
+ * `pre-aborted`: it has joined the commit or the abort quorum, and never joins the other.
  */
 export type Phase = 'preparing' | 'prepared' | 'pre-committed' | 'pre-aborted' | CommitDecision;
 
@@ -40,7 +40,7 @@ export interface Coordinated {
   readonly attempt: number;
   readonly participants: readonly NodeId[];
   phase: 'voting' | 'pre-committing';
-  /** Who has voted yes, then who has pre-committed. */
+  /** The participants that have voted yes or, while `pre-committing`, have pre-committed. */
   reached: readonly NodeId[];
   rounds: number;
 }
@@ -48,14 +48,14 @@ export interface Coordinated {
 /** A transaction in which a node takes part. */
 export interface Joined {
   readonly attempt: number;
-  /** Who wants the vote. */
+  /** The node that requested the vote. */
   readonly coordinator: NodeId;
   readonly participants: readonly NodeId[];
   phase: Phase;
   /** Whether the resource was told to commit or abort, and has not answered. */
   isEnding: boolean;
   rounds: number;
-  /** What the others said last. */
+  /** The last phase that each other participant reported. */
   standings: Record<NodeId, Standing>;
 }
 
@@ -74,13 +74,13 @@ export function initialThreePhaseState(id: NodeId): ThreePhaseState {
   return { id, coordinated: {}, joined: {}, timers: { round: -Infinity } };
 }
 
-/** Folds a record of the journal into a state. */
+/** Applies a journal record to a state. */
 export function replayThreePhase(state: ThreePhaseState, record: ThreePhaseRecord): void {
   if (record.type === 'forgotten') forget(state, record.transaction);
   else state.joined[record.transaction] = joining(record, record.phase);
 }
 
-/** A transaction is over everywhere: a participant remembers only that it was committed. */
+/** Removes a transaction that has finished on all nodes, and adds it to the history if it committed. */
 export function forget(state: ThreePhaseState, transaction: string): void {
   const isCommitted = state.joined[transaction]?.phase === 'committed';
   delete state.joined[transaction];
@@ -88,12 +88,12 @@ export function forget(state: ThreePhaseState, transaction: string): void {
   remember((state.remembered ??= nothingRemembered()), transaction, true);
 }
 
-/** Whether a transaction was committed here and is over. */
+/** Whether the history lists the transaction as committed and finished. */
 export function remembers({ remembered }: ThreePhaseState, transaction: string): boolean {
   return recall(remembered, transaction) === true;
 }
 
-/** The records that lead to a state, as far as it must be durable. */
+/** The records that rebuild the durable part of a state. */
 export function* recordsOfThreePhase({ id, joined, remembered }: ThreePhaseState): Generator<ThreePhaseRecord> {
   for (const [transaction] of recallAll(remembered)) {
     yield { type: 'phase', transaction, attempt: 0, phase: 'committed', participants: [id] };
@@ -104,7 +104,7 @@ export function* recordsOfThreePhase({ id, joined, remembered }: ThreePhaseState
   }
 }
 
-/** A participant that comes to a phase. */
+/** Creates a participant's entry for a transaction, in the given phase. */
 export function joining(
   { attempt, participants }: Pick<Joined, 'attempt' | 'participants'>,
   phase: Phase,

@@ -8,12 +8,15 @@ import type { ResolvedTwoPhaseOptions } from './options.js';
 import { committedBefore, committing, end, mayBeInLog, type Coordinated, type TwoPhaseState } from './state.js';
 
 /**
- * The coordinator of two-phase commit with presumed abort (Mohan, Lindsay, Obermarck 1986). It writes down nothing but that it
- * commits: a transaction of which it knows nothing was aborted.
+ * The coordinator of two-phase commit with presumed abort (Mohan, Lindsay, Obermarck 1986). It persists only commit
+ * decisions, and presumes that an unknown transaction was aborted.
  */
 export class Coordination extends Role<TwoPhaseState, ResolvedTwoPhaseOptions, TwoPhaseMessage, TwoPhaseRecord> {
   #open = Object.keys(this.state.coordinated).length;
-  /** Whether a crash could still lose the identity. Until then no mark may leave, or the journal would seem lost. */
+  /**
+   * True until the journal identity is durable. Marked attempts must not be sent before then, or a crash would look
+   * like a lost journal.
+   */
   isStoringIdentity = false;
 
   /** Gives the journal an identity, unless it has one or a decision log keeps the decisions. Must be the first write. */
@@ -33,7 +36,7 @@ export class Coordination extends Role<TwoPhaseState, ResolvedTwoPhaseOptions, T
     this.isStoringIdentity = true;
   }
 
-  /** A program wants a transaction committed. */
+  /** Handles a request to commit a transaction. */
   begin({ transaction, attempt: random, participants }: CommitCommand & { type: 'commit' }): void {
     const open = this.state.coordinated[transaction];
     if (open?.phase === 'voting' || open?.phase === 'recording') return;
@@ -55,7 +58,7 @@ export class Coordination extends Role<TwoPhaseState, ResolvedTwoPhaseOptions, T
     this.#askForVotes({ transaction, attempt }, participants, participants);
   }
 
-  /** A participant votes. */
+  /** Handles a participant's vote. */
   vote(from: NodeId, { transaction, attempt, vote }: TwoPhaseMessage & { type: 'vote' }): void {
     const open = this.#find({ transaction, attempt });
     if (open?.phase !== 'voting') {
@@ -70,8 +73,8 @@ export class Coordination extends Role<TwoPhaseState, ResolvedTwoPhaseOptions, T
   }
 
   /**
-   * The only participant has committed. That is news also for a coordinator that has given it up, or was restarted: a program may ask
-   * again.
+   * Handles the one-phase commit of a sole participant. The outcome is recorded even if this coordinator has timed out
+   * or restarted, because the caller may retry.
    */
   committedAlone(from: NodeId, { transaction, attempt }: Attempt): void {
     if (this.state.coordinated[transaction] !== undefined) this.#open--;
@@ -79,13 +82,13 @@ export class Coordination extends Role<TwoPhaseState, ResolvedTwoPhaseOptions, T
       this.effects.write({ type: 'ended', transaction, attempt });
       end(this.state, { transaction, attempt });
     }
-    // Another node has made that durable.
+    // A remote participant has already made the commit durable, so only a local commit waits for the disk.
     if (from === this.state.id) this.#answer(transaction, 'committed');
     else this.effects.outputAtOnce({ type: 'decided', transaction, decision: 'committed' });
     this.effects.sendAtOnce(from, { type: 'settled', transactions: [transaction] });
   }
 
-  /** A participant has committed, or did otherwise than was decided. */
+  /** Handles a participant's acknowledgement of a commit, or its report of a heuristic outcome. */
   acknowledge(from: NodeId, ack: TwoPhaseMessage & { type: 'ack' }): void {
     const { transaction, attempt, decision, heuristic } = ack;
     if (heuristic !== null) {
@@ -103,8 +106,8 @@ export class Coordination extends Role<TwoPhaseState, ResolvedTwoPhaseOptions, T
   }
 
   /**
-   * The decision log has a decision: that of this node, or of another one that was first. A commit is carried out here, whichever node began
-   * it.
+   * Handles the winning decision from the decision log, which may be another coordinator's. This node carries out a
+   * commit no matter which node began it.
    */
   recorded({ transaction, attempt, decision, participants }: CommitCommand & { type: 'recorded' }): void {
     const open = this.state.coordinated[transaction];
@@ -118,7 +121,7 @@ export class Coordination extends Role<TwoPhaseState, ResolvedTwoPhaseOptions, T
     this.#answer(transaction, decision);
   }
 
-  /** A participant does not know how a transaction ended. */
+  /** Answers an in-doubt participant's request for the decision. */
   ask(from: NodeId, { transaction, attempt }: Attempt): void {
     const open = this.#find({ transaction, attempt });
     if (open?.phase === 'voting' || open?.phase === 'recording') return;
@@ -135,12 +138,12 @@ export class Coordination extends Role<TwoPhaseState, ResolvedTwoPhaseOptions, T
     this.#tell(from, { transaction, attempt }, isCommitted ? 'committed' : 'aborted');
   }
 
-  /** Which of these transactions are over everywhere. */
+  /** Returns the given transactions that have finished on all participants. */
   settled(transactions: readonly string[]): readonly string[] {
     return transactions.filter((transaction) => this.state.coordinated[transaction] === undefined);
   }
 
-  /** Repeats what was not answered, and gives up those who do not vote. */
+  /** Resends unanswered messages, and times out participants that do not vote. */
   round(): void {
     const { maxRounds } = this.options;
     for (const [transaction, open] of Object.entries(this.state.coordinated)) {
@@ -151,7 +154,7 @@ export class Coordination extends Role<TwoPhaseState, ResolvedTwoPhaseOptions, T
       if (phase === 'committing') for (const id of waiting) this.#tell(id, { transaction, attempt }, 'committed');
       else if (rounds < maxRounds) this.#askForVotes({ transaction, attempt }, participants, waiting);
       else if (participants.length > 1) this.#abort(transaction, open);
-      else this.#leave(transaction); // it may have committed: the caller finds out that the outcome is unknown
+      else this.#leave(transaction); // the sole participant may have committed, so the caller's outcome is unknown
     }
   }
 
@@ -181,7 +184,7 @@ export class Coordination extends Role<TwoPhaseState, ResolvedTwoPhaseOptions, T
       return this.#record({ transaction, attempt }, 'committed', prepared);
     }
     if (prepared.length === 0) {
-      end(this.state, { transaction, attempt }); // all have only read
+      end(this.state, { transaction, attempt }); // all participants voted read-only
       this.#open--;
     } else {
       this.effects.write({ type: 'decided', transaction, attempt, participants: prepared });
@@ -191,11 +194,11 @@ export class Coordination extends Role<TwoPhaseState, ResolvedTwoPhaseOptions, T
     this.#answer(transaction, 'committed');
   }
 
-  /** Those who voted no, or read-only, need not be told. */
+  /** Participants that voted `no` or `read-only` need no notification. */
   #abort(transaction: string, open: Coordinated): void {
     const { attempt, prepared, waiting } = open;
     if (this.options.decisions !== null) {
-      open.phase = 'recording'; // another coordinator may have had the same transaction committed
+      open.phase = 'recording'; // another coordinator may have committed the same transaction
       return this.#record({ transaction, attempt }, 'aborted', [...prepared, ...waiting]);
     }
     this.#leave(transaction);

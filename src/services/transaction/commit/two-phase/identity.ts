@@ -9,7 +9,7 @@ import type { TwoPhaseRecord } from './messages.js';
 const ATTEMPTS = 2 ** 32;
 const MARKS = 2 ** 21 - 1;
 
-/** The record that stores the identity of a journal. To version 0.2.0, it says nothing. */
+/** The record that stores the identity of a journal. Version 0.2.0 ignores it. */
 export function identityRecord(journal: number): TwoPhaseRecord {
   return { type: 'forgotten', transactions: [], journal };
 }
@@ -17,7 +17,7 @@ export function identityRecord(journal: number): TwoPhaseRecord {
 /** The record that says that a node has relied on a decision log. Version 0.3.0 ignores it. */
 export const USED_LOG: TwoPhaseRecord = { type: 'forgotten', transactions: [], usedLog: true };
 
-/** An attempt with the mark of a journal, if that has an identity. */
+/** Marks an attempt number with the journal's identity, if there is one. */
 export function marked(attempt: number, journal: number | undefined): number {
   return journal === undefined ? attempt : (1 + (journal % MARKS)) * ATTEMPTS + (attempt % ATTEMPTS);
 }

@@ -31,13 +31,13 @@ export type TwoPhaseMessage =
 
 /** A journal record of a node in two-phase commit. */
 export type TwoPhaseRecord =
-  /** A coordinator decides to commit. These participants must hear of it. */
+  /** The coordinator decided to commit. These participants must be notified. */
   | (Attempt & { readonly type: 'decided'; readonly participants: readonly NodeId[] })
   /** All participants have committed, as their coordinator knows. */
   | (Attempt & { readonly type: 'ended' })
   /** A participant can commit, and waits for the decision. */
   | (Attempt & { readonly type: 'prepared'; readonly coordinator: NodeId; readonly participants: readonly NodeId[] })
-  /** A participant commits; if it is the only one, its coordinator must hear that from it. */
+  /** A participant commits. A sole participant must report the commit to its coordinator. */
   | (Attempt & { readonly type: 'committed'; readonly coordinator: NodeId; readonly isAlone: boolean })
   /** A participant that has not voted will not vote yes: others rely on that. */
   | (Attempt & { readonly type: 'refused'; readonly coordinator: NodeId })
@@ -50,5 +50,5 @@ export type TwoPhaseRecord =
       /** If set, the record only stores that this node has relied on a decision log. */
       readonly usedLog?: boolean;
     }
-  /** This participant votes read-only from now on, which leaves no record: see `Participation`. */
+  /** This participant may have voted read-only. Such votes leave no other record. */
   | { readonly type: 'read-only' };

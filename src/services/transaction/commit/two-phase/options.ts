@@ -38,7 +38,7 @@ export interface TwoPhaseOptions {
   readonly coordinators?: readonly NodeId[];
 }
 
-/** {@link TwoPhaseOptions}, checked and complete. */
+/** {@link TwoPhaseOptions}, validated and with defaults. */
 export interface ResolvedTwoPhaseOptions extends RoundOptions {
   readonly decisions: DecisionLog | null;
   readonly coordinators: readonly NodeId[];

@@ -6,20 +6,21 @@ import type { TwoPhaseMessage, TwoPhaseRecord } from './messages.js';
 import type { ResolvedTwoPhaseOptions } from './options.js';
 import { joining, mayBeInLog, type Joined, type TwoPhaseState } from './state.js';
 
-/** How many transactions one message asks about. */
+/** The maximum number of transactions in one `settle` message. */
 export const MAX_SETTLED = 1000;
 
 /**
- * A participant of two-phase commit. Once it has voted yes it never decides by itself: it asks the coordinator, and the other
- * participants, since one of those may know the decision, or may not have voted and can still refuse.
+ * A participant of two-phase commit. After voting yes it never decides on its own. It asks the coordinator and the
+ * other participants, which may know the decision, or may not have voted yet and can still refuse.
  *
- * Who votes read-only writes nothing and forgets the transaction. So it cannot tell later whether it has voted, and must not refuse for
- * the sake of others: they may have committed. One record in the life of the journal says that this can be so.
+ * A read-only voter writes nothing and forgets the transaction. It therefore cannot know later whether it voted, and
+ * must not refuse when a peer asks, because others may have committed. A single journal record marks the node as a
+ * possible read-only voter.
  */
 export class Participation extends Role<TwoPhaseState, ResolvedTwoPhaseOptions, TwoPhaseMessage, TwoPhaseRecord> {
   #joined = Object.keys(this.state.joined).length;
 
-  /** The coordinator wants a vote. */
+  /** Handles the coordinator's vote request. */
   prepare(coordinator: NodeId, { transaction, attempt, participants }: TwoPhaseMessage & { type: 'prepare' }): void {
     const joined = this.state.joined[transaction];
     if (joined?.phase === 'preparing' && isAlone(joined)) return; // an earlier attempt may still commit
@@ -35,13 +36,13 @@ export class Participation extends Role<TwoPhaseState, ResolvedTwoPhaseOptions, 
     }
   }
 
-  /** The resource here has voted. */
+  /** Handles the local resource's vote. */
   voted(transaction: string, vote: Vote): void {
     const joined = this.state.joined[transaction];
     if (joined?.phase !== 'preparing') return;
     const { attempt, coordinator, participants } = joined;
     if (vote === 'yes' && isAlone(joined)) {
-      this.#commit(transaction, joined); // the decision is made here, so it is written down before the resource is told
+      this.#commit(transaction, joined); // this node decides, so it persists the decision before the resource commits
       return this.effects.send(coordinator, { type: 'committed', transaction, attempt });
     }
     if (vote === 'yes') {
@@ -58,7 +59,7 @@ export class Participation extends Role<TwoPhaseState, ResolvedTwoPhaseOptions, 
     this.effects.send(coordinator, { type: 'vote', transaction, attempt, vote });
   }
 
-  /** Another node knows the decision. */
+  /** Handles a decision received from another node. */
   decided(from: NodeId, { transaction, attempt, decision }: TwoPhaseMessage & { type: 'decision' }): void {
     const joined = this.state.joined[transaction];
     if (joined === undefined && decision === 'committed') {
@@ -76,7 +77,7 @@ export class Participation extends Role<TwoPhaseState, ResolvedTwoPhaseOptions, 
     }
   }
 
-  /** The resource here has committed or aborted. */
+  /** Called when the local resource has committed or aborted. */
   ended(transaction: string, heuristic: HeuristicOutcome | null): void {
     const joined = this.state.joined[transaction];
     if (!joined?.isEnding) return;
@@ -86,7 +87,7 @@ export class Participation extends Role<TwoPhaseState, ResolvedTwoPhaseOptions, 
     if (heuristic !== null || isAwaited) this.#acknowledge(transaction, joined, heuristic);
   }
 
-  /** Another participant is in doubt. */
+  /** Answers an in-doubt participant's request for the decision (cooperative termination). */
   ask(from: NodeId, { transaction, attempt, coordinator }: TwoPhaseMessage & { type: 'ask' }): void {
     const joined = this.state.joined[transaction];
     if (joined !== undefined && joined.attempt !== attempt) return;
@@ -105,7 +106,10 @@ export class Participation extends Role<TwoPhaseState, ResolvedTwoPhaseOptions, 
     this.effects.send(from, { type: 'decision', transaction, attempt, decision });
   }
 
-  /** The resource had this transaction prepared when the node opened. Unless that was written down, it never voted. */
+  /**
+   * Handles a transaction that the resource had prepared at startup. Without a journal record the node never voted, so
+   * it aborts.
+   */
   found(transaction: string): void {
     const { joined, id } = this.state;
     const phase = joined[transaction]?.phase;
@@ -114,7 +118,7 @@ export class Participation extends Role<TwoPhaseState, ResolvedTwoPhaseOptions, 
     else this.#end(transaction, joined[transaction]!, 'aborted');
   }
 
-  /** Begins again with what the journal holds: the resource may not have committed what it was told to. */
+  /** Reapplies the commits in the journal, because the resource may not have carried them out before the restart. */
   override start(): void {
     for (const [transaction, joined] of Object.entries(this.state.joined)) {
       joined.rounds = 1;
@@ -122,7 +126,10 @@ export class Participation extends Role<TwoPhaseState, ResolvedTwoPhaseOptions, 
     }
   }
 
-  /** Asks how transactions ended that are in doubt, and which ones no node can ask about. */
+  /**
+   * Requests the decisions of in-doubt transactions, and asks the coordinators which finished transactions can be
+   * forgotten.
+   */
   round(): void {
     const over = new Map<NodeId, string[]>();
     for (const [transaction, joined] of Object.entries(this.state.joined)) {
@@ -144,7 +151,7 @@ export class Participation extends Role<TwoPhaseState, ResolvedTwoPhaseOptions, 
     }
   }
 
-  /** These are over everywhere, as their coordinator says. */
+  /** Forgets the transactions that their coordinator reports as finished on all participants. */
   settled(from: NodeId, transactions: readonly string[]): void {
     const over = transactions.filter((transaction) => {
       const joined = this.state.joined[transaction];
@@ -156,7 +163,10 @@ export class Participation extends Role<TwoPhaseState, ResolvedTwoPhaseOptions, 
     this.effects.write({ type: 'forgotten', transactions: over });
   }
 
-  /** With a decision log, the participants forget a transaction earlier, and its coordinators are always there to ask. */
+  /**
+   * Refusing is disabled with a decision log: participants then forget transactions earlier, and a coordinator is
+   * always available to ask.
+   */
   get #mayRefuse(): boolean {
     const { decisions, coordinators } = this.options;
     return !this.state.votesReadOnly && decisions === null && coordinators.length === 0;
@@ -176,7 +186,7 @@ export class Participation extends Role<TwoPhaseState, ResolvedTwoPhaseOptions, 
     this.#joined--;
   }
 
-  /** There may be work of a transaction that this node was never asked to prepare, or that has ended. */
+  /** Aborts any work of a transaction that this node was never asked to prepare, or that has already ended. */
   #abortUnprepared(transaction: string, coordinator: NodeId, attempt: number): void {
     this.#join(transaction, joining({ attempt, coordinator }, 'aborted'));
     this.#end(transaction, this.state.joined[transaction]!, 'aborted');
@@ -208,10 +218,13 @@ export class Participation extends Role<TwoPhaseState, ResolvedTwoPhaseOptions, 
     this.effects.output({ type: 'heuristic', report });
   }
 
-  /** The coordinator, which may only be slow, and the others once it would have given up those who have not voted. */
+  /**
+   * Asks the coordinator for the decision. It may only be slow, so the other nodes are asked only after its vote
+   * timeout.
+   */
   #askAround(transaction: string, { attempt, coordinator, participants, rounds }: Joined): void {
     const { maxRounds } = this.options;
-    const coordinators = isMarked(attempt) ? [] : this.options.coordinators; // version 0.3.0 would abort it
+    const coordinators = isMarked(attempt) ? [] : this.options.coordinators; // version 0.3.0 would abort a marked attempt
     const others = rounds < maxRounds ? [] : [...participants, ...coordinators];
     const question = { type: 'ask', transaction, attempt, coordinator } as const;
     for (const id of new Set([coordinator, ...others])) {

@@ -7,13 +7,13 @@ import type { Attempt, TwoPhaseRecord } from './messages.js';
 export interface Coordinated {
   readonly attempt: number;
   readonly participants: readonly NodeId[];
-  /** `recording`: the decision log has been asked. */
+  /** `recording` means that the node is waiting for the decision log. */
   phase: 'voting' | 'recording' | 'committing';
-  /** Who owes an answer: a vote, then an acknowledgement. */
+  /** The participants whose vote or, while `committing`, whose acknowledgement is outstanding. */
   waiting: readonly NodeId[];
-  /** Who has voted yes. */
+  /** The participants that have voted yes. */
   prepared: readonly NodeId[];
-  /** How often the timer has come since the phase began; after a commit at most once. */
+  /** Retry rounds since the phase began. Capped at 1 after the commit decision. */
   rounds: number;
 }
 
@@ -30,7 +30,7 @@ export interface Joined {
   phase: 'preparing' | 'prepared' | 'committed' | 'aborted' | 'refused';
   /** Whether the resource was told to commit or abort, and has not answered. */
   isEnding: boolean;
-  /** How often the timer has come since the phase began, at most so often as a coordinator waits for votes. */
+  /** Retry rounds since the phase began, capped at the coordinator's vote timeout. */
   rounds: number;
 }
 
@@ -58,7 +58,7 @@ export function initialTwoPhaseState(id: NodeId): TwoPhaseState {
   return { id, coordinated: {}, joined: {}, remembered, votesReadOnly: false, timers: { round: -Infinity } };
 }
 
-/** Folds a record of the journal into a state. */
+/** Applies a journal record to a state. */
 export function replayTwoPhase(state: TwoPhaseState, record: TwoPhaseRecord): void {
   const { coordinated, joined } = state;
   switch (record.type) {
@@ -86,7 +86,7 @@ export function replayTwoPhase(state: TwoPhaseState, record: TwoPhaseRecord): vo
   }
 }
 
-/** The records that lead to a state, as far as it must be durable. */
+/** The records that rebuild the durable part of a state. */
 export function* recordsOfTwoPhase(state: TwoPhaseState): Generator<TwoPhaseRecord> {
   const { coordinated, joined, remembered, votesReadOnly, journal } = state;
   if (journal !== undefined) yield identityRecord(journal);
@@ -112,12 +112,12 @@ export function mayBeInLog(state: TwoPhaseState, attempt: number): boolean {
   return state.usedLog === true && !isMarked(attempt);
 }
 
-/** A coordinator has decided to commit. */
+/** Creates a coordinator's entry for a transaction that it has decided to commit. */
 export function committing(attempt: number, prepared: readonly NodeId[]): Coordinated {
   return { attempt, participants: prepared, phase: 'committing', waiting: prepared, prepared, rounds: 0 };
 }
 
-/** A participant comes to a phase. */
+/** Creates a participant's entry for a transaction, in the given phase. */
 export function joining(
   { attempt, coordinator }: Pick<Joined, 'attempt' | 'coordinator'>,
   phase: Joined['phase'],
@@ -126,13 +126,13 @@ export function joining(
   return { attempt, coordinator, participants, phase, isEnding: false, rounds: 0 };
 }
 
-/** A transaction is over everywhere: its coordinator remembers only that it was committed. */
+/** Moves a transaction that all participants have committed to the coordinator's history. */
 export function end(state: TwoPhaseState, { transaction, attempt }: Attempt): void {
   delete state.coordinated[transaction];
   remember(state.remembered, transaction, attempt);
 }
 
-/** The attempt in which a transaction was committed that is over, as far as its coordinator remembers it. */
+/** The attempt in which a finished transaction committed, if it is still in the coordinator's history. */
 export function committedBefore({ remembered }: TwoPhaseState, transaction: string): number | undefined {
   return recall(remembered, transaction);
 }
