@@ -75,7 +75,7 @@ export class KubernetesEndpoints implements AsyncIterable<readonly Endpoint[]>, 
   readonly #wanted: Wanted;
   readonly #report: Report;
   readonly #feed: Feed<readonly Endpoint[]>;
-  /** Until the first `next` starts it. */
+  /** The watch, until the first `next` starts it. */
   #idle: ListWatch<Slices> | undefined;
   #joined: Joined = { servers: undefined, faults: [] };
   #next: Promise<IteratorResult<readonly Endpoint[], undefined>> | undefined;
@@ -101,7 +101,7 @@ export class KubernetesEndpoints implements AsyncIterable<readonly Endpoint[]>, 
       signal: stop.signal,
     });
     const { signal } = options;
-    const isAborted = signal?.aborted === true; // then `next` rejects, and this does not throw
+    const isAborted = signal?.aborted === true; // in that case `next` rejects, but the constructor does not throw
     this.#feed = new Feed({
       newest: () => this.#joined.servers,
       stop: () => stop.abort(),
@@ -124,7 +124,7 @@ export class KubernetesEndpoints implements AsyncIterable<readonly Endpoint[]>, 
   next(): Promise<IteratorResult<readonly Endpoint[], undefined>> {
     void this.#idle?.run();
     this.#idle = undefined;
-    // Shared, so that a call which its caller no longer awaits takes no list away from the next one.
+    // Share the pending promise, so that an abandoned call does not consume a list that the next call needs.
     return (this.#next ??= this.#feed.next().finally(() => (this.#next = undefined)));
   }
 
@@ -148,7 +148,7 @@ export class KubernetesEndpoints implements AsyncIterable<readonly Endpoint[]>, 
     return this.close();
   }
 
-  /** Reports a fault when it appears, not with each change while it lasts. */
+  /** Publishes a new server list. Each fault is reported only when it first appears. */
   #take({ servers = this.#joined.servers, port = this.#joined.port, faults }: Joined): void {
     const { service, namespace } = this.#wanted;
     const before = new Set(this.#joined.faults);

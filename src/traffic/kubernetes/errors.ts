@@ -55,21 +55,21 @@ const REFUSALS: Readonly<Record<number, ErrorCode>> = {
   429: 'rate-limited',
 };
 
-/** A write that ends with a 5xx may be in etcd all the same. */
+/** The outcome of a 5xx is unknown, because the write may still have reached etcd. */
 function meaningOfStatus(status: number): [ErrorCode, Outcome] {
   const refusal = REFUSALS[status];
   if (refusal !== undefined) return [refusal, 'failed'];
   return [status >= 500 || status === 408 ? 'unavailable' : 'wrong-server', 'unknown'];
 }
 
-/** How much of the server's words a message shows. */
+/** The maximum length of the server's message that an error quotes. */
 const MAX_WORDS_LENGTH = 1000;
 
 /**
- * The error for an answer.
+ * Builds the error for a failed response.
  *
- * @param body - a Status object, or the text of a proxy
- * @param retryAfterMs - from the header, which goes before the body
+ * @param body - a Status object, or plain text from a proxy
+ * @param retryAfterMs - from the header, which takes precedence over the body
  */
 export function errorOfAnswer(call: ApiCall, status: number, body: unknown, retryAfterMs?: number): KubernetesError {
   const { message = body, reason, details } = fieldsOf(body);

@@ -7,18 +7,18 @@ import { describeCall, type ApiCall } from './calls.js';
 import type { KubernetesClient } from './client.js';
 import { errorOfAnswer } from './errors.js';
 
-/** A local copy of some objects. A method that throws changes nothing. */
+/** A local cache of Kubernetes objects. A method that throws must leave it unchanged. */
 export interface Copy {
   put(name: string, object: Fields): void;
   delete(name: string): void;
 }
 
-/** What a {@link ListWatch} is made of, all checked. */
+/** The validated settings of a {@link ListWatch}. */
 export interface ListWatchSettings<Kept extends Copy> extends BackOff {
   readonly client: KubernetesClient;
-  /** Which objects. */
+  /** The objects to list and watch. */
   readonly selection: Pick<ApiCall, 'resource' | 'namespace' | 'query'>;
-  /** Each list fills a new copy, so the old one serves until the list is whole. */
+  /** Creates an empty cache. Each list fills a new one, so the old cache stays in use until the list is complete. */
   readonly newCopy: () => Kept;
   readonly changed: (copy: Kept) => void;
   /** The server is asked to end each watch after one to two times this. */
@@ -30,19 +30,19 @@ export interface ListWatchSettings<Kept extends Copy> extends BackOff {
 
 const [PAGE_SIZE, MAX_PAGES] = [100, 1000];
 
-/** A watch that stayed open for so long was a success, however it ended: pauses are short again. */
+/** A watch that stayed open this long resets the backoff, however it ended. */
 const STABLE_MS = 10_000;
 
-/** A longer `Retry-After` is cut to this. */
+/** The cap on `Retry-After`. */
 const MAX_RETRY_AFTER_MS = 300_000;
 
-/** These errors say nothing against the version. After any other, a list is the safe way on. */
+/** After these errors, the watch can resume from its `resourceVersion`. Any other error forces a new list. */
 const RESUMABLE = ['unreachable', 'connection-lost', 'rate-limited'];
 
-/** Keeps a copy of objects up to date: lists them, then watches from the version of the list. */
+/** Keeps a cache of objects up to date: lists them, then watches from the list's `resourceVersion`. */
 export class ListWatch<Kept extends Copy> {
   readonly #settings: ListWatchSettings<Kept>;
-  /** The copy, and the `resourceVersion` that it has reached; `undefined` when a list is due. */
+  /** The cache and its `resourceVersion`; `undefined` if a new list is needed. */
   #known: { readonly copy: Kept; version: string } | undefined;
   /** Rounds since the last stable watch. */
   #rounds = 0;
@@ -58,7 +58,7 @@ export class ListWatch<Kept extends Copy> {
       await pauseInBackground(client.clock, await this.#round(isFirst), signal);
   }
 
-  /** A list if one is due, and one watch. Returns the pause before the next round. */
+  /** Lists if necessary, then runs one watch. Returns the backoff before the next round. */
   async #round(isFirst: boolean): Promise<number> {
     const { random, report, signal } = this.#settings;
     const resumes = this.#known !== undefined;
@@ -69,7 +69,8 @@ export class ListWatch<Kept extends Copy> {
     } catch (error) {
       if (signal.aborted) return 0;
       if (!RESUMABLE.some((code) => isQuorateError(error, code))) this.#known = undefined;
-      // Versions expire in the normal course of things. That of a list which has just come should not.
+      // It is normal for a resumed version to have expired. Report the error only if the version came from a fresh
+      // list.
       if (resumes && isQuorateError(error, 'compacted')) return backOffMs(this.#settings, 1, random);
       report(error);
       askedMs = Math.min(retryAfterOf(error) ?? 0, MAX_RETRY_AFTER_MS);
@@ -103,7 +104,7 @@ export class ListWatch<Kept extends Copy> {
     const call: ApiCall = { ...selection, verb: 'watch', query };
     let openedAt: number | undefined;
     let events = 0;
-    // Half, so that a short watch that the server ends on time counts.
+    // Half of `watchMs`, so that a short watch counts as stable if the server ends it on schedule.
     const isStable = (): boolean =>
       openedAt !== undefined && client.clock.now() - openedAt >= Math.min(STABLE_MS, watchMs / 2);
     try {
@@ -116,7 +117,8 @@ export class ListWatch<Kept extends Copy> {
       });
     } finally {
       if (isStable()) this.#rounds = 0;
-      // A version from the future, as after a restore of etcd, is answered with silence.
+      // List again after a watch with no events: the server sends none for a version from the future, as after an etcd
+      // restore.
       if (openedAt !== undefined && events === 0) this.#known = undefined;
     }
     if (isStable()) return;

@@ -2,17 +2,18 @@ import { describeValue } from '../../base/core/errors.js';
 
 /** A port of an EndpointSlice. */
 export interface Port {
-  /** Empty for the only port of a Service, if that has no name. */
+  /** Empty if the Service has a single, unnamed port. */
   readonly name: string;
   readonly number: number;
   readonly isTcp: boolean;
 }
 
 /**
- * Chooses among the ports of all slices of a Service; `undefined` if that would be a guess.
+ * Chooses a port from all slices of a Service. Returns `undefined` if none matches or the choice is ambiguous.
  *
  * @param wanted - the option `port`
- * @param before - the port in use. It is also known by its number, since it must get a name when a second one is added
+ * @param before - the port in use. It also matches by number, because an unnamed port gains a name when a second port
+ *   is added
  */
 export function choosePort(
   ports: readonly Port[],
@@ -27,7 +28,10 @@ export function choosePort(
   return named(before?.name) ?? numbered(before?.number) ?? onlyOf(tcp) ?? onlyOf(ports);
 }
 
-/** The number of the chosen port in one slice. A renamed port reaches the slices one at a time, so its number counts too. */
+/**
+ * The number of the chosen port in one slice. A renamed port reaches the slices one at a time, so it also matches by
+ * number.
+ */
 export function numberIn(
   ports: readonly Port[],
   wanted: string | number | undefined,
@@ -38,7 +42,7 @@ export function numberIn(
   return ports.find(({ number, isTcp }) => number === chosen.number && isTcp === chosen.isTcp)?.number;
 }
 
-/** Why {@link choosePort} found none, and the remedy. */
+/** Explains why {@link choosePort} found no port, and how to fix that. */
 export function portFault(ports: readonly Port[], wanted: string | number | undefined): string {
   const names = [...new Set(ports.map(({ name }) => name))].sort();
   if (names.length === 0) return 'has no port; add one to it, or set port to the number that its pods listen on';

@@ -5,7 +5,7 @@ import { fieldsOf, type Fields } from './answers.js';
 import type { Copy } from './list-watch.js';
 import { choosePort, numberIn, portFault, type Port } from './ports.js';
 
-/** Which servers are wanted of a Service. */
+/** The options that select a Service's servers. */
 export interface Wanted {
   readonly service: string;
   readonly namespace: string;
@@ -21,20 +21,20 @@ interface Pod {
   readonly isTerminating: boolean;
 }
 
-/** What is kept of an EndpointSlice. */
+/** The parsed fields of an EndpointSlice. */
 interface Slice {
   readonly family: unknown;
   readonly ports: readonly Port[];
   readonly pods: readonly Pod[];
-  /** Also those that cannot take requests. */
+  /** Whether the slice has any endpoints, ready or not. */
   readonly hasEndpoints: boolean;
-  /** The first thing that was left out because it cannot be used. */
+  /** A description of the first invalid entry that was skipped. */
   readonly fault: string | undefined;
 }
 
-/** The servers of a Service, and what its operator should know. */
+/** A Service's servers, and any problems to report. */
 export interface Joined {
-  /** `undefined` if the options do not fit the Service, so that there is no telling. */
+  /** `undefined` if the options do not match the Service, so that the servers are unknown. */
   readonly servers: readonly Endpoint[] | undefined;
   readonly faults: readonly string[];
   /** The port of the servers. */
@@ -47,7 +47,7 @@ const NO_SLICES = 'has no EndpointSlices; check its name and its namespace. An E
 export class Slices implements Copy {
   readonly #wanted: Wanted;
   readonly #byName = new Map<string, Slice>();
-  /** Of all slices. Kept, or a list would take quadratic time. */
+  /** The total size of all slices. It is cached, because recomputing it would make a list quadratic. */
   #size = 0;
 
   constructor(wanted: Wanted) {
@@ -70,7 +70,7 @@ export class Slices implements Copy {
     this.#byName.delete(name);
   }
 
-  /** O(n log n). @param before - the port in use */
+  /** Merges the slices into one server list, in O(n log n). @param before - the port in use */
   join(before?: Port): Joined {
     const { port: wanted, family } = this.#wanted;
     const all = [...this.#byName.keys()].sort().map((name) => this.#byName.get(name)!);
@@ -78,14 +78,14 @@ export class Slices implements Copy {
     const faults = all.flatMap(({ fault }) => fault ?? []);
     if (all.every(({ pods }) => pods.length === 0)) return { servers: [], faults };
 
-    // Ready or not: the slices of two families learn of a change one after the other.
+    // Ignore readiness when choosing the family, because IPv4 and IPv6 slices are updated at different times.
     const filled = all.filter(({ hasEndpoints }) => hasEndpoints);
     const chosen = family ?? (filled.some((slice) => slice.family === 'IPv4') ? 'IPv4' : 'IPv6');
     const slices = filled.filter((slice) => slice.family === chosen);
     if (slices.length === 0)
       return { servers: undefined, faults: [...faults, `has no ${chosen} addresses; change family`] };
 
-    // Also of slices without ready pods: which port is meant must not depend on which pods are ready.
+    // Include slices without ready pods, so that the choice of port does not depend on readiness.
     const ports = all.flatMap((slice) => slice.ports);
     if (ports.length === 0 && typeof wanted === 'number') return { servers: serversOf(slices, () => wanted), faults };
     const port = choosePort(ports, wanted, before);
@@ -94,12 +94,15 @@ export class Slices implements Copy {
   }
 }
 
-/** An empty slice counts too, so that their number has a limit. */
+/** An empty slice counts as 1, so that the number of slices is bounded too. */
 function sizeOf(slice: Slice | undefined): number {
   return slice === undefined ? 0 : Math.max(slice.pods.length, 1);
 }
 
-/** A pod can be in two slices while it moves. Pods of different versions can have different numbers for a port, or lack it. */
+/**
+ * Deduplicates pods, which can be in two slices while they move. Pods of different versions may use different numbers
+ * for a port, or lack it.
+ */
 function serversOf(slices: readonly Slice[], numberIn: (slice: Slice) => number | undefined): readonly Endpoint[] {
   const byNode = new Map<string, Pod>();
   for (const slice of slices) {
@@ -117,7 +120,11 @@ function serversOf(slices: readonly Slice[], numberIn: (slice: Slice) => number 
   });
 }
 
-/** Others may write slices for a Service too, so one odd entry must not hold up the rest. @throws MalformedError */
+/**
+ * Parses a slice. Other controllers may write slices too, so an invalid entry is skipped rather than failing the rest.
+ *
+ * @throws MalformedError
+ */
 function readSlice(name: string, object: Fields): Slice {
   const family = object['addressType'];
   let fault: string | undefined;
@@ -157,7 +164,10 @@ function listOf(name: string, object: Fields, field: string): readonly Fields[] 
   throw new MalformedError(`${field} of the EndpointSlice ${name} is ${describeValue(list)}; it must be a list`);
 }
 
-/** An address in its usual form. IPv4 must have it already: `010.0.0.1` is 10.0.0.1 to Kubernetes, and 8.0.0.1 in a URL. */
+/**
+ * Returns the canonical form of an address. IPv4 must already be canonical: `010.0.0.1` is 10.0.0.1 to Kubernetes, but
+ * 8.0.0.1 in a URL.
+ */
 function hostOf(family: 'IPv4' | 'IPv6', address: unknown): string | undefined {
   if (typeof address !== 'string' || !(family === 'IPv4' ? /^[\d.]+$/ : /^[\da-f:.]+$/i).test(address))
     return undefined;

@@ -32,15 +32,18 @@ export interface Attempt {
   readonly signal: AbortSignal | undefined;
 }
 
-/** How an attempt reaches its server. Both methods may throw at once. An error says `failed` only if the attempt had no effect. */
+/**
+ * Sends an attempt to its server. Both methods may throw synchronously. An error has the outcome `failed` only if the
+ * attempt had no effect.
+ */
 export interface Sender {
   /** Resolves with the output. */
   request(attempt: Attempt): Promise<unknown>;
-  /** The same without a promise, for first attempts. Returns false if it has left this one to `request`. */
+  /** A promise-free fast path for first attempts. Returns `false` if the caller must use `request` instead. */
   begin?(attempt: Attempt, waiter: Waiter): boolean;
 }
 
-/** What the calls of a client share. */
+/** The settings that all calls of a client share. */
 export interface AttemptsOptions {
   readonly sender: Sender;
   readonly balancer: AnyBalancer;
@@ -50,40 +53,40 @@ export interface AttemptsOptions {
   readonly maxAttempts: number;
   /** When an idempotent call is also sent to a second server; `undefined` for never. */
   readonly hedgeMs: number | undefined;
-  /** No server could be picked. */
+  /** Called when no server could be picked. */
   readonly onNoServer: () => void;
-  /** Hears how the attempts on each server end. */
+  /** Receives the result of each attempt, by server. */
   readonly health?: { succeeded(server: NodeId): void; failed(server: NodeId): void } | undefined;
   readonly warnOnce: WarnOnce;
 }
 
-/** How long a call without a time limit waits for a server. */
+/** How long a call without a timeout waits for a server. */
 const START_MS = 5000;
 
-/** The longest time limit that can be sent: 285,000 years. */
+/** The longest timeout that can be sent: 285,000 years. */
 const FOR_EVER_MS = Number.MAX_SAFE_INTEGER;
 
-/** What an attempt gets that begins in the last moment: time passes between two looks at the clock. */
+/** The minimum timeout of an attempt. The deadline can pass between two clock readings. */
 export const LEAST_MS = 1;
 
-/** Between two rounds of all servers. */
+/** The backoff after every server has been tried. */
 const PAUSES = { backoffMs: 10, maxBackoffMs: 500 };
 
 /**
- * The attempts of one call. Most need only the first, so that one hears of its end by itself, and what repeats is made
- * only after it has failed: each further promise and closure shows in the rate of calls.
+ * Runs the attempts of one call. Most calls need only one, so this object receives the first result directly, and retry
+ * state is created only after a failure. Each extra promise or closure measurably lowers throughput.
  */
 export class Attempts implements Waiter {
   readonly #options: AttemptsOptions;
   readonly #input: unknown;
   readonly #call: OutgoingCall;
   readonly #start: number;
-  /** Of the first attempt. */
+  /** The lease of the first attempt. */
   #lease: Lease | undefined;
   #settle!: (output: unknown) => void;
-  /** How many attempts may have had an effect: those that are under way, too, once the call is hedged or repeated. */
+  /** How many attempts may have taken effect. Once the call is hedged or retried, this includes attempts in flight. */
   #doubtful = 0;
-  /** Until when servers have asked not to get the call again. */
+  /** The earliest time for a retry, from the servers' retry-after hints. */
   #notBefore = 0;
 
   constructor(options: AttemptsOptions, input: unknown, call: OutgoingCall) {
@@ -131,11 +134,11 @@ export class Attempts implements Waiter {
       this.#options.health?.succeeded(this.#lease!.node);
       this.#settle(output);
     } catch (error) {
-      this.#settle(Promise.reject(error)); // of a balancer, which the transport must not get
+      this.#settle(Promise.reject(error)); // a balancer's error must not propagate into the transport
     }
   }
 
-  /** Not at once: all who listen to the transport hear first that a server is gone. */
+  /** Retries in a microtask, so that all transport listeners learn of a lost server first. */
   reject(error: unknown): void {
     const repeat = (): Promise<unknown> => {
       const nodes = this.#nodes(this.#options.maxAttempts);
@@ -176,7 +179,7 @@ export class Attempts implements Waiter {
     return { ...PAUSES, send, mayRepeat, random, onNoneLeft, leastPauseMs };
   }
 
-  /** Gives the last error the outcome of all attempts. */
+  /** Rethrows the last error, with an outcome that reflects all attempts. */
   async #explained(output: Promise<unknown>): Promise<unknown> {
     const call = this.#call;
     try {
@@ -227,7 +230,7 @@ export class Attempts implements Waiter {
   }
 }
 
-/** A time limit as it can be sent. */
+/** Rounds and caps a timeout so that it can be sent. */
 export function wholeMs(leftMs: number): number {
   return Math.min(Math.ceil(leftMs), FOR_EVER_MS);
 }
@@ -238,13 +241,16 @@ function noServers({ service }: OutgoingCall): NoNodeError {
   return new NoNodeError(0, `the service ${service} has no servers; ${remedy}`);
 }
 
-/** Whether a server took a call and failed it. A slow or full server is left to the balancer: ejecting it overloads the rest. */
+/**
+ * Whether a server accepted a call and failed it. A slow or full server is left to the balancer: ejecting it overloads
+ * the rest.
+ */
 function isBroken(error: unknown): boolean {
   if (isQuorateError(error, 'timeout') || isQuorateError(error, 'overloaded')) return false;
   return !isAnswer(error) && !wasNotTaken(error) && !isQuorateError(error, 'connection-lost');
 }
 
-/** The call never reached a handler, so that it can go anywhere else. */
+/** Whether the call never reached a handler, and so can be sent to any other server. */
 function wasNotTaken(error: unknown): boolean {
   return isQuorateError(error) && error.outcome === 'failed' && meaningOf(error).kind === 'not-taken';
 }

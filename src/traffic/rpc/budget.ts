@@ -7,24 +7,29 @@ export const BUDGET_BYTES = 256 << 20;
 /** Messages up to this size are not counted: the limit on open calls bounds their memory. */
 export const SMALL_BYTES = 64 << 10;
 
-/** The part of the space left by other connections that one connection may fill. */
+/** The fraction that one connection may use of the capacity left by the other connections. */
 const SHARE = 3 / 4;
 
-/** Responses that are already encoded may fill this many budgets, since waiting would free nothing. */
+/** Responses that are already encoded may use this multiple of the budget, since waiting would free no memory. */
 const OVERDRAFT = 4;
 
 /** A message has stalled if less than `PROGRESS_BYTES` of it moved in this time. Readers may pause between items. */
 const STALL_SECONDS = { receiving: 5, sending: 60, overdrawn: 5 };
 const PROGRESS_BYTES = 16 << 10;
 
-/** A connection that was behind starts one handler for each call that ends, and this many a second for long polls. */
+/**
+ * After a backlog, one waiting handler starts per finished call, plus this many per second so that long polls cannot
+ * block the rest.
+ */
 const STARTS_PER_SECOND = 64;
 
 /** A call, which holds one message at a time. */
 export interface Holder {
-  /** The call itself if its connection is unknown. All its bytes then count against the other calls. */
+  /**
+   * The call's connection, or the call itself if that is unknown. In that case all its bytes count against other calls.
+   */
   readonly connection: object;
-  /** Its message has stalled, and others need the space. */
+  /** Called when the call's message has stalled and other calls need the memory. */
   stalled(): void;
 }
 
@@ -33,12 +38,12 @@ export class Budget {
   readonly maxBytes: number;
   readonly #clock: Clock;
   readonly #stallSeconds: number;
-  /** The oldest first. */
+  /** Each call's reservation, oldest first. */
   readonly #held = new Map<Holder, { bytes: number; movedBytes: number; idleSeconds: number }>();
   readonly #waiting = new Map<Holder, { readonly bytes: number; readonly resolve: () => void }>();
   readonly #byConnection = new WeakMap<object, number>();
   #bytes = 0;
-  /** The total without what any connection holds beyond its share, which must not make the others wait. */
+  /** The total with each connection capped at its share, so that one connection's excess does not block the others. */
   #sharedBytes = 0;
   #cancelCheck: Cancel | undefined;
 
@@ -56,7 +61,10 @@ export class Budget {
     return this.#held.get(call)?.bytes ?? 0;
   }
 
-  /** Any space admits a message of any size, so that smaller ones cannot starve it. The oldest can always finish. */
+  /**
+   * Any free capacity admits a message of any size, so that small messages cannot starve large ones. The oldest call
+   * can always proceed.
+   */
   hasRoom(call: Holder): boolean {
     return this.#isWithinShare(call, this.maxBytes - this.#sharedBytes) || this.#held.keys().next().value === call;
   }
@@ -71,8 +79,8 @@ export class Budget {
   }
 
   /**
-   * Calls `take` when there is space, or for 0 bytes when the connection is not behind. Returns a promise only if the
-   * call must wait. `release` also ends the wait.
+   * Reserves bytes once capacity is free. A request for 0 bytes waits only until the connection's backlog clears.
+   * Returns a promise only if the call must wait. `release` also ends the wait.
    */
   reserve(call: Holder, bytes: number): Promise<void> | undefined {
     if (this.#admits(call, bytes)) return void this.take(call, bytes);
@@ -86,7 +94,7 @@ export class Budget {
     this.#checkLater();
   }
 
-  /** Notes that a part of the call's message was received or sent. */
+  /** Records that a part of the call's message was received or sent. */
   moved(call: Holder, bytes: number): void {
     const held = this.#held.get(call);
     if (held === undefined) return;
@@ -94,7 +102,7 @@ export class Budget {
     if (held.movedBytes >= PROGRESS_BYTES) held.movedBytes = held.idleSeconds = 0;
   }
 
-  /** Ends the call's wait, and passes its space on. */
+  /** Ends the call's wait, and frees its bytes for waiting calls. */
   release(call: Holder): void {
     this.#endWait(call);
     if (!this.#held.has(call)) return;
@@ -147,7 +155,10 @@ export class Budget {
     return [...this.#waiting.keys()].some(({ connection }) => connection !== call.connection);
   }
 
-  /** Counts checks and not time, so that a pause of this process is not blamed on its clients. */
+  /**
+   * Schedules the stall check. It counts ticks, not elapsed time, so that a pause of this process is not blamed on
+   * clients.
+   */
   #checkLater(): void {
     this.#cancelCheck ??= onDeadline(this.#clock, 1000, () => {
       this.#cancelCheck = undefined;

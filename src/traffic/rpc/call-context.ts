@@ -68,14 +68,14 @@ export interface ArrivedCall {
 }
 
 /**
- * Writes the output of a call for its caller, and sends it if it can. The call ends only after that, so that logs,
- * metrics and spans say what the caller got. If it returns a promise, the call ends with that.
+ * Encodes a call's output, and sends it if possible. The call ends only afterwards, so that logs, metrics and spans
+ * reflect what the caller received. A returned promise is awaited.
  *
- * @throws QuorateError that the caller gets instead
+ * @throws QuorateError, which is sent to the caller instead
  */
 export type Deliver = (output: unknown, call: ArrivedCall, context: ServedCall) => unknown;
 
-/** Those calls of a server whose handlers have asked for their signal. */
+/** A server's open calls whose handlers have accessed `signal`. */
 export type Signals = OpenCalls<ServedCall>;
 
 /** A deadline this near counts as reached: timers count whole milliseconds, and can fire a few too early. */
@@ -86,7 +86,7 @@ const MAX_LAG_MS = 250;
 
 type Called = Pick<ServedCall, 'service' | 'method' | 'stream'>;
 
-/** Where middleware sends its warnings: to the `log` of the server that serves the call. */
+/** Returns the warning function for middleware, which writes to the `log` of the call's server. */
 export function warnerOf(context: CallContext): WarnOnce {
   return (context as Partial<ServedCall>).warnOnce ?? warnOnce;
 }
@@ -96,15 +96,15 @@ export class ServedCall implements CallContext, Observable {
   readonly service: string;
   readonly method: string;
   readonly stream: StreamKind;
-  /** Whether its handler was called: from then on it may have had an effect. */
+  /** Whether the handler has been called, so that the call may have taken effect. */
   hasBegun = false;
-  /** Whether the server's `close` waits for it. */
+  /** Whether the server's `close` still waits for this call. */
   isRunning = true;
-  /** What its handler returned, before middleware. */
+  /** The handler's return value, before middleware changed it. */
   returned: unknown;
-  /** Whether middleware writes its error to a log. */
+  /** Whether a logging middleware records this call's error. */
   isLogged = false;
-  /** Whether its signal has aborted at the deadline. */
+  /** Whether the deadline timer has fired. */
   hasExpired = false;
   readonly deadline: number;
   readonly warnOnce: WarnOnce;
@@ -137,31 +137,36 @@ export class ServedCall implements CallContext, Observable {
     this.warnOnce = warnOnce;
   }
 
-  /** An input in a form that stays the same when a deploy adds a field to its Protobuf message. */
+  /**
+   * Removes default values from an input, so that it stays equal when a deploy adds a field to its Protobuf message.
+   */
   withoutDefaults(input: unknown): unknown {
     return this.#call.codecs?.withoutDefaults?.(input) ?? input;
   }
 
-  /** An output as its caller gets it. Protobuf sends only the declared fields, and reads them through getters too. */
+  /**
+   * Returns an output as the caller will receive it. Protobuf sends only the declared fields, and reads them through
+   * getters too.
+   */
   asSent(output: unknown): unknown {
     const { codecs } = this.#call;
     return codecs?.path === undefined ? output : codecs.output.decode(encodeMessage(codecs, 'output', output));
   }
 
-  /** Reports a failure that the caller cannot be told of. */
+  /** Reports an error that cannot be sent to the caller. */
   report(error: unknown): void {
     this.#report(error, this);
   }
 
-  /** The call ends without an output. Warns if its handler has one, or fails. */
+  /** Called when middleware returned no output. Warns if that discarded the handler's output or error. */
   warnIfOutputLost(): void {
-    if (isPromise(this.returned) && !(this.returned instanceof Promise)) return; // a query builder runs at each `then`
+    if (isPromise(this.returned) && !(this.returned instanceof Promise)) return; // a lazy thenable, such as a query builder, would run again
     const message = `a middleware dropped the output or error of ${this.service}/${this.method}; return the result of next, or null`;
     const warnOfLoss = (): void => this.warnOnce(message, 'invalid-middleware', () => message);
     Promise.resolve(this.returned).then((output) => output !== undefined && warnOfLoss(), warnOfLoss);
   }
 
-  /** For a handler that knows the size of its answer, and can wait before it makes it. See `Budget.reserve`. */
+  /** Reserves memory for a response of known size, before the handler builds it. See `Budget.reserve`. */
   roomFor(bytes: number): Promise<void> | undefined {
     return this.#call.roomFor?.(bytes);
   }
@@ -191,14 +196,17 @@ export class ServedCall implements CallContext, Observable {
     return this.deadline - this.#signals.clock.now();
   }
 
-  /** Lets the handler continue for this long after its caller has left. */
+  /** Lets the handler continue for `graceMs` after its caller has stopped waiting. */
   outlastCaller(graceMs: number, when: 'always' | 'after-timeout'): void {
     this.#graceMs = graceMs;
     this.#alwaysOutlasts = when === 'always';
-    if (!this.#alwaysOutlasts && this.#controller === null) this.#makeController(); // to see when the caller leaves
+    if (!this.#alwaysOutlasts && this.#controller === null) this.#makeController(); // needed to detect the caller's cancellation
   }
 
-  /** The server accepts no more calls, so no retry can get a response that is only in its memory. */
+  /**
+   * Ends the grace period when the server closes, because no retry can then fetch a response that is only in its
+   * memory.
+   */
   serverCloses(): void {
     if (this.#alwaysOutlasts) return;
     this.#graceMs = 0;
@@ -211,7 +219,7 @@ export class ServedCall implements CallContext, Observable {
     else this.#cancelGrace ??= after(this.#signals.clock, this.#graceMs, () => this.abort(reason));
   }
 
-  /** Made when it is first asked for: most handlers never do, and a signal with a deadline costs more than the rest of a call. */
+  /** Created lazily: most handlers never use it, and a signal with a deadline costs more than the rest of a call. */
   get signal(): AbortSignal {
     return (this.#controller ?? this.#makeController()).signal;
   }
@@ -226,7 +234,7 @@ export class ServedCall implements CallContext, Observable {
     return controller;
   }
 
-  /** The deadline has passed. The server ends the call by itself, since the message by which the caller cancels can be lost. */
+  /** Handles the deadline. The server enforces it itself, because the caller's cancellation message can be lost. */
   expire(): void {
     this.hasExpired = true;
     this.#callerLeft(this.#timeout());
@@ -241,9 +249,9 @@ export class ServedCall implements CallContext, Observable {
   }
 
   /**
-   * What the caller is told of an error of the handler: when it stopped since its signal aborted, the reason of that. The same holds for
-   * the signal of a server that closes. A further call that shares the deadline ends at the same moment as this one, so its timeout is
-   * that of this call, whichever timer fires first.
+   * Maps a handler's error to the error that the caller gets. An `AbortError` becomes the reason for the abort,
+   * including a server shutdown. The timeout of a nested call with the same deadline becomes this call's timeout,
+   * whichever timer fires first.
    */
   causeOf(error: unknown): unknown {
     if (isCallError(error, 'timeout') && this.timeLeftMs < EARLY_MS) return this.#timeout(error);
@@ -255,12 +263,12 @@ export class ServedCall implements CallContext, Observable {
     return this.givenUp();
   }
 
-  /** Whether the caller no longer waits. Not for calls that go well: it makes a signal. */
+  /** Whether the caller has stopped waiting. Avoid it on the hot path, because it creates a signal. */
   get isGivenUp(): boolean {
     return this.#call.caller.signal.aborted || this.hasExpired || this.#callerLeftMs <= 0;
   }
 
-  /** What a caller that no longer waits has got. */
+  /** The error that the caller saw when it stopped waiting. */
   givenUp(): QuorateError {
     if (this.#callerLeftMs < EARLY_MS) return this.#timeout();
     return this.#call.endedWith ?? cancelled();
@@ -273,7 +281,7 @@ export class ServedCall implements CallContext, Observable {
     return true;
   }
 
-  /** The caller has got an answer, or an error with this code. Middleware hears of it, the innermost first. */
+  /** Ends the call with the code that the caller received, and notifies observing middleware, innermost first. */
   end(code: string, error: unknown): void {
     this.#isOver = true;
     if (this.#observers !== null) for (const ended of this.#observers.reverse()) tell(() => ended(code, error));

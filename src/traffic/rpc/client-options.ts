@@ -8,7 +8,7 @@ import type { RpcClientOptions } from './client.js';
 import { checkCodecs, type CallCodec } from './codecs.js';
 import type { ClientSettings } from './service-client.js';
 
-/** The options that all clients with a balancer have, checked. */
+/** The validated options that all load-balancing clients share. */
 export interface ClientRules
   extends Omit<AttemptsOptions, 'sender' | 'onNoServer'>, Omit<ClientSettings, 'send' | 'warnOnce'> {
   readonly codecs: readonly CallCodec[];

@@ -78,7 +78,7 @@ export class RpcClient implements AsyncDisposable {
   readonly #endpoint: Endpoint;
   readonly #addresses: TransportAddresses;
   readonly #servers: Servers;
-  /** Of the calls of a service, which may have a codec of its own. */
+  /** Builds the call settings for a service, which may have its own codec. */
   readonly #settingsWith: (own: CallCodec | undefined) => ClientSettings;
 
   /** @throws InvalidOptionError */

@@ -45,19 +45,19 @@ export function jsonCodec(): CallCodec {
   return { type: JSON_TYPE, of: () => jsonCodecs };
 }
 
-/** Those that every server knows, by content type. They can hold any value, and so errors, too. */
+/** The codecs that every server supports, by content type. They are schemaless, so they can also encode errors. */
 export const COMMON_CODECS: ReadonlyMap<string, Codec> = new Map([
   [JSON_TYPE, json],
   ['application/msgpack', messagePack],
 ]);
 
-/** What a caller is told whose codec is not among those of a method. */
+/** The error for a content type that a method does not support. */
 export function unsupported(type: string, known: Iterable<string>): RequestError {
   const remedy = `use ${[...known].join(' or ')}`;
   return new RequestError('unsupported-type', `the content type ${type.slice(0, 80)} is not supported; ${remedy}`);
 }
 
-/** The option `codecs` of servers and clients. @throws InvalidOptionError */
+/** Validates the option `codecs` of servers and clients. @throws InvalidOptionError */
 export function checkCodecs(codecs: Iterable<CallCodec> = []): readonly CallCodec[] {
   const all = checkList('codecs', codecs, 'codecs');
   for (const codec of all) {
@@ -76,12 +76,12 @@ export function checkCodecs(codecs: Iterable<CallCodec> = []): readonly CallCode
 
 const CONTENT_TYPE = /^[a-z0-9.+-]+\/[a-z0-9.+-]+$/;
 
-/** The codecs for the calls of a service, in order of preference: its own comes before those of the client. */
+/** A service's codecs in order of preference: the service's own codec, then the client's. */
 export function preferredCodecs(own: CallCodec | undefined, given: readonly CallCodec[]): readonly CallCodec[] {
   return own === undefined ? given : [own, ...given];
 }
 
-/** The codecs of a method, by default MessagePack, with their warnings sent to a client or server. */
+/** Wraps a method's codecs (MessagePack by default) so that their warnings go to the owning client or server. */
 export function ownedBy(
   owner: WarnOnce,
   codecs: MethodCodecs = { input: messagePack, output: messagePack },
@@ -93,12 +93,15 @@ export function ownedBy(
   return { ...codecs, input: owned(codecs.input), output: owned(codecs.output) };
 }
 
-/** A value as a codec writes it; `null` stays what it is, also for codecs without it. */
+/** Encodes a value. `null` and `undefined` bypass the codec, which may not support them, and yield `null`. */
 export function encodeValue(codec: Codec, value: unknown): Uint8Array | null {
   return value === undefined || value === null ? null : codec.encode(value);
 }
 
-/** The same for gRPC and Connect, which always send bytes. In Protobuf, no value is the empty message. */
+/**
+ * Like {@link encodeValue}, for gRPC and Connect, which always send bytes. In Protobuf, a missing value becomes the
+ * empty message.
+ */
 export function encodeMessage(codecs: MethodCodecs, side: 'input' | 'output', value: unknown): Uint8Array {
   return codecs[side].encode(value ?? (codecs.path === undefined ? null : {}));
 }
@@ -116,7 +119,7 @@ export function decodeValue(codec: Codec, value: unknown): unknown {
   }
 }
 
-/** The output of a handler for the client. It has happened, also when it cannot be sent. */
+/** Encodes a handler's output. If this fails, the call has still taken effect. */
 export function encodeOutput(codec: Codec, output: unknown): unknown {
   try {
     return encodeValue(codec, output);
@@ -125,7 +128,7 @@ export function encodeOutput(codec: Codec, output: unknown): unknown {
   }
 }
 
-/** The output of a server. The call has happened, also when the answer cannot be read. */
+/** Decodes a server's output. If this fails, the call has still taken effect. */
 export function decodeOutput(codec: Codec, output: unknown): unknown {
   try {
     return decodeValue(codec, output);

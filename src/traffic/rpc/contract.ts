@@ -188,16 +188,16 @@ export function defineService<M extends Methods>(
   return Object.freeze({ name, methods, ...(exact && { exact }) });
 }
 
-/** Whether a method cannot have this name. A promise has `then`, and what is awaited must not look like one. */
+/** Whether a method name is reserved. A method named `then` would make the service client look like a promise. */
 export function isReserved(name: string): boolean {
   return name === 'then' || name in Object.prototype;
 }
 
-/** Where a value arrives. */
+/** Which value of a call is being validated. */
 type Side = 'input' | 'output';
 
 /**
- * The value that a schema makes of another: at once when the schema answers at once.
+ * Validates a value and returns the schema's result, synchronously if the schema is synchronous.
  *
  * @throws RequestError with code `invalid-input`, outcome `failed`, or `invalid-output`, outcome `unknown`
  */
@@ -226,7 +226,10 @@ export function andThen<T, R>(value: T | Promise<T>, next: (value: T) => R | Pro
   return isPromise(value) ? Promise.resolve(value).then(next) : next(value);
 }
 
-/** The items of a stream, each as its schema gives it. When one is refused, the handler has begun with those before. */
+/**
+ * Validates each item of a stream. An invalid item has the outcome `unknown`, because earlier items have already been
+ * handled.
+ */
 export async function* checkedItems(
   items: AsyncIterable<unknown>,
   schema: AnySchema,

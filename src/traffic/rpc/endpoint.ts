@@ -16,10 +16,10 @@ import { parseHead } from './wire.js';
 /** The channel of all calls. */
 const CHANNEL = 'rpc';
 
-/** What a server that stops tells its clients, as a request. */
+/** The request with which a server notifies its clients that it is shutting down. */
 export const LEAVING = { leaving: true };
 
-/** Who calls by an endpoint. */
+/** An RPC client that uses an endpoint. */
 interface Client {
   serverLeaves(server: NodeId): void;
 }
@@ -44,7 +44,7 @@ export class Endpoint {
       {
         clock,
         handler: (body, context) => this.#answer(body, context),
-        onError: () => {}, // the RPC server has reported it, with the reason
+        onError: () => {}, // the RPC server has already reported the error and its cause
       },
       (body, from, message) => this.#overloaded(body, from, message),
     );
@@ -87,7 +87,7 @@ export class Endpoint {
   }
 
   /**
-   * Removes a client, and closes the endpoint if no client or server is left. A closed server still counts: it goes on
+   * Removes a client, and closes the endpoint if no client or server is left. A closed server still counts: it keeps
    * refusing calls, so that callers learn at once that it has closed.
    */
   async removeClient(client: Client): Promise<void> {

@@ -1,7 +1,7 @@
 import { Gathered } from '../../base/core/body.js';
 import { MalformedError, QuorateError } from '../../base/core/errors.js';
 
-/** A message in a stream of gRPC or Connect. On the wire it is a byte of flags, four bytes of length, and the bytes. */
+/** A message in a gRPC or Connect stream. On the wire it is one flags byte, a four-byte length, and the payload. */
 export interface Envelope {
   readonly flags: number;
   readonly bytes: Uint8Array;
@@ -10,10 +10,10 @@ export interface Envelope {
 /** The flag of a message that is compressed. */
 export const COMPRESSED = 1;
 
-/** The bytes before each message. */
+/** The size of the prefix: flags and length. */
 const PREFIX_BYTES = 5;
 
-/** A message as it is sent. @param allocate - gives memory, which need not be cleared */
+/** Prefixes a message with its flags and length. @param allocate - allocates the buffer, which need not be zeroed */
 export function envelope(
   flags: number,
   bytes: Uint8Array,
@@ -31,30 +31,30 @@ export function tooLarge(maxBytes: number, remedy: string): QuorateError {
   return new QuorateError('too-large', `a message has more than ${maxBytes} bytes; ${remedy}`);
 }
 
-/** Finds the messages in bytes that arrive in pieces of any size. */
+/** Splits a byte stream into messages, regardless of chunk boundaries. */
 export interface Framing {
   /** How many bytes of an incomplete message have arrived. */
   readonly heldBytes: number;
   /**
-   * Takes the next piece, and gives `found` each message that is whole now. Messages may share their memory with the piece.
+   * Consumes a chunk, and calls `onMessage` for each completed message. Messages may share memory with the chunk.
    *
-   * @throws QuorateError with code `too-large` as soon as that is known
+   * @throws QuorateError with code `too-large` as soon as a message is known to exceed the limit
    */
   push(piece: Uint8Array, found: (envelope: Envelope) => void): void;
-  /** No more comes. @throws MalformedError when a message is incomplete */
+  /** Signals the end of the stream. @throws MalformedError if a message is incomplete */
   end(found: (envelope: Envelope) => void): void;
 }
 
-/** Finds the envelopes of gRPC and Connect. */
+/** Parses the length-prefixed messages of gRPC and Connect. */
 export class EnvelopeReader implements Framing {
   readonly #maxBytes: number;
   readonly #remedy: string;
   readonly #gathered = new Gathered();
-  /** Of the message whose prefix was read; -1 while a prefix is awaited. */
+  /** The flags of the current message; -1 while waiting for a prefix. */
   #flags = -1;
   #awaited = PREFIX_BYTES;
 
-  /** @param remedy - what to do about a larger message, for the error */
+  /** @param remedy - the advice to include in the `too-large` error */
   constructor(maxBytes: number, remedy: string) {
     this.#maxBytes = maxBytes;
     this.#remedy = remedy;

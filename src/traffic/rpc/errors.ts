@@ -2,28 +2,29 @@ import { hasBrand, isQuorateError, type QuorateError } from '../../base/core/err
 import { reasonOf, retryAfterOf } from '../../base/core/reason.js';
 import { RequestError } from '../../io/requests/request.js';
 
-/** Errors that calls of this process have ended with. */
+/** The errors with which this process's outgoing calls have failed. */
 const ofCalls = new WeakSet<object>();
 
-/** Remembers that an error came of a call: a handler that lets it pass has not made it. */
+/** Marks an error as coming from an outgoing call, to distinguish it from errors that a handler creates itself. */
 export function noteCallError(error: unknown): void {
   if (typeof error === 'object' && error !== null) ofCalls.add(error);
 }
 
-/** Whether a call of this process has ended with this error, and it has this code. */
+/** Whether the error came from an outgoing call and has the given code. */
 export function isCallError(error: unknown, code: string): boolean {
   return isQuorateError(error, code) && ofCalls.has(error);
 }
 
 /**
- * What the caller is told of an error after the handler was called. Only a `RequestError` that the handler made itself says what has
- * happened. One that came of a further call does not: the handler may have done other things before. Callers do not repeat it either,
- * since that call was repeated already: three layers with three attempts each would make 27 calls.
+ * Converts a handler's error for the caller. Only a `RequestError` that the handler created keeps its outcome. A nested
+ * call's error becomes `dependency-failed` with outcome `unknown`, because the handler may have had other effects.
+ * Callers do not retry it, since the nested call was already retried: three layers with three attempts each would make
+ * 27 calls.
  */
 function errorOfHandler(error: unknown): unknown {
-  if (!isQuorateError(error)) return error; // told as `internal`
+  if (!isQuorateError(error)) return error; // later converted to `internal`
   if (ofCalls.has(error)) {
-    // Through any number of services it is the code with which the trouble began.
+    // Preserve the original error code through any number of services.
     const { code: inner } = Object((error as RequestError).details) as { readonly code?: unknown };
     const isPassedOn = error.code === 'dependency-failed' && typeof inner === 'string';
     const message = isPassedOn ? error.message : `a nested call failed (${error.code}): ${error.message}`;
@@ -34,7 +35,11 @@ function errorOfHandler(error: unknown): unknown {
   return hasBrand(error, 'RequestError') ? error : afterEffect(error);
 }
 
-/** The error that a caller gets for what middleware or a handler threw. @param hasBegun - whether the handler was called */
+/**
+ * Converts an error from middleware or a handler to the error that the caller gets.
+ *
+ * @param hasBegun - whether the handler was called
+ */
 export function errorForCaller(error: unknown, hasBegun: boolean): QuorateError {
   const told = hasBegun ? errorOfHandler(error) : error;
   if (isQuorateError(told) && told.code !== 'internal') return told;
@@ -42,7 +47,7 @@ export function errorForCaller(error: unknown, hasBegun: boolean): QuorateError 
   return new RequestError('internal', message, { outcome: hasBegun ? 'unknown' : 'failed' });
 }
 
-/** An error of a call that may have had an effect before: it no longer says `failed`. */
+/** Changes an error's outcome from `failed` to `unknown`, for a call that may already have taken effect. */
 export function afterEffect(error: unknown): unknown {
   if (!isQuorateError(error) || error.outcome === 'unknown') return error;
   const { code, message, details } = error as RequestError;
@@ -52,24 +57,26 @@ export function afterEffect(error: unknown): unknown {
   return told;
 }
 
-/** What logs, metrics and spans say of a call whose caller has left. */
+/** The error that logs, metrics and spans record for a cancelled call. */
 export function cancelled(): RequestError {
   return new RequestError('cancelled', 'the caller cancelled the call', { outcome: 'unknown' });
 }
 
-/** The error for an output that cannot be written. The call has happened all the same. */
+/** The error for an output that cannot be encoded. The call has still taken effect. */
 export function notEncodable(what: string, cause: unknown): RequestError {
   const message = `the handler returned a value that ${what} cannot hold: ${reasonOf(cause)}`;
   return new RequestError('internal', message, { outcome: 'unknown', cause });
 }
 
-/** What a client is told of an error: all of one of this library, and nothing of others. */
+/**
+ * Returns an error that is safe to send to a client: a library error unchanged, and any other as a generic `internal`.
+ */
 export function toldOf(error: unknown): QuorateError {
   if (isQuorateError(error)) return error;
   return new RequestError('internal', 'the server could not answer', { outcome: 'unknown' });
 }
 
-/** The refusal of a call beyond `maxCalls`. */
+/** The error for a call that exceeds `maxCalls`. */
 export function tooMany(maxCalls: number): QuorateError {
   return new RequestError(
     'overloaded',

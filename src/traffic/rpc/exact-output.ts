@@ -6,10 +6,13 @@ import { typeOf } from './json.js';
 
 type Fields = Record<string, unknown>;
 
-/** The copies from `recordReads` of objects whose keys were listed, as a spread does. Their reads prove nothing. */
+/**
+ * The `recordReads` copies of objects whose keys were enumerated, as by a spread. Reading a field of such an object
+ * does not show that the schema needs it.
+ */
 const listed = /* @__PURE__ */ new WeakSet<object>();
 
-/** Each trial parses the whole output. */
+/** The limit on trial parses, each of which parses the whole output. */
 const MAX_TRIALS = 500;
 
 const UNCLEAR = 'cannot tell which fields the output schema needs; convert the value in the handler, not in the schema';
@@ -40,12 +43,15 @@ function valueOf(result: SchemaResult<unknown>): unknown {
 async function strip(schema: AnySchema, output: unknown, parsed: unknown): Promise<unknown> {
   if (isPlain(parsed) && (await parsesTo(schema, parsed, parsed))) return parsed;
   const { proxy, read } = recordReads(output);
-  readAll(valueOf(await validate(schema, proxy))); // what the schema passes on unread, as `z.unknown()` does
+  readAll(valueOf(await validate(schema, proxy))); // include values that the schema passes through, as `z.unknown()` does
   const fewer = withKeysOf(parsed, read); // some libraries copy all fields, and then delete the unknown ones
   return withoutUnneeded(schema, (await parsesTo(schema, fewer, parsed)) ? fewer : read, parsed);
 }
 
-/** A schema that copies an object reads all its fields, so we try which of them it can do without. */
+/**
+ * Removes fields one at a time if the parse result stays the same. This is needed because a schema that copies an
+ * object reads all its fields.
+ */
 async function withoutUnneeded(schema: AnySchema, read: unknown, parsed: unknown): Promise<unknown> {
   const doubtful = new Set<string>();
   filterDoubtful(parsed, read, (field) => {
@@ -65,8 +71,8 @@ async function withoutUnneeded(schema: AnySchema, read: unknown, parsed: unknown
 }
 
 /**
- * Copies a value, and asks `keep` about each field of a listed object that the parsed `model` lacks. Rows of the same
- * shape share the names that `keep` gets, so a longer list needs no more trials.
+ * Copies a value, filtering with `keep` each field of an enumerated object that the parsed `model` lacks. Array items
+ * of the same shape share their field ids, so a longer array needs no extra trials.
  */
 function filterDoubtful(model: unknown, value: unknown, keep: (field: string) => boolean, path = ''): unknown {
   const parsed = (model instanceof Map ? Object.fromEntries(model) : isContainer(model) ? model : {}) as Fields;

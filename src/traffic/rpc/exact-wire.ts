@@ -1,12 +1,12 @@
-// Codecs write `undefined` as `null`. An exact service tells them apart above the codec, so that it works the same on
-// every transport. The client announces itself in the metadata, and only then does the server box an output. Peers that
-// know nothing of this see `null`.
+// Codecs encode `undefined` as `null`. An exact service distinguishes them above the codec, so that this works on every
+// transport: it wraps `undefined` in a marker object, a "box". The server does so only if the client announces support
+// in the metadata. Other peers see `null`.
 import type { Call } from './middleware.js';
 
-/** The name of the metadata, and the only key of a box. */
+/** The metadata key, and the only key of a box. */
 const EXACT = 'quorate-exact';
 
-/** It names the method, because a handler may pass all its metadata on to other calls. */
+/** The metadata value. It includes the method, because a handler may forward all its metadata to other calls. */
 function announcement({ service, method }: Call, hasInput: boolean): string {
   return `${service}/${method}${hasInput ? '' : ';no-input'}`;
 }

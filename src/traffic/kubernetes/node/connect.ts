@@ -81,7 +81,7 @@ export async function connectKubernetes(options: KubernetesOptions = {}): Promis
   return new KubernetesClient({ url, namespace, connection, timeoutMs, maxAnswerBytes, clock });
 }
 
-/** A `url` alone gets no files, so that the pod's token does not go to another cluster. */
+/** With a custom `url`, the pod's files are not used by default, so that its token is never sent to another cluster. */
 function filesOf(options: KubernetesOptions, clock: Clock): AccountFiles | undefined {
   const report = reporter(options, 'the credentials for Kubernetes were not renewed');
   const { serviceAccountFolder: folder = options.url === undefined ? POD_FOLDER : undefined } = options;
@@ -115,7 +115,7 @@ function urlOfPod(): string {
   throw new InvalidOptionError('url', undefined, allowed);
 }
 
-/** It may have a path, as proxies in front of several clusters need. */
+/** Validates the API server's URL. A path is allowed, for proxies that serve several clusters. */
 function checkUrl(option: string, value: string): string {
   const url = URL.canParse(value) ? new URL(value) : undefined;
   if (url !== undefined && isPrivate(url) && url.href === url.origin + url.pathname)

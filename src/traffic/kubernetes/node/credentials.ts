@@ -7,10 +7,10 @@ import { pemText } from '../../../base/core/pem.js';
 import { reasonOf } from '../../../base/core/reason.js';
 import type { Report } from '../../../base/core/report.js';
 
-/** Gives a token or a certificate. @param isStale - a copy from before will not do */
+/** Returns a token or a certificate. @param isStale - whether to bypass the cached value */
 export type Source<Value> = (isStale: boolean) => Value | Promise<Value>;
 
-/** How long a copy of a file is used. The kubelet replaces a token at least two minutes before it expires. */
+/** How long a file's contents are cached. The kubelet replaces a token at least two minutes before it expires. */
 const REREAD_MS = 60_000;
 
 const MAX_FILE_BYTES = 1024 * 1024;
@@ -27,7 +27,7 @@ export class AccountFiles {
     this.#report = report;
   }
 
-  /** @throws QuorateError with code `invalid-config`; what `check` throws */
+  /** @throws QuorateError with code `invalid-config`; any error from `check` */
   async read(name: string, check: (option: string, text: string) => string): Promise<string> {
     const path = join(this.#folder, name);
     const text = await readTextFile(path, MAX_FILE_BYTES).catch((cause: unknown) => {
@@ -37,7 +37,10 @@ export class AccountFiles {
     return check(`the content of ${path}`, text.trim());
   }
 
-  /** Reads a file now, and again when its copy is old. If that fails, it is reported, and the copy stays. */
+  /**
+   * Reads a file now, and returns a source that rereads it when the cached value is old. A failed reread is reported,
+   * and the cached value is kept.
+   */
   async follow(name: string, check: (option: string, text: string) => string): Promise<Source<string>> {
     let readAt = this.#clock.now();
     let newest = Promise.resolve(await this.read(name, check));
@@ -67,7 +70,11 @@ export function givenToken(token: string | (() => string | Promise<string>)): So
   };
 }
 
-/** A token without the line end that files and commands add. @throws InvalidOptionError, which does not show it */
+/**
+ * Validates a token, and trims the newline that files and commands add.
+ *
+ * @throws InvalidOptionError, which omits the token
+ */
 export function checkToken(option: string, value: unknown): string {
   const token = typeof value === 'string' ? value.trim() : '';
   if (/^[\x21-\x7e]+$/.test(token)) return token;
@@ -75,7 +82,11 @@ export function checkToken(option: string, value: unknown): string {
   throw new InvalidOptionError(option, shown, 'a bearer token: printable ASCII without spaces');
 }
 
-/** Certificates as PEM. Node.js would take any text, and then trust nobody. @throws InvalidOptionError, which does not show it */
+/**
+ * Validates PEM certificates. Node.js would accept any string and then trust no server.
+ *
+ * @throws InvalidOptionError, which omits the value
+ */
 export function checkAuthority(option: string, value: string | Uint8Array): string {
   try {
     const pem = pemText(value);

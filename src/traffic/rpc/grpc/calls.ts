@@ -20,7 +20,10 @@ export class Calls {
   readonly #open: OpenCalls<GrpcCall>;
   readonly #settings: CallSettings;
   readonly #maxCalls: number;
-  /** Calls whose handlers have not ended. A client that cancels at once could else begin any number. */
+  /**
+   * The number of running handlers. Without this limit, a client that cancels immediately could start any number of
+   * them.
+   */
   #running = 0;
 
   constructor({ maxCalls, ...settings }: CallLimits, clock: Clock, report: Report, budgetBytes = BUDGET_BYTES) {

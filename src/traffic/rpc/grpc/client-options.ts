@@ -79,7 +79,10 @@ export interface GrpcClientOptions extends Omit<RpcClientOptions, 'transport' | 
   readonly onError?: ((error: unknown) => void) | undefined;
 }
 
-/** The options of gRPC among {@link GrpcClientOptions}, checked. Those that can change hold for the connections to come. */
+/**
+ * The validated gRPC-specific options of {@link GrpcClientOptions}. Changes to mutable fields apply only to new
+ * connections.
+ */
 export interface GrpcSettings extends SharedSettings {
   secureContext: SecureContext | undefined;
   keepAliveMs: number;

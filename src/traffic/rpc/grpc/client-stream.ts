@@ -19,7 +19,7 @@ import { framed, IncomingMessages, writeMessage } from './messages.js';
 import { errorOfEnd, errorOfHead, refusalOf } from './no-status.js';
 import { OutgoingItems } from './outgoing-items.js';
 
-/** How a method is called. */
+/** The path, content type and codecs used to call a method. */
 export interface Target {
   /** `service/method`, as the server knows it. */
   readonly path: string;
@@ -27,11 +27,11 @@ export interface Target {
   readonly codecs: MethodCodecs;
 }
 
-/** What a {@link ClientStream} sends. */
+/** The request that a {@link ClientStream} sends. */
 export interface Request {
   readonly attempt: Attempt;
   readonly target: Target;
-  /** All but the time limit. */
+  /** All request headers except `grpc-timeout`. */
   readonly fields: Record<string, string>;
   readonly body: Uint8Array | OutgoingItems;
   readonly connection: Connection;
@@ -39,25 +39,31 @@ export interface Request {
 
 const REMEDY = 'request less data, or raise maxMessageBytes of the client';
 
-/** One attempt of a call on a stream of HTTP/2, from its wait for a connection to its status. */
+/** One attempt of a call on an HTTP/2 stream, from waiting for a connection to receiving the status. */
 export class ClientStream {
   readonly deadline: number;
   readonly #request: Request;
   readonly #settings: GrpcSettings;
   readonly #open: OpenCalls<ClientStream>;
-  readonly #letProcessEnd = holdProcess(systemClock); // the sockets are real, whatever the clock is
+  readonly #letProcessEnd = holdProcess(systemClock); // real sockets need the system clock, even with a custom clock
   readonly #output = deferred<unknown>();
-  /** That of the caller, for its source and its listener: the events of a connection have the context of the call that made it. */
+  /**
+   * The caller's async context, for its input iterator and metadata listener. Connection events run in the context of
+   * the call that opened the connection.
+   */
   readonly #context: AsyncResource | undefined;
   readonly #unwatch: Cancel | undefined;
   #stream: ClientHttp2Stream | undefined;
-  /** Resets a stream whose request is not whole. Its `close` would end the request first, so that the server took a part for all. */
+  /**
+   * Resets a stream whose request is incomplete. `close` would end the request first, and the server would treat it as
+   * complete.
+   */
   #reset: AbortController | undefined;
   #head: IncomingHttpHeaders | undefined;
   #answer: IncomingMessages | undefined;
   #isOver = false;
   #failure: { readonly reason: unknown } | undefined;
-  /** What Node.js destroyed the stream with. */
+  /** The error with which Node.js destroyed the stream. */
   #cause: unknown;
 
   constructor(request: Request, settings: GrpcSettings, open: OpenCalls<ClientStream>) {
@@ -76,7 +82,7 @@ export class ClientStream {
     return this.#output.promise;
   }
 
-  /** Its turn has come: it opens its stream, and returns the id. */
+  /** Opens the stream once the connection has capacity, and returns the stream id. */
   start(session: ClientHttp2Session): number | undefined {
     const { fields, body } = this.#request;
     const { clock } = this.#open;
@@ -102,7 +108,7 @@ export class ClientStream {
     return stream.id;
   }
 
-  /** @param reason - says `failed`, which holds if it has not started */
+  /** Cancels the attempt. @param reason - has the outcome `failed`, which becomes `unknown` if the stream was opened */
   stop(reason: QuorateError): void {
     this.#cancel(this.#stream === undefined ? reason : afterEffect(reason));
   }
@@ -163,7 +169,7 @@ export class ClientStream {
     else this.#takeStatus(status, trailers);
   }
 
-  /** A status among the header fields counts only if nothing follows them. */
+  /** A status in the response headers is valid only if no data follows them. */
   #endedWithoutTrailers(): void {
     if (this.#isOver) return;
     const [stream, head, { connection }] = [this.#stream!, this.#head, this.#request];
@@ -171,11 +177,14 @@ export class ClientStream {
     const status = isEmpty && !connection.isLost ? parseStatus(head) : undefined;
     if (status !== undefined) return this.#takeStatus(status, head!);
     const refusal = head === undefined ? refusalOf(stream, connection) : undefined;
-    const isLate = this.#open.clock.now() >= this.deadline; // servers reset the stream then
+    const isLate = this.#open.clock.now() >= this.deadline; // servers reset the stream at the deadline
     this.#end(refusal ?? (isLate ? this.#timeout() : errorOfEnd(stream, connection, this.#cause)));
   }
 
-  /** The headers of a call without streams are told only now, so that those of two attempts at once do not mix. */
+  /**
+   * Handles the final status. A unary call's headers are emitted only now, so that hedged attempts do not interleave
+   * their metadata.
+   */
   #takeStatus(status: Status, fields: IncomingHttpHeaders): void {
     const { attempt, target } = this.#request;
     if (attempt.call.stream === 'none' && fields !== this.#head) this.#tell(this.#head!, 'headers');
@@ -189,7 +198,10 @@ export class ClientStream {
       this.#context!.runInAsyncScope(() => tell(() => onMetadata(metadataOf(fields), part)));
   }
 
-  /** The messages end only after `#end`, which has rejected the output unless the status is OK. */
+  /**
+   * Reads the single response message. The messages end only after `#end`, which has already rejected the output unless
+   * the status is OK.
+   */
   async #onlyOutput(answer: IncomingMessages): Promise<unknown> {
     const { target, attempt } = this.#request;
     const bytes = await answer.next();
@@ -199,7 +211,7 @@ export class ClientStream {
     throw new RequestError('not-supported', `${found} instead of one; compare the contracts of both sides`);
   }
 
-  /** Those that came before an error of the server are read first. */
+  /** Yields the response items. Items received before a server error are yielded before that error is thrown. */
   async *#items(answer: IncomingMessages): AsyncGenerator<unknown, void> {
     const { output } = this.#request.target.codecs;
     try {
@@ -218,7 +230,7 @@ export class ClientStream {
     this.#release(hasStatus);
   }
 
-  /** This side ends the call, and drops what was not read. */
+  /** Cancels the call locally, and discards unread messages. */
   #cancel(reason: unknown): void {
     this.#fail(reason);
     this.#answer?.fail(reason);
@@ -243,7 +255,10 @@ export class ClientStream {
     this.#request.connection.remove(this);
   }
 
-  /** Only in a turn of its own. Events of streams, and what callers do on them, run inside nghttp2: a reset there corrupts its memory. */
+  /**
+   * Must run in its own event loop turn. Stream events and their listeners run inside nghttp2, where a reset corrupts
+   * memory.
+   */
   #resetStream(stream: ClientHttp2Stream): void {
     if (!stream.closed) this.#request.connection.countReset();
     if (this.#reset !== undefined) return this.#reset.abort();

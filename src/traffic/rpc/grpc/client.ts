@@ -74,7 +74,7 @@ export class GrpcClient implements AsyncDisposable {
       sender: { request: (attempt) => this.#request(attempt, targets.get(attempt.call.method)!) },
       health: this.#servers,
       onNoServer: () => {
-        this.#checkOpen(); // which ends a call that waits for a server
+        this.#checkOpen(); // throwing here ends a call that is waiting for a server
         this.#servers.takeAll();
       },
     };

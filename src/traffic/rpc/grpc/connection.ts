@@ -12,25 +12,28 @@ import type { ClientStream } from './client-stream.js';
 import { keepAlive, TCP_KEEP_ALIVE_MS } from './keep-alive.js';
 import { CONNECTION_WINDOW, sessionOptions } from './sessions.js';
 
-/** What the connections of a client share. */
+/** The settings that all connections of a client share. */
 export interface ConnectionOptions {
   readonly settings: GrpcSettings;
   readonly clock: Clock;
   readonly report: Report;
 }
 
-/** What a {@link Connection} carries. Each calls `remove` when it is over. */
+/** A call on a {@link Connection}. It must call `remove` when it ends. */
 type Carried = Pick<ClientStream, 'start' | 'stop'>;
 
 /** The highest id of a stream. */
 const MAX_STREAM_ID = 2 ** 31 - 1;
 
-/** How many resets a connection may have at once, and the milliseconds after which one is forgotten: below the limits of Node.js 20. */
+/**
+ * A leaky bucket for stream resets: the burst size, and the milliseconds in which one reset drains. Both stay below the
+ * limits of Node.js 20.
+ */
 const [MAX_RESETS, RESET_MS] = [900, 35];
 
 /**
- * One connection of HTTP/2 to a server. Calls wait here until the server has sent its settings, and while it takes no more streams: so it
- * is known that they were not sent. It does not keep the process alive.
+ * One HTTP/2 connection to a server. Calls queue here until the server has sent its settings and has a free stream, so
+ * a queued call is known to be unsent. The connection does not keep the process alive.
  */
 export class Connection {
   readonly address: string;
@@ -40,7 +43,7 @@ export class Connection {
   readyAt = Infinity;
   /** Whether the server has answered any call. */
   hasAnswered = false;
-  /** What the last GOAWAY said. */
+  /** The contents of the last GOAWAY frame. */
   goAway: { readonly code: number; readonly lastStreamId: number } | undefined;
   readonly #options: ConnectionOptions;
   readonly #onRetired: (reason: QuorateError) => void;
@@ -55,10 +58,10 @@ export class Connection {
   #isStarting = false;
   #ping: (() => void) | undefined;
   #mayProbe = true;
-  /** When all resets so far are forgotten. */
+  /** When the leaky bucket of resets will be empty. */
   #resetsUntil = -Infinity;
 
-  /** @param onRetired - called once, when it takes no more calls, with what those that waited were told */
+  /** @param onRetired - called once when the connection stops accepting calls, with the error that queued calls get */
   constructor(address: string, options: ConnectionOptions, onRetired: (reason: QuorateError) => void) {
     const { settings, clock } = (this.#options = options);
     this.address = address;
@@ -83,23 +86,26 @@ export class Connection {
     return this.readyAt < Infinity;
   }
 
-  /** Whether it has ended under its calls. */
+  /** Whether the session has been destroyed. */
   get isLost(): boolean {
     return this.#session.destroyed;
   }
 
-  /** Retires it if Node.js has closed the session: the event comes later, or never if the socket is stuck. */
+  /**
+   * Retires the connection if Node.js has closed the session. The `close` event comes later, or never if the socket is
+   * stuck.
+   */
   check(): void {
     if (this.#session.closed || this.#session.destroyed) this.#lost();
   }
 
-  /** Starts a call, now or in its turn. */
+  /** Starts a call, or queues it until a stream is free. */
   add(call: Carried): void {
     this.#waiting.add(call);
     this.#startWaiting();
   }
 
-  /** A call is over. */
+  /** Removes a finished call. */
   remove(call: Carried): void {
     if (!this.#running.delete(call)) return void this.#waiting.delete(call);
     this.check();
@@ -107,20 +113,23 @@ export class Connection {
     else this.#startWaiting();
   }
 
-  /** The server has begun to answer a call. */
+  /** Records that the server has sent response headers. */
   answered(): void {
     this.hasAnswered = this.#mayProbe = true;
   }
 
-  /** A call had no answer in time: asks whether the server is there. Only once until it answers a call, since servers count such pings. */
+  /**
+   * Pings the server after a call times out. Sends at most one ping until the next response, because servers limit
+   * pings.
+   */
   probe(): void {
     if (this.#mayProbe && this.#keepAliveMs < Infinity) this.#ping?.();
     this.#mayProbe = false;
   }
 
   /**
-   * A call is about to reset its stream. Servers on Node.js end a connection with too many resets, and all calls on it, unless they have
-   * begun to close it. A GOAWAY has them begin.
+   * Counts a stream reset, and drains the connection at the limit. After too many resets, a Node.js server kills the
+   * connection and all its calls, unless it is already closing, which the GOAWAY triggers.
    */
   countReset(): void {
     const now = this.#options.clock.now();
@@ -131,7 +140,7 @@ export class Connection {
     this.drain('needs a new connection, since many calls were cancelled');
   }
 
-  /** Takes no more calls, and closes after those that run. Those that wait go elsewhere. */
+  /** Stops accepting calls, and closes once the running calls finish. Queued calls are retried elsewhere. */
   drain(why: string): void {
     this.#retire(new QuorateError('draining', `${this.address} ${why}`));
   }
@@ -157,7 +166,7 @@ export class Connection {
   }
 
   #startWaiting(): void {
-    if (this.#isStarting) return; // a call that ends as it starts comes back here
+    if (this.#isStarting) return; // re-entered if a call fails as it starts
     this.#isStarting = true;
     for (const call of this.#waiting) {
       if (this.#running.size >= this.#maxStreams) break;
@@ -202,7 +211,10 @@ export class Connection {
     this.#closeIfIdle();
   }
 
-  /** Not at once, since Node.js may be in the middle of the frames that it read. It does not wait for a server that may be gone. */
+  /**
+   * Destroys the connection if no call is running, without waiting for a server that may be down. Deferred, because
+   * Node.js may still be processing frames.
+   */
   #closeIfIdle(): void {
     if (this.#running.size > 0) return;
     setImmediate(() => {

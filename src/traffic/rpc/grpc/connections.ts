@@ -15,19 +15,22 @@ export interface GrpcConnectionStatus {
 }
 
 interface Server {
-  /** The one that takes new calls. */
+  /** The connection that accepts new calls. */
   connection?: Connection | undefined;
-  /** Of the connections in a row that were of no use. */
+  /** The last error, the number of consecutive failed connections, and the earliest time to reconnect. */
   failure?: { readonly error: QuorateError; readonly count: number; readonly retryAt: number } | undefined;
 }
 
-/** Between two connections to a server that fails. Short, since only calls cause them. */
+/** The reconnect backoff. It is short, because only calls trigger a reconnect. */
 const PAUSES = { backoffMs: 100, maxBackoffMs: 2000 };
 
-/** The failure in a row that is reported: it comes after some seconds, which a restart does not need. */
+/**
+ * The number of consecutive failures at which an error is reported. Reaching it takes several seconds, longer than a
+ * normal restart.
+ */
 const REPORTED_FAILURE = 7;
 
-/** The connections of a client: one to each server, made when a call needs it, and those that finish their last calls. */
+/** A client's connections: one per server, opened on demand, plus any that are draining. */
 export class Connections {
   readonly #options: ConnectionOptions;
   readonly #random: () => number;
@@ -45,7 +48,8 @@ export class Connections {
   }
 
   /**
-   * The connection for a new call. No call waits for a server that is failing: it may get another one meanwhile.
+   * Returns the connection for a new call. Fails fast while the server is failing, so that the call can try another
+   * server.
    *
    * @throws QuorateError with outcome `failed`
    */
@@ -68,7 +72,7 @@ export class Connections {
     return { address, state: connection === undefined ? 'idle' : 'connecting' };
   }
 
-  /** Forgets all other servers. Their calls finish. */
+  /** Drains and removes all servers except `addresses`. */
   keep(addresses: readonly string[]): void {
     const kept = new Set(addresses);
     for (const [address, { connection }] of this.#servers) {
@@ -95,7 +99,10 @@ export class Connections {
     return connection;
   }
 
-  /** A server that accepts connections and ends them at once is failing too, or it would get a storm of them. */
+  /**
+   * Updates a server's backoff. A connection that closes soon after opening counts as a failure, to prevent a reconnect
+   * storm.
+   */
   #retired(server: Server, { hasAnswered, readyAt }: Connection, error: QuorateError): void {
     const now = this.#options.clock.now();
     const count = hasAnswered || now - readyAt > PAUSES.maxBackoffMs ? 0 : (server.failure?.count ?? 0) + 1;

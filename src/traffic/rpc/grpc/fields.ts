@@ -5,12 +5,12 @@ import { PROTOBUF_TYPE } from '../codecs.js';
 import { messageCodec } from '../protobuf/messages.js';
 import { type Status, type StatusDetail } from '../status.js';
 
-/** The content type of gRPC for that of a codec: `application/grpc+json` for `application/json`. */
+/** Converts a codec's content type to gRPC's: `application/json` becomes `application/grpc+json`. */
 export function grpcTypeOf(codecType: string): string {
   return codecType === PROTOBUF_TYPE ? 'application/grpc' : `application/grpc+${codecType.replace(/^.*\//, '')}`;
 }
 
-/** The other way round; `undefined` when it is not a content type of gRPC. */
+/** The inverse of {@link grpcTypeOf}. Returns `undefined` for a non-gRPC content type. */
 export function codecTypeOf(contentType: string | undefined): string | undefined {
   if (contentType === 'application/grpc') return PROTOBUF_TYPE;
   const found = /^application\/grpc(?:\+([\w.+-]+))?\s*(?:;|$)/.exec(contentType?.toLowerCase() ?? '');
@@ -21,7 +21,7 @@ export function codecTypeOf(contentType: string | undefined): string | undefined
 /** The units of `grpc-timeout`, in milliseconds. */
 const UNITS: Readonly<Record<string, number>> = { n: 1e-6, u: 1e-3, m: 1, S: 1000, M: 60_000, H: 3_600_000 };
 
-/** The time that a caller gives, in milliseconds. @throws MalformedError */
+/** Parses `grpc-timeout` into milliseconds. @throws MalformedError */
 export function parseTimeout(text: string | string[] | undefined): number {
   if (text === undefined) return Infinity;
   const [, count, unit] = /^(\d{1,9})([HMSmun])$/.exec(String(text)) ?? []; // grpc-js can send nine digits
@@ -29,7 +29,10 @@ export function parseTimeout(text: string | string[] | undefined): number {
   return Number(count) * UNITS[unit]!;
 }
 
-/** A time limit in at most eight digits, rounded up; `undefined` when it is longer than any. */
+/**
+ * Formats `grpc-timeout` with at most eight digits, rounded up. Returns `undefined` if the timeout is too long to
+ * represent.
+ */
 export function formatTimeout(ms: number): string | undefined {
   const unit = ['m', 'S', 'M', 'H'].find((one) => Math.ceil(ms / UNITS[one]!) < 1e8);
   return unit && `${Math.ceil(ms / UNITS[unit]!)}${unit}`;
@@ -48,19 +51,19 @@ const statusMessage = /* @__PURE__ */ messageCodec<StatusMessage>({
   details: [3, { url: [1, 'string'], value: [2, 'bytes'] }, 'repeated'],
 });
 
-/** With a short message, these fit {@link MAX_STATUS_LENGTH}. */
+/** The size limit for error details. With a short message, they then fit in {@link MAX_STATUS_LENGTH}. */
 export const MAX_DETAIL_BYTES = 2048;
 
 /** The longest `grpc-message`, once it is encoded. */
 const MAX_MESSAGE_LENGTH = 1500;
 
-/** How long message and details may be together, as they are sent. With the other fields, nginx takes 4 KiB by default. */
+/** The limit on the encoded message and details together. By default, nginx accepts 4 KiB of headers in total. */
 const MAX_STATUS_LENGTH = 3700;
 
-/** The fields that end a call with an error. */
+/** Builds the trailers that end a call with an error. */
 export function statusFields({ code, message: whole, details }: Status): Record<string, string> {
   const packed = details.map(({ type, value }) => ({ url: `type.googleapis.com/${type}`, value }));
-  // The details are sent as base64, and have the message once more.
+  // The details are base64-encoded, and contain a second copy of the message.
   const room = MAX_STATUS_LENGTH - (4 / 3) * statusMessage.encode({ details: packed }).length;
   const message = shortened(whole, Math.min(MAX_MESSAGE_LENGTH, room / (1 + 4 / 3)));
   const encoded = Buffer.from(statusMessage.encode({ code, message, details: packed }));
@@ -96,13 +99,13 @@ export function parseStatus(fields: IncomingHttpHeaders): Status | undefined {
   return { code, message: percentDecoded(String(text)), details: packed === undefined ? [] : detailsOf(packed, code) };
 }
 
-/** What is not encoded well stays as it is, or becomes U+FFFD. */
+/** Decodes leniently: invalid escapes are kept, and invalid UTF-8 becomes U+FFFD. */
 function percentDecoded(text: string): string {
   const bytes = text.replace(/%([\da-f]{2})/gi, (_, hex: string) => String.fromCharCode(parseInt(hex, 16)));
   return Buffer.from(bytes, 'latin1').toString();
 }
 
-/** None when they belong to another status: something between has replaced it. */
+/** Decodes the status details. Ignores them if their code differs, which means that a proxy replaced the status. */
 function detailsOf(packed: string | string[], code: number): StatusDetail[] {
   const status = unlessThrown(() => statusMessage.decode(new Uint8Array(Buffer.from(String(packed), 'base64'))));
   if (status?.code !== code) return [];

@@ -37,7 +37,7 @@ const health = {
   },
 };
 
-/** What `grpc.health.v1` says of the services of a server. The empty name stands for the whole server. */
+/** Implements `grpc.health.v1` for a server's services. The empty name refers to the whole server. */
 export class Health {
   readonly implementation: Implementation;
   readonly #serving: Map<string, boolean>;
@@ -64,7 +64,7 @@ export class Health {
     this.changed();
   }
 
-  /** Tells those who watch. */
+  /** Notifies the open watches. */
   changed(): void {
     for (const feed of this.#feeds) feed.changed();
   }

@@ -21,7 +21,7 @@ export interface CallSettings extends Serving {
 
 const REMEDY = 'send smaller messages, or raise maxMessageBytes of the server';
 
-/** One call on a stream of HTTP/2, from its header fields to its trailers. */
+/** One incoming gRPC call on an HTTP/2 stream, from its headers to its trailers. */
 export class GrpcCall extends IncomingCall {
   readonly from: string;
   readonly #stream: ServerHttp2Stream;
@@ -45,10 +45,10 @@ export class GrpcCall extends IncomingCall {
     this.#compresses = settings.compresses && /\bgzip\b/.test(String(fields['grpc-accept-encoding']));
     const limits = { maxBytes: settings.maxMessageBytes, remedy: REMEDY, room: this.room };
     this.input = new IncomingMessages(stream, fields['grpc-encoding'], limits);
-    stream.on('aborted', () => this.callerLeft()); // before the input seems to end
+    stream.on('aborted', () => this.callerLeft()); // fires before the input's `end` event
   }
 
-  /** Made when a handler asks for it, which many never do. */
+  /** Built lazily, because many handlers never read it. */
   get metadata(): Metadata {
     return Object.assign(metadataOf(this.#fields), { host: this.#fields[':authority'] ?? this.#fields.host ?? '' });
   }
@@ -61,7 +61,10 @@ export class GrpcCall extends IncomingCall {
     return streamsInput(this.kind) ? null : onlyMessage(this.input!);
   }
 
-  /** A client that takes no more of the answer would not get a status either. */
+  /**
+   * Also resets the stream if writes are blocked, because a client that has stopped reading would not receive the
+   * status.
+   */
   override expire(): void {
     const isStuck = this.#stream.writableLength > 0 || this.writing !== undefined;
     super.expire();
@@ -109,7 +112,7 @@ export class GrpcCall extends IncomingCall {
     this.#finish(trailers, isLarge ? this.writeLarge(output) : output && this.frame(output));
   }
 
-  /** Sends the header fields, unless that is past. */
+  /** Sends the response headers, unless they were already sent. */
   #respond(metadata = this.answerMetadata.headers): void {
     if (this.#stream.headersSent || !this.isOpen) return;
     this.#stream.respond(checkedFields(this.#head(), metadata), WITH_TRAILERS);
@@ -144,7 +147,7 @@ export class GrpcCall extends IncomingCall {
     stream.end(last);
   }
 
-  /** A client that still sends is told to stop, once the status is on its way. */
+  /** Tells a client that is still sending to stop, after the status has been queued. */
   #stopInput(): void {
     this.input!.fail(ENDED);
     setImmediate(() => this.#stream.close(constants.NGHTTP2_NO_ERROR));
@@ -155,7 +158,9 @@ export class GrpcCall extends IncomingCall {
   }
 }
 
-/** Node.js is slow to add `endStream` to its copy of these, and gRPC has no use for a date. */
+/**
+ * `endStream` is explicit because Node.js is slow to add it to its copy of the options. gRPC needs no `Date` header.
+ */
 const WITH_TRAILERS = { waitForTrailers: true, endStream: false, sendDate: false };
 
 /** @throws RequestError with code `unsupported-type` */

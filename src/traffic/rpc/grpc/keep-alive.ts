@@ -3,13 +3,15 @@ import type { Cancel, Clock } from '../../../base/core/clock.js';
 import { TimeoutError } from '../../../base/core/errors.js';
 import { onDeadline } from '../../../base/waiting/index.js';
 
-/** The system checks a silent connection after so many milliseconds. It does so also after a GOAWAY, when Node.js sends no ping. */
+/**
+ * The idle time before the OS sends TCP keep-alive probes. They also work after a GOAWAY, when Node.js sends no pings.
+ */
 export const TCP_KEEP_ALIVE_MS = 60_000;
 
-/** How a connection is checked. */
+/** Options of {@link keepAlive}. */
 export interface KeepAlive {
   readonly clock: Clock;
-  /** The pause before each ping; `Infinity` for none. */
+  /** The interval between pings; `Infinity` disables them. */
   readonly intervalMs: number;
   /** How long the peer has to answer. */
   readonly timeoutMs: number;
@@ -18,9 +20,9 @@ export interface KeepAlive {
 }
 
 /**
- * Pings the peer of a session until that closes, and destroys it when the peer does not answer.
+ * Pings a session's peer periodically, and destroys the session if a ping times out.
  *
- * @returns a function that sends the next ping at once, unless one is under way
+ * @returns a function that sends a ping immediately, unless one is in flight
  */
 export function keepAlive(session: Http2Session, { clock, intervalMs, timeoutMs, isNeeded }: KeepAlive): () => void {
   let cancel: Cancel;

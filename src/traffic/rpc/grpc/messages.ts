@@ -7,24 +7,24 @@ import { Messages, type MessageLimits } from '../messages.js';
 /** The value of `grpc-accept-encoding`. */
 export const ENCODINGS = 'identity,gzip';
 
-/** Smaller messages do not gain by compression. */
+/** Messages smaller than this are not worth compressing. */
 const MIN_COMPRESSED_BYTES = 256;
 
-/** A message as it is sent: at once, unless it is compressed. */
+/** Frames a message for sending. Returns a promise only if the message is compressed. */
 export function framed(bytes: Uint8Array, compresses: boolean): Uint8Array | Promise<Uint8Array> {
   const allocate = (length: number): Uint8Array => Buffer.allocUnsafe(length);
   if (!compresses || bytes.length < MIN_COMPRESSED_BYTES) return envelope(0, bytes, allocate);
   return promisify(gzip)(bytes).then((small) => envelope(COMPRESSED, small, allocate));
 }
 
-/** Sends a message of a stream, and waits while the peer is behind. Never ends on a stream that closes meanwhile. */
+/** Writes a message, and waits for `drain` under backpressure. Never settles if the stream closes meanwhile. */
 export async function writeMessage(stream: Http2Stream, bytes: Uint8Array, compresses: boolean): Promise<void> {
   const frame = await framed(bytes, compresses);
   if (stream.writable && stream.write(frame)) return;
   await new Promise((resolve) => stream.once('drain', resolve));
 }
 
-/** The messages that arrive on a stream of HTTP/2. */
+/** The messages that arrive on an HTTP/2 stream. */
 export class IncomingMessages extends Messages {
   readonly #stream: Http2Stream;
 
@@ -36,9 +36,9 @@ export class IncomingMessages extends Messages {
     stream.on('end', () => this.end());
   }
 
-  /** Takes what the stream still holds, which would be lost when its connection closes. */
+  /** Reads the stream's buffered data first, which would be lost when the connection closes. */
   override end(): void {
-    while (this.#stream.readableLength > 0 && this.#stream.read() !== null); // each piece is an event `data`
+    while (this.#stream.readableLength > 0 && this.#stream.read() !== null); // each read emits `data`
     super.end();
   }
 

@@ -5,7 +5,10 @@ import { RequestError } from '../../../io/requests/request.js';
 import type { Connection } from './connection.js';
 import { codecTypeOf } from './fields.js';
 
-/** The codes that gRPC gives to statuses of HTTP, which come from proxies. None tells whether the call went further. */
+/**
+ * gRPC's mapping from HTTP statuses, which come from proxies, to error codes. None shows whether the call reached the
+ * server.
+ */
 const HTTP_CODES: Readonly<Record<number, string>> = {
   400: 'internal',
   401: 'unauthenticated',
@@ -17,7 +20,7 @@ const HTTP_CODES: Readonly<Record<number, string>> = {
   504: 'unavailable',
 };
 
-/** The same for the codes with which a stream is reset. */
+/** gRPC's mapping from RST_STREAM codes to error codes. */
 const RESET_CODES: Readonly<Record<number, string>> = {
   [constants.NGHTTP2_CANCEL]: 'cancelled',
   [constants.NGHTTP2_ENHANCE_YOUR_CALM]: 'overloaded',
@@ -28,7 +31,7 @@ const unknown = (code: string, message: string): QuorateError =>
   new RequestError(code, message, { outcome: 'unknown' });
 
 /**
- * The error for header fields that begin no answer to the call; `undefined` if they do.
+ * Returns an error if the headers are not a valid gRPC response to the call, and otherwise `undefined`.
  *
  * @param sentType - the content type of the call
  */
@@ -45,8 +48,9 @@ export function errorOfHead(fields: IncomingHttpHeaders, sentType: string, addre
 }
 
 /**
- * The error for a stream that the server has not taken, by the rules of HTTP/2; `undefined` if it may have. The last id of a GOAWAY with
- * INTERNAL_ERROR proves nothing: Node.js sends that after too many resets, and still runs the later calls that it has read.
+ * Returns an error if HTTP/2 guarantees that the server did not process the stream, and otherwise `undefined`. The last
+ * stream id of a GOAWAY with INTERNAL_ERROR is unreliable: Node.js sends that after too many resets, yet still runs
+ * later calls that it has read.
  */
 export function refusalOf(
   { id, rstCode }: ClientHttp2Stream,
@@ -55,12 +59,12 @@ export function refusalOf(
   if (goAway !== undefined && goAway.code !== constants.NGHTTP2_INTERNAL_ERROR && id! > goAway.lastStreamId) {
     return new QuorateError('draining', `${address} closed the connection before it accepted the call`);
   }
-  // Node.js gives the code of a GOAWAY to all streams, also to those that the server has taken.
+  // Node.js copies a GOAWAY's code to all streams, even those that the server accepted.
   if (rstCode !== constants.NGHTTP2_REFUSED_STREAM || goAway?.code === rstCode) return undefined;
   return new QuorateError('not-served', `${address} refused the call (REFUSED_STREAM); try again later`);
 }
 
-/** The error for a stream that ended without a status. @param cause - what it was destroyed with */
+/** The error for a stream that ended without a status. @param cause - the error that destroyed the stream */
 export function errorOfEnd(
   { rstCode }: ClientHttp2Stream,
   { isLost, address }: Connection,

@@ -4,13 +4,13 @@ import { Server as TlsServer, type TLSSocket } from 'node:tls';
 import type { Clock } from '../../../base/core/clock.js';
 import { onDeadline } from '../../../base/waiting/index.js';
 
-/** How each connection of HTTP/2 begins. No request of HTTP/1 does: the method is reserved. */
+/** The start of the HTTP/2 connection preface. The method is reserved, so no HTTP/1 request starts with it. */
 const PREFACE = 'PRI ';
 
-/** How long a connection may be silent at its start. */
+/** How long a new connection may take to send its first bytes. */
 export const FIRST_BYTES_MS = 30_000;
 
-/** Takes the connections of HTTP/2 away from a server of HTTP/1, so that both have one port. */
+/** Diverts HTTP/2 connections from an HTTP/1 server, so that both protocols can share one port. */
 export function shareWithHttp2(server: Server, clock: Clock, serveHttp2: (socket: Socket) => void): void {
   const event = server instanceof TlsServer ? 'secureConnection' : 'connection';
   const listeners = server.listeners(event) as ((socket: Socket) => void)[];
@@ -19,7 +19,7 @@ export function shareWithHttp2(server: Server, clock: Clock, serveHttp2: (socket
     socket.resume();
   };
   server.removeAllListeners(event).on(event, (socket: Socket) => {
-    socket.on('error', () => {}); // it closes then
+    socket.on('error', () => {}); // the socket closes after an error anyway
     if ((socket as TLSSocket).alpnProtocol === 'h2') serveHttp2(socket);
     else peek(socket, clock, (isHttp2) => (isHttp2 ? serveHttp2 : serveHttp1)(socket));
   });

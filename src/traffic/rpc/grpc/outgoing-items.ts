@@ -1,18 +1,18 @@
 import type { Report } from '../../../base/core/report.js';
 import type { OutgoingCall } from '../outgoing-call.js';
 
-/** How many bytes of a stream are kept for another attempt, and what each item counts besides its bytes. */
+/** The size of the retry buffer, and the overhead charged per item. */
 const [MAX_KEPT_BYTES, ITEM_BYTES] = [256 << 10, 64];
 
 /**
- * What a client streams, for all attempts of a call. gRPC sends items before it knows that the server takes the call, so the first ones are
- * kept. Beyond the limit the call counts as taken, and is not repeated.
+ * The input stream of a call, shared by all its attempts. gRPC sends items before the server has accepted the call, so
+ * the first items are buffered for retries. Once the buffer overflows, the call is no longer retried.
  */
 export class OutgoingItems {
   readonly #items: AsyncIterable<unknown> | Iterable<unknown>;
   readonly #encode: (item: unknown) => Uint8Array;
   readonly #call: OutgoingCall;
-  /** As promises, since an attempt may end while it waits for an item. */
+  /** The buffered items. They are promises, because an attempt may end while it waits for an item. */
   readonly #kept: Promise<Uint8Array | undefined>[] = [];
   #keptBytes = 0;
   /** `undefined` before the first item is asked for, and after the last. */
@@ -24,7 +24,11 @@ export class OutgoingItems {
     this.#call = call;
   }
 
-  /** The bytes of an item; `undefined` after the last. Each attempt asks in turn, from 0. @throws what the source or the codec throws */
+  /**
+   * Returns an encoded item, or `undefined` after the last. Each attempt must read in order from 0.
+   *
+   * @throws any error from the source or the codec
+   */
   at(index: number): Promise<Uint8Array | undefined> {
     const kept = this.#kept[index];
     if (kept !== undefined) return kept;
@@ -34,7 +38,7 @@ export class OutgoingItems {
     return next;
   }
 
-  /** The call is over. Does not wait for the source: a generator that is stuck ends when it goes on. */
+  /** Closes the source without waiting for it, because a blocked generator only finishes once it resumes. */
   close(report: Report): void {
     new Promise((resolve) => resolve(this.#iterator?.return?.())).catch(report);
   }
@@ -49,7 +53,7 @@ export class OutgoingItems {
       if ((this.#keptBytes += ITEM_BYTES + bytes.length) > MAX_KEPT_BYTES) this.#call.isTaken = true;
       return bytes;
     } catch (error) {
-      this.#call.isTaken = true; // another server would not mend it
+      this.#call.isTaken = true; // retrying on another server would not help
       throw error;
     }
   }

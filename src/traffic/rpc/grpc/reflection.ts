@@ -8,7 +8,7 @@ import { errorDetailsFiles, healthFile, reflectionFields, reflectionFile } from 
 
 const PACKAGES = ['grpc.reflection.v1', 'grpc.reflection.v1alpha'];
 
-/** The statuses of gRPC for a question without an answer. The stream goes on after it. */
+/** The gRPC status codes for a failed reflection request. The stream stays open afterwards. */
 const [INVALID_ARGUMENT, NOT_FOUND] = [3, 5];
 
 interface Question {
@@ -28,7 +28,7 @@ export function reflectionServices(routes: ReadonlyMap<string, Route>): Implemen
   };
   const codec = { type: PROTOBUF_TYPE, of: () => codecs };
   const methods = { ServerReflectionInfo: method({ input: type<Question>(), output: type<object>(), stream: 'both' }) };
-  let catalog: Catalog | undefined; // most servers are never asked
+  let catalog: Catalog | undefined; // built lazily: most servers get no reflection requests
   async function* ServerReflectionInfo(questions: AsyncIterable<Question>): AsyncGenerator<object> {
     const sent = new Set<Descriptor>();
     for await (const question of questions) {
@@ -41,7 +41,7 @@ export function reflectionServices(routes: ReadonlyMap<string, Route>): Implemen
   );
 }
 
-/** The files that describe a server. */
+/** An index of the file descriptors of a server's services. */
 class Catalog {
   readonly #files: ReadonlyMap<string, Descriptor>;
   readonly #symbols = new Map<string, { readonly part: Descriptor; readonly file: Descriptor }>();
@@ -53,7 +53,7 @@ class Catalog {
     for (const file of files) for (const { symbol, part } of symbolsOf(file)) this.#symbols.set(symbol, { part, file });
   }
 
-  /** @param sent - the files that the client has got on this stream */
+  /** @param sent - the files already sent on this stream */
   answer(question: Question, sent: Set<Descriptor>): object {
     const { fileByFilename: name, fileContainingSymbol: symbol, fileContainingExtension: extension } = question;
     const { allExtensionNumbersOfType: extended } = question;
@@ -80,13 +80,16 @@ class Catalog {
     return [...this.#symbols].filter(([, { part }]) => 'method' in part).map(([name]) => ({ name }));
   }
 
-  /** The file of each, by its number. */
+  /** Maps each extension number of a type to the file that declares it. */
   #extensionsOf(name: string): Map<number, Descriptor> {
     const found = [...this.#symbols.values()].filter(({ part }) => part['extendee'] === `.${name}`);
     return new Map(found.map(({ part, file }) => [part['number'] as number, file]));
   }
 
-  /** A file, and all that it needs and that was not sent before: each before those that it imports. */
+  /**
+   * Builds a response with a file and its transitive imports that have not been sent yet. Each file precedes its
+   * imports.
+   */
   #withImports(file: Descriptor | undefined, sent: Set<Descriptor>): object | undefined {
     if (file === undefined) return undefined;
     const needed = new Set([file]);

@@ -83,16 +83,16 @@ export interface GrpcServerOptions extends ReportOptions {
   readonly timeoutMs?: number;
 }
 
-/** {@link GrpcServerOptions}, checked. */
+/** The validated {@link GrpcServerOptions}. */
 export interface ServerSettings extends Required<Omit<GrpcServerOptions, 'tls' | 'compression' | keyof ReportOptions>> {
   readonly tls: TlsContext | undefined;
   readonly compresses: boolean;
 }
 
-/** Those that clients have too. */
+/** The settings that servers and clients have in common. */
 export type SharedSettings = Pick<ServerSettings, 'maxMessageBytes' | 'maxCalls' | 'compresses' | 'keepAliveTimeoutMs'>;
 
-/** The range of an option in milliseconds. */
+/** The valid range of a duration option, in milliseconds. */
 export const TIME = { min: 1, max: Infinity, integer: false };
 
 const KEYS =
