@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
-import { RELEASE } from '../../test/compat/previous/accepted.js';
+import { LATEST } from '../../test/compat/released/lib/releases.mjs';
 import { Child } from '../child.js';
 import { SAME_BUILD, type MeasuredCase, type Sample } from '../harness.js';
 import type { Question } from './subject.js';
@@ -64,10 +64,10 @@ export function builds<Setup extends string>(program: URL, setup: Setup): Conten
 
 /** Below `node_modules`, the release finds the same dependencies as the current build. */
 function unpackRelease(): URL {
-  const folder = new URL(`../../node_modules/.cache/quorate-${RELEASE}/`, import.meta.url);
+  const folder = new URL(`../../node_modules/.cache/quorate-${LATEST}/`, import.meta.url);
   const manifest = new URL('package/package.json', folder);
   if (existsSync(manifest)) return manifest;
-  const tarball = new URL(`../../test/compat/released/releases/${RELEASE}/package.tgz`, import.meta.url);
+  const tarball = new URL(`../../test/compat/released/releases/${LATEST}/package.tgz`, import.meta.url);
   mkdirSync(folder, { recursive: true });
   execFileSync('tar', ['-xzf', fileURLToPath(tarball)], { cwd: folder });
   return manifest;

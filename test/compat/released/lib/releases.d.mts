@@ -1,0 +1,2 @@
+/** The commit of the latest release. */
+export const LATEST: string;
