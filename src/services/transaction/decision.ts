@@ -14,10 +14,13 @@ export interface DecisionStore {
   get(transaction: string): Promise<{ readonly state: TransactionState } | null>;
 }
 
-/** What was decided about a transaction. `open`: nothing yet. */
+/** The decision on a transaction; `open` if there is none yet. */
 export type Decision = 'commit' | 'abort' | 'open';
 
-/** Asks for the decision about a branch. That is the decision about its transaction, unless its step failed and the function went on. */
+/**
+ * Reads the decision for a branch. It is the transaction's decision, unless the branch's step failed and the saga
+ * continued without it.
+ */
 export async function decisionOf(store: DecisionStore, transaction: string, branch: string): Promise<Decision> {
   const found = await store.get(transaction);
   if (found === null) return 'abort';
@@ -28,7 +31,7 @@ export async function decisionOf(store: DecisionStore, transaction: string, bran
     Array.isArray(steps) ? (steps as TransactionHistory['steps']).find((step) => step.name === name)?.value : undefined;
   const outcome = recordOf(branch);
   if (outcome !== undefined) return isFailure(outcome) ? 'abort' : 'commit';
-  return found.state === 'committing' && recordOf(BEGIN + branch) !== undefined ? 'open' : 'commit'; // it may still fail
+  return found.state === 'committing' && recordOf(BEGIN + branch) !== undefined ? 'open' : 'commit'; // the step may still fail
 }
 
 /** @throws InvalidOptionError */

@@ -36,7 +36,7 @@ export interface FenceAnswer<Result> {
   readonly result: Result | undefined;
 }
 
-/** Longer results are stored when they are there. */
+/** Longer results are not predicted; they are always written after the work. */
 const MAX_LIKELY_LENGTH = 100;
 
 /** Options of a {@link BranchFence}. */
@@ -54,11 +54,14 @@ export class BranchFence {
   readonly database: Database;
   readonly #table: SqlTable;
   readonly #insert: Statement;
-  /** The same without a row as answer, which takes SQLite twice as long; only for connections of a `Database`: others might refuse it. */
+  /**
+   * `#insert` without RETURNING, which doubles the time in SQLite. Only for connections of a `Database`, because other
+   * drivers might reject it.
+   */
   readonly #insertQuickly: Statement;
   readonly #select: Statement;
   readonly #store: Statement;
-  /** The result that the next work probably has too, as it is stored: then its row needs no second write. */
+  /** The predicted encoded result of the next operation. If the prediction is right, the row needs no second write. */
   #likely: string | null = null;
 
   /** @throws InvalidOptionError */
@@ -75,7 +78,7 @@ export class BranchFence {
       'PRIMARY KEY (transaction_id, branch, operation)',
     ]);
     const isThisOne = 'transaction_id = $1 AND branch = $2 AND operation = $3';
-    // MySQL says only by an error that the row is there, and its transaction lives on.
+    // MySQL reports an existing row only by an error, which does not abort the transaction.
     const unlessThere = dialect === 'mysql' ? '' : ' ON CONFLICT DO NOTHING';
     const returning = dialect === 'mysql' ? '' : ' RETURNING 1 AS inserted';
     const columns = 'transaction_id, branch, operation, inserted_by, result';
@@ -93,7 +96,7 @@ export class BranchFence {
     return this.#table.schema;
   }
 
-  /** The name of its table. @internal */
+  /** The name of the fence's table. @internal */
   get table(): string {
     return this.#table.name;
   }
@@ -123,7 +126,7 @@ export class BranchFence {
     const attempt = (): Promise<FenceAnswer<Result>> =>
       this.database.transaction((query) =>
         this.runIn(query, operation, (...given) => {
-          mayHaveCommitted = false; // its row was not there
+          mayHaveCommitted = false; // no fence row existed, so no earlier attempt committed
           return work(...given);
         }),
       );
@@ -138,7 +141,7 @@ export class BranchFence {
     }
   }
 
-  /** As {@link run}, in a transaction that is under way. @internal */
+  /** Like {@link run}, but within an open transaction. @internal */
   async runIn<Result>(
     query: Query,
     operation: FencedOperation,
@@ -170,7 +173,7 @@ export class BranchFence {
     return this.#enter(query, operation, this.#insert, null);
   }
 
-  /** @param result - what the row of the operation begins with */
+  /** @param result - the initial value of the row's `result` column */
   async #enter(
     query: DriverQuery,
     operation: FencedOperation,
@@ -185,13 +188,13 @@ export class BranchFence {
     return (await this.#insertedBy(query, names)) === names[2] ? 'repeated' : 'late';
   }
 
-  /** Whether an operation was done. If not, it never will be, since its row is there. */
+  /** Whether an operation was done. If not, inserts its row, which blocks it permanently. */
   async #wasDone(query: DriverQuery, operation: FencedOperation, by: string): Promise<boolean> {
     const names = namesOf(operation);
     return !(await this.#insertRow(query, names, by)) && (await this.#insertedBy(query, names)) === names[2];
   }
 
-  /** @returns whether there was no such row */
+  /** @returns `true` if the row was inserted, `false` if it already existed */
   async #insertRow(
     query: DriverQuery,
     names: Names,
@@ -266,7 +269,7 @@ function textOf(result: unknown): string | null {
   try {
     return JSON.stringify(result) ?? null;
   } catch {
-    // It may contain a bigint.
+    // The result may contain a bigint.
   }
   try {
     return WITH_BIGINTS + stringifyValue(result);

@@ -5,28 +5,29 @@ import type { Query } from '../../io/sql/query.js';
 import type { BranchContext } from './branch.js';
 import type { BranchFence, FencedOperation, FenceVerdict } from './fence.js';
 
-/** The names of a branch. */
+/** The transaction id and branch name that identify a branch. */
 export type BranchNames = Pick<BranchContext, 'transaction' | 'branch'>;
 
 /** How long a call waits for a branch whose work still runs, in milliseconds. */
 const BUSY_MS = 5000;
 
-/** The pauses between two looks at such a branch. */
+/** The backoff between checks of a busy branch. */
 const BACK_OFF = { backoffMs: 5, maxBackoffMs: 500 };
 
 const runOf = ({ transaction, branch }: BranchNames): FencedOperation => ({ transaction, branch, operation: 'run' });
 
-/** For messages. */
+/** Describes a branch in an error message. */
 export const nameOf = ({ transaction, branch }: BranchNames): string =>
   `branch ${branch} of transaction ${transaction}`;
 
 /**
- * Does the work of a branch whose transaction stays open, after it has put the row of the fence into it: others who ask for the branch wait.
+ * Runs the work of a branch whose database transaction stays open. It inserts the fence row first, so other calls for
+ * the branch block.
  *
- * @throws what `work` throws
- * @throws QuorateError with code `branch-ended`: it was cancelled before its work began, or committed
- * @throws QuorateError with code `lock-timeout`. Two transactions that wait for each other in two databases are a deadlock that neither sees, and it
- *   does not help to do the work again while the other branches keep their locks
+ * @throws whatever `work` throws
+ * @throws QuorateError with code `branch-ended` if the branch was already cancelled or committed
+ * @throws QuorateError with code `lock-timeout`. This may be a deadlock across two databases, which neither can detect;
+ *   retrying does not help while the other branches hold their locks
  */
 export async function workOn<Result>(
   fence: BranchFence,
@@ -44,7 +45,9 @@ export async function workOn<Result>(
   }
 }
 
-/** Says that a branch gives up a row, since it may itself have what the other transaction waits for. */
+/**
+ * The error for a branch that stops waiting for a row lock, since it may hold a lock that the other transaction needs.
+ */
 export function lockTimeout(names: BranchNames, cause: unknown): QuorateError {
   const message = `${nameOf(names)} waited too long for a row that another transaction has changed; cancel this transaction, and begin another`;
   return new QuorateError('lock-timeout', message, { cause });
@@ -54,7 +57,7 @@ export function lockTimeout(names: BranchNames, cause: unknown): QuorateError {
 export const limitWaits = {
   postgres: {
     begin: (query: Query, ms: number) => query(`SET LOCAL lock_timeout = ${ms}`),
-    end: () => Promise.resolve(), // it ends with the transaction
+    end: () => Promise.resolve(), // SET LOCAL ends with the transaction
   },
   mysql: {
     begin: (query: Query, ms: number) =>
@@ -64,12 +67,12 @@ export const limitWaits = {
 } as const;
 
 /**
- * Ends a branch, and finds out by the fence how it ended when it is not there.
+ * Commits or rolls back a branch. If the branch is not found, the fence shows how it ended.
  *
- * @param end - ends it; resolves with whether it was there
- * @throws QuorateError with code `branch-lost`: it was to be committed, but was rolled back
- * @throws QuorateError with code `branch-committed`: it was to be rolled back, but was committed
- * @throws QuorateError with code `branch-busy`: its work still runs
+ * @param end - ends the branch, and resolves with whether it was found
+ * @throws QuorateError with code `branch-lost` if it should commit, but was rolled back
+ * @throws QuorateError with code `branch-committed` if it should roll back, but was committed
+ * @throws QuorateError with code `branch-busy` if its work is still running
  */
 export async function endBranch(
   fence: BranchFence,
@@ -80,7 +83,7 @@ export async function endBranch(
   const { clock } = fence.database;
   const deadline = clock.now() + BUSY_MS;
   for (let failures = 1; ; failures++) {
-    if ((await end()) && decision === 'commit') return; // one that was rolled back could be run again
+    if ((await end()) && decision === 'commit') return; // a rolled-back branch must also be fenced, or it could run again
     const isOver = await (decision === 'commit' ? wasCommitted(fence, context) : staysAway(fence, context));
     if (isOver) return;
     context.signal.throwIfAborted();
@@ -91,7 +94,7 @@ export async function endBranch(
   }
 }
 
-/** @returns `false` while it is open */
+/** @returns `false` while the branch is still open */
 async function wasCommitted(fence: BranchFence, names: BranchNames): Promise<boolean> {
   const verdict = await enterAtOnce(fence, runOf(names), []);
   if (verdict === null || verdict === 'repeated') return verdict !== null;
@@ -99,7 +102,7 @@ async function wasCommitted(fence: BranchFence, names: BranchNames): Promise<boo
   throw new QuorateError('branch-lost', message);
 }
 
-/** @returns `false` while it is open */
+/** Fences a rolled-back branch so that it cannot run again. @returns `false` while the branch is still open */
 async function staysAway(fence: BranchFence, names: BranchNames): Promise<boolean> {
   const cancel = { ...runOf(names), operation: 'cancel', undoes: 'run' };
   const verdict = await enterAtOnce(fence, cancel, ['empty']);
@@ -111,7 +114,7 @@ async function staysAway(fence: BranchFence, names: BranchNames): Promise<boolea
 /**
  * Enters the fence in a transaction of its own.
  *
- * @param keeps - after which answers the row stays
+ * @param commitOn - the verdicts for which the fence row is committed
  * @returns `null` while another transaction holds the row
  */
 export async function enterAtOnce(

@@ -25,27 +25,27 @@ import {
   type ExecutedStep,
 } from './step.js';
 
-/** What the attempts of steps need of the execution of their function. */
+/** The parts of an `Execution` that the step runner uses. */
 export interface AttemptsHost {
-  /** Tells steps to give up. */
+  /** Aborts when running steps should stop. */
   readonly signal: AbortSignal;
   readonly steps: readonly ExecutedStep[];
   /** Whether another attempt may begin. */
   mayAttempt(): boolean;
-  /** Whether the function no longer runs, so that its steps may have been undone. */
+  /** Whether the saga function has ended, so that its steps may have been compensated. */
   hasEnded(): boolean;
-  /** How long a backoff must stay in this process, if that is more than usual. */
+  /** The longest backoff that must be waited out in this process because of held branches, or 0. */
   stayMs(): number;
-  /** Whether the function waits for one step only. */
+  /** Whether the saga function is waiting for exactly one step. */
   hasOneStep(): boolean;
-  /** Gives the transaction back until its next attempt. */
+  /** Releases the claim on the transaction until its next attempt. */
   pause(attempts: number, problem: string, isFinal?: boolean): void;
-  /** @param value - the result, as it is stored */
+  /** @param value - the encoded result */
   done(step: ExecutedStep, value: string): void;
   failed(step: ExecutedStep, error: unknown): void;
 }
 
-/** Does steps, and repeats them. */
+/** Runs the steps of a saga, with retries and timeouts. */
 export class Attempts {
   readonly #definition: AnySaga;
   readonly #ledger: Ledger;
@@ -60,15 +60,15 @@ export class Attempts {
   }
 
   /**
-   * Tries a step until it has an outcome, or must stop.
+   * Retries a step until it has an outcome or must stop.
    *
-   * @param begun - stored first, or else in the transaction of the step
-   * @throws ClaimLost; NotCommitted
+   * @param beginRecord - stored before the step, or within the step's database transaction
+   * @throws ClaimLostError; NotCommittedError
    */
   async run(step: ExecutedStep, begun: Begun): Promise<void> {
     const [ledger, host] = [this.#ledger, this.#host];
     const { maxAttempts = Infinity } = step.options;
-    // The attempt that a crash cut off may have succeeded, so there is one more to find out.
+    // An attempt interrupted by a crash may have succeeded, so one extra attempt is allowed to find out.
     if (step.attempts > maxAttempts && step.effect === 'unanswered' && ledger.state === 'open') {
       const message = `${step.attempts} attempts have failed or were interrupted, for example by a crash`;
       return host.failed(step, new QuorateError('failed', message, { outcome: 'unknown' }));
@@ -94,16 +94,17 @@ export class Attempts {
         return await this.#attempt(step, begun, work, context);
       } catch (error) {
         if (error instanceof ClaimLost || error instanceof NotCommitted) throw error;
-        if (host.signal.aborted) return; // it may have failed for that alone
+        if (host.signal.aborted) return; // the abort may be the only cause of the error
         const isRefusal = isFinal(error) || step.options.isFinal?.(error) === true;
         const effect = effectOfError(error, isRefusal);
-        // A refusal answers the lost attempt too, as far as can be told. That is not enough for a pivot.
+        // A refusal most likely applies to an earlier unanswered attempt too. A pivot needs certainty, so the effect
+        // stays `possible`.
         step.effect = greaterEffect(isRefusal && before === 'unanswered' ? 'possible' : before, effect);
         if (!isRefusal && this.#leftMs(step) <= 0) return this.#timeOut(step);
         step.problem = `${step.label} fails: ${fullReasonOf(error)}`;
         if (this.#settings.isStarting === true && isUninitialized(error, maxAttempts > 1)) return this.postpone(error);
         if (++step.attempts >= maxAttempts || isRefusal) return host.failed(step, error);
-        await ledger.begin(); // it is to go on after a crash
+        await ledger.begin(); // store the transaction, so that retries resume after a crash
         const askedMs = askedMsOf(error);
         const pauseMs = Math.min(Math.max(this.#pauseMs(step.attempts), askedMs), this.#leftMs(step));
         step.retryAtAgeMs = ledger.ageMs + (pauseMs > HELD_PAUSE_MS ? pauseMs : askedMs);
@@ -115,12 +116,19 @@ export class Attempts {
     }
   }
 
-  /** A pause in the store would begin only after the parallel steps, and they could use up this step's time. */
+  /**
+   * Whether the backoff must run in memory. A stored pause begins only after parallel steps end, which could use up
+   * this step's timeout.
+   */
   #mustStay(step: ExecutedStep): boolean {
     return hasTimeout(step) && !this.#host.hasOneStep();
   }
 
-  /** Undoes the steps that a loop repeats after their timeout. Later, that could undo the repeat. @returns whether it did */
+  /**
+   * Compensates timed-out steps before a loop repeats them, because a later compensation could undo the repeat.
+   *
+   * @returns whether the repeat may proceed
+   */
   async #undoFirst(cancel: readonly ExecutedStep[]): Promise<boolean> {
     const ledger = this.#ledger;
     await ledger.flush();
@@ -169,7 +177,10 @@ export class Attempts {
     );
   }
 
-  /** A step has ignored its signal. If its undo may have run already, that found nothing to undo. */
+  /**
+   * Handles a step that ignored its signal and succeeded after its timeout. Its compensation may already have run and
+   * found nothing to undo.
+   */
   async #succeededLate(step: ExecutedStep, result: unknown): Promise<void> {
     step.result = result;
     const isRepeated = this.#ledger.history.isFinished('cancel', step.label);
@@ -198,7 +209,7 @@ export class Attempts {
   async #backOff(pauseMs: number): Promise<void> {
     await pauseInBackground(this.#settings.clock, pauseMs, this.#host.signal);
     if (!this.#host.mayAttempt()) return;
-    this.#ledger.requireState(); // it may have been aborted during the pause
+    this.#ledger.requireState(); // the transaction may have been aborted during the backoff
     await this.#ledger.flush();
   }
 
@@ -221,14 +232,17 @@ export class Attempts {
     const run = async (): Promise<string> =>
       this.#encode(step, await observed(this.#settings.clock, activity, () => this.#runInTime(step, context)));
     const value = await run().catch((error: unknown) => {
-      // The first call may have committed, whatever the second one fails with.
+      // The first call may have committed, regardless of the second call's error.
       if (work === null || isFinal(error)) throw error;
       throw new QuorateError('commit-unknown', fullReasonOf(error), { cause: error, outcome: 'unknown' });
     });
     this.#host.done(step, value);
   }
 
-  /** Does a step in one transaction with what is written before and after it. The function may get the result before COMMIT. */
+  /**
+   * Runs a step in the same database transaction as the coordinator's records before and after it. The saga function
+   * may receive the result before COMMIT.
+   */
   #jointly(step: ExecutedStep, begun: Begun, work: JointWork, context: StepContext): Promise<void> {
     const [ledger, host] = [this.#ledger, this.#host];
     return new Promise((resolve, reject) => {
@@ -237,7 +251,8 @@ export class Attempts {
       const end = async (query: Query, result: unknown): Promise<void> => {
         if (isGiven) throw new NotCommitted('the database rolled the transaction back because of a conflict');
         value = this.#encode(step, result);
-        // Others may wait for its locks; and after a crash, or a COMMIT that failed, the function gets only what is certain.
+        // Commit before delivering the result if other work may need this step's locks, or after a crash or a failed
+        // COMMIT.
         if (!host.hasOneStep() || !host.mayAttempt() || ledger.isResumed || ledger.isWriting)
           return ledger.writeIn(query, { steps: [{ name: BEGIN + step.label, value: JSON.stringify(begun) }] });
         isGiven = true;
@@ -253,12 +268,12 @@ export class Attempts {
     });
   }
 
-  /** Finds out whether a step without an outcome was done, if its branch can tell. */
+  /** Asks the branch, if it supports `recall`, whether a step without an outcome took effect. */
   async recall(step: ExecutedStep): Promise<void> {
     for (let attempt = 1; step.branch.recall !== undefined; attempt++) {
       try {
         const recalled = await step.branch.recall(this.#contextOf(step));
-        // A branch knows nothing of another kind of step that an earlier release had under its name.
+        // A branch cannot know about a different kind of step that an earlier release ran under the same name.
         const isSameKind =
           this.#ledger.history.dutiesOf(step.label)?.every((duty) => step.duties.includes(duty)) ?? true;
         if (recalled !== null) this.#host.done(step, this.#encode(step, recalled[0]));

@@ -3,17 +3,20 @@ import { deferred } from '../../../base/waiting/index.js';
 import type { Query } from '../../../io/sql/query.js';
 import type { LocalStore, NewTransaction, TransactionRecord } from '../store/store.js';
 
-/** A transaction that gets into its store together with the changes of its first step, or on its own where that cannot be. */
+/**
+ * Defers storing a new transaction, so that it can commit together with its first step. Stores it separately when that
+ * is not possible.
+ */
 export class Beginning {
   readonly #transaction: NewTransaction;
   readonly #store: LocalStore;
   readonly #stored = deferred<TransactionRecord | null>();
-  /** Resolves when it is in the store; with another one if that was there with its id. */
+  /** Resolves with `null` once the transaction is stored, or with the existing record if its id was taken. */
   readonly stored = this.#stored.promise;
-  /** Whether this process has it; `null` while that is not known. */
+  /** Whether this process owns the transaction; `null` while unknown. */
   #isOurs: boolean | null = null;
   #creation: Promise<boolean> | null = null;
-  /** How often the store was asked to add it. */
+  /** The number of attempts to insert the transaction. */
   #calls = 0;
 
   constructor(transaction: NewTransaction, store: LocalStore) {
@@ -21,16 +24,16 @@ export class Beginning {
     this.#store = store;
   }
 
-  /** Whether it is stored, and this process had it then. */
+  /** Whether the transaction has been stored with this process as its owner. */
   get isOurs(): boolean {
     return this.#isOurs === true;
   }
 
   /**
-   * Stores it on its own.
+   * Stores the transaction in a separate write.
    *
-   * @param cause - an error after which it may be there already
-   * @returns whether this process has it
+   * @param cause - the error of an earlier attempt that may have stored it
+   * @returns whether this process owns the transaction
    */
   create(cause?: unknown): Promise<boolean> {
     return (this.#creation ??= this.#create(cause));
@@ -48,9 +51,9 @@ export class Beginning {
   }
 
   /**
-   * Stores it in a transaction of the database.
+   * Stores the transaction within an open database transaction. Call `committed` after that commits.
    *
-   * @returns whether this process has it, if that transaction commits: call `committed` then
+   * @returns whether this process will own the transaction
    */
   async createIn(query: Query): Promise<boolean> {
     if (this.#isOurs !== null) return this.#isOurs;
@@ -59,25 +62,26 @@ export class Beginning {
     return existing === null || this.#found(existing);
   }
 
-  /** Stores it while its first step is under way, so that operators see it. */
+  /** Stores the transaction while its first step is still running, so that operators can see it. */
   async show(): Promise<void> {
     if (this.#isOurs !== null || this.#creation !== null) return;
     this.#calls++;
     const isNew = await this.#store.create(this.#transaction).then(
       (existing) => existing === null,
-      () => false, // the step will find out
+      () => false, // the step's own write will surface the error
     );
     if (isNew) this.#found(null);
   }
 
-  /** The transaction that it was stored in has committed. */
+  /** Call after the database transaction passed to `createIn` has committed. */
   committed(): void {
     this.#found(null);
   }
 
   #found(existing: TransactionRecord | null): boolean {
     const { owner } = this.#transaction;
-    // An attempt whose answer was lost may have stored it. Without one, an earlier run of this process did.
+    // An existing record is ours only if an attempt with a lost response may have stored it. Otherwise it belongs to an
+    // earlier call in this process.
     const isOurs = existing === null || (this.#calls > 1 && existing.owner === owner && existing.token === 1);
     this.#stored.resolve(isOurs ? null : existing);
     return (this.#isOurs ??= isOurs);

@@ -2,19 +2,23 @@ import type { Ledger } from './ledger.js';
 import { causesOf, type ExecutedStep } from './step.js';
 
 /**
- * Compatibility: notices two ways in which a function can differ from the one that wrote its history. A saga that
- * branches on `step.version` needs neither check, so add no cases. Each method returns the problem, if there is one.
+ * Compatibility: detects two ways in which a saga function can differ from the version that wrote its history. A saga
+ * that branches on `step.version` needs neither check, so add no cases. Each method returns the problem, if there is
+ * one.
  */
 export class Changes {
   readonly #ledger: Ledger;
-  /** Names of steps that were called at another point than before. */
+  /** Names of steps that were called at a different point than the history records. */
   readonly #moved = new Set<string>();
 
   constructor(ledger: Ledger) {
     this.#ledger = ledger;
   }
 
-  /** Steps of one name are told apart by their order. In parallel chains, a change of the function can change that order. */
+  /**
+   * Detects reordered steps. Steps with the same name are identified by call order, which a code change can alter in
+   * parallel chains.
+   */
   movedStep({ name, label, cause }: ExecutedStep): string | undefined {
     const { history } = this.#ledger;
     const after = history.begunOf(label)?.after;
@@ -28,7 +32,7 @@ export class Changes {
     return `its function has changed, and its parallel steps ${name} cannot be told apart; run it with the earlier function`;
   }
 
-  /** A stored wait that the function has not called, and must not go past. */
+  /** Detects a stored wait that the saga function has not called and must not skip. */
   skippedWait(unseen: readonly string[], isDeciding: boolean): string | undefined {
     const { history, ageMs } = this.#ledger;
     const label = unseen.find((one) => history.isBlocking(one, ageMs, isDeciding));

@@ -11,17 +11,22 @@ import type { Registration } from './workers.js';
 /** How long a program may take to start. */
 const STARTING_MS = 300_000;
 
-/** Stores round the age of a transaction. */
+/** Tolerance for stores that round a transaction's age. */
 const ROUNDING_MS = 5;
 
-/** Notes a call of `start` or `run`. A reloaded module cannot list its saga again, so its definition takes over here. */
+/**
+ * Records a call of `start` or `run`. A reloaded module cannot list its saga again, so its definition takes over here.
+ */
 export function noteStarted(registration: Registration | undefined, definition: AnySaga, now: number): void {
   if (registration?.listedAt === undefined) return;
   registration.startedAt ??= now;
   if (definition.options.version === registration.definition.options.version) registration.definition = definition;
 }
 
-/** Whether a transaction of this age may run too early. Once the program starts a saga itself, it is ready for new ones. */
+/**
+ * Whether a transaction of this age may be running before the program is ready. Transactions created since the program
+ * first started this saga itself are safe.
+ */
 export function mayBeStarting(
   { listedAt = -Infinity, startedAt = Infinity }: Registration,
   ageMs: number,

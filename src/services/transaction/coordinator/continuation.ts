@@ -6,21 +6,21 @@ import type { Pause, StoredRun } from './history.js';
 import type { Ledger } from './ledger.js';
 import type { AnySaga } from './saga.js';
 
-/** How many events of earlier runs are recognised if they are delivered again. */
+/** How many event keys from earlier runs are kept to detect redeliveries. */
 const MAX_RECEIVED = 1000;
 
-/** What a function that calls `continueAsNew` passes on. */
+/** The data that `continueAsNew` passes to the next run. */
 export interface Continuation {
-  /** As it is stored. */
+  /** The encoded input of the next run. */
   readonly input: string;
-  /** The records of the events that the function has read. */
+  /** The record names of the events that the saga function has read. */
   readonly taken: ReadonlySet<string>;
 }
 
 /**
  * Replaces the history of a transaction with the start of its next run, under the current version of its saga.
  *
- * @throws ClaimLost; NotCommitted; what the store throws
+ * @throws ClaimLostError; NotCommittedError; any error of the store
  */
 export async function continueAsNew(
   store: TransactionStore,
@@ -35,12 +35,12 @@ export async function continueAsNew(
     ledger.requireState(); // ends the loop if the claim is lost, or an operator has aborted
     const records = await ledger.read();
     const steps = recordsOf(records, ledger, next);
-    // It is refused if an event has arrived since the read.
+    // The store refuses the restart if an event has arrived since the read.
     if (await store.restart(ledger.id, ledger.token, { name, steps, stepCount: records.length })) return;
   }
 }
 
-/** The unread events stay. Of the others, only their keys do. */
+/** The initial records of the next run: all unread events, and only the keys of events already read. */
 function recordsOf(
   before: readonly StepRecord[],
   { history, token }: Ledger,

@@ -53,10 +53,10 @@ export interface WaitOptions {
   readonly signal?: AbortSignal;
 }
 
-/** What a call says of the transaction that it begins. */
+/** The fields of a new transaction that come from the caller. */
 type Begun = Pick<NewTransaction, 'id' | 'name' | 'input'>;
 
-/** How many transactions are claimed at once, or looked at for those who wait. */
+/** The maximum transactions that one poll claims, or checks for waiting callers. */
 const BATCH_SIZE = 200;
 
 /**
@@ -77,20 +77,20 @@ export class Coordinator implements AsyncDisposable {
   readonly #housekeeping: Housekeeping;
   readonly #owner: string;
   readonly #runs = new Map<string, { readonly run: Run; readonly saga: Registration; readonly ended: Promise<void> }>();
-  /** Transactions of which it is not known yet whether they are in the store. */
+  /** Transactions whose creation in the store is not confirmed yet. */
   readonly #beginnings = new Map<string, Promise<void>>();
-  /** Places of transactions that are being created or claimed. */
+  /** Slots reserved for transactions that are being created or claimed. */
   #reserved = 0;
   readonly #waiters: Waiters;
   readonly #work: Promise<void>;
   #isDraining = false;
   #isClosing = false;
   readonly #pause: WakeablePause;
-  /** When the store is asked again: a transaction that waits for its next attempt may be due before the next poll. */
+  /** The time of the next poll, which is earlier than usual if a retry is due first. */
   #nextLookAt = 0;
-  /** The earliest time at which a transaction that was given back here is due. Later ones are found by polls. */
+  /** The earliest due time of a transaction that this coordinator released. Regular polls find the later ones. */
   #firstDueAt = Infinity;
-  /** Whether more transactions may be due than there was room for. */
+  /** Whether more transactions may be due than there were free slots. */
   #hasMore = false;
   #storeProblem: string | null = null;
 
@@ -155,7 +155,7 @@ export class Coordinator implements AsyncDisposable {
     return this.#wait('run', options, (signal) => this.#run(this.#check(definition, id, input), signal));
   }
 
-  /** Keeps the process alive and follows the signal, also while the store is asked. */
+  /** Keeps the process alive and honours the signal, including during store calls. */
   #wait(
     call: string,
     options: WaitOptions | undefined,
@@ -223,11 +223,11 @@ export class Coordinator implements AsyncDisposable {
     else if (hasRoom) this.#launch(saga, historyOf(transaction));
     else if (this.#sagas.byName.has(begun.name)) {
       this.#hasMore = true;
-      this.#lookIfThereIsRoom(); // others may have ended meanwhile
+      this.#lookIfThereIsRoom(); // slots may have become free meanwhile
     }
   }
 
-  /** Runs a transaction that gets into the store with its first step: that saves a write. */
+  /** Runs a transaction that is stored together with its first step, which saves a write. */
   #runJointly(saga: Registration, begun: Begun, store: LocalStore, signal?: AbortSignal): Promise<unknown> {
     this.#requireOpen();
     const { id } = begun;
@@ -243,7 +243,7 @@ export class Coordinator implements AsyncDisposable {
     return result;
   }
 
-  /** Calls with the same id begin one after the other. */
+  /** Makes other calls with the same id wait until `creation` settles. */
   #keepOthersWaiting(id: string, begun: Promise<unknown>): void {
     const end = (): void => void this.#beginnings.delete(id);
     this.#beginnings.set(id, begun.then(end, end));
@@ -265,7 +265,7 @@ export class Coordinator implements AsyncDisposable {
     });
   }
 
-  /** @internal For metrics, which count the store by this clock until the coordinator closes. */
+  /** @internal Lets metrics poll the store with this clock until the coordinator closes. */
   get lifetime(): Pick<CoordinatorSettings, 'clock'> & { readonly isClosed: boolean } {
     return { clock: this.#options.clock, isClosed: this.#isClosing };
   }
@@ -291,7 +291,7 @@ export class Coordinator implements AsyncDisposable {
     const isStored = await sendEvent(this.#options, id, name, { result, id: eventId });
     const running = this.#runs.get(id);
     running?.run.notify();
-    // A run may be giving the transaction back just now.
+    // A run may be releasing the transaction right now, so poll after it ends.
     void Promise.resolve(running?.ended).then(() => this.#lookAt(clock.now()));
     return isStored;
   }
@@ -310,7 +310,7 @@ export class Coordinator implements AsyncDisposable {
     return afterOtherWork(this, () => this.#close());
   }
 
-  /** Lets running transactions end or come to a wait. Closes only if that takes too long. */
+  /** Lets running transactions finish or reach a wait. Closes the coordinator only if that takes too long. */
   async #drain(handlersEnded?: Promise<unknown>): Promise<void> {
     const finish = async (): Promise<void> => {
       this.#isDraining = true;
@@ -352,7 +352,7 @@ export class Coordinator implements AsyncDisposable {
       }
       do {
         await this.#pause.wait(Math.max(this.#nextLookAt - clock.now(), 0));
-      } while (!this.#isClosing && clock.now() < this.#nextLookAt); // it may have been moved
+      } while (!this.#isClosing && clock.now() < this.#nextLookAt); // the poll may have been rescheduled
     }
     releaseProcess();
   }
@@ -363,7 +363,7 @@ export class Coordinator implements AsyncDisposable {
     this.#storeProblem = message;
   };
 
-  /** Claims what is due, and looks for the ends that calls wait for. */
+  /** Claims due transactions, and checks whether awaited transactions have ended. */
   async #look(): Promise<void> {
     const { store, clock, leaseMs } = this.#options;
     const now = clock.now();
@@ -384,12 +384,12 @@ export class Coordinator implements AsyncDisposable {
     await this.#housekeeping.runIfDue(now);
   }
 
-  /** How many more may run here. */
+  /** How many more transactions this coordinator may run. */
   get #room(): number {
     return this.#options.maxRunning - this.#runs.size - this.#reserved;
   }
 
-  /** Keeps places free while it is not known how many are needed. */
+  /** Reserves slots while a store call determines how many are needed. */
   async #reserve<Result>(places: number, work: () => Promise<Result>): Promise<Result> {
     this.#reserved += places;
     try {
@@ -404,7 +404,8 @@ export class Coordinator implements AsyncDisposable {
     const { definition } = saga;
     const isStarting = mayBeStarting(saga, history.ageMs, this.#options.clock.now());
     const run = new Run(definition, history, isStarting ? { ...this.#options, isStarting } : this.#options, beginning);
-    // This process may have claimed what it still runs, after its lease ran out. The earlier run ends first.
+    // After its lease expired, this process may have reclaimed a transaction that it is still running. The earlier run
+    // must end first.
     const earlier = this.#runs.get(id);
     earlier?.run.stop();
     if (this.#isClosing || !this.#sagas.has(saga)) run.stop();
@@ -417,10 +418,10 @@ export class Coordinator implements AsyncDisposable {
     this.#runs.set(id, { run, saga, ended });
   }
 
-  /** Reports that another claim has taken the place of this one, unless an operator caused that. */
+  /** Reports that another claim has replaced this one, unless an operator caused that. */
   async #reportLost({ id, token }: TransactionHistory): Promise<void> {
     const { store, leaseMs, report } = this.#options;
-    const found = await store.get(id).catch(() => null); // the search for work reports a store that is down
+    const found = await store.get(id).catch(() => null); // the poll loop reports store outages
     if (found === null || found.token === token || found.output?.includes('"aborted-by-operator"') === true) return;
     const remedy = `raise leaseMs (${leaseMs}) if this process or the store can stall for so long`;
     const message = `the lease of transaction ${id} was not renewed in time, so its unfinished steps run again; ${remedy}`;
@@ -441,7 +442,7 @@ export class Coordinator implements AsyncDisposable {
         report.attention(id, message, error);
       }
     }
-    // While the store is down every transaction fails to write, and that was reported once.
+    // During a store outage every write fails, and the outage has already been reported.
     if (end.type === 'failed' && this.#storeProblem === null)
       report.write(id, `the progress of transaction ${id} was not stored: ${reasonOf(end.error)}`, end.error);
     this.#lookIfThereIsRoom();
@@ -453,7 +454,7 @@ export class Coordinator implements AsyncDisposable {
     if (this.#hasMore && this.#runs.size <= maxRunning / 2) this.#lookAt(clock.now());
   }
 
-  /** Looks into the store at this time, if it would look later. */
+  /** Reschedules the next poll to `at`, if that is earlier. */
   #lookAt(at: number): void {
     if (at >= this.#nextLookAt) return;
     this.#nextLookAt = at;
@@ -461,7 +462,7 @@ export class Coordinator implements AsyncDisposable {
   }
 }
 
-/** A transaction as it is right after it was stored. */
+/** The history of a newly stored transaction. */
 function historyOf(transaction: Begun & Pick<TransactionRecord, 'owner' | 'dueInMs'>): TransactionHistory {
   const rest = { state: 'open', token: 1, output: null, attempts: 0, problem: null, ageMs: 0, steps: [] } as const;
   return Object.assign({}, transaction, rest);

@@ -35,7 +35,7 @@ export function needsAttention(message: string): QuorateError {
   return new QuorateError('needs-attention', message, { outcome: 'unknown' });
 }
 
-/** Refusals that pass when a rolling release has reached all members. */
+/** Error codes that stop once a rolling release has reached all members. */
 const DURING_RELEASE: readonly string[] = [
   'unknown-function',
   'unknown-command',
@@ -43,7 +43,7 @@ const DURING_RELEASE: readonly string[] = [
   'version-differs',
 ];
 
-/** Refusals that pass when there is capacity again. An embedded engine sends them as a `RequestError`. */
+/** Error codes that stop once capacity is available. An embedded engine sends them as a `RequestError`. */
 const WHILE_FULL: readonly string[] = ['queue-full', 'stream-full', 'too-many-sessions'];
 
 /**
@@ -63,13 +63,13 @@ export function isFinal(error: unknown): boolean {
   return hasBrand(own, 'RequestError') && outcome === 'failed' && (kind === 'other' || kind === 'outdated');
 }
 
-/** The errors for statuses of HTTP from 400 to 499. */
+/** The errors created for HTTP 4xx responses. */
 const refusals = new WeakSet<object>();
 
 /**
- * What the error of an attempt says of its effect.
+ * Infers from an attempt's error whether the attempt took effect.
  *
- * @param isRefusal - whether the step is not repeated after this error
+ * @param isRefusal - whether the error is final, so that the step is not retried
  */
 export function effectOfError(error: unknown, isRefusal: boolean): Effect {
   if (isQuorateError(error) && error.outcome === 'failed') return 'none';
@@ -79,14 +79,15 @@ export function effectOfError(error: unknown, isRefusal: boolean): Effect {
   return isRefusal && !causesOf(error).some((cause) => isQuorateError(cause)) ? 'refused' : 'possible';
 }
 
-/** Statuses of HTTP below 500 after which the same request may succeed later. */
+/** HTTP 4xx statuses after which the same request may succeed later. */
 const TEMPORARY_STATUSES: readonly number[] = [401, 408, 425, 429];
 
 /**
- * Takes what `fetch` resolves with for what it is: that does not reject for a status such as 409. Other results pass.
+ * Throws if `result` is a failed HTTP response, because `fetch` does not reject for a status such as 409. Ignores other
+ * results.
  *
  * @throws FinalError for a refusal
- * @throws QuorateError with code `not-received` for a status after which the request is repeated
+ * @throws QuorateError with code `not-received` for a retryable status
  */
 export function checkResponse(result: unknown, clock: Clock, owner?: WarningOwner): void {
   warnIfRedirected('a step of a transaction', result, owner);
@@ -103,23 +104,23 @@ export function checkResponse(result: unknown, clock: Clock, owner?: WarningOwne
   throw retryAfterMs === undefined ? error : Object.assign(error, { retryAfterMs });
 }
 
-/** The steps that errors came from. */
+/** Maps an error to the step that threw it. */
 const origins = new WeakMap<object, string>();
 
-/** Remembers which step an error came from: the function of a transaction may throw it, or another one with it as `cause`. */
+/** Records which step threw an error. The saga function may rethrow that error, or wrap it as a `cause`. */
 export function noteStep(error: unknown, step: string): void {
   if (error instanceof Error) origins.set(error, step);
 }
 
 /** An error as it is stored. `bigints` refers to `details`. */
 export interface StoredError extends Pick<StoredValue, 'bigints'> {
-  /** The step that it came from. */
+  /** The step that threw the error. */
   readonly step?: string;
   readonly code: string;
   readonly message: string;
   readonly outcome: Outcome;
   readonly details?: unknown;
-  /** The error of a step as a resumed function gets it. Older coordinators do not store it. */
+  /** The step's serialized error, which is rethrown on replay. Older coordinators do not store it. */
   readonly thrown?: Thrown;
 }
 
@@ -138,7 +139,9 @@ export function storedError(error: unknown): StoredError {
   }
 }
 
-/** The error as callers get it after a restart: with code, message, outcome and details, and without its class, unless that is `FinalError`. */
+/**
+ * Rebuilds a stored error with its code, message, outcome and details. Its class is lost, unless it was a `FinalError`.
+ */
 export function restoredError({ step, code, message, outcome, details, bigints = [] }: StoredError): QuorateError {
   const error = code === 'final' ? new FinalError(message, { outcome }) : new QuorateError(code, message, { outcome });
   if (step !== undefined) noteStep(error, step);

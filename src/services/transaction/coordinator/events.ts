@@ -14,10 +14,10 @@ import { changeTransaction, isPaused } from './requests.js';
 /** How many events of one name may be unread. */
 const MAX_UNREAD = 1000;
 
-/** A longer value is remembered by its checksum. */
+/** Longer event values are deduplicated by their checksum. */
 const MAX_KEY_LENGTH = 128;
 
-/** An event that `send` got. */
+/** An event passed to `send`. */
 type Sent = Pick<StoredEvent, 'id'> & { readonly result: string };
 
 /** The name of a record in the queue. Slots count from 1. */
@@ -43,7 +43,7 @@ export function inSlot(slot: number, event: StoredEvent): StoredEvent {
   return { ...event, slot: slot === 1 ? undefined : slot };
 }
 
-/** What an event has in common with its redeliveries: its id, or else its value. */
+/** The deduplication key of an event: its id, or else its value. */
 export function keyOf(name: string, { id, result = '', resultChecksum }: Partial<StoredEvent>): string {
   if (id !== undefined) return `${name} ${MARK}id ${id}`;
   const value = result.length <= MAX_KEY_LENGTH ? result : checksumOf(result);
@@ -70,7 +70,7 @@ export async function sendEvent(
 ): Promise<boolean> {
   let answer: boolean | undefined;
   let hasWritten = false;
-  // Only the next read shows who got the slot.
+  // Only the next read shows which writer won the slot.
   const changeOf = (found: TransactionHistory): TransactionChange | null => {
     const { state } = found;
     const history = new History(found);
@@ -99,7 +99,7 @@ export async function sendEvent(
   return answer;
 }
 
-/** The queue of a name, how many of its events no wait has taken, and the wait that the next event would end. */
+/** The state of one event queue: its records, the unread count, and the wait that the next event would end. */
 function standingOf({ steps }: TransactionHistory, history: History, name: string) {
   const queues = queuesIn(steps);
   const queue = queues.get(name) ?? [];

@@ -30,14 +30,14 @@ import { Turns } from './turns.js';
 import { collectVotes, isHeld } from './votes.js';
 import { Waits, type Wait, type WaitCall } from './waits.js';
 
-/** Why the function does not go on. */
+/** Why the saga function was stopped before it returned. */
 export type Interruption =
-  /** A step is to be repeated, and its pause is too long to wait for in memory, or it needs attention. */
+  /** A step must be retried, and either its backoff is too long to wait in memory or it needs attention. */
   | {
       readonly type: 'pause';
       readonly attempts: number;
       readonly problem: string;
-      /** Whether it would fail again, so that people must hear of it at once. */
+      /** Whether a retry would fail again, so that operators must be alerted at once. */
       readonly isFinal?: boolean;
     }
   | { readonly type: 'threw'; readonly error: unknown }
@@ -45,13 +45,13 @@ export type Interruption =
   | { readonly type: 'wait' }
   | { readonly type: 'overdue' | 'lost' | 'stop' };
 
-/** How the function ended, with the result as it is stored, or why it did not. */
+/** The saga function's encoded result, or the reason why it did not return. */
 export type ExecutionEnd = { readonly type: 'returned'; readonly output: string } | Interruption;
 
-/** What the function gets from a step. */
+/** The result or error that a step delivers to the saga function. */
 type Given = { readonly value: unknown } | { readonly thrown: unknown };
 
-/** How long a function may take to find again what it did. */
+/** How long a saga function may take to replay its recorded steps. */
 const REPLAY_MS = 5000;
 
 /** The default of `maxHoldMs`. */
@@ -60,11 +60,11 @@ const HELD_BRANCH_MS = 60_000;
 const ignore = (): void => {};
 
 /**
- * Runs the function of a transaction once. It gets the stored outcomes in the order in which it first got them, and then
- * those of the steps that are done now. A step that must not go on never settles, as if the process had ended.
+ * Runs a saga function once. Stored outcomes are replayed in their original order, followed by the outcomes of newly
+ * run steps. After an interruption, pending steps never settle, as if the process had exited.
  */
 export class Execution {
-  /** In the order in which they were called. Without waits, which have no effect. */
+  /** The steps in call order. Excludes waits, which have no side effects. */
   readonly steps: ExecutedStep[] = [];
   readonly waits: Waits;
   /** Set once the function has called `continueAsNew`, which counts as returning. */
@@ -78,7 +78,7 @@ export class Execution {
   readonly #controller = new AbortController();
   readonly #ended = deferred<ExecutionEnd>();
   readonly #counts = new Map<string, number>();
-  /** Steps whose outcome the function has not got, and how to give it. */
+  /** Steps whose outcome has not been delivered to the saga function, with their pending calls. */
   readonly #awaited = new Map<ExecutedStep, Call>();
   readonly #changes: Changes;
   readonly #unseen: Set<string>;
@@ -90,10 +90,13 @@ export class Execution {
   /** Whether the function has called nothing since its last outcome. It may await a computation, such as a hash. */
   #mayBeComputing = false;
   #cancelStay: Cancel = ignore;
-  /** Stores the failure that the function got last. That waits until it goes on: after a pivot, a step that makes it throw is tried again. */
+  /**
+   * Stores the most recently delivered failure. This is deferred until the function continues, because after a pivot a
+   * step whose error the function does not catch is retried.
+   */
   #storeFailure: () => void = ignore;
   #cancelStoring: Cancel = ignore;
-  /** Why a stored error that the function got may have sent it another way. */
+  /** Why a replayed error may have sent the saga function down a different path. */
   #doubt: string | undefined;
   #isParallel = false;
   #isRewinding = false;
@@ -126,7 +129,7 @@ export class Execution {
     });
   }
 
-  /** Runs the function, and the steps that are not done. Also waits for the steps that the function does not wait for. */
+  /** Runs the saga function and its unfinished steps. Also waits for steps that the function does not await. */
   run(input: unknown): Promise<ExecutionEnd> {
     if (this.#interruption !== null) return this.#ended.promise;
     const host = { step: this.#callStep, wait: this.#callWait, continueAsNew: this.#continueAsNew };
@@ -137,9 +140,9 @@ export class Execution {
   }
 
   /**
-   * Runs the function up to the steps that have no outcome, to find what has begun. Does no step.
+   * Replays the saga function up to the steps without an outcome, to discover which steps have begun. Runs no step.
    *
-   * @returns `null` if the function threw, or waits for such a step
+   * @returns `null` if the function threw, or is waiting for such a step
    */
   async rewind(input: unknown): Promise<ExecutionEnd | null> {
     this.#isRewinding = true;
@@ -148,7 +151,7 @@ export class Execution {
     void this.run(input);
     for (let pauseMs = 0; ; pauseMs = 20) {
       await this.rest();
-      await pauseInBackground(clock, pauseMs); // lets the function come to its next step
+      await pauseInBackground(clock, pauseMs); // lets the function reach its next step
       const isComplete = this.#isAtRest && this.unseen.length === 0;
       if (isComplete || this.#interruption !== null || clock.now() >= deadline) break;
     }
@@ -156,7 +159,10 @@ export class Execution {
     return this.#interruption ?? (hasReturned ? { type: 'returned', output: this.#output! } : null);
   }
 
-  /** From now on no step begins. A pause waits for the steps under way, and gives way to any other reason until then. */
+  /**
+   * Stops new steps from starting. A `pause` waits for the steps in flight, and any other interruption overrides it
+   * meanwhile.
+   */
   interrupt(interruption: Interruption): void {
     const before = this.#interruption;
     if (this.#hasEnded || (before !== null && (before.type !== 'pause' || interruption.type === 'pause'))) return;
@@ -164,7 +170,10 @@ export class Execution {
     this.#check();
   }
 
-  /** The time is over. Steps without an undo that are under way may end first, since the function may then return. */
+  /**
+   * Handles the saga's timeout. Running steps without a compensation may finish first, since the function may then
+   * return.
+   */
   expire(): void {
     this.#isOverdue = true;
     const mayBeLast = ({ branch, effect }: ExecutedStep): boolean =>
@@ -173,7 +182,7 @@ export class Execution {
     if (!hasJustGiven && ![...this.#awaited.keys()].some(mayBeLast)) this.#mayAttempt();
   }
 
-  /** Tells steps that are under way to give up, and waits for them, but not for longer than `limitMs`. */
+  /** Aborts the running steps, and waits up to `limitMs` for them to end. */
   async endSteps(limitMs: number): Promise<void> {
     this.#controller.abort(
       new QuorateError('interrupted', 'the coordinator has stopped waiting for this step; stop its work'),
@@ -181,7 +190,7 @@ export class Execution {
     await waitAtMost({ clock: this.#settings.clock, timeoutMs: limitMs }, this.rest());
   }
 
-  /** Resolves when no step is under way, and the function has had its turn. */
+  /** Resolves when no step is running and all outcomes have been delivered. */
   async rest(): Promise<void> {
     if (!this.#isAtRest) await new Promise<void>((resolve) => this.#resting.push(resolve));
   }
@@ -203,7 +212,7 @@ export class Execution {
     else this.#pendingPause ??= pause;
   }
 
-  /** Waits do not count: the loser of a race may never end. */
+  /** Whether a step is pending. Waits do not count, because the loser of a race may never end. */
   get #awaitsStep(): boolean {
     return [...this.#awaited.keys()].some((step) => !this.#waitSteps.has(step));
   }
@@ -212,7 +221,7 @@ export class Execution {
     return this.#running === 0 && this.#turns.isIdle;
   }
 
-  /** Looks whether it has ended. */
+  /** Ends the execution if the function has returned or was interrupted. */
   readonly #check = (): void => {
     if (this.#isAtRest) for (const resolve of this.#resting.splice(0)) resolve();
     this.#cancelStay();
@@ -233,7 +242,7 @@ export class Execution {
     this.#ended.resolve(end);
   };
 
-  /** Ends a wait that is over. Gives the transaction back if nothing else is left, and no wait ends soon. */
+  /** Completes a wait that is due. Releases the transaction if only waits remain and none ends soon. */
   #checkWaits(): void {
     const { waits } = this;
     if (!this.#turns.isIdle || this.#interruption !== null) return;
@@ -246,7 +255,7 @@ export class Execution {
     else this.#cancelStay = onDeadline(this.#settings.clock, stayMs, giveBack);
   }
 
-  /** How long it waits in memory for the sake of its held branches, which can vote only in this process. */
+  /** How long the saga waits in memory because of its held branches, which can vote only in this process. */
   get #stayMs(): number {
     return this.#ledger.state === 'open' && this.steps.some(isHeld) ? HELD_BRANCH_MS : 0;
   }
@@ -330,7 +339,10 @@ export class Execution {
     return step;
   }
 
-  /** A claim that left no trace may have begun the step, unless it follows an outcome that no such claim can have had. */
+  /**
+   * The assumed progress of a step without a record. A claim that stored nothing may have begun the step, unless the
+   * step follows an outcome that such a claim cannot have seen.
+   */
   #progressWithoutRecord(hasUndo: boolean): Progress {
     const { history, attempts } = this.#ledger;
     if (!history.hasGaps) return { attempts: 0, effect: 'none' };
@@ -340,7 +352,11 @@ export class Execution {
     return { attempts, effect: isAfterNew ? 'none' : 'possible' };
   }
 
-  /** A release, or the stored copy of an error, may have sent the function another way. @returns whether it may go on */
+  /**
+   * Checks that neither a code change nor a restored error has sent the function down a different path.
+   *
+   * @returns whether the function may continue
+   */
   #requireSameWay(next?: ExecutedStep): boolean {
     const isDeciding = next === undefined || isPivot(next);
     const isReversible = !isDeciding && next.branch.cancel !== undefined;
@@ -377,7 +393,7 @@ export class Execution {
     });
   }
 
-  /** The execution is not at rest until this work has ended. Never rejects. */
+  /** Counts `work` as running until it ends. Never rejects. */
   async #work(work: () => Promise<void>): Promise<void> {
     this.#running++;
     try {
@@ -396,8 +412,8 @@ export class Execution {
 
   #stopFor(error: unknown): void {
     if (error instanceof ClaimLost) return this.interrupt({ type: 'lost' });
-    if (!(error instanceof NotCommitted)) return this.interrupt({ type: 'threw', error }); // of a vote, or of isFinal
-    // What the function got may be wrong, so it begins again with what is stored.
+    if (!(error instanceof NotCommitted)) return this.interrupt({ type: 'threw', error }); // thrown by a vote or by `isFinal`
+    // The function may have received a result that was rolled back, so restart it from the stored history.
     const problem = `a step did not commit: ${fullReasonOf(error)}`;
     this.interrupt({ type: 'pause', attempts: this.#ledger.attempts + 1, problem });
   }
@@ -417,7 +433,7 @@ export class Execution {
 
   #done(step: ExecutedStep, value: string): void {
     const ledger = this.#ledger;
-    const result = JSON.parse(value) as StoredResult; // what a resumed function would get
+    const result = JSON.parse(value) as StoredResult; // the same value as on replay
     const order = ++this.#order;
     Object.assign(step, { effect: 'done', hasOutcome: true, result: valueOf(result) });
     if (!this.#isRewinding) {
@@ -452,7 +468,12 @@ export class Execution {
     });
   }
 
-  /** The outcome is stored with the next step or the decision, if the function comes to that at once. @returns whether the function got it */
+  /**
+   * Delivers a new outcome. It is stored with the next step or the decision, if the function reaches either
+   * immediately.
+   *
+   * @returns whether the outcome was delivered
+   */
   #giveNew(step: ExecutedStep, given: Given): boolean {
     if (this.#interruption !== null || this.#hasEnded) return false;
     this.#storeFailure();
@@ -467,7 +488,7 @@ export class Execution {
 
   #give(step: ExecutedStep, given: Given): void {
     const waiting = this.#awaited.get(step);
-    if (waiting === undefined) return; // a later wait has replaced it
+    if (waiting === undefined) return; // a later wait has replaced this one
     this.#awaited.delete(step);
     const wait = this.#waitSteps.get(step);
     if (wait) wait.given = { readers: wait.promise.readers, isOvertaken: this.#lastCalled?.cause !== step.cause };

@@ -11,25 +11,25 @@ import type { SagaOptions } from './saga.js';
 import { askedMsOf, contextOf, pauseMsAfter, type ExecutedStep } from './step.js';
 import { isHeld } from './votes.js';
 
-/** What came of confirming or undoing steps. */
+/** The result of confirming or compensating steps. */
 export interface Finished {
-  /** What need not be repeated. */
+  /** Completion markers of the operations that succeeded. */
   readonly done: readonly StepRecord[];
-  /** Why the others have failed. */
+  /** A message for each operation that failed. */
   readonly problems: string[];
-  /** Whether one of them will fail again, as far as is known. */
+  /** Whether any failure is known to be permanent. */
   readonly isFinal: boolean;
-  /** The longest pause that their errors ask for. */
+  /** The longest retry delay that the errors requested. */
   readonly askedMs: number;
 }
 
-/** How often each is tried before the others have their turn. */
+/** Attempts per operation before moving on to the next step. */
 const FIRST_ATTEMPTS = 3;
 
 /** How many prepared branches are confirmed at the same time. */
 export const MAX_TOGETHER = 8;
 
-/** What is left to do at the end of a transaction. */
+/** The steps to compensate or confirm at the end of a transaction. */
 interface Work {
   readonly cancel: readonly ExecutedStep[];
   readonly confirm: readonly ExecutedStep[];
@@ -37,7 +37,10 @@ interface Work {
   readonly stranded: readonly ExecutedStep[];
 }
 
-/** Undoes and confirms steps, one after the other; prepared branches are confirmed together. One that fails does not hold up the others. */
+/**
+ * Compensates and confirms steps in sequence; prepared branches are confirmed concurrently. A failing step does not
+ * block the others.
+ */
 export async function finishSteps(
   work: Work,
   ledger: Ledger,
@@ -86,14 +89,17 @@ export async function finishSteps(
   return { done, problems, isFinal: hasFinal, askedMs };
 }
 
-/** @throws FinalError unless the branch of a step without an undo finds no trace of it */
+/** @throws FinalError unless `recall` shows that a step without a compensation had no effect */
 async function requireNoEffect({ branch, effect }: ExecutedStep, context: BranchContext): Promise<void> {
   if (effect !== 'done' && (await branch.recall?.(context)) === null) return;
   const how = effect === 'done' ? 'the step has happened' : 'the step may have happened';
   throw new FinalError(`${how}, and has no undo; undo any effect by hand, then settle the transaction`);
 }
 
-/** Joins prepared branches that follow each other. Other steps keep their place: they may count on what was confirmed before them. */
+/**
+ * Groups consecutive prepared branches into batches. Other steps run alone and in order, because they may rely on
+ * earlier confirmations.
+ */
 function turnsOf(steps: readonly ExecutedStep[]): ExecutedStep[][] {
   const turns: ExecutedStep[][] = [];
   for (const step of steps) {

@@ -4,7 +4,7 @@ import type { StepRecord, TransactionHistory } from '../store/store.js';
 import type { StoredResult } from './results.js';
 import type { Duty, Effect, Progress } from './step.js';
 
-/** What is stored of a step both before it begins and with its outcome. */
+/** Metadata stored in both a step's begin record and its outcome. */
 export interface Trace {
   /** The token of the claim. */
   readonly claim?: number;
@@ -12,12 +12,12 @@ export interface Trace {
   readonly kind?: BranchKind | undefined;
 }
 
-/** What is stored before a step begins. */
+/** The record stored before a step begins. */
 export interface Begun extends Trace {
-  /** The step whose outcome led to this one, if other steps were under way then. */
+  /** The step whose outcome led to this one, if other steps were running then. */
   readonly after?: string;
   readonly wait?: StoredWait;
-  /** The label of a wait for the same event that lost its race. This wait takes its place. */
+  /** The label of an earlier wait for the same event, which lost its race and is replaced by this wait. */
   readonly replaces?: string | undefined;
   /** The age of the transaction at which a step with `timeoutMs` fails. */
   readonly untilAgeMs?: number | undefined;
@@ -27,15 +27,15 @@ export interface Begun extends Trace {
 export interface StoredWait {
   readonly type: 'sleep' | 'event';
   readonly name: string;
-  /** The age of the transaction at which the wait ends; `null` for an event without a time limit. */
+  /** The age of the transaction at which the wait ends; `null` for an event without a timeout. */
   readonly untilAgeMs: number | null;
 }
 
-/** An event that was sent, or the time limit that came before it. */
+/** An event that was sent, or a marker that the wait timed out first. */
 export interface StoredEvent {
-  /** The age of the transaction at that moment. */
+  /** The transaction's age when the event or timeout occurred. */
   readonly ageMs: number;
-  /** The JSON of a {@link StoredResult}; absent if the time limit came first, and empty if compaction dropped it. */
+  /** The JSON of a {@link StoredResult}; absent if the wait timed out first, and empty if compaction dropped it. */
   readonly result?: string;
   /** Replaces a dropped `result` in an event that has no `id`. */
   readonly resultChecksum?: string;
@@ -43,7 +43,7 @@ export interface StoredEvent {
   readonly id?: string | undefined;
   /** Orders the events of all names within one millisecond. Absent for the first. */
   readonly sequence?: number | undefined;
-  /** Its place in the queue of its name, unless that is the first. */
+  /** The event's position in the queue for its name. Absent for slot 1. */
   readonly slot?: number | undefined;
 }
 
@@ -60,7 +60,7 @@ export interface StoredRun {
 
 /** How a step ended. Older coordinators store only `value`, or `error` and `hadEffect`. */
 export interface Outcome extends StoredResult, Trace {
-  /** The place of this outcome in the order in which the saga function received outcomes. */
+  /** The position of this outcome in the order in which the saga function received outcomes. */
   readonly order?: number;
   /** Whether a step that failed may have had an effect. */
   readonly hadEffect?: boolean;
@@ -69,14 +69,14 @@ export interface Outcome extends StoredResult, Trace {
   readonly slot?: number | undefined;
 }
 
-/** What is stored when a transaction is given back. */
+/** The record stored when a coordinator releases a transaction. */
 export interface Pause {
   readonly attempts: number;
   /** The steps that have no outcome. */
   readonly steps: readonly (readonly [label: string, progress: Progress])[];
 }
 
-/** Bounds the records of a transaction that is retried for ever. */
+/** Limits the pause records of a transaction that is retried indefinitely. */
 const MAX_PAUSES = 100;
 
 /** The records that earlier claims stored for a transaction, and the facts derived from them. */
@@ -142,7 +142,7 @@ export class History {
     return this.#begun.get(label);
   }
 
-  /** Notes the marks of steps that this claim has finished. */
+  /** Records the completion markers that this claim has written. */
   addMarks(marks: readonly StepRecord[]): void {
     for (const { name, value } of marks) this.#marks.set(name, value);
   }
@@ -175,8 +175,8 @@ export class History {
   }
 
   /**
-   * Whether this is a wait that a changed function must not go past: a sleep that has not ended, or an event that has not
-   * come. Before a decision, the function must also have read the event, whose value may be a refusal.
+   * Whether changed code must not skip this wait: a sleep that has not ended, or an event that has not arrived. Before
+   * a decision, the function must also have read the event, whose value may be a rejection.
    */
   isBlocking(label: string, ageMs: number, isDeciding: boolean): boolean {
     const wait = this.#begun.get(label)?.wait;
@@ -202,7 +202,7 @@ export class History {
     return trace !== undefined && trace.kind !== kind;
   }
 
-  /** How far a step had come; `undefined` if there is no record of it. */
+  /** The recorded progress of a step, or `undefined` if it has no record. */
   progressOf(label: string): Progress | undefined {
     const outcome = this.#outcomes.get(label);
     if (outcome !== undefined) return { attempts: 0, effect: effectOf(outcome) };

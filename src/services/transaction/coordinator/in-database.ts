@@ -86,8 +86,8 @@ function operation({ transaction, branch }: BranchContext, name: string): Fenced
 }
 
 /**
- * @throws FinalError when it was undone before it came
- * @throws QuorateError with code `id-reused` when the row of the fence is from another transaction
+ * @throws FinalError if the step arrived after its compensation
+ * @throws QuorateError with code `id-reused` if the fence row belongs to an earlier transaction with the same id
  */
 function resultOf<Result>({ verdict, result }: FenceAnswer<Result>, context: BranchContext): Result {
   if (verdict === 'repeated' && firstCalls.has(context)) {

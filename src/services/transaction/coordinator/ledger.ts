@@ -17,42 +17,45 @@ import { isFinal } from './errors.js';
 import { History, type Begun, type Outcome, type StoredEvent } from './history.js';
 import type { CoordinatorSettings } from './options.js';
 
-/** Another process has claimed the transaction, or may have by now. What this one still does must not go on. */
+/** Another process has claimed the transaction, or may have. This process must stop working on it. */
 export class ClaimLost extends Error {}
 
-/** The function got the result of a step whose transaction then did not commit: it must run again. */
+/**
+ * The saga function received the result of a step whose database transaction then failed to commit, so the function
+ * must run again.
+ */
 export class NotCommitted extends Error {}
 
-/** The transaction of a step that is done but for its COMMIT. */
+/** The database transaction of a finished step, which is waiting for its COMMIT. */
 interface OpenStep {
-  /** Lets it commit, with a change. */
+  /** Writes `change` in the database transaction, and lets it commit. */
   readonly close: (change: TransactionChange) => void;
   readonly committed: Promise<void>;
 }
 
-/** The pauses before the store is asked again. */
+/** The backoff between retries of a store call. */
 const BACK_OFF = { backoffMs: 50, maxBackoffMs: 1000 };
 
-/** The longest pause, a hundred years: stores need a finite time. */
+/** The maximum delay, 100 years, because stores need a finite due time. */
 const MAX_DUE_MS = 3_153_600_000_000;
 
 /** A change that ends the claim. */
 export type Release = TransactionChange & { readonly dueInMs: number };
 
-/** Sends a change by an optional method of the store. Returns `undefined` if `update` is to be used. */
+/** Sends a change through an optional store method. Returns `undefined` to fall back to `update`. */
 type Send = (change: TransactionChange) => Promise<boolean> | undefined;
 
 /**
- * Writes to a transaction for as long as this process has claimed it. Records wait for the next write, and writes go one
- * after the other: so the store never has a record without those that were added before it.
+ * Persists a transaction's progress while this process holds its claim. Records are buffered until the next write, and
+ * writes are serialized, so the store never has a record without all earlier records.
  */
 export class Ledger {
   readonly id: string;
   readonly token: number;
   readonly history: History;
-  /** How often in a row it was tried in vain. */
+  /** The number of consecutive failed attempts. */
   attempts: number;
-  /** Why a write was given up, if one was. */
+  /** The error of a store call that failed after all retries, if any. */
   unstored: { readonly error: unknown } | null = null;
   /** Whether this claim has added a record. */
   hasProgress = false;
@@ -87,7 +90,7 @@ export class Ledger {
     return this.#settings.clock.now() - this.#createdAt;
   }
 
-  /** The state after the next write. */
+  /** The transaction's state after the next write. */
   get state(): TransactionState {
     return this.#state;
   }
@@ -100,30 +103,30 @@ export class Ledger {
     return this.#writes > 0;
   }
 
-  /** Resolves when the writes under way have ended. Never rejects. */
+  /** Resolves when the writes in flight have ended. Never rejects. */
   get written(): Promise<unknown> {
     return this.#lastWrite;
   }
 
-  /** Adds a record to the next write. */
+  /** Buffers a record for the next write. */
   add(name: string, value: Begun | Outcome | StoredEvent): void {
     this.hasProgress = true;
     this.#records.push({ name, value: JSON.stringify(value) });
   }
 
-  /** Lets the next write fail if the transaction was decided otherwise meanwhile. */
+  /** Makes the next write fail if the transaction has been decided differently meanwhile. */
   requireState(): void {
     this.#namesState = true;
   }
 
-  /** A step that cannot be undone is done: that decides the transaction, unless it was decided. */
+  /** Records that a pivot step has succeeded, which commits a transaction that is still open. */
   passPivot(): void {
     if (this.#state !== 'open') return;
     this.#state = 'committing';
     this.requireState();
   }
 
-  /** Resolves when all records are stored. @throws ClaimLost; NotCommitted */
+  /** Resolves when all records are stored. @throws ClaimLostError; NotCommittedError */
   flush(): Promise<void> {
     return this.#inTurn(async () => {
       if (this.#failure !== null) throw this.#failure;
@@ -132,10 +135,10 @@ export class Ledger {
   }
 
   /**
-   * Changes the transaction in the store, and asks again for as long as the claim holds when there is no answer.
+   * Updates the transaction in the store, retrying temporary failures for up to one lease period.
    *
-   * @param isForced - `false` if it does no harm that a crash of the store takes the change back
-   * @throws ClaimLost; NotCommitted
+   * @param isForced - `false` if the change may safely be lost in a crash of the store
+   * @throws ClaimLostError; NotCommittedError
    */
   write(change: TransactionChange, isForced = true): Promise<void> {
     const { store } = this.#settings;
@@ -144,11 +147,12 @@ export class Ledger {
   }
 
   /**
-   * Ends the claim. The transaction is due at once if one of these events is stored, or an operator has asked for a retry.
+   * Releases the claim. The transaction is due at once if one of `events` is stored, or an operator has requested a
+   * retry.
    *
-   * @param events - names of records
-   * @returns the time until it is due, as far as is known
-   * @throws ClaimLost
+   * @param events - the names of the awaited event records
+   * @returns the expected time until the transaction is due
+   * @throws ClaimLostError
    */
   async giveBack(change: Release, events: readonly string[]): Promise<number> {
     const { store, clock, pollMs } = this.#settings;
@@ -162,28 +166,32 @@ export class Ledger {
       await this.#enqueue({ ...change, dueInMs }, suspend);
       return dueInMs;
     }
-    // Members of 0.2.0 cannot apply `suspend`, and a retry that a crash loses only comes later.
+    // Use plain updates, because 0.2.0 members cannot apply `suspend`. A crash between them only delays the retry.
     await this.#enqueue({ ...change, dueInMs });
     if ((await this.#ask(() => wokenIn(store, [{ id, wakeOn }]))).length === 0) return dueInMs;
     await this.#ask(() => store.update(id, token, { dueInMs: 0 }));
     return 0;
   }
 
-  /** Stores all records, and reads them back with those of other processes. @throws ClaimLost; NotCommitted */
+  /**
+   * Stores all records, and reads them back with those of other processes.
+   *
+   * @throws ClaimLostError; NotCommittedError
+   */
   async read(): Promise<readonly StepRecord[]> {
     await this.flush();
     return (await this.#ask(() => this.#settings.store.get(this.id)))?.steps ?? [];
   }
 
   /**
-   * After an abort by an operator, stores what the undos need to know: the results of the last steps, and how far the
-   * others came. The store refuses this if the transaction has been claimed again. Never rejects.
+   * After an abort by an operator, stores the data that the compensations need: the results of the last steps, and the
+   * progress of the others. The store refuses this if the transaction has been claimed again. Never rejects.
    */
   async handOver(pause: readonly StepRecord[]): Promise<void> {
     if (this.#refused === null) return;
     const records = [...this.#refused, ...this.#records, ...pause].filter(({ name }) => !name.startsWith(BEGIN));
     const steps = [...new Map(records.map((record) => [record.name, record])).values()];
-    await this.#settings.store.update(this.id, this.token, { steps }).catch(() => {}); // then it is undone as after a crash
+    await this.#settings.store.update(this.id, this.token, { steps }).catch(() => {}); // on failure, compensation proceeds as after a crash
   }
 
   #enqueue(change: TransactionChange, send?: Send): Promise<void> {
@@ -205,7 +213,7 @@ export class Ledger {
 
   async #write(given: TransactionChange, send?: Send): Promise<void> {
     const steps = [...this.#records.splice(0), ...(given.steps ?? [])];
-    // Neither a step nor a pause may follow an abort, so each write to an open transaction names its state.
+    // Neither a step nor a pause may follow an abort, so each write to an open transaction includes the expected state.
     const namesState = this.#state === 'open' || (this.#namesState && !hasEnded(this.#state));
     const state = namesState ? { state: this.#state } : {};
     // On Node.js 20, adding properties after a leading spread is several times slower than this.
@@ -227,7 +235,7 @@ export class Ledger {
     throw new ClaimLost('another process has claimed the transaction, or has decided it differently');
   }
 
-  /** Repeats a call to the store for as long as the claim holds. @throws ClaimLost */
+  /** Retries a store call for up to one lease period. @throws ClaimLostError */
   #ask<Result>(call: () => Promise<Result>): Promise<Result> {
     const { clock, random, leaseMs } = this.#settings;
     const deadline = clock.now() + leaseMs;
@@ -238,30 +246,30 @@ export class Ledger {
     });
   }
 
-  /** Writes a change alone, without the records that the store has refused. @throws ClaimLost */
+  /** Writes a change alone, without the records that the store has refused. @throws ClaimLostError */
   writeWithoutResults(change: TransactionChange): Promise<void> {
     return this.#update(change);
   }
 
   /**
-   * Stores the transaction, if that was left to its first step.
+   * Stores the transaction now, if its creation was deferred to its first step.
    *
-   * @param cause - an error after which it may be stored already
-   * @throws ClaimLost
+   * @param cause - the error of an earlier attempt that may have stored it
+   * @throws ClaimLostError
    */
   async begin(cause?: unknown): Promise<void> {
     if (this.#beginning !== null && !(await this.#beginning.create(cause)))
       throw new ClaimLost('the transaction was not created');
   }
 
-  /** How a branch does its work, if this ledger can write in the same transaction. */
+  /** The branch's {@link JointWork}, if it uses the same database as the store. */
   jointWorkOf(branch: object): JointWork | null {
     const { store } = this.#settings;
     const work = jointWorks.get(branch);
     return work !== undefined && isLocal(store) && store.database === work.fence.database ? work : null;
   }
 
-  /** Writes in the transaction of a step. @throws ClaimLost: it must be rolled back */
+  /** Writes within a step's database transaction. @throws ClaimLostError, after which the caller must roll back */
   async writeIn(query: Query, change: TransactionChange): Promise<void> {
     const { store } = this.#settings;
     if (this.#beginning !== null && !(await this.#beginning.createIn(query)))
@@ -270,15 +278,15 @@ export class Ledger {
     throw new ClaimLost('another process has claimed the transaction, or has decided it differently');
   }
 
-  /** The transaction of a step has committed. */
+  /** Call after a step's database transaction has committed. */
   committed(): void {
     this.#beginning?.committed();
   }
 
   /**
-   * Keeps the transaction of a step open for the next write.
+   * Keeps a step's database transaction open for the next write.
    *
-   * @param committed - settles with the transaction
+   * @param committed - settles when that database transaction ends
    */
   async keepOpen(query: Query, committed: Promise<void>): Promise<void> {
     const change = await new Promise<TransactionChange>((close) => (this.#openStep = { close, committed }));
@@ -286,7 +294,10 @@ export class Ledger {
     await this.writeIn(query, change.state === 'committed' ? { ...change, steps: [] } : change);
   }
 
-  /** Lets the transaction of the last step end, if it is open. Never rejects: the next run finds out whether it has committed. */
+  /**
+   * Commits the last step's database transaction, if it is still open. Never rejects: the next run finds out whether it
+   * committed.
+   */
   async release(): Promise<void> {
     if (this.#openStep !== null) await this.flush().catch(() => {});
   }

@@ -10,7 +10,10 @@ export interface Ending {
   readonly history: History;
 }
 
-/** Whether a step is cancelled: all that may have an effect if the transaction aborts, and else those that failed. */
+/**
+ * Whether a step must be compensated. An abort compensates every step that may have had an effect; a commit only the
+ * failed ones.
+ */
 export function isToCancel({ effect, branch }: ExecutedStep, isCommit: boolean): boolean {
   return branch.cancel !== undefined && effect !== 'none' && !(isCommit && effect === 'done');
 }
@@ -21,10 +24,10 @@ export function isToCancelEarly(step: ExecutedStep): boolean {
 }
 
 /**
- * The steps without an undo that keep a transaction from ending, unless they turn out to have had no effect.
+ * The steps without a compensation that block the transaction from ending, unless they turn out to have had no effect.
  *
- * @param reason - why it aborts; `null` if it commits
- * @param hasReturned - whether the function had done all its steps
+ * @param reason - why the transaction aborts; `null` if it commits
+ * @param hasReturned - whether the saga function had completed all its steps
  */
 export function strandedSteps(
   steps: readonly ExecutedStep[],
@@ -37,14 +40,18 @@ export function strandedSteps(
     const { branch, effect, label } = step;
     if (branch.cancel !== undefined || !mayHaveHappened(effect)) return false;
     if (isPivot(step)) return reason !== null || effect !== 'done';
-    // A function that throws after a step without an undo accepts that the step stays. It cannot foresee these cases.
+    // A saga that throws after a step without a compensation accepts that the effect remains. Report only the cases
+    // below, which it cannot foresee.
     if (!undoesOthers) return false;
     if (effect === 'done') return isImposed && hasReturned && step === steps.at(-1);
     return effect === 'unanswered' && (isImposed || reason.step === label);
   });
 }
 
-/** What is still to be done for steps of an earlier release, and that this function cannot do. */
+/**
+ * Describes the confirmations and compensations that steps of an earlier release still need, but that the current
+ * function cannot perform.
+ */
 export function lostDuties({ steps, unseen, history }: Ending, isCommit: boolean): string[] {
   const lost = (label: string, step?: ExecutedStep): string[] => {
     const effect = step?.effect ?? history.progressOf(label)!.effect;
@@ -58,13 +65,16 @@ export function lostDuties({ steps, unseen, history }: Ending, isCommit: boolean
   return [...unseen.flatMap((label) => lost(label)), ...steps.flatMap((step) => lost(step.label, step))];
 }
 
-/** Says that the function cannot end a step, and what to do. */
+/** The message for a step that the current function cannot confirm or compensate. */
 export function lostDuty(label: string, operation: 'confirm' | 'cancel', isDone: boolean): string {
   const [how, verb] = [isDone ? 'was' : 'may have been', operation === 'cancel' ? 'undo' : 'confirm'];
   return `${label} ${how} done, and its function cannot ${verb} it now: ${verb} it yourself, or run the earlier function`;
 }
 
-/** Steps whose effect stays, though the function does not have them now: those with an undo, and those whose duties are unknown. */
+/**
+ * Steps that the function no longer calls, but whose effect remains. Includes only steps with a compensation or with
+ * unknown duties.
+ */
 export function keptSteps({ unseen, history }: Ending): string[] {
   return unseen.filter((label) => {
     const [{ effect }, duties] = [history.progressOf(label)!, history.dutiesOf(label)];

@@ -50,10 +50,12 @@ export interface CoordinatorOptions extends ReportOptions {
   readonly random?: () => number;
 }
 
-/** Reports one kind of problem: its text to `onProblem`, or else its error by the common rule. */
+/**
+ * Reports one kind of problem: the message goes to `onProblem` if set, otherwise the error goes to `onError` or `log`.
+ */
 type ReportProblem = (id: string | null, message: string, error: unknown) => void;
 
-/** {@link CoordinatorOptions}, checked and complete. */
+/** {@link CoordinatorOptions}, validated and with defaults. */
 export interface CoordinatorSettings extends Required<Omit<CoordinatorOptions, 'onProblem' | keyof ReportOptions>> {
   readonly report: Readonly<
     Record<'store' | 'write' | 'attention' | 'missing' | 'lost' | 'changed' | 'early', ReportProblem>
@@ -64,14 +66,14 @@ export interface CoordinatorSettings extends Required<Omit<CoordinatorOptions, '
   readonly hasList: boolean;
   /** Set for a run that begins while the program may still be starting. See `compat.ts`. */
   readonly isStarting?: boolean;
-  /** Gets warnings of data that JSON drops. */
+  /** Receives warnings about data that JSON drops. */
   readonly log: LogOptions['log'];
 }
 
 const KEYS = 'store transactions maxRunning maxWaiting leaseMs pollMs keepMs onProblem clock random onError log';
 
 /**
- * Checks options, and fills in what is missing.
+ * Validates the options and fills in the defaults.
  *
  * @throws InvalidOptionError
  */
@@ -88,7 +90,7 @@ export function checkCoordinatorOptions(options: CoordinatorOptions): Coordinato
     maxRunning: checkNumber('maxRunning', maxRunning, { min: 1 }),
     maxWaiting: checkNumber('maxWaiting', maxWaiting, { min: 1 }),
     leaseMs,
-    pollMs: Math.min(checkNumber('pollMs', pollMs, { min: 1 }), leaseMs / 4), // it also keeps its claims
+    pollMs: Math.min(checkNumber('pollMs', pollMs, { min: 1 }), leaseMs / 4), // the poll loop also renews leases
     keepMs: checkNumber('keepMs', keepMs, { min: 0 }),
     clock: checkClock(clock),
     nextTurn: sharedTurn(checkClock(clock)),

@@ -1,8 +1,8 @@
 /*
  * Changes to a transaction by a process that has not claimed it.
  *
- * A request that wakes a transaction first stores a record, and then looks whether the transaction was given back. Its
- * owner does the same in the opposite order (`Ledger.giveBack`), so at least one of the two sees the other.
+ * A request that wakes a transaction first stores a record, and then checks whether the claim was released. The owner
+ * does the same in the opposite order (`Ledger.releaseClaim`), so at least one of the two sees the other.
  */
 import { QuorateError } from '../../../base/core/errors.js';
 import { PAUSE, RETRY } from '../records.js';
@@ -30,12 +30,12 @@ export async function enqueue(
   const existing = await store.create({ ...transaction, dueInMs: leaseMs });
   if (existing !== null) return existing;
   const steps = [{ name: `${PAUSE}1`, value: JSON.stringify({ attempts: 0, steps: [] } satisfies Pause) }];
-  await store.update(transaction.id, 1, { steps, dueInMs: 0 }).catch(() => {}); // then it starts when the lease ends
+  await store.update(transaction.id, 1, { steps, dueInMs: 0 }).catch(() => {}); // on failure, the transaction starts when the lease expires
   return null;
 }
 
 /**
- * Makes a change that depends on the transaction, again when it has changed meanwhile.
+ * Applies a read-modify-write change to a transaction, retrying on conflict.
  *
  * @returns the transaction before the change
  */
@@ -53,7 +53,7 @@ export async function changeTransaction(
   throw new QuorateError('conflict', `transaction ${id} keeps changing; try again`);
 }
 
-/** Ends the pause of a transaction, or the pause that follows its current claim. */
+/** Skips a transaction's current backoff, or its next one if the transaction is running. */
 export async function requestRetry(store: TransactionStore, id: string): Promise<void> {
   const atOnce = { dueInMs: 0, attempts: 0 };
   const before = await changeTransaction(store, id, ({ state, owner, token }) => {

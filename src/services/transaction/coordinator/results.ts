@@ -9,16 +9,22 @@ import type { StoredError } from './errors.js';
 
 export { valueOf } from '../stored-value.js';
 
-/** How a step or a transaction ended, as it is stored: JSON has no `undefined`. Read its value with `valueOf`. */
+/**
+ * The stored result of a step or transaction. It is wrapped in an object because JSON has no `undefined`; read it with
+ * `valueOf`.
+ */
 export interface StoredResult extends StoredValue {
   readonly error?: StoredError;
 }
 
-/** The longest result, in characters of JSON: a store that refuses a larger one would have the step repeated for ever. */
+/**
+ * The maximum result size, in characters of JSON. If a store rejected a larger result, the step would be retried
+ * forever.
+ */
 const MAX_RESULT_LENGTH = 1_000_000;
 
 /**
- * A result as it is stored.
+ * Encodes a result for storage.
  *
  * @param options - where to warn of data that JSON drops or changes
  * @throws as {@link checkResult}
@@ -30,7 +36,7 @@ export function encodeResult(what: string, value: unknown, options: LogOptions):
   return text;
 }
 
-/** The value of an event as it is stored. @throws QuorateError with code `not-encodable` or `too-large` */
+/** Encodes an event's value for storage. @throws QuorateError with code `not-encodable` or `too-large` */
 export function encodeEvent(name: string, value: unknown, options: LogOptions): string {
   checkJsonWithBigints({ value });
   const text = encode(`the event ${name}`, storedValue(value), MAX_RESULT_LENGTH);
@@ -39,9 +45,9 @@ export function encodeEvent(name: string, value: unknown, options: LogOptions): 
 }
 
 /**
- * @param outcome - of the work that gave the result, if this throws
- * @returns the result as it is stored
- * @throws FinalError for what JSON cannot hold, and for more than a million characters
+ * @param outcome - the `outcome` of any error thrown here
+ * @returns the encoded result
+ * @throws FinalError if JSON cannot represent the value, or it exceeds a million characters
  */
 export function checkResult(what: string, value: unknown, outcome: Outcome): string {
   let text: string;

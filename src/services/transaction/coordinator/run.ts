@@ -28,27 +28,33 @@ import { hasTimeout, mayHaveHappened, pauseMsAfter, type ExecutedStep, type Prog
 import { unrecordedSteps } from './unrecorded.js';
 import { collectVotes, isHeld, withdrawVotes } from './votes.js';
 
-/** How a run ended: the transaction has ended, waits for its next attempt, or is left, perhaps after an error or against the will of the run. */
+/**
+ * How a run ended: the transaction finished (`ended`), awaits its next attempt (`waits`) or was released on shutdown
+ * (`left`); or the claim was `lost`; or the run `failed` with an error.
+ */
 export type RunEnd =
   | { readonly type: 'ended'; readonly state: 'committed' | 'aborted'; readonly output: string }
   | { readonly type: 'waits'; readonly dueInMs: number; readonly problem: string | null }
   | { readonly type: 'left' | 'lost' }
   | { readonly type: 'failed'; readonly error: unknown };
 
-/** How a transaction is given back. */
+/** A change that releases the claim and schedules the next attempt. */
 type Waiting = Release & { readonly attempts: number; readonly problem: string | null };
 
-/** How long steps may go on when their transaction stops: those that cannot be undone, and those that were told to give up. */
+/** How long a stopping transaction waits for steps that cannot be undone, and for steps whose signal was aborted. */
 const GRACE_MS = 5000;
 
-/** Takes a claimed transaction as far as it comes: runs its function, records the decision, and then confirms or undoes its steps. */
+/**
+ * Advances a claimed transaction as far as possible: runs its function, records the decision, and then confirms or
+ * undoes its steps.
+ */
 export class Run {
   readonly #definition: AnySaga;
   readonly #settings: CoordinatorSettings;
   readonly #ledger: Ledger;
   readonly #beginning: Beginning | null;
   readonly #input: string;
-  /** What was stored with an earlier decision: the reason to abort, or the result. */
+  /** The abort reason or result that was stored with an earlier decision. */
   readonly #output: string | null;
   readonly #remainingMs: number;
   readonly #stopped = new AbortController();
@@ -71,28 +77,28 @@ export class Run {
     this.#execution = new Execution(definition, this.#ledger, settings);
   }
 
-  /** Tells steps to give up. Nothing is undone: the transaction goes on later, here or elsewhere. */
+  /** Aborts the running steps without compensating. The transaction resumes later, in any process. */
   stop(): void {
     this.#stopped.abort(new QuorateError('interrupted', 'the coordinator is closing'));
     this.#execution.interrupt({ type: 'stop' });
   }
 
-  /** Lets others see it, if its first step takes long. */
+  /** Stores the transaction if its creation is still deferred, so that it is visible during a slow first step. */
   show(): void {
     void this.#beginning?.show();
   }
 
-  /** The names of the records that would end one of its waits. */
+  /** The names of the event records that the transaction is waiting for. */
   get wakeOn(): readonly string[] {
     return this.#execution.waits.wakeOn;
   }
 
-  /** An event was stored for this transaction. */
+  /** Signals that an event was stored for this transaction. */
   notify(): void {
     this.#execution.waits.notify();
   }
 
-  /** Resolves when the steps whose beginning is being stored have begun, or were refused. */
+  /** Resolves when the writes in flight have ended, so that the steps waiting on them have started or been refused. */
   async untilWritten(): Promise<void> {
     await this.#ledger.written;
   }
@@ -111,7 +117,7 @@ export class Run {
     return ledger.unstored === null ? { type: 'lost' } : this.#unstored(ledger.unstored.error);
   }
 
-  /** A write was given up. If the store would refuse it again, the transaction needs attention. */
+  /** Handles a write that failed after all retries. If the error is permanent, the transaction needs attention. */
   async #unstored(error: unknown): Promise<RunEnd> {
     const failed = { type: 'failed', error } as const;
     if (!isFinal(error)) return failed;
@@ -124,7 +130,7 @@ export class Run {
     );
   }
 
-  /** What the function got from its last step may be wrong, so it runs again with what is stored. */
+  /** Schedules a rerun from the stored history if the last step's result was delivered but did not commit. */
   #restart(error: unknown): Promise<RunEnd> {
     if (!(error instanceof NotCommitted)) throw error;
     return this.#wait(this.#ledger.attempts + 1, null);
@@ -144,7 +150,7 @@ export class Run {
     if (ledger.state === 'aborting') return this.#finish('aborted', this.#output ?? '{}', end !== null);
     if (end !== null) return this.#commit(end.output);
     if (!this.#execution.isAtPivot) return this.#abort(this.#timeout(), true);
-    // What cannot be undone is finished first.
+    // A pivot may have happened and cannot be undone, so finish it despite the timeout.
     this.#execution = new Execution(this.#definition, ledger, this.#settings);
     if (this.#stopped.signal.aborted) this.stop();
     return this.#forward();
@@ -173,7 +179,7 @@ export class Run {
     return this.#follow(end);
   }
 
-  /** Does what follows from the end of the function. */
+  /** Commits, aborts or releases the transaction, depending on how the execution ended. */
   async #follow(end: ExecutionEnd): Promise<RunEnd> {
     const [execution, ledger] = [this.#execution, this.#ledger];
     switch (end.type) {
@@ -183,7 +189,7 @@ export class Run {
         return this.#abort(this.#timeout());
       case 'threw': {
         if (ledger.state === 'open' && execution.isAtPivot)
-          await waitAtMost({ clock: this.#settings.clock, timeoutMs: GRACE_MS }, execution.rest()); // its answer decides
+          await waitAtMost({ clock: this.#settings.clock, timeoutMs: GRACE_MS }, execution.rest()); // the pivot's result determines the decision
         if (ledger.state === 'open') return this.#abort(end.error);
         await execution.rest();
         const problem = `the transaction can no longer abort, but its function threw: ${fullReasonOf(end.error)}`;
@@ -202,7 +208,7 @@ export class Run {
         return this.#suspend({ attempts: 0, problem: null, dueInMs: this.#withinLimit(Infinity) });
       case 'stop':
         if (ledger.state === 'open' && execution.isAtPivot && execution.steps.some(isHeld))
-          await waitAtMost({ clock: this.#settings.clock, timeoutMs: GRACE_MS }, execution.rest()); // they need its answer
+          await waitAtMost({ clock: this.#settings.clock, timeoutMs: GRACE_MS }, execution.rest()); // the held branches need the pivot's result
         await execution.endSteps(GRACE_MS);
         return this.#leave(Math.max(ledger.attempts, this.#most('attempts')), (await this.#finishEarly()).done);
       case 'lost':
@@ -225,7 +231,8 @@ export class Run {
     } catch (error) {
       return this.#abort(error);
     }
-    // With the result in the decision, an end that is lost only has prepared branches confirmed again.
+    // If the result is stored with the decision, losing the final write only repeats the confirmation of prepared
+    // branches.
     const isTwoPhase = due.every(({ branch }) => preparedBranches.has(branch));
     await ledger.write({ state: 'committing', ...(isTwoPhase && { output }), attempts: 0 });
     return this.#finish('committed', output, true, !isTwoPhase);
@@ -239,7 +246,7 @@ export class Run {
     if (ledger.isResumed || execution.steps.some(mayNeedWork) || ledger.isWriting)
       await ledger.write({ state: 'aborting', output, attempts: 0 });
     await execution.endSteps(GRACE_MS);
-    // Steps without a record may lie behind one whose result only its branch has: a rewind finds them.
+    // Unrecorded steps may follow a step whose result is stored only by its branch. The next claim's rewind finds them.
     const isKept = ({ branch, hasOutcome }: ExecutedStep): boolean => branch.recall !== undefined && !hasOutcome;
     if (!isRewound && ledger.history.hasGaps && execution.steps.some(isKept)) return this.#wait(0, null);
     return this.#finish('aborted', output, false);
@@ -299,16 +306,19 @@ export class Run {
     }
   }
 
-  /** Before the transaction is given back, undoes failed steps that have a timeout, and confirms done steps after a pivot. */
+  /**
+   * Before the claim is released, compensates failed steps that have a timeout, and confirms completed steps after a
+   * pivot.
+   */
   async #finishEarly(): Promise<Finished> {
     const [ledger, { steps, isAtPivot }] = [this.#ledger, this.#execution];
     if (ledger.state === 'open' && !isAtPivot) withdrawVotes(ledger.id, steps);
-    // A confirmation may use the result of a later step, so a retry or a restart alone does not bring it forward.
+    // A confirmation may use the result of a later step, so a retry or a restart alone does not trigger it early.
     const isDue = (step: ExecutedStep): boolean =>
       isToConfirm(step) && (isHeld(step) || this.#execution.waits.areAwaited);
     const confirm = ledger.state === 'committing' ? steps.filter(isDue) : [];
     const cancel = steps.filter(isToCancelEarly);
-    if (confirm.length + cancel.length > 0) await ledger.flush(); // their fate is stored first
+    if (confirm.length + cancel.length > 0) await ledger.flush(); // store their outcomes first
     const settings = {
       ...this.#settings,
       saga: this.#definition.name,
@@ -318,7 +328,7 @@ export class Run {
     return finishSteps({ cancel, confirm, stranded: [] }, ledger, settings);
   }
 
-  /** @param problems - gets the reason if a fence does not answer */
+  /** @param problems - receives a message if a fence cannot be read */
   #unrecorded(isCommit: boolean, problems: string[]): Promise<string[]> {
     const store = isCommit ? null : this.#settings.store;
     return unrecordedSteps(this.#ledger.id, this.#ending, store).catch((error: unknown) => {
@@ -334,12 +344,12 @@ export class Run {
     this.#settings.report.changed(id, message, new QuorateError('needs-attention', message, { outcome: 'unknown' }));
   }
 
-  /** Gives the transaction back until its next attempt. */
+  /** Releases the claim until the next attempt. */
   #wait(attempts: number, problem: string | null): Promise<RunEnd> {
     return this.#giveBack(this.#waiting(attempts, problem));
   }
 
-  /** Gives the transaction back, at most until one of its waits ends, or a confirmation is to be retried. */
+  /** Releases the claim, at most until a wait ends or a confirmation must be retried. */
   async #suspend(change: Waiting): Promise<RunEnd> {
     const finished = await this.#finishEarly();
     if (this.#stopped.signal.aborted && (this.#ledger.state === 'committing' || this.#execution.steps.some(hasTimeout)))
@@ -351,7 +361,7 @@ export class Run {
     return this.#giveBack({ attempts, problem, dueInMs, steps: finished.done }, waits.wakeOn);
   }
 
-  /** When the steps that could not be confirmed or undone are tried again. */
+  /** Schedules the retry of steps that could not be confirmed or compensated. */
   #retrying(finished: Finished): Waiting {
     const attempts = this.#ledger.attempts + 1;
     const needsAttention = finished.isFinal || attempts >= this.#definition.options.attentionAfter;
@@ -368,7 +378,10 @@ export class Run {
     return { type: 'waits', dueInMs: await this.#ledger.giveBack(stored, events), problem };
   }
 
-  /** Ends a pause at the time limit. A claim that began after the limit could not abort, and keeps its pause. */
+  /**
+   * Caps a delay at the saga's timeout. A claim that began after the timeout was unable to abort, so its delay is not
+   * capped.
+   */
   #withinLimit(pauseMs: number): number {
     if (!this.#isLimited) return pauseMs;
     return Math.min(pauseMs, Math.max(this.#definition.options.timeoutMs - this.#ledger.ageMs, 0));
@@ -378,7 +391,10 @@ export class Run {
     return this.#ledger.state === 'open' && this.#remainingMs > 0;
   }
 
-  /** What people must look at waits for them, as after many attempts. */
+  /**
+   * Schedules the next attempt. A transaction that needs attention backs off as if at least `attentionAfter` attempts
+   * had failed.
+   */
   #waiting(attempts: number, problem: string | null, askedMs = 0): Waiting {
     const { options } = this.#definition;
     const pauses = problem === null ? Math.max(attempts, 1) : Math.max(attempts, options.attentionAfter);
@@ -391,7 +407,7 @@ export class Run {
     return { type: 'left' };
   }
 
-  /** Tells the next claim how far the steps without an outcome have come. */
+  /** The pause record, which passes the progress of unfinished steps to the next claim. */
   #pause(attempts: number): StepRecord[] {
     const { token, history, hasProgress, ageMs } = this.#ledger;
     if (history.isStalled && !hasProgress) return [];
@@ -400,7 +416,7 @@ export class Run {
     return [{ name: `${PAUSE}${token}`, value: JSON.stringify(pause) }];
   }
 
-  /** The time until the first step without an outcome times out, or may be retried beside a wait. */
+  /** The time until an unfinished step times out, or is due for a retry while a parallel wait is open. */
   get #untilStepIsDue(): number {
     const [{ steps, waits }, { ageMs }] = [this.#execution, this.#ledger];
     const dueOf = (step: ExecutedStep): number => {
@@ -412,7 +428,7 @@ export class Run {
     return Math.max(Math.ceil(Math.min(...open.map(dueOf)) - ageMs), 0);
   }
 
-  /** The greatest value among the steps without an outcome. */
+  /** The maximum of `field` over the steps without an outcome. */
   #most(field: 'attempts' | 'retryAtAgeMs'): number {
     return this.#execution.steps.reduce((most, step) => Math.max(most, step.hasOutcome ? 0 : (step[field] ?? 0)), 0);
   }
@@ -426,7 +442,10 @@ export class Run {
   }
 }
 
-/** Includes the backoff, since a parallel wait may wake the transaction before its end. */
+/**
+ * A step's progress for the pause record. Includes the backoff, because a parallel wait may wake the transaction before
+ * it ends.
+ */
 function storedProgress(
   { attempts, effect, problem, untilAgeMs, retryAtAgeMs = 0 }: Progress,
   ageMs: number,

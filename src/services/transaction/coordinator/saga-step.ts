@@ -6,18 +6,18 @@ import { StepPromise } from './step-promise.js';
 import { checkStepName } from './step.js';
 import { checkWait, type Wait } from './waits.js';
 
-/** The promise of one call of the function, and how to settle it. */
+/** The promise of one step or wait, with its resolvers. */
 export interface Call {
   readonly promise: StepPromise;
   readonly resolve: (value: unknown) => void;
   readonly reject: (error: unknown) => void;
 }
 
-/** What gets the calls of a saga's function, once their arguments are checked. */
+/** Receives a saga function's calls after their arguments have been validated. */
 interface Host {
   step(call: Call, name: string, action: unknown, options: FunctionStepOptions<unknown>): void;
   wait(call: Call, wait: Wait): void;
-  /** @param input - as it is stored */
+  /** @param input - the encoded input of the next run */
   continueAsNew(input: string): void;
 }
 

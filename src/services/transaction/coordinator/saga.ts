@@ -228,7 +228,7 @@ export function saga<Input, Result>(
     checkName('name', storedName(name, checkNumber('version', version, { min: 1, max: 1000 })));
   return Object.freeze({
     name: checkName('name', name),
-    run: checkFunction('run', run) as Saga<Input, Result>['run'], // tests of users may call it with a plain Step
+    run: checkFunction('run', run) as Saga<Input, Result>['run'], // users' tests may call it with a plain Step
     options: {
       timeoutMs: timeoutMs === Infinity ? Infinity : checkNumber('timeoutMs', timeoutMs, { min: 1 }),
       firstPauseMs: checkNumber('firstPauseMs', firstPauseMs, { min: 1 }),

@@ -8,47 +8,48 @@ interface Subscription {
   hasWon: boolean;
 }
 
-/** The callbacks of combinators that have been called. `Promise.race` passes the same two to all its promises. */
+/** Combinator callbacks that have already been called. `Promise.race` passes the same pair to all its promises. */
 const used = new WeakSet<Callback>();
 
 /**
- * The promise of a step or a wait, which knows whether it has only lost races. An event that arrives for such a promise
- * reaches no code, so it must go to the next wait of that name.
+ * The promise of a step or a wait, which detects whether it was used only in races that it lost. An event that arrives
+ * for such a promise reaches no code, so it must go to the next wait of that name.
  *
- * This follows the language's specification: `await` reads `constructor`, and a combinator reads it and then calls `then`.
+ * This follows the language's specification: `await` reads `constructor`, and a combinator reads it and then calls
+ * `then`.
  */
 export class StepPromise extends Promise<unknown> {
   readonly #subscriptions: Subscription[] = [];
   #awaits = 0;
   #isDeriving = false;
 
-  /** Answers `Promise`, or the engine would hide this promise behind a wrapper. */
+  /** Returns `Promise`, because the engine would otherwise wrap this promise in a native one. */
   override get ['constructor'](): typeof Promise | typeof StepPromise {
     if (!(#awaits in this) || this.#isDeriving) return StepPromise;
     this.#awaits++;
     return Promise;
   }
 
-  /** Whether all its uses are races that another step or wait has won. */
+  /** Whether every use of this promise is a race that another step or wait has won. */
   get hasLost(): boolean {
     const isLost = ({ derived, callbacks, hasWon }: Subscription): boolean =>
       (!hasWon && callbacks.some((callback) => used.has(callback))) || derived.hasLost;
     return this.#awaits === 0 && this.#subscriptions.length > 0 && this.#subscriptions.every(isLost);
   }
 
-  /** Whether any code waits for it, or has got its outcome. */
+  /** Whether any code awaits this promise or has received its outcome. */
   get isUsed(): boolean {
     return this.#awaits + this.#subscriptions.length > 0 && !this.hasLost;
   }
 
-  /** How often it, or a promise derived from it, was awaited or passed to a combinator. */
+  /** How often this promise, or one derived from it, was awaited or passed to a combinator. */
   get readers(): number {
     const count = (sum: number, { derived, callbacks }: Subscription): number =>
       sum + Number(callbacks.length > 0) + derived.readers;
     return this.#subscriptions.reduce(count, this.#awaits);
   }
 
-  /** The function may await it later. Until then, a rejection must not end the process. */
+  /** Prevents an unhandled rejection, because the saga function may await this promise later. */
   markHandled(): void {
     void this.#derive(null, () => {});
   }

@@ -5,14 +5,14 @@ import type { Branch, RecallingBranch } from '../branch.js';
 import type { FunctionStepOptions, SagaOptions, StepContext } from './saga.js';
 
 /**
- * What is known of the effect of a step, from the least to the most. `refused`: the other side said no; the step is
- * still undone if it has an undo, since it may have done other work first. `possible`: it failed, and the error does not
- * tell. `unanswered`: it was cut off, or its answer was lost.
+ * How likely a step is to have taken effect, in ascending order. `refused`: the service rejected it; it is still
+ * compensated, since it may have done other work first. `possible`: it failed with an inconclusive error. `unanswered`:
+ * it was interrupted, or its response was lost.
  */
 const EFFECTS = ['none', 'refused', 'possible', 'unanswered', 'done'] as const;
 export type Effect = (typeof EFFECTS)[number];
 
-/** The effect of two attempts together. */
+/** The combined effect of two attempts. */
 export function greaterEffect(one: Effect, other: Effect): Effect {
   return EFFECTS.indexOf(one) > EFFECTS.indexOf(other) ? one : other;
 }
@@ -21,43 +21,52 @@ export function mayHaveHappened(effect: Effect): boolean {
   return effect !== 'none' && effect !== 'refused';
 }
 
-/** What the end of a transaction must respect of a step. It is stored, since a later release may not have the step. */
+/**
+ * An obligation that a step imposes when its transaction ends. It is stored, because a later release may no longer have
+ * the step.
+ */
 export type Duty = 'confirm' | 'cancel' | 'pivot';
 
-/** How far a step has come. */
+/** The retry state of a step. */
 export interface Progress {
   /** How many attempts have failed or were lost. */
   attempts: number;
   effect: Effect;
   /** The reason for the last failed attempt. */
   problem?: string;
-  /** The age of the transaction before which there is no further attempt. */
+  /** The transaction age at which the next attempt may begin. */
   retryAtAgeMs?: number;
-  /** The age at which it times out. `null` once it has: if it must be retried after a pivot, it gets its time again. */
+  /**
+   * The transaction age at which the step times out. Reset to `null` on timeout, so that a retry after a pivot gets a
+   * full timeout.
+   */
   untilAgeMs?: number | null | undefined;
 }
 
-/** A step that the function of a transaction has called. */
+/** A step that the saga function has called. */
 export interface ExecutedStep extends Progress {
   readonly name: string;
-  /** Its name and count, by which it is stored: so other steps can be added. */
+  /** The storage key: the step's name and occurrence number, so that adding other steps does not change it. */
   readonly label: string;
   readonly branch: Branch<unknown> & Partial<RecallingBranch<unknown>>;
   readonly options: FunctionStepOptions<unknown>;
   readonly duties: readonly Duty[];
-  /** Whether it began as another kind of branch. Then `branch` has nothing to end it with, and must not run. */
+  /**
+   * Whether the step was recorded with a different `BranchKind`. If so, `branch` is a stub without `confirm` or
+   * `cancel`, and must not run.
+   */
   readonly hasOtherKind: boolean;
-  /** The step whose outcome the function got last before it called this one. */
+  /** The last step whose outcome the saga function received before it called this step. */
   readonly cause: ExecutedStep | undefined;
   hasOutcome: boolean;
   result?: unknown;
-  /** Whether the function answered its outcome with another call. */
+  /** Whether the saga function called another step in response to this step's outcome. */
   hasFollower: boolean;
-  /** See `Outcome.slot`. */
+  /** See `StoredStepOutcome.slot`. */
   slot?: number | undefined;
 }
 
-/** A step, the one that led to it, and so on. */
+/** The step, followed by its chain of `cause` steps. */
 export function causesOf(step: ExecutedStep | undefined): ExecutedStep[] {
   const causes: ExecutedStep[] = [];
   for (let cause = step; cause !== undefined; { cause } = cause) causes.push(cause);
@@ -84,7 +93,7 @@ export function checkStepName(name: string, what = 'a step'): void {
   throw new InvalidOptionError(`the name of ${what}`, name, allowed);
 }
 
-/** A step that is a function, or a branch as it is. @throws InvalidOptionError */
+/** Wraps a step function in a branch, or returns a given branch unchanged. @throws InvalidOptionError */
 export function branchOf(
   action: unknown,
   { undo }: FunctionStepOptions<unknown>,
@@ -103,15 +112,17 @@ export function contextOf(transaction: string, label: string, operation: string,
   return { transaction, branch: label, key: `${transaction}/${label}${operation && `/${operation}`}`, signal };
 }
 
-/** Pauses up to this length are waited for in memory; for longer ones the transaction gives its place to others. */
+/**
+ * Delays up to this length are waited out in memory. For longer delays, the transaction is released to free its slot.
+ */
 export const HELD_PAUSE_MS = 1000;
 
-/** The pause that an error asks for with `retryAfterMs`, or 0. */
+/** The delay that an error requests with `retryAfterMs`, or 0. */
 export function askedMsOf(error: unknown): number {
   return verdictOf(error, 1, { backoffMs: 0, maxBackoffMs: 0, pausesMs: [0] }).pauseMs;
 }
 
-/** The pause after so many failed attempts. */
+/** The backoff after `attempts` failed attempts. */
 export function pauseMsAfter(attempts: number, options: Required<SagaOptions>, random: () => number): number {
   return backOffMs({ backoffMs: options.firstPauseMs, maxBackoffMs: options.maxPauseMs }, attempts, random);
 }

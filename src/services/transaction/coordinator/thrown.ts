@@ -16,50 +16,61 @@ import { storedValue, stringifyValue, valueOf, type StoredValue } from '../store
 import { TransactionAbortedError } from './errors.js';
 import { errorKeys, type AnySaga } from './saga.js';
 
-/** What a step threw, as it is stored. `bigints` and `dates` refer to `data`. */
+/** The stored form of a value that a step threw. `bigints` and `dates` refer to `data`. */
 export interface Thrown extends Omit<StoredValue, 'value'> {
-  /** Its class and those that it extends, below `Error`. Absent for a value that is not an `Error`. */
+  /** The names of the error's class and its superclasses, excluding `Error`. Absent if the value is not an `Error`. */
   readonly classes?: readonly string[];
-  /** Its nearest class in the option `errors`, or `null` if it has none there. Absent if stored without that option. */
+  /**
+   * The error's nearest class in the `errors` option, or `null` if none matches. Absent if the saga had no such option.
+   */
   readonly listed?: Listed | null;
   readonly isQuorate?: boolean;
-  /** The fields of an error, or the value. */
+  /** The error's fields, or the thrown value if it is not an `Error`. */
   readonly data?: unknown;
   readonly cause?: Thrown;
   readonly errors?: readonly Thrown[];
-  /** Whether some fields were left out or cut. */
+  /** Whether some fields were omitted or truncated. */
   readonly isPartial?: boolean;
-  /** Overrules `isPartial`, which is then set only for older releases: they read `bigints` and `dates` as strings. */
+  /**
+   * Overrides `isPartial`, which is then set only for older releases, because they read `bigints` and `dates` as
+   * strings.
+   */
   readonly isWhole?: boolean;
 }
 
 /** Identifies a class in the option `errors`: by its key, or by its position and name in an array. */
 type Listed = { readonly key: string } | { readonly index: number; readonly name: string };
 
-/** How much of an error is kept: levels of causes and of data, fields of each, characters of each text and in all. */
+/**
+ * Limits on a stored error: nesting depth of causes and data, fields per object, characters per string, and total
+ * characters.
+ */
 const [MAX_DEPTH, MAX_FIELDS, MAX_TEXT_LENGTH, MAX_LENGTH] = [4, 50, 10_000, 100_000];
 
-/** How many classes a saga remembers. */
+/** The maximum number of error classes cached per saga. */
 const MAX_CLASSES = 1000;
 
 /** Fields that may hold credentials. Clients also put their whole requests into errors. */
 const PRIVATE = /^(_.*|config|options|request|req)$|auth(?!or(?!i[sz]))|cookie|header|password|secret|token|api.?key/i;
 
-/** Of those, the fields whose text or number only describes something, such as `tokenType` and `_tag`. */
+/** Exceptions to `SENSITIVE`: string or number fields that are only descriptive, such as `tokenType` and `_tag`. */
 const DESCRIPTIVE = /^_(id|code|_typename)$|(^|_)(tag|type|kind|status|reason|scheme|method|count|at)$/;
 
-/** A number in such a field is an amount. */
+/** Exceptions to `SENSITIVE`: fields in which a number is a quantity, not a secret. */
 const AMOUNT = /tokens|(^|_)(attempts|length|limit|left|remaining|in|ms|seconds)$/;
 
 const known = new WeakMap<AnySaga, ErrorClasses>();
 
-/** Stores the errors of the steps of a saga, and makes them again. */
+/** Serializes the errors of a saga's steps, and restores them with their classes. */
 export class ErrorClasses {
   readonly #prototypes = new Map<string, object>();
   /** The prototypes of the option `errors`, in its order. */
   readonly #listed: readonly { readonly prototype: object; readonly id: Listed }[];
 
-  /** Knows the classes of the platform, of this package, of the option `errors`, and those that steps threw in this process. */
+  /**
+   * Returns the saga's codec. It knows built-in classes, this package's classes, the `errors` option, and classes that
+   * steps threw in this process.
+   */
   static of(definition: AnySaga): ErrorClasses {
     const classes = known.get(definition) ?? new ErrorClasses(definition);
     known.set(definition, classes);
@@ -146,7 +157,7 @@ export class ErrorClasses {
     };
   }
 
-  /** Makes the error again, of the nearest class that is known. */
+  /** Rebuilds the error as an instance of the nearest known class. */
   restore(thrown: Thrown): unknown {
     const { classes, listed, isQuorate, cause, errors } = thrown;
     const data = valueOf({ ...thrown, value: thrown.data });
@@ -165,7 +176,10 @@ export class ErrorClasses {
     return error;
   }
 
-  /** Why the stored error may send the function another way than the original did, and what to do then. */
+  /**
+   * Explains why the restored error may send the saga function down a different path than the original, and how to fix
+   * that.
+   */
   doubtOf(thrown: Thrown): string | undefined {
     const missing = this.#missingIn(thrown);
     const differs = 'and the function now takes a different path';
@@ -209,7 +223,7 @@ function isData(value: unknown): boolean {
   return (Array.isArray(value) || isPlain(value)) && !('toJSON' in value) && Object.values(value).every(isData);
 }
 
-/** A prototype and those that it extends, below that of `Error`. */
+/** The prototype chain from `prototype` up to, but excluding, `Error.prototype`. */
 function prototypesFrom(prototype: object | null): object[] {
   if (prototype === null || prototype === Error.prototype) return [];
   return [prototype, ...prototypesFrom(Object.getPrototypeOf(prototype) as object | null)];
@@ -231,7 +245,7 @@ function isWhole(copy: unknown, original: unknown): boolean {
   if (!isError(original) && !Array.isArray(original) && !isPlain(original)) return false;
   const keys = [...Object.getOwnPropertyNames(original), ...(isError(original) ? keysOf(original) : [])];
   return keys.every((key) => {
-    const stored = Object.hasOwn(copy, key) ? read(copy, key) : undefined; // the getters of its class may lead on without end
+    const stored = Object.hasOwn(copy, key) ? read(copy, key) : undefined; // class getters could recurse forever
     return key === 'stack' || key === '__proto__' || isWhole(stored, read(original, key));
   });
 }

@@ -1,7 +1,7 @@
 import type { Clock } from '../../../base/core/clock.js';
 import { soon } from '../../../base/waiting/index.js';
 
-/** More steps of promises than lie between two steps of a function. */
+/** More microtasks than a saga function is expected to need between two steps. */
 const PROMISE_STEPS = 32;
 
 /**
@@ -20,8 +20,8 @@ export function sharedTurn(clock: Clock): () => Promise<void> {
 }
 
 /**
- * Gives a function the outcomes of its steps one at a time, the lowest order first, each when the function has done all
- * that it can without it. So what the function does depends on that order alone, and not on how long steps take.
+ * Delivers step outcomes to a saga function one at a time, lowest `order` first, and lets the function run until it
+ * blocks between deliveries. Its behaviour therefore depends only on that order, not on how long steps take.
  */
 export class Turns {
   readonly #nextTurn: () => Promise<void>;
@@ -30,14 +30,14 @@ export class Turns {
   readonly #waiting: { readonly order: number; readonly give: () => void }[] = [];
   #isIdle = true;
 
-  /** @param isParallel - whether the function has had several steps at once */
+  /** @param isParallel - whether the saga function has run steps concurrently */
   constructor(nextTurn: () => Promise<void>, isParallel: () => boolean, onIdle: () => void) {
     this.#nextTurn = nextTurn;
     this.#isParallel = isParallel;
     this.#onIdle = onIdle;
   }
 
-  /** Whether all was given, and the function has had its turn. */
+  /** Whether all outcomes have been delivered and the saga function has processed them. */
   get isIdle(): boolean {
     return this.#isIdle;
   }
@@ -64,7 +64,7 @@ export class Turns {
   };
 }
 
-/** Outside of Node.js, `soon` does not wait for chains of promises. */
+/** Lets pending promise chains run. Outside Node.js, `soon` does not wait for them. */
 async function afterPromises(): Promise<void> {
   for (let step = 0; step < PROMISE_STEPS; step++) await Promise.resolve();
 }

@@ -5,11 +5,12 @@ import { isFinal } from './errors.js';
 import type { Ending } from './loose-ends.js';
 
 /**
- * The steps that were done, and that neither the store nor the function has. Older coordinators leave `inDatabase` steps
- * only in their fence, so this asks the fences of the other steps.
+ * Finds completed steps that neither the store nor the saga function knows. Older coordinators record `inDatabase`
+ * steps only in their fence, so this reads the fences of the other steps.
  *
- * @param store - if given, the default fence in its database is asked too: a function that aborts may not reach any
- * @throws as a database
+ * @param store - if given, the default fence in its database is also read, because an aborting function may not reach
+ *   any fence
+ * @throws database errors
  */
 export async function unrecordedSteps(
   id: string,
@@ -26,7 +27,7 @@ export async function unrecordedSteps(
 
 async function unfinishedIn(fence: BranchFence, id: string): Promise<string[]> {
   const done = await fence.doneIn(id).catch((error: unknown) => {
-    if (isFinal(error)) return []; // no such table, or no right to use it
+    if (isFinal(error)) return []; // no such table, or no permission to use it
     throw error;
   });
   const finished = new Set(done.filter(({ operation }) => operation !== 'run').map(({ branch }) => branch));

@@ -49,7 +49,7 @@ export class Upkeep {
 
   async #checkEventsIfDue(): Promise<void> {
     const { store, clock, pollMs } = this.#settings;
-    if (clock.now() - this.#checkedAt < pollMs / 2) return; // a backlog is polled without a pause
+    if (clock.now() - this.#checkedAt < pollMs / 2) return; // throttled, because polls run back to back during a backlog
     this.#checkedAt = clock.now();
     const waits = [...this.#runs].flatMap(
       ([

@@ -14,7 +14,7 @@ export class Waiters {
   readonly #limit: number;
   readonly #waiters = new Map<string, Set<Waiter>>();
   #size = 0;
-  /** What calls reject with after `close`. */
+  /** The error that calls reject with after `close`. */
   #closed: Error | null = null;
 
   constructor(limit: number) {
@@ -31,7 +31,7 @@ export class Waiters {
       throw new OverloadedError('the number of calls that wait for transactions', this.#limit);
   }
 
-  /** @param begun - if it rejects, this call does too */
+  /** @param creation - the transaction's creation; if it rejects, so does this call */
   wait(id: string, signal?: AbortSignal, begun?: Promise<void>): Promise<unknown> {
     return new Promise((resolve, reject) => {
       const unwatch = signal && onAbort(signal, () => end(() => reject(signal.reason)));
@@ -55,17 +55,17 @@ export class Waiters {
     });
   }
 
-  /** Some of the transactions that are waited for: others each time. */
+  /** Returns up to `count` awaited transaction ids, in round-robin order. */
   next(count: number): readonly string[] {
     const chosen = Array.from(this.#waiters).slice(0, count);
     for (const [id, waiters] of chosen) {
-      this.#waiters.delete(id); // to the end
+      this.#waiters.delete(id); // move to the end of the map
       this.#waiters.set(id, waiters);
     }
     return chosen.map(([id]) => id);
   }
 
-  /** Tells those who wait for a transaction how it ended, if it has. */
+  /** Resolves or rejects the callers waiting for a transaction, if it has ended. */
   settle({ id, state, output }: Pick<TransactionRecord, 'id' | 'state' | 'output'>): void {
     if (!hasEnded(state)) return;
     const stored = JSON.parse(output ?? '{}') as StoredResult;
@@ -83,7 +83,7 @@ export class Waiters {
     for (const waiter of [...(this.#waiters.get(id) ?? [])]) waiter.reject(error);
   }
 
-  /** Rejects all calls, also those that still wait for the store. */
+  /** Rejects all calls, including calls that are still waiting for the store. */
   close(error: Error): void {
     this.#closed = error;
     for (const id of [...this.#waiters.keys()]) this.reject(id, error);

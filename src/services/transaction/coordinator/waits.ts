@@ -12,9 +12,9 @@ import type { CoordinatorSettings } from './options.js';
 import type { StepPromise } from './step-promise.js';
 import { checkStepName, type ExecutedStep } from './step.js';
 
-/** What the function asks for with `step.sleep` or `step.event`. */
+/** The arguments of `step.sleep` or `step.event`. */
 export interface Wait extends Pick<StoredWait, 'type' | 'name'> {
-  /** `Infinity` for an event without a time limit. */
+  /** The duration; `Infinity` for an event without a timeout. */
   readonly ms: number;
 }
 
@@ -29,11 +29,11 @@ export function checkWait(type: Wait['type'], name: string, ms: number): Wait {
   return { type, name, ms };
 }
 
-/** What waits need of the execution of their function. */
+/** The parts of an `Execution` that waits use. */
 interface WaitsHost {
-  /** {@link Waits.mayHaveEnded} has become true. */
+  /** Called when {@link Waits.mayHaveEnded} becomes true. */
   wake(): void;
-  /** @param value - the result, as it is stored */
+  /** @param value - the encoded result */
   done(step: ExecutedStep, value: string): void;
   failed(step: ExecutedStep, error: unknown): void;
 }
@@ -42,7 +42,9 @@ interface WaitsHost {
 export interface WaitCall extends Wait {
   readonly step: ExecutedStep;
   readonly promise: StepPromise;
-  /** Set when the function gets the outcome. `isOvertaken`: it had moved on to further calls by then. */
+  /**
+   * Set when the outcome is delivered. `isOvertaken` means that the saga function had already moved on to later calls.
+   */
   given?: { readonly readers: number; readonly isOvertaken: boolean };
 }
 
@@ -50,7 +52,7 @@ interface OpenWait extends WaitCall {
   readonly untilAgeMs: number;
 }
 
-/** Whether no code has got the outcome of a wait, or will get it. */
+/** Whether a wait lost its race, so that no code will ever receive its outcome. */
 const isAbandoned = ({ promise, step }: WaitCall): boolean => promise.hasLost && !step.hasFollower;
 
 /** The sleeps and events that one run of a function waits for. All times are ages of the transaction. */
@@ -60,7 +62,7 @@ export class Waits {
   readonly #host: WaitsHost;
   /** The calls for each event name, without those that a later call has replaced. */
   readonly #calls = new Map<string, WaitCall[]>();
-  /** Those that were replaced before they had an outcome, with the readers that they had then. */
+  /** Calls that were replaced before they had an outcome, with their reader count at that time. */
   readonly #replaced = new Map<WaitCall, number>();
   #queues: ReadonlyMap<string, readonly StoredEvent[]>;
   #open: OpenWait[] = [];
@@ -101,7 +103,7 @@ export class Waits {
     return this.#open.some(({ promise }) => promise.isUsed);
   }
 
-  /** Set if the function awaits a promise again that will never settle. */
+  /** An error message if the saga function awaits a replaced promise, which will never settle. */
   get problem(): string | undefined {
     const [call] = [...this.#replaced].find(([{ promise }, readers]) => promise.readers > readers) ?? [];
     return (
@@ -110,7 +112,7 @@ export class Waits {
     );
   }
 
-  /** The records of the events that the function has read. */
+  /** The record names of the events that the saga function has read. */
   taken(): ReadonlySet<string> {
     for (const calls of this.#calls.values()) this.#warnIfUnread(calls.at(-1)!);
     const read = [...this.#calls.values()]
@@ -120,8 +122,8 @@ export class Waits {
   }
 
   /**
-   * Notes a call of `step.event`. It takes the place of the previous call for that name if that has lost its race, and
-   * then gets its event too.
+   * Registers a call of `step.event`. If the previous call for that name lost its race, this call replaces it and
+   * receives its event.
    */
   addEvent(call: WaitCall): { readonly previous: ExecutedStep | undefined; readonly isReplaced: boolean } {
     const calls = this.#calls.get(call.name) ?? [];
@@ -137,7 +139,10 @@ export class Waits {
     return { previous: previous?.step, isReplaced };
   }
 
-  /** A promise of the user's own hides who won a race. The event then counts as read, as it would for any promise. */
+  /**
+   * Warns if an event may have been dropped. A user's own promise hides the winner of a race, so the event then counts
+   * as read.
+   */
   #warnIfUnread({ name, step, promise, given }: WaitCall): void {
     if (given === undefined || step.effect !== 'done' || step.hasFollower || !promise.isUsed) return;
     if (promise.readers > given.readers || (given.readers > 0 && !given.isOvertaken)) return;
@@ -161,7 +166,7 @@ export class Waits {
     return wait.type === 'event' ? this.#queues.get(wait.name)?.[this.#slotFor(wait) - 1] : undefined;
   }
 
-  /** Begins a wait, or continues it with its stored deadline. @throws ClaimLost; NotCommitted */
+  /** Begins a wait, or continues it with its stored deadline. @throws ClaimLostError; NotCommittedError */
   async begin(wait: WaitCall, begun: Begun): Promise<void> {
     const { type, name, ms, step } = wait;
     if (this.#isClosed || (type === 'event' && !this.#calls.get(name)!.includes(wait))) return;
@@ -176,17 +181,17 @@ export class Waits {
     await ledger.flush();
   }
 
-  /** An event may have been stored, or a deadline may have passed. */
+  /** Signals that an event may have been stored, or a deadline may have passed. */
   readonly notify = (): void => {
     this.#hasNews = true;
     this.#host.wake();
   };
 
   /**
-   * Ends the wait whose event or deadline came first, if any has come. So a race has the same winner however late the
-   * transaction is resumed.
+   * Completes the wait whose event or deadline occurred first, if any. A race therefore has the same winner however
+   * late the transaction is resumed.
    *
-   * @throws ClaimLost; NotCommitted
+   * @throws ClaimLostError; NotCommittedError
    */
   async endFirst(): Promise<void> {
     this.#cancelTimer?.();
@@ -212,7 +217,7 @@ export class Waits {
     const { type, name, ms, step, untilAgeMs } = wait;
     this.#hasNews = true;
     const event = type === 'sleep' ? { ageMs: untilAgeMs, result: '{}' } : this.#eventFor(wait);
-    // The time limit competes with `send` for one record. The next look reads which of them the store has kept.
+    // The timeout marker races with `send` for the same slot. The next check reads which record the store kept.
     if (event === undefined) {
       const slot = this.#slotFor(wait);
       return this.#ledger.add(slotName(name, slot), inSlot(slot, { ageMs: untilAgeMs }));

@@ -13,13 +13,13 @@ export interface SagaWorker extends AsyncDisposable {
 /** A saga that this process works on. */
 export interface Registration {
   definition: AnySaga;
-  /** When an option listed the saga, if one did. See `compat.ts`. */
+  /** When the saga was registered through an option rather than `work`, if it was. See `compat.ts`. */
   readonly listedAt?: number;
   /** When this process first started a transaction of a listed saga. */
   startedAt?: number;
 }
 
-/** The sagas that a coordinator works on. Of several with one name, the newest counts. */
+/** The sagas that a coordinator works on. If several share a name, the newest wins. */
 export class Registrations {
   #all: readonly Registration[] = [];
   /**

@@ -165,7 +165,7 @@ export class HeldBranches {
     };
     held.ended.then(forget, forget);
     const watch = (): void => void this.#watch(held, context);
-    held.result.then(watch, () => {}); // while it works, it waits for nobody
+    held.result.then(watch, () => {}); // the wait for a decision starts only after the work
     return held.result;
   }
 
@@ -177,12 +177,15 @@ export class HeldBranches {
         return (await held.end(decision)) === decision;
       } catch (error) {
         if (decision === 'commit') throw error;
-        return false; // its work failed, or the connection ended: the fence tells
+        return false; // the work failed or the connection closed; the fence shows the outcome
       }
     });
   }
 
-  /** Asks for the decision when none arrives. No answer counts as `abort`, unless the branch has voted. */
+  /**
+   * Polls the store for the decision if neither `confirm` nor `cancel` arrives. A failure or timeout counts as `abort`,
+   * unless the branch has voted.
+   */
   async #watch(held: HeldTransaction<unknown>, names: BranchNames): Promise<void> {
     const { store, askAfterMs, maxHoldMs } = this.#options;
     const { clock } = this.#fence.database;

@@ -28,7 +28,7 @@ export class HeldSlots {
     this.#clock = clock;
   }
 
-  /** There is one for each process or simulation. */
+  /** Returns the shared instance for a clock: one per process or simulation. */
   static of(clock: Clock): HeldSlots {
     if (!ofClocks.has(clock)) ofClocks.set(clock, new HeldSlots(clock));
     return ofClocks.get(clock)!;
@@ -69,7 +69,10 @@ export class HeldSlots {
     }
   }
 
-  /** Transactions that have a slot go first. The others leave the last slot to them, which prevents most deadlocks. */
+  /**
+   * Grants free slots. Transactions that already hold a slot go first, and the last slot is reserved for them, which
+   * prevents most deadlocks.
+   */
   #admit(): void {
     for (const request of [...this.#started, ...this.#waiting]) {
       const { pool, turn } = request;

@@ -7,13 +7,13 @@ import { limitWaits } from '../finish.js';
 
 type Ending = 'commit' | 'abort';
 
-/** A transaction that stays open after its work until it is told how to end. */
+/** A database transaction that stays open after its work, until `end` commits it or rolls it back. */
 export class HeldTransaction<Result> {
-  /** What the work returned. */
+  /** The result of the work. */
   readonly result: Promise<Result>;
-  /** How it ended. Rejects when its work failed, or COMMIT did. */
+  /** Resolves with `commit` or `abort` when the transaction ends. Rejects if the work or COMMIT fails. */
   readonly ended: Promise<Ending>;
-  /** Whether it has promised the coordinator to wait for the decision. */
+  /** Whether the branch has promised the coordinator to wait for the decision. */
   hasVoted = false;
   #check: (() => Promise<unknown>) | null = null;
   #ending: Ending | null = null;
@@ -49,7 +49,10 @@ export class HeldTransaction<Result> {
     this.result = finished.promise;
   }
 
-  /** Resolves with whether it still waits for the decision. Rejects if its connection has ended, or a constraint fails. */
+  /**
+   * Resolves with whether the transaction still awaits the decision. Rejects if its connection has ended, or a
+   * constraint fails.
+   */
   async vote(): Promise<boolean> {
     if (this.#ending !== null || this.#check === null) return false;
     this.hasVoted = true;
@@ -57,7 +60,7 @@ export class HeldTransaction<Result> {
     return true;
   }
 
-  /** Ends it; the first call counts. Resolves with how it ended. */
+  /** Commits or rolls back. Only the first call decides; every call resolves with the actual outcome. */
   end(ending: Ending): Promise<Ending> {
     this.#ending ??= ending;
     this.#decided.resolve();
@@ -65,12 +68,12 @@ export class HeldTransaction<Result> {
   }
 }
 
-/** An error means that the work is gone: unlike that of a statement, it must not have the work done again. */
+/** Commits. A failure means that the work is lost, and is wrapped so that it is not retried like a failed statement. */
 async function commit(query: Query): Promise<void> {
   try {
     await query('COMMIT');
   } catch (error) {
-    if (isQuorateError(error)) throw error; // the connection ended: the fence will tell
+    if (isQuorateError(error)) throw error; // the connection closed; the fence will show the outcome
     const message = `the database refused COMMIT, so the changes of the branch are lost: ${reasonOf(error)}; make them again by hand`;
     throw new QuorateError('branch-lost', message, { cause: error });
   }

@@ -4,15 +4,15 @@ import type { Query } from '../../../io/sql/query.js';
 import { statement, type Statement } from '../../../io/sql/statement.js';
 import type { BranchFence, FencedOperation } from '../fence.js';
 
-/** The branch of all half messages in the fence. */
+/** The branch name under which the fence records all half messages. */
 const BRANCH = 'half message';
 
-/** What the fence knows the local transaction of a half message by. */
+/** The fence operation that identifies a half message's local transaction. */
 export function operationOf(id: string): FencedOperation {
   return { transaction: id, branch: BRANCH, operation: 'commit' };
 }
 
-/** A number that grows from one transaction to the next: the clock of the server, and in SQLite the last row. */
+/** An SQL expression that increases with each transaction: the server's clock or, in SQLite, the highest rowid. */
 function stampIn(dialect: SqlDialect, table: string): string {
   if (dialect === 'sqlite') return `(SELECT MAX(rowid) FROM ${table})`;
   return dialect === 'mysql' ? 'UNIX_TIMESTAMP(NOW(6))' : 'EXTRACT(EPOCH FROM clock_timestamp())::text';
@@ -21,13 +21,14 @@ function stampIn(dialect: SqlDialect, table: string): string {
 /** A half message whose transaction has committed. */
 export interface Committed {
   readonly id: string;
-  /** `null` if its sender left none. */
+  /** The commit stamp, or `null` if the sender wrote none. */
   readonly stamp: number | null;
 }
 
 /**
- * The order of the local transactions of half messages. Each ends with a stamp in the table of the fence, while it has its locks. So
- * of two that change one row, the second has the higher stamp, and its sender sees the first committed.
+ * Tracks the commit order of the local transactions of half messages. Each transaction ends by writing a stamp to the
+ * fence table while it still holds its locks. So if two change the same row, the second has the higher stamp, and its
+ * sender sees the first as committed.
  */
 export class CommitOrder {
   readonly #fence: BranchFence;
@@ -46,7 +47,7 @@ export class CommitOrder {
     this.#update = statement(dialect, `UPDATE ${fence.table} SET result = ${stamp} WHERE ${isStamp}`);
   }
 
-  /** Call it last in the local transaction. */
+  /** Writes the commit stamp. Must be the last statement of the local transaction. */
   async stamp(query: Query, id: string): Promise<void> {
     const isNew = await this.#insert(query, id).then(
       (rows) => this.#fence.database.dialect === 'mysql' || rows.length > 0,
@@ -56,7 +57,10 @@ export class CommitOrder {
     if (!isNew) await this.#update(query, id);
   }
 
-  /** Those of some messages whose transactions have committed, in the order given. Waits for none. */
+  /**
+   * Returns the messages in `ids` whose transactions have committed, in the same order. Does not wait for open
+   * transactions.
+   */
   async committed(ids: readonly string[]): Promise<Committed[]> {
     if (ids.length === 0) return [];
     const { database, table } = this.#fence;
@@ -77,7 +81,9 @@ export class CommitOrder {
   }
 }
 
-/** The ids of those that come before one, the first one first. Where a stamp is missing, the order given counts. */
+/**
+ * The ids of the messages that committed before `id`, oldest first. If any stamp is missing, uses the order of `all`.
+ */
 export function earlierThan(id: string, all: readonly Committed[]): string[] {
   const inOrder = all.every(({ stamp }) => stamp !== null) ? [...all].sort((a, b) => a.stamp! - b.stamp!) : all;
   const ids = inOrder.map((one) => one.id);

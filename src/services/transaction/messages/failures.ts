@@ -31,10 +31,10 @@ export interface FailureOptions {
 /** The keys of {@link FailureOptions}. */
 export const FAILURE_KEYS = 'pausesMs alarmAfter onAlarm';
 
-/** The pauses where the user gives none. */
+/** The default retry backoff. */
 export const BACK_OFF = { backoffMs: 1000, maxBackoffMs: 600_000 };
 
-/** Lets messages that fail wait for longer and longer, without an end. @throws InvalidOptionError */
+/** Creates a failure handler that retries messages indefinitely, with increasing backoff. @throws InvalidOptionError */
 export function postponing(
   table: MessageTable,
   options: FailureOptions & ReportOptions,
@@ -52,7 +52,11 @@ export function postponing(
   };
 }
 
-/** Reports failed messages where there is no `onAlarm`. @param fate - what becomes of them */
+/**
+ * Creates the reporter for failed messages, used when there is no `onAlarm`.
+ *
+ * @param consequence - what happens to the message next
+ */
 export function failureReporter(table: MessageTable, options: ReportOptions, fate: string): Report<[FailingMessage]> {
   const event = `a message of ${table.name} failed, and ${fate}`;
   const fieldsOf = ({ id, attempts }: FailingMessage) => ({ id, attempts });
@@ -75,7 +79,7 @@ export const publishedPauses = {
   svix: [5 * SECOND, 5 * MINUTE, 30 * MINUTE, 2 * HOUR, 5 * HOUR, 10 * HOUR, 10 * HOUR],
 } as const satisfies Readonly<Record<string, Pauses>>;
 
-/** Checks pauses. @throws InvalidOptionError */
+/** Validates a retry schedule. @throws InvalidOptionError */
 export function checkPauses(option: string, pauses: Pauses): Pauses {
   const isPause = (ms: unknown): boolean => typeof ms === 'number' && ms >= 0 && ms <= 1e10;
   const list = checkList(option, pauses, 'pauses');

@@ -110,7 +110,7 @@ export class HalfMessages {
       return result;
     };
     const answer = await this.#fence.run(operationOf(id), attempt).catch(async (error: unknown) => {
-      // An error of COMMIT does not say that nothing happened.
+      // After an error in COMMIT, the transaction may still have committed.
       await (hasFailed ? this.#table.unshare(id) : this.#settle(half)).catch(leaveToCheck);
       throw error;
     });
@@ -126,7 +126,9 @@ export class HalfMessages {
     return answer.result as Result;
   }
 
-  /** Releases a message whose transaction has committed, after those of its key that committed before it. */
+  /**
+   * Releases a message whose transaction has committed, after the messages with the same key that committed before it.
+   */
   async #release({ id, key }: Names): Promise<void> {
     const committed: Committed[] = [];
     for await (const ids of this.#table.idsOf(key)) {
@@ -177,12 +179,15 @@ export class HalfMessages {
     return new Relay(this.#table, work, settings);
   }
 
-  /** Releases or removes a message, as its transaction ended; one that has not committed never will. */
+  /** Releases the message if its transaction committed. Otherwise blocks the transaction and discards the message. */
   async #settle(half: Names): Promise<void> {
     await ((await this.#fence.settle(operationOf(half.id))) ? this.#release(half) : this.discard(half.id));
   }
 
-  /** Does not wait for a transaction that is open: each such check would keep a connection for as long as its sender hangs. */
+  /**
+   * Settles a message without waiting for an open transaction, which would tie up a connection for as long as the
+   * sender hangs.
+   */
   async #check(half: Names): Promise<void> {
     const mayBeOpen = this.#fence.database.dialect !== 'sqlite';
     if (mayBeOpen && (await enterAtOnce(this.#fence, operationOf(half.id), [])) === null) {

@@ -6,23 +6,23 @@ import { COLUMNS, MessageTable, toMessage, type NewMessage, type StoredMessage }
 const PAGE_SIZE = 500;
 
 /**
- * The half messages of a producer. Calls with one id share a row, whose column `reason` counts them until a check fails and writes
- * there. From then on only the fence says whether the row can go.
+ * The half messages of a producer. Calls with the same id share a row, whose `reason` column holds a reference count
+ * until a failed check overwrites it. After that, only the fence determines whether the row can be deleted.
  */
 export class HalfTable extends MessageTable {
-  /** Adds a message, or counts one more call that needs it. @returns whether it was not there */
+  /** Adds a message, or increments its reference count. @returns whether the message is new */
   async share(message: NewMessage): Promise<boolean> {
     if (await this.add(message)) return true;
     if (await this.#count(message.id, 1)) return false;
-    return this.share(message); // another call has just taken it out
+    return this.share(message); // another call has just deleted the row
   }
 
-  /** Counts one call less, which has changed nothing. The last one deletes the message. */
+  /** Decrements the reference count after a call that had no effect. Deletes the message at zero. */
   async unshare(id: string): Promise<void> {
     await this.#count(id, -1);
   }
 
-  /** @returns whether the message was there */
+  /** @returns whether the message exists */
   #count(id: string, more: 1 | -1): Promise<boolean> {
     return this.database.transaction(async (query) => {
       const half = await this.#lock(query, id);
@@ -35,7 +35,7 @@ export class HalfTable extends MessageTable {
     });
   }
 
-  /** Takes a message out in a transaction. @returns `null` if it is not there */
+  /** Deletes and returns a message within a transaction. @returns `null` if it does not exist */
   async takeOut(query: Query, id: string): Promise<StoredMessage | null> {
     const half = await this.#lock(query, id);
     if (half !== null) await this.#delete(query, half);
@@ -65,7 +65,7 @@ export class HalfTable extends MessageTable {
   }
 }
 
-/** `NaN` when that is not known. */
+/** Parses the reference count from the `reason` column; `NaN` if it was overwritten. */
 function callsIn(reason: string | null): number {
   return reason === null ? 1 : Number(/^calls: (\d+)$/.exec(reason)?.[1]);
 }

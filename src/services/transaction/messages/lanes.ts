@@ -13,7 +13,10 @@ export interface Group {
   isSuspect: boolean;
 }
 
-/** Says which group is sent next. Suspect groups get at most half of the places, so that others do not wait for their time limits. */
+/**
+ * Schedules groups for sending. Suspect groups get at most half of the slots, so that their timeouts do not delay
+ * healthy groups.
+ */
 export class Lanes {
   readonly #concurrency: number;
   readonly #maxSuspects: number;
@@ -27,12 +30,12 @@ export class Lanes {
     this.#maxSuspects = Math.max(Math.floor(concurrency / 2), 1);
   }
 
-  /** For which kinds of groups there is room in memory. */
+  /** Whether each queue can accept more groups. */
   get room(): { readonly fresh: boolean; readonly retries: boolean } {
     return { fresh: this.#fresh.length < this.#concurrency, retries: this.#suspects.length < this.#maxSuspects };
   }
 
-  /** Whether groups wait that are not suspect. */
+  /** Whether healthy groups are waiting for a slot. */
   get isCrowded(): boolean {
     return this.#fresh.length > 0;
   }
@@ -41,12 +44,12 @@ export class Lanes {
     (group.isSuspect ? this.#suspects : this.#fresh).push(group);
   }
 
-  /** Takes out the suspect groups that wait. */
+  /** Removes and returns the queued suspect groups. */
   takeSuspects(): readonly Group[] {
     return this.#suspects.splice(0);
   }
 
-  /** Gives the next group a place. Both kinds take turns. */
+  /** Assigns a slot to the next group, alternating between healthy and suspect groups. */
   next(): Group | undefined {
     if (this.#sending.size >= this.#concurrency) return undefined;
     const mayBeSuspect =
@@ -58,12 +61,12 @@ export class Lanes {
     return group;
   }
 
-  /** Counts a group that has a place as suspect. @returns false if there are too many */
+  /** Marks a group in flight as suspect. @returns false if suspects already use all their slots */
   suspect(group: Group): boolean {
     return (group.isSuspect ||= this.#hasRoomForSuspect());
   }
 
-  /** Frees the place of a group. */
+  /** Frees a group's slot. */
   end(group: Group): void {
     this.#sending.delete(group);
   }

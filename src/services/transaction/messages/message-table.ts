@@ -16,32 +16,32 @@ import { leaseTable, rangeOf } from './range-leases.js';
 
 /** A message as it is stored. */
 export interface StoredMessage {
-  /** Its place in the order of the table. */
+  /** The row's serial `id` column, which gives the insertion order. */
   readonly place: number;
   readonly id: string;
   readonly key: string;
   /** The body, as JSON. */
   readonly text: string;
-  /** How often it failed. */
+  /** The number of failed attempts. */
   readonly attempts: number;
-  /** Why it failed last; `null` if it did not. */
+  /** The reason for the last failure, or `null`. */
   readonly reason: string | null;
-  /** When it is due, in milliseconds since 1970; 0 for messages that wait for their turn alone, or were sent. */
+  /** When the message is due, in milliseconds since 1970. 0 if it only waits for its turn, or was already sent. */
   readonly due: number;
-  /** The trace in which it was added, where the table keeps that. */
+  /** The trace in which the message was added, if the table stores traces. */
   readonly traceparent?: string | undefined;
 }
 
-/** What makes a message. */
+/** The fields needed to insert a message. */
 export type NewMessage = Pick<StoredMessage, 'id' | 'key' | 'text' | 'traceparent'> & { readonly due?: number };
 
-/** The longest body, in characters of JSON: a relay has hundreds in memory. */
+/** The maximum body size, in characters of JSON. A relay keeps hundreds of bodies in memory. */
 const MAX_TEXT_LENGTH = 1_000_000;
 
-/** How many characters of bodies a list of failing messages has at most. */
+/** The maximum total size of the bodies in a list of failing messages, in characters. */
 const MAX_LISTED_LENGTH = 4 * MAX_TEXT_LENGTH;
 
-/** When messages are due that are not sent again, though they failed: the last moment that a `Date` can have. */
+/** The due time of a failed message that is never retried: the maximum `Date` value. */
 export const NEVER = 8.64e15;
 
 export const COLUMNS = 'id, message_id, message_key, body, attempts, reason, due';
@@ -58,29 +58,32 @@ export interface MessageCount {
   readonly oldestMs: number;
 }
 
-/** How messages are taken: all that are due (`due`), or in the order of each key, where one that must wait holds back the later ones (`keys`). */
+/**
+ * How messages are ordered: by due time (`due`), or FIFO per key, where a delayed message blocks later messages of its
+ * key (`keys`).
+ */
 export type MessageOrder = 'due' | 'keys';
 
-/** What a relay reads: messages that were not tried yet, and those that are due again, the one with the fewest failures first. */
+/** One read by a relay: untried messages, and due retries with the fewest failures first. */
 type Taken = Readonly<Record<'fresh' | 'retries', readonly StoredMessage[]>>;
 
 type Kinds = Readonly<Record<keyof Taken, boolean>>;
 
-/** What only some tables have. */
+/** Optional features of a message table. */
 interface TableOptions {
-  /** Where PostgreSQL tells other processes of new messages. */
+  /** The PostgreSQL NOTIFY channel that announces new messages to other processes. */
   readonly channel?: string | undefined;
-  /** Whether it has the column `traceparent`. */
+  /** Whether the table has a `traceparent` column. */
   readonly traces?: boolean;
-  /** Finds the body in a stored text that has more. */
+  /** Extracts the body from a stored string that also has other fields. */
   readonly bodyOf?: (text: string) => unknown;
 }
 
-/** A table of messages that wait. */
+/** An SQL table of pending messages. */
 export class MessageTable {
   readonly database: Database;
   readonly name: string;
-  /** The table that says which relay has which messages. */
+  /** The name of the lease table, which assigns key ranges to relays. */
   readonly leases: string;
   readonly schema: readonly string[];
   readonly order: MessageOrder;
@@ -134,18 +137,18 @@ export class MessageTable {
       VALUES ($1, $2, $3, $4, $5, $6${traces ? ', $7' : ''})${unlessThere}${returned}`;
   }
 
-  /** Creates it unless it is there. */
+  /** Creates the table if it is missing. */
   create(): Promise<void> {
     const later = this.#traces ? [`ALTER TABLE ${this.name} ADD COLUMN ${TRACE_COLUMN}`] : [];
     return this.#table.create([...this.schema, ...later]);
   }
 
-  /** What decides which messages wait for each other, and which relay has them. */
+  /** A message's group key, which determines its ordering and the relay that sends it. */
   groupOf({ id, key }: Pick<StoredMessage, 'id' | 'key'>): string {
     return this.order === 'keys' ? key : id;
   }
 
-  /** @returns false if there is a message with this id, which is found only in tables without order */
+  /** @returns false for a duplicate id, which only tables ordered by `due` detect */
   async insert(query: DriverQuery, message: NewMessage): Promise<boolean> {
     const { id, key, text, due = 0, traceparent = null } = message;
     const names = [checkName('id', id), checkName('key', key), rangeOf(this.groupOf(message))];
@@ -162,7 +165,7 @@ export class MessageTable {
     return true;
   }
 
-  /** As {@link insert}, in no transaction of others. */
+  /** Like {@link insert}, but in its own transaction. */
   async add(message: NewMessage): Promise<boolean> {
     await this.#table.checkFormat();
     return writeAlone(this.database, (query) => this.insert(query, message));
@@ -172,7 +175,7 @@ export class MessageTable {
     for (const listener of this.listeners) listener();
   };
 
-  /** The next messages of some ranges, without those of the groups that are `busy`: up to `limit` of each kind that is wanted. */
+  /** Reads the next messages in `ranges`, skipping `busy` groups: up to `limit` of each requested kind. */
   async take(ranges: readonly number[], busy: readonly string[], limit: number, wanted: Kinds): Promise<Taken> {
     if (ranges.length === 0) return { fresh: [], retries: [] };
     const now = Math.floor(this.now());
@@ -197,8 +200,9 @@ export class MessageTable {
   }
 
   /**
-   * Whether no message of the key of a row waits for another attempt. PostgreSQL looks it up in a JSON object: it may run NOT IN and NOT
-   * EXISTS as a scan for each row, when the keys outgrow `work_mem` or its statistics.
+   * An SQL condition that no message with the row's key awaits a retry. For PostgreSQL it uses a JSON object, because
+   * the planner may run NOT IN and NOT EXISTS as a scan for each row, when the keys outgrow `work_mem` or its
+   * statistics.
    */
   #isNotHeldBack(mine: string): string {
     const held = `FROM ${this.name} WHERE due > 0 AND ${mine}`;
@@ -221,7 +225,7 @@ export class MessageTable {
     try {
       return { ...toFailing(message), body: this.#bodyOf(message.text) };
     } catch {
-      return { ...toFailing(message), body: message.text }; // a row that was written by hand may fail for just that
+      return { ...toFailing(message), body: message.text }; // invalid JSON in a hand-written row may be the cause of the failure
     }
   }
 
@@ -236,18 +240,22 @@ export class MessageTable {
     return { waiting, failing: Number(row!['failing']), oldestMs };
   }
 
-  /** The messages of a key after a place, in the order in which they were added. */
+  /** The messages of a key whose row id is above `after`, in insertion order. */
   ofKey(key: string, limit: number, after = 0): Promise<readonly StoredMessage[]> {
     const text = `SELECT ${COLUMNS} FROM ${this.name} WHERE message_key = $1 AND id > ${after} ORDER BY id LIMIT ${limit}`;
     return this.#select(text, checkName('key', key));
   }
 
-  /** Keeps messages that were sent, without sending them again. */
+  /** Marks messages as sent, and keeps their rows. */
   async keep(messages: readonly StoredMessage[]): Promise<void> {
     await this.#write(`UPDATE ${this.#byPlace} SET due = 0, reason = NULL WHERE id IN (${placesOf(messages)})`);
   }
 
-  /** Deletes messages that were sent or are never due, `olderThanMs` after they were added. @returns how many */
+  /**
+   * Deletes messages that were sent or are never due, `olderThanMs` after they were added.
+   *
+   * @returns the number deleted
+   */
   clean(olderThanMs: number, limit: number): Promise<number> {
     return this.#table.clean(olderThanMs, limit, `(due = 0 OR due = ${NEVER})`);
   }
@@ -260,12 +268,16 @@ export class MessageTable {
     await this.#write(`DELETE ${this.name} FROM (${places}) AS places STRAIGHT_JOIN ${this.#byPlace} ON id = place`);
   }
 
-  /** Lets a message wait without an attempt. */
+  /** Delays a message without counting an attempt. */
   async setAside({ place }: StoredMessage, pauseMs: number): Promise<void> {
     await this.#write(`UPDATE ${this.name} SET due = $2 WHERE id = $1`, place, Math.ceil(this.now() + pauseMs));
   }
 
-  /** Writes why a message failed, and after how long it is due again: `null` for never. @returns what it is now */
+  /**
+   * Records a failure and schedules the retry after `pauseMs`, or never if that is `null`.
+   *
+   * @returns the updated message
+   */
   async postpone(message: StoredMessage, pauseMs: number | null, error: unknown): Promise<FailingMessage> {
     const due = pauseMs === null ? NEVER : Math.ceil(this.now() + pauseMs);
     const reason = storableReason(fullReasonOf(error));
@@ -275,19 +287,19 @@ export class MessageTable {
     return this.#withBody(failed);
   }
 
-  /** Makes a message that failed due now, as if it was new. @returns whether it is there */
+  /** Makes a failed message due now, and resets its attempts. @returns whether it exists */
   retry(id: string): Promise<boolean> {
     return this.#change(id, (found) =>
       this.#write(`UPDATE ${this.#byPlace} SET due = 1, attempts = 0 WHERE due > 0 AND id IN (${placesOf(found)})`),
     );
   }
 
-  /** Deletes a message that failed. @returns whether it was there */
+  /** Deletes a failed message. @returns whether it existed */
   drop(id: string): Promise<boolean> {
     return this.#change(id, (found) => this.remove(found));
   }
 
-  /** Finds the message without locks: MySQL would lock each row that it looks at. */
+  /** Finds the message with a non-locking read first, because MySQL would lock every row that a write scans. */
   async #change(id: string, change: (found: readonly StoredMessage[]) => Promise<void>): Promise<boolean> {
     const which = 'WHERE due > 0 AND attempts > 0 AND message_id = $1';
     const found = await this.#select(`SELECT ${COLUMNS} FROM ${this.name} ${which}`, checkName('id', id));
@@ -296,7 +308,10 @@ export class MessageTable {
     return found.length > 0;
   }
 
-  /** The table, for an UPDATE of rows by their places. MySQL might scan a small table, and wait for rows that others are adding. */
+  /**
+   * The table reference for writes by row id. Without the hint, MySQL might scan a small table and block on concurrent
+   * inserts.
+   */
   get #byPlace(): string {
     return this.database.dialect === 'mysql' ? `${this.name} FORCE INDEX (PRIMARY)` : this.name;
   }
@@ -315,7 +330,7 @@ export class MessageTable {
   }
 }
 
-/** What is shown to operators. */
+/** Converts a message to the form that operators see. */
 function toFailing({ id, key, attempts, reason, due }: StoredMessage): FailingMessage {
   return { id, key, attempts, reason: reason ?? '', nextAt: due === NEVER ? null : due };
 }
