@@ -1,10 +1,10 @@
 import type { Clock } from '../../base/core/clock.js';
 import { deferred, onAbort, pauseInBackground } from '../../base/waiting/index.js';
 
-/** What a {@link Lookout} is made with. */
+/** Options of {@link RevisionPoller}. */
 export interface LookoutOptions {
   readonly clock: Clock;
-  /** The pause between two looks, in milliseconds. */
+  /** The polling interval, in milliseconds. */
   readonly pollMs: number;
   /** Asks the engine for the revision of the last change. */
   readonly look: () => Promise<bigint>;
@@ -22,12 +22,12 @@ interface Waiter {
   readonly reject: (reason: unknown) => void;
 }
 
-/** How many hints are remembered, for those who begin to wait after they came. */
+/** How many recent hints are kept for waiters that register after a hint arrived. */
 const MOST_HINTS = 100;
 
 /**
- * Tells watches on an engine that is polled when to look. Hints of the engine, which may be lost, only make it quicker: it asks regularly
- * for the revision, once for all who wait.
+ * Wakes the watches of a polled engine when keys may have changed. It polls the revision once for all waiters. Hints
+ * from the engine may be lost, and only reduce latency.
  */
 export class Lookout {
   readonly #options: LookoutOptions;
@@ -39,7 +39,7 @@ export class Lookout {
     this.#options = options;
   }
 
-  /** Takes a message of the engine that a key has changed: a revision, a space and the key. Others are not for us. */
+  /** Handles a change notification of the form `REVISION KEY`. Ignores other messages. */
   hint(message: string): void {
     const [, digits, key] = /^(\d+) (.+)$/su.exec(message) ?? [];
     if (digits === undefined || key === undefined) return;
@@ -49,9 +49,10 @@ export class Lookout {
   }
 
   /**
-   * Resolves when keys under a prefix may have changed since a revision, or when the signal aborts. Rejects when a look fails.
+   * Resolves when keys under a prefix may have changed since a revision, or when the signal aborts. Rejects when a poll
+   * fails.
    *
-   * @param isWhole - whether the prefix is a whole key, and longer ones do not matter
+   * @param isExactKey - whether to match only this key instead of all keys with the prefix
    */
   async changed(prefix: string, since: bigint, signal: AbortSignal, isWhole = false): Promise<void> {
     const isMeant = ({ key, revision }: Hint): boolean =>
@@ -72,8 +73,8 @@ export class Lookout {
   }
 
   /**
-   * Forgets hints that are ahead of the engine: no listing would catch up with them, so watches would list without a pause. They come from
-   * another database of the same server, or from before it lost data.
+   * Drops hints that are ahead of the engine's revision. No listing would catch up with them, so watches would relist
+   * in a busy loop. They come from another database on the same server, or from before a data loss.
    */
   async #dropFalseHints(): Promise<void> {
     const earlier = new Set(this.#hints);
@@ -89,7 +90,7 @@ export class Lookout {
       if (this.#waiters.size === 0) break;
       try {
         const revision = await look();
-        this.#wake((waiter) => revision !== waiter.revision); // lower ones come from servers that have lost writes
+        this.#wake((waiter) => revision !== waiter.revision); // a lower revision means that the server has lost writes
       } catch (error) {
         for (const { reject } of this.#waiters) reject(error);
       }

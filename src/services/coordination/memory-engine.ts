@@ -30,7 +30,7 @@ interface Row {
   readonly session: string | undefined;
 }
 
-/** What is in the memory of this process. */
+/** An engine that keeps its data in this process's memory. */
 export class MemoryEngine implements StoreEngine {
   readonly name = 'memory';
   readonly isInProcess = true;

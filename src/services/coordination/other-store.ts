@@ -2,12 +2,12 @@ import { warn, type LogOptions } from '../../base/core/report.js';
 import { isForbidden } from '../../io/sql/errors.js';
 import type { Row } from '../../io/sql/query.js';
 
-/** A store that is being opened in PostgreSQL. */
+/** Describes the PostgreSQL store that is being opened. */
 export interface Opening extends LogOptions {
   readonly opener: 'connectPostgres' | 'sqlStore';
-  /** A table that exists once the store does, as written in SQL. */
+  /** The SQL name of a table that exists once the store has been created. */
   readonly table: string;
-  /** Whether the user gave its `schema` or `prefix`, and so asked for a separate store. */
+  /** Whether the user set `schema` or `prefix`, and so asked for a separate store. */
   readonly isNamed: boolean;
   readonly query: (text: string) => Promise<readonly Row[]>;
 }
@@ -17,7 +17,9 @@ const hasSibling = (name: string): string =>
 
 const PREFIX = "left(c.relname, -length('_head'))";
 
-/** How the catalog shows the stores of each kind. `usual`: the store has the default name. */
+/**
+ * The SQL fragments that find each kind of store in the catalog. `usual` tests whether a store has the default name.
+ */
 const KINDS = {
   connectPostgres: {
     other: 'sqlStore',
@@ -31,7 +33,7 @@ const KINDS = {
     option: 'prefix',
     place: `'the tables ' || nspname || '.' || ${PREFIX} || '_*'`,
     usual: "c.relname = 'quorate_store_head' AND pg_table_is_visible(c.oid)",
-    // Streams keep a private store beside their records.
+    // Exclude the private store that a stream keeps next to its records.
     where: `c.relname ~ '_head$' AND ${hasSibling(`${PREFIX} || '_entries'`)} AND NOT ${hasSibling(`${PREFIX} || '_records'`)}`,
   },
 } as const;
@@ -61,7 +63,7 @@ interface OtherStore {
   readonly isOwnMissing: boolean;
 }
 
-/** Finds none if the role may not read the catalog. */
+/** Looks for a store of the other kind. Finds nothing if the role may not read the catalog. */
 async function findOther({ opener, table, query }: Opening): Promise<OtherStore | undefined> {
   const { place, usual, where } = KINDS[KINDS[opener].other];
   const [row] = await query(`SELECT ${place} AS place, ${usual} AS usual, to_regclass('${table}') IS NULL AS missing

@@ -3,10 +3,10 @@ import type { Report } from '../../base/core/report.js';
 
 const NUMBERS_REPEAT = 'tokens and ids may repeat; create a new Fence, and check for duplicate ids';
 
-/** The effect on a store whose revisions follow the clock, so that its tokens still grow. */
+/** Describes the effect of a rollback on a store whose revisions follow the clock, so that its tokens do not repeat. */
 export const WRITES_LOST = 'writes are lost; check for duplicate ids, and for work done by two owners of a lock';
 
-/** Reports a server whose revisions go back, as after a restore. Give it only answers that cannot be stale. */
+/** Reports when a server's revision decreases, as after a restore. Use it only with responses that cannot be stale. */
 export class Revisions {
   readonly #server: string;
   readonly #report: Report;
@@ -19,11 +19,14 @@ export class Revisions {
     this.#report = report;
   }
 
-  /** Call it before a request, since answers overtake each other. The result takes and returns the answer's revision. */
+  /**
+   * Returns a function that checks a response's revision and returns it. Call this before sending the request, since
+   * responses can arrive out of order.
+   */
   expect(): (revision: bigint) => bigint {
     const seen = this.#highest;
     return (revision) => {
-      const wentBack = revision < seen && seen <= this.#highest; // unless another answer has shown it meanwhile
+      const wentBack = revision < seen && seen <= this.#highest; // unless another response has already revealed the rollback
       if (wentBack) {
         const lost = `${this.#server} went back from revision ${seen} to ${revision}`;
         this.#report(new QuorateError('went-back', `${lost}, so ${this.#effect}`));

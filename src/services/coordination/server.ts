@@ -23,7 +23,7 @@ export interface ServerStoreOptions extends StoreOptions {
 /** The keys of {@link ServerStoreOptions}. */
 export const SERVER_KEYS = 'callTimeoutMs clock tls onError log random';
 
-/** Makes a store of an engine once its first request has succeeded. Otherwise closes the engine. */
+/** Returns a store for an engine once its first request has succeeded. Closes the engine if that request fails. */
 export async function startStore(
   engine: StoreEngine,
   options: StoreOptions,

@@ -118,7 +118,7 @@ function toWatchRequests(objects: readonly Fields[]): WatchStreamRequest[] {
   return requests;
 }
 
-/** The HTTP status that etcd gives to a code of gRPC. @defaultValue 400 */
+/** etcd's mapping from gRPC codes to HTTP statuses. @defaultValue 400 */
 const statuses: Readonly<Record<number, number | undefined>> = {
   5: 404,
   7: 403,

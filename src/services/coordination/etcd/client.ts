@@ -15,45 +15,45 @@ export interface EtcdSettings extends HttpSettings {
   readonly user: User | null;
 }
 
-/** A request, and what is made of its answer. */
+/** An HTTP request and the decoder for its response. */
 export interface EtcdRequest<Answer, Result> {
-  /** Below `/v3/`. */
+  /** The path relative to `/v3/`. */
   readonly path: string;
   readonly body: object;
   readonly signal?: AbortSignal | undefined;
   readonly decode: (answer: Answer) => Result;
 }
 
-/** Several answers to one request. */
+/** A streaming response whose first message has arrived. */
 export interface EtcdStream<Result> {
   readonly first: Result;
   readonly others: AsyncIterable<Result>;
 }
 
-/** How a request is sent. */
+/** A request that is ready to send. */
 interface Request {
   readonly path: string;
   readonly body: object;
-  /** Aborts when the caller has given up. */
+  /** Aborts when the call is cancelled or times out. */
   readonly signal: AbortSignal;
-  /** Whether it may be sent again though the first one may have had an effect. */
+  /** Whether the request may be resent even if an earlier attempt took effect. */
   readonly isRepeatable: boolean;
 }
 
-/** Has a server end the stream when it has lost the others. etcd does not allow browsers this header. */
+/** Makes a server end the stream when it has no leader. etcd does not allow browsers to send this header. */
 const NEEDS_LEADER = { 'grpc-metadata-hasleader': 'true' };
 
 type Read<Result> = (response: Response, url: string, endpoint: string) => Promise<Result>;
 
-/** Requests to the JSON gateway of etcd. */
+/** A client for etcd's JSON gateway. */
 export class EtcdClient {
-  /** The id of the cluster that last answered about keys. */
+  /** The cluster id in the latest `kv/` response. */
   cluster: string | undefined;
   readonly #revisions: Revisions;
   readonly #options: EtcdSettings;
   readonly #endpoints: Endpoints;
   readonly #calls: EngineCalls;
-  /** What stands for the user; `''` without authentication. */
+  /** The user's auth token, or `''` without authentication. */
   #token: Promise<string> | null = null;
 
   constructor(options: EtcdSettings) {
@@ -64,12 +64,12 @@ export class EtcdClient {
     this.#calls = new EngineCalls({ engine: 'etcd', clock, timeoutMs });
   }
 
-  /** Asks for something, again if there is no answer. */
+  /** Sends an idempotent request, and retries it if there is no response. */
   read<Answer, Result>(request: EtcdRequest<Answer, Result>): Promise<Result> {
     return this.#call(request, true);
   }
 
-  /** Changes something: never twice. */
+  /** Sends a request that must take effect at most once. */
   write<Answer, Result>(request: EtcdRequest<Answer, Result>): Promise<Result> {
     return this.#call(request, false);
   }
@@ -79,7 +79,7 @@ export class EtcdClient {
     const see = this.#revisions.expect();
     const decode = (answer: Answer): Result => {
       if (path.startsWith('kv/')) {
-        const { header } = answer as { readonly header: Header }; // those of other paths may be behind
+        const { header } = answer as { readonly header: Header }; // headers from other paths may be stale
         see(BigInt(header.revision ?? 0));
         this.cluster = header.cluster_id;
       }
@@ -90,12 +90,15 @@ export class EtcdClient {
     );
   }
 
-  /** Opens a stream of answers, which lasts until the signal aborts or its server falls silent, and resolves when the first one is there. */
+  /**
+   * Opens a response stream, and resolves once its first message arrives. The stream lasts until the signal aborts or
+   * the server stops responding.
+   */
   open<Answer, Result>(request: EtcdRequest<Answer, Result>, end: AbortSignal): Promise<EtcdStream<Result>> {
     const { path, body, decode } = request;
     const cut = new AbortController();
     return this.#calls.run(end, (until) => {
-      linkAbort(cut, [end, until]); // neither outlives the stream
+      linkAbort(cut, [end, until]); // no need to unlink: neither signal outlives the stream
       return this.#authorized(
         { path, body, signal: cut.signal, isRepeatable: true },
         async (response, url, endpoint) => {
@@ -109,13 +112,16 @@ export class EtcdClient {
     });
   }
 
-  /** Rejects calls under way, and later ones. */
+  /** Rejects in-flight and future calls. */
   close(): void {
     this.#calls.close();
     this.#options.closeConnections();
   }
 
-  /** Sends a request with the token that is there, and once more with a new one: etcd forgets them after minutes. */
+  /**
+   * Sends a request with the cached token, and retries once with a new token if it is rejected. etcd's tokens expire
+   * within minutes.
+   */
   async #authorized<Result>(request: Request, read: Read<Result>): Promise<Result> {
     const token = this.#token ?? this.#renewToken();
     try {

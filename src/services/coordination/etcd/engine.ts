@@ -11,7 +11,7 @@ import { EtcdClient, type EtcdSettings } from './client.js';
 import { Keys, NEWEST } from './keys.js';
 import { followRange, type RangeWatch } from './watch.js';
 
-/** How many entries etcd lists in one answer: more take it so long that others wait. */
+/** The number of entries per page. Larger pages keep etcd busy long enough to delay other clients. */
 const PAGE = 10_000;
 
 const revisionOf = ({ revision = '0' }: Header): bigint => BigInt(revision);
@@ -22,7 +22,7 @@ export class EtcdEngine implements StoreEngine {
   readonly caps: StoreCapabilities = {
     ...USUAL_CAPS,
     watch: 'push',
-    maxValueBytes: 1024 * 1024, // a request may have half as much again
+    maxValueBytes: 1024 * 1024, // etcd limits a whole request to 1.5 MiB
   };
   readonly clock: Clock;
   readonly #client: EtcdClient;
@@ -50,7 +50,7 @@ export class EtcdEngine implements StoreEngine {
     });
     const id = String(granted[0]);
     const renew = (until: AbortSignal): Promise<boolean> => {
-      const decode = ({ TTL }: { readonly TTL?: string }): boolean => Number(TTL) > 0; // absent when the lease is over
+      const decode = ({ TTL }: { readonly TTL?: string }): boolean => Number(TTL) > 0; // absent if the lease has expired
       return client.read({ path: 'lease/keepalive', body: { ID: id }, signal: until, decode });
     };
     const end = (): Promise<void> => client.read({ path: 'lease/revoke', body: { ID: id }, decode: () => {} });
@@ -98,7 +98,7 @@ export class EtcdEngine implements StoreEngine {
     return { request_put: { key: this.#keys.encode(key), value: toBase64(value), lease: session } };
   }
 
-  /** Writes if the conditions hold; otherwise gets the key and that of the lock. */
+  /** Writes if the conditions hold. Otherwise reads the key and the lock's key, to find out which condition failed. */
   #write<Result>(
     key: string,
     { ifRevision, guard }: WriteConditions,
@@ -129,7 +129,7 @@ export class EtcdEngine implements StoreEngine {
   async list(prefix: string, signal?: AbortSignal, limit = Infinity): Promise<Listing> {
     const range = this.#keys.startingWith(prefix);
     const entries: Entry[] = [];
-    let revision = 0n; // the latest one, and then that of the first page
+    let revision = 0n; // 0 reads the latest revision; later pages use the first page's revision
     for (let { key } = range, hasMore = true; hasMore;) {
       const page = { ...range, key, revision: String(revision), limit: Math.min(limit - entries.length, PAGE) };
       hasMore = await this.#range(page, signal, ({ header, kvs = [], more = false }) => {
@@ -149,7 +149,7 @@ export class EtcdEngine implements StoreEngine {
   }
 
   async previous(prefix: string, revision: bigint, signal?: AbortSignal): Promise<Entry | null> {
-    if (revision <= 1n) return null; // 0 would stand for no limit
+    if (revision <= 1n) return null; // a max_mod_revision of 0 would mean no limit
     const range = { ...this.#keys.startingWith(prefix), ...NEWEST, max_mod_revision: String(revision - 1n) };
     return this.#range(range, signal, (found) => this.#firstOf(found));
   }
@@ -173,7 +173,7 @@ export class EtcdEngine implements StoreEngine {
     options?: Pick<RangeWatch, 'signal' | 'report'>,
   ): Promise<() => void> {
     const parts = { client: this.#client, keys: this.#keys, clock: this.clock, random: this.#random };
-    return followRange({ ...parts, ...options!, prefix, push, gap }); // the store always gives them
+    return followRange({ ...parts, ...options!, prefix, push, gap }); // the store always passes options
   }
 
   async close(): Promise<void> {

@@ -3,16 +3,16 @@ import { encoder } from '../../../base/core/utf8.js';
 import { decoder, StoredEntry } from '../entry.js';
 import type { KeyValue } from './answers.js';
 
-/** Some keys, as etcd says it: from the first one to the one after the last. */
+/** A key range in etcd's format. `range_end` is exclusive. */
 interface KeyRange {
   readonly key: string;
   readonly range_end: string;
 }
 
-/** Of the entries in a range, the one that was written last. */
+/** Range options that select the most recently written entry. */
 export const NEWEST = { sort_target: 'MOD', sort_order: 'DESCEND', limit: 1 };
 
-/** The keys of a store among those of etcd: all begin with a text of their own. */
+/** Maps store keys to etcd keys and back, by adding and removing the store's prefix. */
 export class Keys {
   readonly #begin: string;
 
@@ -20,12 +20,12 @@ export class Keys {
     this.#begin = begin;
   }
 
-  /** A key in base64. */
+  /** Returns the prefixed key in base64. */
   encode(key: string): string {
     return toBase64(this.#begin + key);
   }
 
-  /** The first key that comes after another one. */
+  /** Returns the smallest key after `key`, encoded. */
   after(key: string): string {
     return this.encode(`${key}\0`);
   }
@@ -41,7 +41,7 @@ export class Keys {
   startingWith(prefix: string): KeyRange {
     const end = encoder.encode(this.#begin + prefix);
     if (end.length === 0) return { key: 'AA==', range_end: 'AA==' }; // all keys
-    end[end.length - 1]!++; // no byte of UTF-8 is the highest one
+    end[end.length - 1]!++; // cannot overflow: UTF-8 never contains 0xFF
     return { key: this.encode(prefix), range_end: toBase64(end) };
   }
 }

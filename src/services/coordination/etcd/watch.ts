@@ -9,32 +9,35 @@ import type { EtcdClient, EtcdStream } from './client.js';
 import type { Keys } from './keys.js';
 import { confirm, findWitness, witnessOf, type Witness } from './witness.js';
 
-/** What {@link followRange} follows. */
+/** Options of {@link followRange}. */
 export interface RangeWatch {
   readonly client: EtcdClient;
   readonly keys: Keys;
   readonly clock: Clock;
   readonly random: (() => number) | undefined;
-  /** Gives up opening the first stream. */
+  /** Cancels the opening of the first stream. */
   readonly signal: AbortSignal;
-  /** Gets outages that last. */
+  /** Receives the errors of prolonged outages. */
   readonly report: Report;
   readonly prefix: string;
   push(change: StoreChange): void;
-  /** Is called when changes were missed. Then the watch is over. */
+  /** Called if changes were missed. The watch then ends. */
   gap(): void;
 }
 
 /**
- * How long a stream is used, in milliseconds. A connection that was cut without notice stays silent, and so does a server that has lost
- * the others. Node.js ends a silent stream after 300,000.
+ * How long a stream is used before it is reopened, in milliseconds. A dropped connection or a partitioned server just
+ * stays silent, and Node.js takes 300,000 ms to close a silent stream.
  */
 const STREAM_MS = 60_000;
 
-/** The pauses before a stream that ended is opened again. */
+/** The backoff before reopening a stream. */
 const PAUSES = { backoffMs: 50, maxBackoffMs: 1000 };
 
-/** Tells the changes of some keys, across cuts. Resolves once none is missed; what it returns ends it. */
+/**
+ * Watches a prefix, and resumes after disconnects. Resolves once no change can be missed, with a function that stops
+ * the watch.
+ */
 export async function followRange(watch: RangeWatch): Promise<() => void> {
   const over = new AbortController();
   const unlink = linkAbort(over, [watch.signal]);
@@ -56,7 +59,7 @@ async function follow(watch: RangeWatch, first: Stream, witness: Witness, over: 
   const reopen = (): Promise<Stream> => {
     const failed = whenLasting(clock, watch.report);
     const attempt = async (): Promise<Stream> => {
-      witness = await confirm(watch, witness, over); // only a server that is in touch with the others can answer this
+      witness = await confirm(watch, witness, over); // a partitioned server cannot answer this read
       return open(watch, revision, over);
     };
     const mayRetry = (error: unknown): boolean => isTemporary(error) && (failed(error), true);
@@ -75,7 +78,7 @@ async function follow(watch: RangeWatch, first: Stream, witness: Witness, over: 
           revision = upTo;
         }
       } catch {
-        // What was cut goes on where it was.
+        // The stream broke. The next iteration resumes from the last revision.
       } finally {
         cancel();
         stream.end();
@@ -87,12 +90,12 @@ async function follow(watch: RangeWatch, first: Stream, witness: Witness, over: 
   }
 }
 
-/** What a stream tells at a time. */
+/** One decoded message of a watch stream. */
 interface News {
   readonly changes: readonly StoreChange[];
-  /** Up to here all was told. */
+  /** All changes up to this revision have been delivered. */
   readonly revision: bigint;
-  /** Whether etcd has ended the watch: what it should tell next was compacted. */
+  /** Whether etcd cancelled the watch because its next changes were compacted. */
   readonly isOver: boolean;
   readonly cluster: string | undefined;
 }
@@ -102,8 +105,10 @@ interface Stream extends EtcdStream<News> {
 }
 
 /**
- * @param revision - the last one that was seen; `0n` to begin with the next change. The stream begins with this revision and not
- *   with the next one: if etcd has compacted just that, it leaves out deletions and reports no error.
+ * Opens a watch stream.
+ *
+ * @param revision - the last revision seen, or `0n` to start with the next change. The stream starts at this revision
+ *   instead of the next, because etcd silently omits deletions if the start revision is exactly the compacted one.
  */
 async function open({ client, keys, prefix }: RangeWatch, revision: bigint, over: AbortSignal): Promise<Stream> {
   const connection = new AbortController();

@@ -13,15 +13,16 @@ interface Watched {
 }
 
 /**
- * A question about the past, and its answer. It shows whether etcd still has the history that a watch has followed: a cluster that is rebuilt
- * or restored with the same settings has the same id, and soon the same revisions.
+ * A read at a past revision, with its expected result. Repeating it shows whether etcd still has the history that a
+ * watch followed. A cluster that is rebuilt or restored with the same settings has the same id, and soon the same
+ * revisions.
  */
 export interface Witness {
   readonly range: object;
   readonly isSame: (answer: RangeAnswer) => boolean;
 }
 
-/** The newest of the watched entries, and their number. */
+/** Creates a checkpoint from the newest watched entry and the entry count. */
 export function findWitness({ client, keys, prefix }: Watched, signal: AbortSignal): Promise<Witness> {
   const range = { ...keys.startingWith(prefix), ...NEWEST };
   const summaryOf = ({ kvs: [newest] = [], count }: RangeAnswer): string =>
@@ -33,7 +34,7 @@ export function findWitness({ client, keys, prefix }: Watched, signal: AbortSign
   return client.read({ path: 'kv/range', body: range, signal, decode });
 }
 
-/** The entry that a change has written, or the one that was there until it. */
+/** Creates a checkpoint from the entry that a change wrote or deleted. */
 export function witnessOf({ keys }: Watched, change: StoreChange): Witness {
   if (change.type === 'delete') {
     const range = { key: keys.encode(change.key), revision: `${change.revision - 1n}` };
@@ -46,7 +47,11 @@ export function witnessOf({ keys }: Watched, change: StoreChange): Witness {
   };
 }
 
-/** Asks again. Resolves with the witness, or with a new one if it was compacted. @throws QuorateError with code `went-back` */
+/**
+ * Repeats a checkpoint's read. Resolves with the same checkpoint, or a new one if it was compacted.
+ *
+ * @throws QuorateError with code `went-back`
+ */
 export async function confirm(watched: Watched, witness: Witness, signal: AbortSignal): Promise<Witness> {
   try {
     if (await watched.client.read({ path: 'kv/range', body: witness.range, signal, decode: witness.isSame }))

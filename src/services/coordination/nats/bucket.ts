@@ -13,7 +13,7 @@ export interface Message {
   readonly headers: MsgHdrs | undefined;
 }
 
-/** How a message is written. */
+/** Options of {@link Bucket.write}. */
 export interface WriteOptions {
   /** Writes only if the subject's last message has this sequence number; 0: only if the subject has no message. */
   readonly expected?: number | undefined;
@@ -28,11 +28,11 @@ export interface BucketState {
   /** The sequence number of the bucket's last message. */
   readonly last: number;
   readonly bytes: number;
-  /** The keys that were asked for. */
+  /** The keys that match the requested filter. */
   readonly keys: readonly string[];
 }
 
-/** How a bucket is created. */
+/** The settings for creating a bucket. */
 export interface BucketOptions {
   readonly name: string;
   readonly replicas: () => number;
@@ -42,12 +42,15 @@ export interface BucketOptions {
 
 const NANOS_PER_MS = 1_000_000;
 
-/** Whether it is a cluster before 2.9.21, which takes several writes that expect one sequence at the same moment, but not two with one id. */
+/**
+ * Whether the server is in a cluster older than 2.9.21. Those accept concurrent writes that expect the same sequence,
+ * unless the writes share a message id.
+ */
 export function missesRaces(server: ServerInfo | undefined): boolean {
   return server?.cluster !== undefined && /^2\.9\.(1?\d|20)\b/.test(server.version);
 }
 
-/** A warning for each setting by which a bucket may lose data. @param replicas - how many it should have */
+/** Returns a warning for each bucket setting that risks data loss. @param replicas - the desired number of replicas */
 export function risksOf({ name, num_replicas, storage }: StreamConfig, replicas: number): readonly string[] {
   const risks: string[] = [];
   if (num_replicas < replicas) risks.push(`has ${num_replicas} of ${replicas} replicas; add replicas in NATS`);
@@ -55,7 +58,7 @@ export function risksOf({ name, num_replicas, storage }: StreamConfig, replicas:
   return risks.map((risk) => `the stream ${name} ${risk}`);
 }
 
-/** A bucket as the key-value store of NATS has it: a stream with a subject for each key. It is created whenever it is missing. */
+/** A NATS key-value bucket: a stream with a subject for each key. It is created whenever it is missing. */
 export class Bucket {
   readonly stream: string;
   readonly #link: NatsLink;
@@ -74,7 +77,11 @@ export class Bucket {
     return this.#prefix + key;
   }
 
-  /** Creates it unless it is there. @throws QuorateError with code `not-supported` if its settings would lose messages */
+  /**
+   * Creates the bucket if it does not exist.
+   *
+   * @throws QuorateError with code `not-supported` if its settings would lose messages
+   */
   async open(signal: AbortSignal): Promise<BucketState> {
     const look = (): Promise<StreamInfo> =>
       this.#link.run(signal, 'failed', ({ manager }) => manager.streams.info(this.stream));
@@ -90,7 +97,7 @@ export class Bucket {
     throw new QuorateError('not-supported', message);
   }
 
-  /** Released versions send this configuration each time, and fail if the stream has another one. */
+  /** Do not change this configuration: released versions always send it, and fail if the stream's differs. */
   #create(signal: AbortSignal): Promise<StreamInfo> {
     return this.#link.run(signal, 'failed', ({ manager }) =>
       manager.streams.add({
@@ -101,7 +108,7 @@ export class Bucket {
         num_replicas: this.#options.replicas(),
         discard: 'new',
         allow_rollup_hdrs: true,
-        allow_direct: false, // followers would answer, too, and may be behind
+        allow_direct: false, // otherwise followers could serve stale reads
       }),
     );
   }
@@ -122,7 +129,7 @@ export class Bucket {
     return hasLimit && config.discard !== 'new' ? 'the discard policy new (otherwise it drops keys when full)' : null;
   }
 
-  /** What it is like, with the keys that a filter lets through; `null` for none. */
+  /** Reads the bucket's state and the keys that match a filter. With a `null` filter, it lists no keys. */
   async state(signal: AbortSignal, filter: string | null): Promise<BucketState> {
     const query = filter === null ? {} : { subjects_filter: this.subjectOf(filter) };
     return this.#stateOf(await this.#run(signal, 'failed', ({ manager }) => manager.streams.info(this.stream, query)));
@@ -138,7 +145,7 @@ export class Bucket {
     return this.#read(signal, { last_by_subj: this.subjectOf(key) });
   }
 
-  /** The first message from a sequence on that a filter lets through. */
+  /** Reads the first message at or after a sequence that matches a filter. */
   next(signal: AbortSignal, filter: string, seq: number): Promise<Message | null> {
     const query = { seq, next_by_subj: this.subjectOf(filter) };
     return this.#read(signal, query);
@@ -175,7 +182,7 @@ export class Bucket {
   }
 
   /**
-   * Removes a message and the older ones of its key, which would count again otherwise.
+   * Removes a message and all older messages of its key, which would otherwise become current again.
    *
    * @returns false if it is gone already, or the settings of the bucket do not allow it
    */
@@ -197,7 +204,11 @@ export class Bucket {
     return (await this.#run(signal, 'unknown', ({ manager }) => manager.streams.purge(this.stream, upTo))).purged > 0;
   }
 
-  /** @param outcome - of a call without an answer */
+  /**
+   * Runs an action, recreating the bucket if it is missing.
+   *
+   * @param outcome - the outcome to report if there is no response
+   */
   async #run<Result>(
     signal: AbortSignal,
     outcome: Outcome,

@@ -52,7 +52,7 @@ export interface NatsOptions extends ServerStoreOptions {
   readonly pollMs?: number;
 }
 
-/** The options that say where the servers are, and who connects. */
+/** The names of the options for server addresses and credentials. */
 export const ACCESS_KEYS = 'servers username password token credentials nkey';
 
 /**
@@ -109,13 +109,13 @@ function checkServers(servers: NatsOptions['servers']): readonly string[] {
   return list;
 }
 
-/** A connection, with what its messages are made with. */
+/** An open connection, with the client's factories for headers and inboxes. */
 export interface OpenLink extends Pick<typeof Transport, 'headers' | 'createInbox'> {
   readonly link: NatsLink;
   readonly connection: Transport.NatsConnection;
 }
 
-/** Loads the packages, and connects. @param use - its `purpose` is for the error about a missing package */
+/** Loads the NATS packages and connects. @param use - its `purpose` appears in the error about a missing package */
 export async function openLink(
   options: NatsOptions,
   settings: ServerSettings,
@@ -125,7 +125,7 @@ export async function openLink(
   const servers = checkServers(options.servers);
   const { transport, jetstream } = await loadNats(purpose);
   const connection = await dial(transport, servers, loginOf(transport, options), settings);
-  const client = jetstream(connection, { timeout: 2 * callTimeoutMs }); // the engine gives up first
+  const client = jetstream(connection, { timeout: 2 * callTimeoutMs }); // so that the engine's timeout fires first
   const manager = await client.jetstreamManager(false);
   const link = new NatsLink({ connection, client, manager }, { ...use, clock, report });
   return { link, connection, headers: transport.headers, createInbox: transport.createInbox };

@@ -8,20 +8,20 @@ import { unavailableError } from '../../../io/client/errors.js';
 import { hangUp } from './dial.js';
 import { hadNoResponders, isAnswer, storeError } from './errors.js';
 
-/** What runs on a {@link NatsLink}. */
+/** The client objects that {@link NatsLink.run} passes to an action. */
 export interface JetStream {
   readonly connection: NatsConnection;
   readonly client: JetStreamClient;
   readonly manager: JetStreamManager;
 }
 
-/** What a {@link NatsLink} is made with. */
+/** Options of {@link NatsLink}. */
 export interface NatsLinkOptions {
   readonly clock: Clock;
   readonly report: Report;
-  /** The subject on which clients tell each other what they have written. */
+  /** The subject on which clients notify each other of their writes. */
   readonly hints: string;
-  /** Is called when the connection is back: hints were missed meanwhile. */
+  /** Called after a reconnect, since hints may have been missed. */
   readonly onReconnect?: () => void;
 }
 
@@ -29,23 +29,23 @@ export interface NatsLinkOptions {
 const LEAVE_AFTER_MS = 2000;
 
 /**
- * A connection to NATS that sends nothing while it is cut, and fails what was under way: the client would send it as soon as there is a server
- * again, however late that is.
+ * A NATS connection that sends nothing while disconnected, and fails in-flight requests on a disconnect. The client
+ * library would otherwise buffer them and send them after reconnecting, however late.
  */
 export class NatsLink {
   readonly #jetStream: JetStream;
   readonly #options: NatsLinkOptions;
-  /** Aborts when the connection is cut. */
+  /** Aborts when the connection drops. */
   #cut = new AbortController();
   #isUp = true;
   #up = deferred();
-  /** Why the last attempt to connect again was refused. */
+  /** Why the last reconnect attempt was rejected. */
   #refusal: Error | null = null;
   /** How many requests have succeeded. */
   #successes = 0;
-  /** Since when the server has found no leader for any request. */
+  /** When requests started failing for lack of a leader, or `null` if they are not. */
   #leaderlessSince: number | null = null;
-  /** Rights may have changed with a new connection, so both are tried again then. */
+  /** Publishing and subscribing are both retried after a reconnect, since permissions may have changed. */
   #mayTell = true;
   #hearing: 'no' | 'yes' | 'refused' = 'no';
 
@@ -78,7 +78,7 @@ export class NatsLink {
 
   #takeError(error: Error): void {
     const { operation, subject } = error as { readonly operation?: string; readonly subject?: string };
-    if (subject !== undefined && subject !== this.#options.hints) return; // a right for a request, which fails with this error
+    if (subject !== undefined && subject !== this.#options.hints) return; // a permission error for a request, which rejects by itself
     if (operation === 'publish') this.#mayTell = false;
     if (operation === 'subscription') this.#hearing = 'refused';
     if (!this.#isUp) this.#refusal = error;
@@ -86,10 +86,10 @@ export class NatsLink {
   }
 
   /**
-   * Does something on JetStream, once there is a connection.
+   * Waits for a connection, then runs an action on JetStream.
    *
-   * @param outcome - of a request without an answer
-   * @throws QuorateError as of `CoordinationStore`
+   * @param outcome - the outcome to report if there is no response
+   * @throws QuorateError with one of the codes of `CoordinationStore`
    */
   async run<Result>(
     signal: AbortSignal,
@@ -105,7 +105,7 @@ export class NatsLink {
     signal.throwIfAborted();
     const before = this.#successes;
     const unwatch = onAbort(signal, () => {
-      if (isQuorateError(signal.reason, 'timeout') && this.#successes === before) this.#leave(); // perhaps it is cut off
+      if (isQuorateError(signal.reason, 'timeout') && this.#successes === before) this.#leave(); // the server may be partitioned
     });
     try {
       const result = await unlessAborted(action(this.#jetStream), this.#cut.signal);
@@ -120,7 +120,7 @@ export class NatsLink {
     }
   }
 
-  /** A server that is cut off from the others answers, but finds no leader. */
+  /** Switches servers if this one stays without a leader: a partitioned server still responds, but finds no leader. */
   #missLeader(): void {
     const now = this.#options.clock.now();
     this.#leaderlessSince ??= now;
@@ -128,17 +128,17 @@ export class NatsLink {
     if (isInCluster && now - this.#leaderlessSince >= LEAVE_AFTER_MS) this.#leave();
   }
 
-  /** Connects again, to the next server. */
+  /** Reconnects to the next server. */
   #leave(): void {
     this.#jetStream.connection.reconnect().catch(() => {}); // this fails only on a closed connection
   }
 
-  /** Gives other clients a hint, if there is a connection and the user may. */
+  /** Publishes a hint to other clients, if connected and permitted. */
   tell(message: string): void {
     if (this.#isUp && this.#mayTell) this.#jetStream.connection.publish(this.#options.hints, message);
   }
 
-  /** Begins to take the hints of others, if it does not yet and the user may. */
+  /** Subscribes to other clients' hints, unless already subscribed or denied. */
   hear(take: (message: string) => void): void {
     if (this.#hearing !== 'no') return;
     this.#hearing = 'yes';

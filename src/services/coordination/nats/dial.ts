@@ -9,10 +9,10 @@ import type { EngineTls } from '../../../io/client/tls.js';
 import { storeError } from './errors.js';
 import type { Login } from './login.js';
 
-/** The pauses of the client before it connects again: short, since sessions are lost meanwhile. */
+/** The reconnect backoff. It is short because sessions can expire while disconnected. */
 const RECONNECTS = { backoffMs: 350, maxBackoffMs: 350 };
 
-/** Connects to one of the servers. The client connects again by itself. @throws QuorateError with outcome `failed` */
+/** Connects to one of the servers. The client reconnects automatically. @throws QuorateError with outcome `failed` */
 export async function dial(
   { connect }: typeof Transport,
   servers: readonly string[],
@@ -35,7 +35,7 @@ export async function dial(
   });
 }
 
-/** The client checks the certificate of a server that is named by its IP address against `localhost`. */
+/** Works around the client, which verifies the certificate against `localhost` if a server is given by IP address. */
 function withIdentityCheck(tls: EngineTls, servers: readonly string[]): ConnectionOptions {
   const hosts = servers.map((server) => server.replace(/^\w+:\/\/|:\d+\/?$/g, '').replace(/^\[|\]$/g, ''));
   if (tls.servername !== undefined || !hosts.some((host) => isIP(host) !== 0)) return tls;
@@ -48,10 +48,13 @@ function withIdentityCheck(tls: EngineTls, servers: readonly string[]): Connecti
   };
 }
 
-/** The channel on which Node.js shows each socket that connects. */
+/** The diagnostics channel on which Node.js publishes each new client socket. */
 const NEW_SOCKETS = 'net.client.socket';
 
-/** Closes the sockets that an action has opened if it fails. The client leaves one open when a server does not greet, and gives no handle. */
+/**
+ * Runs an action, and closes its sockets if it fails. The client leaks a socket when a server sends no greeting, and
+ * exposes no handle to it.
+ */
 async function closingOnFailure<Result>(action: () => Promise<Result>): Promise<Result> {
   const context = new AsyncLocalStorage<Socket[]>();
   const sockets: Socket[] = [];
@@ -68,7 +71,7 @@ async function closingOnFailure<Result>(action: () => Promise<Result>): Promise<
   }
 }
 
-/** Closes a connection, and also the socket with which it waits for the greeting of a server. */
+/** Closes a connection, including any socket that is still waiting for a server's greeting. */
 export async function hangUp(connection: Transport.NatsConnection): Promise<void> {
   await connection.close();
   (connection as { protocol?: { transport?: { discard?(): void } } }).protocol?.transport?.discard?.();

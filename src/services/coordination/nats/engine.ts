@@ -15,29 +15,29 @@ import type { NatsLink } from './connection.js';
 import { Entries, sessionsOf, type OwnedEntry } from './entries.js';
 import type { OpenSession } from './sessions.js';
 
-/** What a {@link NatsEngine} is made with. */
+/** Options of {@link NatsEngine}. */
 export interface NatsEngineOptions extends ServerSettings {
   readonly link: NatsLink;
-  /** Makes headers of a message. */
+  /** Creates an empty set of message headers. */
   readonly headers: () => MsgHdrs;
   readonly bucket: string;
   readonly replicas: number;
   readonly pollMs: number;
-  /** What the server takes in one message. */
+  /** The server's maximum message size. */
   readonly maxPayloadBytes: number;
-  /** Whether the servers may let two racing writes to a replicated key pass. */
+  /** Whether the servers may accept both of two racing writes to a replicated key. */
   readonly missesRaces?: boolean;
-  /** Gets settings of buckets that put their data at risk. */
+  /** Receives warnings about bucket settings that put data at risk. */
   readonly warn: (message: string) => void;
 }
 
-/** What headers take of a message at most. */
+/** The bytes of each message that are reserved for headers. */
 const HEADER_BYTES = 4096;
 
-/** The largest value, whatever the server takes. */
+/** The maximum value size, even if the server allows more. */
 const MAX_VALUE_BYTES = 512 * 1024;
 
-/** Who waits for a change of entries that live with some sessions. */
+/** A pending watch, with the sessions that own its entries. It is woken if one of them ends. */
 interface Waiter {
   readonly sessions: ReadonlySet<string>;
   readonly wake: () => void;
@@ -56,7 +56,7 @@ export class NatsEngine implements StoreEngine {
   readonly #calls: EngineCalls;
   readonly #lookout: Lookout;
   readonly #entries: Entries;
-  /** What was written here with each session that has not ended. */
+  /** The keys and revisions that this process has written, by live session. */
   readonly #owned = new Map<string, Map<string, bigint>>();
   readonly #waiters = new Set<Waiter>();
   readonly #warnings = new Set<string>();
@@ -85,7 +85,7 @@ export class NatsEngine implements StoreEngine {
     return this.#entries.origin;
   }
 
-  /** Creates the bucket unless it is there. */
+  /** Creates the bucket if it does not exist. */
   async open(): Promise<void> {
     const state = await this.#calls.run(undefined, (until) => this.#entries.open(until));
     const { max_msg_size: ofBucket } = state.config;
@@ -127,7 +127,8 @@ export class NatsEngine implements StoreEngine {
       renew: async (until) => {
         const isAlive = this.#owned.has(id) && (await this.#calls.run(until, (either) => sessions.renew(either, id)));
         if (!isAlive) this.#owned.delete(id);
-        // Its keys are in another bucket, which may be lost alone. That one may also lack a leader, so the renewal does not wait.
+        // The session's keys are in another bucket, which can be lost separately. Check it in the background, since it
+        // may have no leader.
         if ((this.#owned.get(id)?.size ?? 0) > 0) this.#inBackground((either) => this.#entries.state(either));
         return isAlive;
       },
@@ -135,7 +136,7 @@ export class NatsEngine implements StoreEngine {
     };
   }
 
-  /** Deletes what lives with a session, and ends it. What is left over counts as gone. */
+  /** Deletes a session's keys and ends it. Readers treat any leftover keys as deleted. */
   async #end(session: OpenSession): Promise<void> {
     const owned = this.#owned.get(session.id) ?? [];
     this.#owned.delete(session.id);
@@ -166,7 +167,7 @@ export class NatsEngine implements StoreEngine {
         throw new SessionLostError('the engine has ended it');
       const write = (expected?: number) => this.#entries.put(until, key, value, { expected, session });
       let sequence = await write(ifRevision === undefined ? undefined : Number(ifRevision));
-      // What is gone may have left a message, which may be removed between the read and the write.
+      // A deleted key may have left a tombstone, which may itself be removed between the read and the write.
       for (let reads = 0; sequence === null && ifRevision === 0n && reads < 3; reads++) {
         const found = await this.#entries.find(until, key);
         if (found.entry !== null) break;
@@ -208,7 +209,10 @@ export class NatsEngine implements StoreEngine {
     }
   }
 
-  /** The revision of the last change. Also wakes those who wait for a session that has ended, which changes no revision. */
+  /**
+   * Reads the revision of the last change. Also wakes the waiters of expired sessions, since expiry does not change the
+   * revision.
+   */
   async #look(signal: AbortSignal): Promise<bigint> {
     const waiters = [...this.#waiters];
     const watched = new Set(waiters.flatMap(({ sessions }) => [...sessions]));

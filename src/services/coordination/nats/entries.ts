@@ -13,18 +13,18 @@ import { Room } from './room.js';
 import { lastBefore } from './search.js';
 import { Sessions } from './sessions.js';
 
-/** What {@link Entries} are made with. */
+/** Options of {@link Entries}. */
 export interface EntriesOptions {
   readonly link: NatsLink;
-  /** Makes headers of a message. */
+  /** Creates an empty set of message headers. */
   readonly headers: () => MsgHdrs;
   readonly bucket: string;
-  /** For a bucket that has never been seen. */
+  /** The replica count to use until the bucket's own is known. */
   readonly replicas: number;
   readonly report: Report;
-  /** Is told when the bucket has lost what was written to it. */
+  /** Called when the bucket has lost data. */
   readonly onLoss: () => void;
-  /** Does something that does no harm if it fails. */
+  /** Runs a best-effort action in the background. */
   readonly inBackground: (action: (signal: AbortSignal) => Promise<unknown>) => void;
 }
 
@@ -34,15 +34,15 @@ const SESSION = 'Quorate-Session';
 /** The header by which buckets mark deleted keys. */
 const OPERATION = 'KV-Operation';
 
-/** How many entries of a listing are asked for at once: renewals wait behind them. */
+/** The number of concurrent reads per listing. It is limited because session renewals queue behind them. */
 const READS_AT_ONCE = 256;
 
-/** The note of a deletion that is so many messages old was left behind by a process that ended. */
+/** A tombstone that is this many messages old was abandoned by a process that exited. */
 const LEFT_BEHIND = 100;
 
-/** An entry that may live with a session. */
+/** An entry that may belong to a session. */
 export class OwnedEntry extends StoredEntry {
-  /** `''` for none. */
+  /** The session id, or `''` for none. */
   readonly session: string;
 
   constructor(key: string, { data, sequence, headers }: Message) {
@@ -51,16 +51,16 @@ export class OwnedEntry extends StoredEntry {
   }
 }
 
-/** What is stored under a key. */
+/** The result of reading a key. */
 interface Found {
   readonly entry: OwnedEntry | null;
-  /** Of its last message, which may say that it was deleted; 0 for none. */
+  /** The sequence of the key's last message, which may be a tombstone, or 0 if it has none. */
   readonly sequence: number;
 }
 
 /**
- * The entries of a store, as messages of a bucket. They name the session that they live with. The server does not report when that ends,
- * so the first reader after that deletes them.
+ * Stores entries as bucket messages, with a header that names the owning session. The server does not report session
+ * expiry, so the first reader to notice it deletes the entry.
  */
 export class Entries {
   readonly sessions: Sessions;
@@ -84,17 +84,17 @@ export class Entries {
     this.sessions = new Sessions(link, name, replicas);
   }
 
-  /** What tells the bucket from others, also from earlier ones with its name. */
+  /** An id that distinguishes the bucket from all others, including earlier buckets with the same name. */
   get origin(): string | undefined {
     return this.#origin.id;
   }
 
-  /** Creates the bucket unless it is there, and checks its settings. */
+  /** Creates the bucket if it does not exist, and checks its settings. */
   async open(signal: AbortSignal): Promise<BucketState> {
     return this.#room.see(await this.#origin.read(signal, () => this.#bucket.open(signal)));
   }
 
-  /** As of a bucket. */
+  /** Like {@link Bucket.state}, and also checks for data loss. */
   async state(signal: AbortSignal, filter: string | null = null): Promise<BucketState> {
     return this.#room.see(await this.#origin.read(signal, () => this.#bucket.state(signal, filter)));
   }
@@ -119,14 +119,14 @@ export class Entries {
   }
 
   /**
-   * Deletes an entry whose session has ended. It counts as gone only after that write: a leader that is cut off sees no renewals, and goes
-   * on answering for a while, but cannot write.
+   * Deletes an entry whose session has ended. The entry counts as gone only once this write succeeds: a partitioned
+   * leader sees no renewals and keeps serving reads for a while, but cannot write.
    */
   async #bury(signal: AbortSignal, { entry, sequence }: Found): Promise<Found> {
     try {
       if (await this.remove(signal, entry!)) return { entry: null, sequence: 0 };
     } catch (error) {
-      if (isQuorateError(error, 'unauthorized')) return { entry: null, sequence }; // who may only read takes no lock
+      if (isQuorateError(error, 'unauthorized')) return { entry: null, sequence }; // safe: a read-only user cannot acquire locks
       throw error;
     }
     const now = await this.#read(signal, entry!.key);
@@ -144,7 +144,7 @@ export class Entries {
     }
   }
 
-  /** @param gone - gets the keys that have no entry */
+  /** @param gone - collects the keys that have no entry */
   async #listOf(signal: AbortSignal, { keys, last }: Head, limit: number, gone?: Set<string>): Promise<Listing> {
     const entries: OwnedEntry[] = [];
     for (let at = 0; at < keys.length && entries.length < limit;) {
@@ -159,13 +159,13 @@ export class Entries {
     return { entries, revision: BigInt(last) };
   }
 
-  /** How many keys there are under a prefix, with some that have just been deleted. */
+  /** Counts the keys under a prefix, possibly including recently deleted keys. */
   async count(signal: AbortSignal, prefix: string): Promise<number> {
     const { keys } = await this.state(signal, filterOf(prefix));
     return keys.filter((key) => decodeKey(key).startsWith(prefix)).length;
   }
 
-  /** The entry under a prefix that was written last before a revision. */
+  /** Returns the most recently written entry under a prefix that is older than `revision`. */
   async previous(signal: AbortSignal, prefix: string, revision: bigint): Promise<OwnedEntry | null> {
     const next = (from: number): Promise<Message | null> => this.#bucket.next(signal, filterOf(prefix), from);
     for (let before = Number(revision); prefix.endsWith('/');) {
@@ -176,7 +176,7 @@ export class Entries {
       if (entry !== null && sequence === message.sequence) return entry;
       before = message.sequence;
     }
-    // The server filters only by whole parts of a key.
+    // The server can filter only by whole key segments.
     const { entries } = await this.list(signal, prefix, Infinity);
     const earlier = (entries as readonly OwnedEntry[]).filter((entry) => entry.revision < revision);
     return earlier.sort((a, b) => Number(a.revision - b.revision)).at(-1) ?? null;
@@ -192,7 +192,7 @@ export class Entries {
     const headers = this.#options.headers();
     if (session !== undefined) headers.set(SESSION, session);
     const write = (): Promise<number | null> => this.#write(signal, key, value, expected, headers);
-    return this.#room.use(3 * byteLength(key) + byteLength(value), () => this.state(signal), write); // an encoded byte takes three
+    return this.#room.use(3 * byteLength(key) + byteLength(value), () => this.state(signal), write); // an escaped key byte takes three characters
   }
 
   /** Deletes an entry unless it was written again. */
@@ -208,11 +208,11 @@ export class Entries {
       const { config } = await this.state(signal);
       const isSafe = config.max_msgs_per_subject === 1 && !(config.deny_delete && config.deny_purge);
       if (!isSafe) throw error;
-      return this.#bucket.remove(signal, { key: encodeKey(key), sequence: Number(revision) }, config); // this needs no room
+      return this.#bucket.remove(signal, { key: encodeKey(key), sequence: Number(revision) }, config); // this needs no free space
     }
   }
 
-  /** Removes the message that says that a key was deleted: names of places in queues never return. */
+  /** Removes a key's tombstone in the background. Queue keys are never reused, so tombstones would pile up. */
   #tidy(key: string, sequence: number): void {
     this.#options.inBackground(async (signal) => {
       const { config } = await this.state(signal); // an operator may have turned on a history
@@ -235,7 +235,7 @@ export class Entries {
   }
 }
 
-/** The sessions that entries live with. */
+/** Returns the ids of the sessions that own these entries. */
 export function sessionsOf(entries: readonly OwnedEntry[]): ReadonlySet<string> {
   return new Set(entries.map(({ session }) => session).filter((session) => session !== ''));
 }

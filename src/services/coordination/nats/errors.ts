@@ -1,7 +1,7 @@
 import { isQuorateError, QuorateError, type Outcome } from '../../../base/core/errors.js';
 import { causesOf, reasonOf } from '../../../base/core/reason.js';
 
-/** The numbers of the errors of JetStream that are looked for. */
+/** The JetStream error codes that are handled specially. */
 const NUMBERS = {
   conflict: [10_071, 10_164],
   'no-stream': [10_059],
@@ -13,7 +13,10 @@ const NUMBERS = {
   'too-many-streams': [10_027],
 } as const;
 
-/** What names and messages of errors have, with the code for a store and a remedy. After each of them, nothing has happened. */
+/**
+ * Patterns of error names and messages, each with a store error code and a remedy. All of them mean that the request
+ * had no effect.
+ */
 const KINDS: readonly (readonly [RegExp, string, string])[] = [
   [/Permissions? ?Violation/i, 'unauthorized', 'give the user this permission'],
   [/Authorization|authentication/i, 'unauthorized', 'check user, password, token or credentials'],
@@ -35,7 +38,11 @@ const KINDS: readonly (readonly [RegExp, string, string])[] = [
   ],
 ];
 
-/** An error as stores have it. All that is not sorted counts as passing. @param outcome - of a call that had no answer */
+/**
+ * Converts a NATS error to a store error. Unrecognized errors count as temporary.
+ *
+ * @param outcome - the outcome to report if there was no response
+ */
 export function storeError(cause: unknown, outcome: Outcome): QuorateError {
   if (isQuorateError(cause)) return cause;
   const reason = reasonOf(cause);
@@ -52,12 +59,15 @@ export function isAnswer(error: unknown, kind: keyof typeof NUMBERS): boolean {
   return causesOf(error).some((cause) => NUMBERS[kind].some((number) => 'code' in cause && cause.code === number));
 }
 
-/** Whether the server had nobody to give a request to: the stream is missing, or its leader. */
+/** Whether the request had no responders, because the stream or its leader is missing. */
 export function hadNoResponders(error: unknown): boolean {
   return causesOf(error).some(({ name }) => name === 'NoResponders');
 }
 
-/** Whether a message to delete was gone already. Servers give all failed deletions one number, so their words must tell. */
+/**
+ * Whether a deletion failed because the message was already gone. All failed deletions share one code, so this checks
+ * the error text.
+ */
 export function wasGone(error: unknown): boolean {
   return causesOf(error).some(
     (cause) => !isQuorateError(cause) && /no message found|not found|EOF/.test(cause.message),

@@ -4,30 +4,30 @@ import { decodeKey, filterOf } from './keys.js';
 
 /** The first keys under a prefix. Some of them may have been deleted. */
 export interface Head {
-  /** In order. */
+  /** Sorted by key. */
   readonly keys: readonly string[];
-  /** Whether there are no others. */
+  /** Whether these are all the keys under the prefix. */
   readonly isAll: boolean;
-  /** All that was written up to this sequence is in it. */
+  /** The list reflects all writes up to this sequence. */
   readonly last: number;
 }
 
-/** How many keys of a prefix are remembered, if it has more, and of how many prefixes. */
+/** The cache limits: keys per prefix, and prefixes. Shorter listings are not cached. */
 const [MOST_KEYS, MOST_PREFIXES] = [1000, 64];
 
-/** How many new messages are read one by one. After that all keys are asked for. */
+/** How many new messages are read one by one before falling back to a full listing. */
 const MOST_NEWS = 100;
 
 /**
- * Finds the first keys under a prefix. The server can only name all, in no order. So the first ones of a long list are remembered, and
- * brought up to date with the messages since.
+ * Finds the first keys under a prefix. The server can only list all keys, unordered. So the start of a long list is
+ * cached, and updated from newer messages.
  */
 export class Heads {
   readonly #bucket: Bucket;
   readonly #state: (signal: AbortSignal, filter: string | null) => Promise<BucketState>;
   readonly #known = new Map<string, Head>();
 
-  /** @param state - as that of the bucket */
+  /** @param state - works like {@link Bucket.state} */
   constructor(bucket: Bucket, state: (signal: AbortSignal, filter: string | null) => Promise<BucketState>) {
     this.#bucket = bucket;
     this.#state = state;
@@ -40,9 +40,13 @@ export class Heads {
     return { keys: wanted.sort(), isAll: true, last };
   }
 
-  /** Some first keys under a prefix, or all. @param needsAll - whether what is remembered was too little */
+  /**
+   * Returns the first keys under a prefix, or all of them.
+   *
+   * @param needsAll - bypasses the cache, if it had too few keys
+   */
   async first(signal: AbortSignal, prefix: string, needsAll: boolean): Promise<Head> {
-    const { last } = await this.#state(signal, null); // a long list comes in pages, and the first may miss what the last has seen
+    const { last } = await this.#state(signal, null); // read this first: a listing's early pages may miss writes that its last page reflects
     const all = async (): Promise<Head> => ({ ...(await this.all(signal, prefix)), last });
     const known = this.#known.get(prefix);
     if (known === undefined || needsAll) return all();
@@ -58,7 +62,11 @@ export class Heads {
     return { keys: [...keys].sort(), isAll: false, last };
   }
 
-  /** @param gone - keys that had no entry after the head was read: if one is written again, that is news */
+  /**
+   * Caches the start of a long listing.
+   *
+   * @param gone - keys found deleted after the listing; if one is written again, it shows up as a new message
+   */
   remember(prefix: string, { keys, isAll, last }: Head, gone: ReadonlySet<string>): void {
     this.#known.delete(prefix);
     const left = keys.filter((key) => !gone.has(key));
@@ -67,7 +75,7 @@ export class Heads {
     this.#known.set(prefix, { keys: left.slice(0, MOST_KEYS), isAll: false, last });
   }
 
-  /** For a bucket that has lost data. */
+  /** Clears the cache after the bucket has lost data. */
   forget(): void {
     this.#known.clear();
   }

@@ -1,16 +1,19 @@
 import { encoder } from '../../../base/core/utf8.js';
 import { decoder } from '../entry.js';
-/** What a part of a subject may have without being encoded. */
+/** The characters that need no escaping in a subject token. */
 const PLAIN = /^[\w-]$/;
 
-/** A key as a part of a subject: `/` becomes `.`, so that the server can filter by it, and what subjects do not take `=` with two digits. */
+/**
+ * Encodes a key for use in a subject. `/` becomes `.`, so that the server can filter by segment. Disallowed bytes
+ * become `=` and two hex digits.
+ */
 export function encodeKey(key: string): string {
   return key.split('/').map(encodePart).join('.');
 }
 
-/** Any text as one part of a subject. */
+/** Encodes any string as a single subject token. */
 export function encodePart(part: string): string {
-  if (part === '') return '='; // subjects have no empty parts
+  if (part === '') return '='; // subject tokens cannot be empty
   const bytes = Array.from(encoder.encode(part), (byte) => {
     const character = String.fromCharCode(byte);
     return PLAIN.test(character) ? character : `=${byte.toString(16).padStart(2, '0')}`;
@@ -32,7 +35,7 @@ function byteOf(encoded: string): number {
   return encoded.length === 1 ? encoded.charCodeAt(0) : Number.parseInt(encoded.slice(1), 16);
 }
 
-/** The subjects among which all keys with a prefix are: those that agree up to its last `/`. */
+/** Returns a subject filter that covers all keys with a prefix. It matches the prefix only up to its last `/`. */
 export function filterOf(prefix: string): string {
   const end = prefix.lastIndexOf('/');
   return end < 0 ? '>' : `${encodeKey(prefix.slice(0, end))}.>`;

@@ -5,7 +5,7 @@ import { encoder } from '../../../base/core/utf8.js';
 import { decoder } from '../entry.js';
 import type { NatsOptions } from './connect.js';
 
-/** Who connects, as the client takes it. */
+/** The credentials, as the NATS client accepts them. */
 export type Login = Pick<Transport.ConnectionOptions, 'user' | 'pass' | 'token' | 'authenticator'>;
 
 /** @throws InvalidOptionError, which shows no secret */

@@ -4,42 +4,48 @@ import { unavailableError } from '../../../io/client/errors.js';
 import type { Bucket, BucketState } from './bucket.js';
 import type { NatsLink } from './connection.js';
 
-/** What an {@link Origin} is made with. */
+/** Options of {@link BucketIdentity}. */
 export interface OriginOptions {
   readonly link: NatsLink;
   readonly bucket: Bucket;
   readonly report: Report;
-  /** Is told when the bucket has lost what was written to it. */
+  /** Called when the bucket has lost data. */
   readonly onLoss: () => void;
 }
 
-/** What the name of the consumer begins with that marks a bucket. */
+/** The name prefix of the consumer that identifies a bucket. */
 const MARK = 'quorate-origin-';
 
-/** No key is encoded like this. */
+/** A subject token that no key encodes to. */
 const NO_KEY = '=none';
 
 /**
- * Tracks the identity and the last sequence of the bucket, to notice lost data: a recreated bucket restarts its sequences.
+ * Tracks the identity and the last sequence of the bucket, to notice lost data: a recreated bucket restarts its
+ * sequences.
  *
- * A bucket is told from its successor by the name of a consumer that never gets a message. That lives as long as the stream, in backups
- * too. The stream's own time of creation can change with a restart, and a key would make the server remember each gap after it.
+ * The identity is the name of a marker consumer that never receives a message. The consumer lives as long as the
+ * stream, and survives backups. The stream's own time of creation can change with a restart, and a key would make the
+ * server remember each gap after it.
  */
 export class Origin {
-  /** `undefined` if the user may not read or make consumers. */
+  /** The bucket's id, or `undefined` if the user may not list or create consumers. */
   id: string | undefined;
-  /** How many servers kept the bucket when it was last seen. */
+  /** The bucket's last known replica count. */
   replicas: number | undefined;
   readonly #options: OriginOptions;
   #created: string | undefined;
-  /** The sequence of the last write from here: who does not know it is behind. */
+  /** The sequence of this process's last write. A server that reports a lower sequence is stale. */
   #latest = 0;
 
   constructor(options: OriginOptions) {
     this.#options = options;
   }
 
-  /** Asks for the state of the bucket, and learns from it. @throws QuorateError with code `unavailable` if that is out of date */
+  /**
+   * Reads the bucket's state and checks it for data loss.
+   *
+   * @throws QuorateError with code `unavailable` if the state is stale
+   */
   async read(signal: AbortSignal, ask: () => Promise<BucketState>): Promise<BucketState> {
     const written = this.#latest;
     const state = await ask();
@@ -58,7 +64,7 @@ export class Origin {
     return state;
   }
 
-  /** Writes a message, and learns from its sequence. */
+  /** Writes a message, and checks its sequence for data loss. */
   async write(signal: AbortSignal, write: () => Promise<number | null>): Promise<number | null> {
     const written = this.#latest;
     const sequence = await write();
@@ -93,7 +99,10 @@ export class Origin {
     }
   }
 
-  /** The client can only list all about them, which waits for the leader of each. */
+  /**
+   * Lists consumer names with a raw request. The client can only list full details, which waits for each consumer's
+   * leader.
+   */
   #consumers(signal: AbortSignal): Promise<readonly string[]> {
     const { link, bucket } = this.#options;
     return link.run(signal, 'failed', async ({ connection, manager }) => {
@@ -105,7 +114,7 @@ export class Origin {
     });
   }
 
-  /** Processes that do this at once make the same consumer. */
+  /** Creates the marker consumer. Concurrent processes derive the same name, so they do not conflict. */
   async #mark(signal: AbortSignal, id: string): Promise<string> {
     const { link, bucket } = this.#options;
     await link.run(signal, 'failed', ({ manager }) =>

@@ -1,28 +1,35 @@
 import { QuorateError } from '../../../base/core/errors.js';
 import type { BucketState } from './bucket.js';
 
-/** How much of a bucket may be filled. The rest is for deletions, and for what other processes write at the same moment. */
+/**
+ * The fraction of a bucket that may be filled. The rest is reserved for deletions and for concurrent writes by other
+ * processes.
+ */
 const USABLE = 0.9;
 
-/** More than a message takes beside its key and its value. */
+/** An upper bound on a message's size beyond its key and value. */
 const OVERHEAD_BYTES = 256;
 
 /**
- * Keeps a bucket away from its `max_bytes`. There NATS 2.9 takes a small message and drops the oldest ones, although its discard policy
- * says that it should refuse the new one.
+ * Keeps a bucket below its `max_bytes`. At that limit, NATS 2.9 accepts a small message and drops the oldest messages,
+ * even though the discard policy says to reject the new one.
  */
 export class Room {
   /** Whether the bucket had a limit when it was last seen. */
   #isLimited = false;
   #bytesUnderWay = 0;
 
-  /** Learns whether the bucket has a limit. */
+  /** Records whether the bucket has a limit. */
   see(state: BucketState): BucketState {
     this.#isLimited = state.config.max_bytes > 0;
     return state;
   }
 
-  /** Writes so many bytes. With a limit that costs a look. @throws QuorateError with code `store-full` */
+  /**
+   * Runs a write if its bytes fit. If the bucket has a limit, this costs an extra request.
+   *
+   * @throws QuorateError with code `store-full`
+   */
   async use<Result>(bytes: number, look: () => Promise<BucketState>, write: () => Promise<Result>): Promise<Result> {
     if (!this.#isLimited) return write();
     const needed = (this.#bytesUnderWay += bytes + OVERHEAD_BYTES);

@@ -1,11 +1,12 @@
-/** Reads the first message from a sequence on; `null` for none. */
+/** Reads the first message at or after a sequence. Resolves with `null` if there is none. */
 type Next<Message> = (from: number) => Promise<Message | null>;
 
 /**
- * Finds the last message before a sequence on a server that reads only forwards. Takes one request if there is none, two if there is one, and
- * otherwise about twice the logarithm of its distance: however many messages there are before it.
+ * Finds the last message before a sequence, on a server that can only read forwards. Needs one request if there is no
+ * earlier message and two if there is one. Otherwise it needs about twice the logarithm of the distance, regardless of
+ * the number of messages.
  *
- * @returns `null` for none; `undefined` if the server has shown no message from that sequence on, so that it may be behind
+ * @returns `null` if there is none; `undefined` if the server has no message at or after `before`, and so may be stale
  */
 export async function lastBefore<Message extends { readonly sequence: number }>(
   next: Next<Message>,
@@ -18,7 +19,7 @@ export async function lastBefore<Message extends { readonly sequence: number }>(
     if (message.sequence >= before) return found;
     found = message;
   }
-  // There is none from `end` to `before`. The steps back grow until they would pass the middle.
+  // Invariant: no message lies in [`end`, `before`). Gallop backwards, then bisect once a step would pass the midpoint.
   for (let end = before, step = 2; found!.sequence + 1 < end; step *= 4) {
     const from = Math.max(end - step, Math.ceil((found!.sequence + end) / 2));
     const message = await next(from);

@@ -4,18 +4,21 @@ import { newIdentity } from '../../../io/driver/group.js';
 import { Bucket } from './bucket.js';
 import type { NatsLink } from './connection.js';
 
-/** All messages of a bucket live equally long, so that there is one for each of these TTLs, in seconds: a session gets the next longer one. */
+/**
+ * The supported TTLs, in seconds. A TTL applies to a whole bucket, so there is one bucket per TTL, and a session's TTL
+ * is rounded up.
+ */
 const TTLS = [1, 2, 5, 10, 15, 20, 30, 60, 120, 300, 600, 1800, 3600, 21_600, 86_400];
 
-/** Up to so many sessions are asked for one by one. For more, their buckets are listed. */
+/** Up to this many sessions are checked individually. For more, their buckets are listed. */
 const FEW = 4;
 
-/** A session that was opened here. */
+/** A session that this process opened. */
 export interface OpenSession {
-  /** Begins with its TTL in seconds. */
+  /** Starts with the session's TTL in seconds. */
   readonly id: string;
   readonly ttlMs: number;
-  /** Of its bucket. */
+  /** The configuration of the session's bucket. */
   readonly config: StreamConfig;
 }
 
@@ -40,7 +43,7 @@ export class Sessions {
     return { id, ttlMs: seconds * 1000, config };
   }
 
-  /** Resolves with false when it has ended. */
+  /** Renews a session. Resolves with `false` if it has ended. */
   async renew(signal: AbortSignal, id: string): Promise<boolean> {
     const bucket = this.#bucket(secondsOf(id));
     const message = await bucket.last(signal, id);
@@ -56,7 +59,7 @@ export class Sessions {
     return (await this.#bucket(secondsOf(id)).last(signal, id)) !== null;
   }
 
-  /** Those of some sessions that have ended. */
+  /** Returns the subset of `ids` whose sessions have ended. */
   async ended(signal: AbortSignal, ids: ReadonlySet<string>): Promise<ReadonlySet<string>> {
     const all = [...ids];
     const ttls = all.length <= FEW ? [] : [...new Set(all.map(secondsOf))];

@@ -5,16 +5,19 @@ import { MAX_BYTES } from '../embedded/write.js';
 
 const MIB = 1024 ** 2;
 
-/** What a member takes without any data. */
+/** The heap that a member uses without any data. */
 const PROGRAM_BYTES = 16 * MIB;
 
-/** Makes a function that measures how far this process is from using three quarters of its heap. Garbage counts as used. */
+/**
+ * Returns a function that measures the bytes left until this process uses three quarters of its heap. Garbage counts as
+ * used.
+ */
 export function heapRoom(): HeapRoom {
   const usable = usableHeapBytes();
   return () => usable - getHeapStatistics().used_heap_size;
 }
 
-/** The default of `maxBytes`: a quarter of what a heap has for data. */
+/** The default of `maxBytes`: a quarter of the heap that is available for data. */
 export function defaultMaxBytes(heap: Heap = ownHeap()): number {
   const quarter = Math.floor((oldSpaceOf(heap) - PROGRAM_BYTES) / 4 / MIB) * MIB;
   return Math.min(Math.max(quarter, MIB), MAX_BYTES);

@@ -63,7 +63,7 @@ export function connectPostgres(options: PostgresOptions): Promise<CoordinationS
   return openOn(options, (settings) => poolOf(options, settings));
 }
 
-/** The same store on connections that other engines use too. They stay open. */
+/** Like {@link connectPostgres}, on connections shared with other engines. Closing the store leaves them open. */
 export function postgresStoreOn(connections: Connections, options: PostgresOptions): Promise<CoordinationStore> {
   return openOn(options, async (settings) => listeningPool(connections, settings));
 }

@@ -2,15 +2,18 @@ import { PostgresClient, type Postgres, type PostgresClientOptions } from '../..
 import { postgresError } from '../../../io/sql/postgres-errors.js';
 import type { Pool } from './statements.js';
 
-/** How {@link createPool} connects. */
+/** Options of {@link createPool}. */
 export interface PoolOptions extends PostgresClientOptions {
   readonly maxConnections: number;
-  /** The channel of the hints. */
+  /** The `NOTIFY` channel for change hints. */
   readonly channel: string;
   readonly hint: (message: string) => void;
 }
 
-/** Connections by the package `postgres`, each opened when it is needed: one listens, one renews if there are three, the others do the rest. */
+/**
+ * Creates a pool of lazily opened `postgres` connections. One listens for hints, one renews sessions (if at least three
+ * are allowed), and the rest run other statements.
+ */
 export function createPool(postgres: Postgres, options: PoolOptions): Pool {
   const { maxConnections, channel, hint, report } = options;
   const usual = new PostgresClient(postgres, { ...options, prepares: true }, Math.max(maxConnections - 2, 1));
@@ -34,7 +37,8 @@ export function createPool(postgres: Postgres, options: PoolOptions): Pool {
     urgentQuery: (text, values, signal) => {
       const own = urgent.query(text, values, signal);
       if (urgent === usual || urgent.isConnected) return own;
-      // The server may take no further connection, and the usual ones may be busy. Renewing twice does no harm.
+      // Try both pools: the server may reject a new connection, and the main pool may be busy. Renewing twice is
+      // harmless.
       return Promise.any([own, usual.query(text, values, signal)]).catch(() => own);
     },
     listen() {

@@ -33,7 +33,7 @@ export class PostgresEngine implements StoreEngine {
     return this.#tables.cluster;
   }
 
-  /** Creates what is missing in the database. @throws QuorateError */
+  /** Creates any missing tables and functions. @throws QuorateError */
   prepare(): Promise<void> {
     return this.#tables.prepare();
   }
@@ -70,7 +70,7 @@ export class PostgresEngine implements StoreEngine {
   }
 
   async get(key: string, signal?: AbortSignal): Promise<Entry | null> {
-    const { entries } = await this.#list([key, `${key}\u0001`], 1, signal); // a NUL is in no key
+    const { entries } = await this.#list([key, `${key}\u0001`], 1, signal); // keys never contain NUL, so this range is one key
     return entries[0] ?? null;
   }
 
@@ -80,13 +80,13 @@ export class PostgresEngine implements StoreEngine {
 
   async #list(range: KeyRange, limit: number | undefined, signal: AbortSignal | undefined): Promise<Listing> {
     const rows = await this.#call('read', 'list', [...range, limit === undefined ? null : BigInt(limit)], signal);
-    const entries = rows.filter((row) => row['key'] !== null).map(entryOf); // a row without a key says that there is none
+    const entries = rows.filter((row) => row['key'] !== null).map(entryOf); // an empty result is one row with a null key
     return { entries, revision: this.#tables.noteRevision(rows[0]!['store_revision']) };
   }
 
   async count(prefix: string, signal?: AbortSignal): Promise<number> {
     const keys = `SELECT count(*) AS keys FROM "${this.#settings.schema}".entries WHERE key >= $1 AND key < $2`;
-    // As a write: it waits for the table while it is planned.
+    // Treated as a write, because planning the statement can block on a table lock.
     const [row] = await this.#tables.select('write', `SELECT * FROM (${keys}) AS counted`, rangeOf(prefix), signal);
     return Number(row!['keys']);
   }
@@ -138,7 +138,7 @@ export class PostgresEngine implements StoreEngine {
     return this.#lookout.changed(prefix, revision, signal);
   }
 
-  /** Takes a notification of the server. */
+  /** Handles a change notification from the server. */
   hint(message: string): void {
     this.#lookout.hint(message);
   }

@@ -7,18 +7,18 @@ import { forCall } from '../../../io/sql/share.js';
 import type { PoolOptions } from './connections.js';
 import type { LateQuery, Pool, PostgresQuery } from './statements.js';
 
-/** A pool of the application. It gives no hints, and stays open. */
+/** Wraps the application's query function as a pool. It delivers no hints, and `close` does nothing. */
 export function ownPool(query: PostgresQuery): Pool {
   return { query, urgentQuery: query, listen: () => {}, close: async () => {} };
 }
 
-/** As {@link ownPool}, on the connections of a database. @throws InvalidOptionError */
+/** Like {@link userPool}, for a `Database`. @throws InvalidOptionError */
 export function databasePool(database: Database): Pool {
   const lateQuery = queryOf(database);
   return { ...ownPool(lateQuery), lateQuery };
 }
 
-/** As {@link databasePool}, with hints. After a lost connection, watches poll until the next watch begins. */
+/** Like {@link databasePool}, with hints. After a lost connection, watches poll until the next watch begins. */
 export function listeningPool(
   { database, listen }: Connections,
   { channel, hint }: Pick<PoolOptions, 'channel' | 'hint'>,
@@ -26,7 +26,7 @@ export function listeningPool(
   let listening: Promise<() => Promise<unknown>> | undefined;
   let isOpen = true;
   const stop = (): void => {
-    listening?.then((end) => end()).catch(() => {}); // calls report a server that is away
+    listening?.then((end) => end()).catch(() => {}); // regular calls report an unreachable server
     listening = undefined;
   };
   return {
@@ -51,16 +51,16 @@ export function queryOf(database: Database): LateQuery {
   return (text, values, signal) =>
     forCall(database, signal)
       .connection(async (query, discard) => {
-        signal.throwIfAborted(); // it may have waited long for the connection
+        signal.throwIfAborted(); // the wait for a connection may have been long
         try {
           return withWrittenNames(await query(text, Array.isArray(values) ? values : values()));
         } catch (error) {
-          if (isReadOnly(error)) discard(); // the next one may lead to a new primary
+          if (isReadOnly(error)) discard(); // a new connection may reach the new primary
           throw error;
         }
       })
       .catch((error: unknown) => {
-        // That code says that nothing happened, which holds only inside a transaction.
+        // Unwrap `database-unavailable`: it claims that nothing happened, which is true only inside a transaction.
         throw isQuorateError(error, 'database-unavailable') ? error.cause : error;
       });
 }

@@ -1,14 +1,17 @@
 import { MICROS } from '../../../io/sql/time.js';
 
-/** The form of the tables. Functions of a later form get other names: programs of both may run side by side. */
+/**
+ * The schema version. A later version must give its functions new names, because both versions may run side by side.
+ */
 export const FORMAT = 1;
 
 /**
- * One statement that creates the tables and functions unless they are there. When processes start at once, it fails for all but one, which
- * have to run it again.
+ * Returns one statement that creates the tables and functions if they are missing. If several processes run it
+ * concurrently, all but one fail and must retry.
  *
- * Each write locks the row of `store` until it commits, so that revisions become visible in their order: with a sequence a higher one
- * could be there first, and a lock would have two owners. Each statement of a function sees what was committed before it began.
+ * Each write locks the row in `store` until it commits, so that revisions become visible in order. With a sequence, a
+ * higher revision could appear first, and a lock would have two owners. Each statement in a function sees everything
+ * committed before that statement began.
  */
 export function creation(schema: string, lockTimeoutMs: number): string {
   return `DO $creation$ BEGIN
@@ -25,8 +28,9 @@ END $creation$`;
 }
 
 /**
- * One statement that gives tables without identities theirs, for the role that owns them. It holds up others for a moment at most, and does
- * nothing when it cannot, as on a busy table: a write that needs it tries again, and says so. The format stays: programs that know no identities work on.
+ * Returns one statement with which the tables' owner adds a missing replica identity and store id. It blocks other
+ * clients only briefly, and does nothing on failure, such as a busy table: a write that needs the upgrade retries it
+ * and reports the problem. `FORMAT` is unchanged, so older versions keep working.
  */
 export function upgrade(schema: string): string {
   return `DO $upgrade$ BEGIN
@@ -40,8 +44,8 @@ END $upgrade$`;
 }
 
 /**
- * A table in a publication cannot be updated without a replica identity. The comment tells this store from one that is made in its place; it
- * stays through dumps and upgrades of the server, which the server's own id does not.
+ * A table in a publication cannot be updated without a replica identity. The table comment holds an id that
+ * distinguishes this store from a replacement. Unlike the server's own id, it survives dumps and server upgrades.
  */
 function identities(schema: string): string {
   return `
@@ -51,7 +55,9 @@ function identities(schema: string): string {
   END IF;`;
 }
 
-/** Revisions begin at the clock, so that tokens are higher than those of a store that this one replaces. */
+/**
+ * Revisions start at the current time in microseconds, so that tokens exceed those of any store that this one replaces.
+ */
 function tables(schema: string): string {
   return `
   CREATE TABLE "${schema}".store (format int NOT NULL, revision bigint NOT NULL);

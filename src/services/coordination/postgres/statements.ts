@@ -25,24 +25,24 @@ export type PostgresQuery = (
   signal: AbortSignal,
 ) => PromiseLike<readonly PostgresRow[]>;
 
-/** Gives the parameters of a statement as late as possible, so that a batch leaves out writes that were given up. */
+/** Computes a statement's parameters just before it is sent, so that a batch can omit aborted writes. */
 export type LateValues = () => PostgresValue[];
 
-/** A {@link PostgresQuery} that can ask for the parameters once it has a connection. */
+/** A {@link PostgresQuery} that can compute its parameters after it has acquired a connection. */
 export type LateQuery = (
   text: string,
   values: PostgresValue[] | LateValues,
   signal: AbortSignal,
 ) => Promise<readonly PostgresRow[]>;
 
-/** How statements reach the server. */
+/** The connections on which a store runs its statements. */
 export interface Pool {
   readonly query: PostgresQuery;
-  /** For renewals, which must not wait behind other statements. */
+  /** Runs session renewals, which must not queue behind other statements. */
   readonly urgentQuery: PostgresQuery;
-  /** Replaces both, in a pool that lends connections. */
+  /** If present, used instead of `query` and `urgentQuery`. Provided by pools that check out connections. */
   readonly lateQuery?: LateQuery;
-  /** Begins to give hints, where it can. */
+  /** Starts listening for change hints, if the pool supports that. */
   listen(): void;
   close(): Promise<void>;
 }
@@ -51,44 +51,48 @@ export interface Pool {
 export interface PostgresSettings extends ServerSettings {
   readonly pool: Pool;
   readonly schema: string;
-  /** Whether the user gave the schema. */
+  /** Whether the user set the `schema` option. */
   readonly isNamed?: boolean;
   readonly pollMs: number;
-  /** Gets settings of the server that put its data at risk. */
+  /** Receives warnings about server settings that put data at risk. */
   readonly log?: LogOptions['log'];
 }
 
-/** A `read` ends on the server in any case. A `write` or `renewal` may wait there without a limit. */
+/** A `read` always finishes on the server. A `write` or `renewal` may block there indefinitely. */
 export type StatementKind = 'read' | 'write' | 'renewal';
 
 /** Runs a statement as part of a call. Rejects with the error of the driver. */
 export type Send = (text: string, values?: LateValues) => Promise<readonly PostgresRow[]>;
 
-/** The pauses after the server gave up a statement because of others. */
+/** The backoff after the server aborts a statement because of a concurrent transaction. */
 const COLLISIONS = { backoffMs: 2, maxBackoffMs: 50 };
 
-/** Shares of the time of a call. The server ends a wait for a lock after the first, so a statement is stuck after the second. */
+/**
+ * Fractions of the call timeout. The server ends lock waits at `LOCK_SHARE`, so a statement still running at
+ * `STUCK_SHARE` is stuck.
+ */
 const [LOCK_SHARE, STUCK_SHARE] = [0.8, 0.9];
 
 /** The longest `lock_timeout`, in milliseconds. */
 const MAX_MS = 2 ** 31 - 1;
 
-/** What `lock_timeout` does not end: waiting for a standby, for the disk, or for a table while the statement is planned. */
+/** Finds waits that `lock_timeout` does not end: for a standby, for the disk, or for a table lock during planning. */
 const STUCK = `SELECT wait_event FROM pg_stat_activity
   WHERE datname = current_database() AND state = 'active' AND query ~ $1 AND wait_event ~* '^(SyncRep|WAL|relation)'
     AND query_start < clock_timestamp() - $2::text::interval LIMIT 1`;
 
 /**
- * The calls of a store, and what they leave on the server. A statement goes on there when its connection is closed, and cancelling it is
- * not safe: a commit that waits for a standby would become visible, and be lost in a failover. So the server limits waits for locks, and no
- * further write is sent while one is stuck in another way.
+ * Runs a store's statements, and keeps abandoned ones from piling up on the server. A statement keeps running after its
+ * connection closes, and cancelling it is unsafe: a commit that waits for a standby would become visible, and be lost
+ * in a failover. So the server times out lock waits, and no new write is sent while a write is stuck for another
+ * reason.
  */
 export class Statements {
   /** The `lock_timeout` of statements, in milliseconds. */
   readonly lockTimeoutMs: number;
   readonly calls: EngineCalls;
   readonly #settings: PostgresSettings;
-  /** Whether a call was given up since the server was last asked for stuck statements. */
+  /** Whether a call has been aborted since the last check for stuck statements. */
   #mayBeStuck = false;
 
   constructor(settings: PostgresSettings) {
@@ -98,7 +102,7 @@ export class Statements {
     this.lockTimeoutMs = Math.min(Math.ceil(timeoutMs * LOCK_SHARE), MAX_MS);
   }
 
-  /** Makes one call of some statements. @throws QuorateError as of `CoordinationStore` */
+  /** Runs one or more statements as a single call. @throws QuorateError with one of the codes of `CoordinationStore` */
   run<Result>(
     kind: StatementKind,
     signal: AbortSignal | undefined,
@@ -107,7 +111,7 @@ export class Statements {
     return this.calls.run(signal, (until) => this.runWithin(kind, until, work));
   }
 
-  /** As `run`, on behalf of calls that are already open. */
+  /** Like `run`, for calls that have already started and have their own timeout. */
   async runWithin<Result>(
     kind: StatementKind,
     until: AbortSignal,
@@ -131,7 +135,10 @@ export class Statements {
     }
   }
 
-  /** Asks for stuck statements, also those of other processes: each that starts would add one. Resolves with what one waits for, or `null`. */
+  /**
+   * Looks for stuck statements, including those of other processes, since each new process would otherwise add one.
+   * Resolves with a wait event, or `null`.
+   */
   async findStuck(send: Send): Promise<string | null> {
     const { schema, callTimeoutMs } = this.#settings;
     const age = `${Math.min(Math.ceil(callTimeoutMs * STUCK_SHARE), MAX_MS)} ms`;
@@ -147,14 +154,14 @@ export class Statements {
     throw new QuorateError('unavailable', `PostgreSQL: an earlier write still waits for ${event}; ${remedy}`);
   }
 
-  /** Rejects calls under way and later ones, and ends the connections. */
+  /** Rejects in-flight and future calls, and closes the connections. */
   async close(): Promise<void> {
     this.calls.close();
     await this.#settings.pool.close();
   }
 }
 
-/** The first row of a view that operators may hide. */
+/** Returns a query's first row, or `undefined` if permission is denied. Operators may hide system views. */
 export async function ifAllowed(asking: Promise<readonly PostgresRow[]>): Promise<PostgresRow | undefined> {
   const sorted = asking.catch((error: unknown) => Promise.reject(postgresError(error)));
   return (await unlessRefused('unauthorized', sorted))?.[0];

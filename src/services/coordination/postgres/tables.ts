@@ -17,30 +17,38 @@ import {
   type StatementKind,
 } from './statements.js';
 
-/** How far the revision is set beyond the highest one seen when writes were lost: other processes may have seen higher ones. */
+/**
+ * How far the revision jumps past the highest seen after a data loss. Other processes may have seen higher revisions.
+ */
 const LEAP = 1_000_000n;
 
-/** Those who stream without a database are standbys; the others are subscribers. */
+/**
+ * Finds settings that risk data loss. Replication connections without a database are standbys; the rest are logical
+ * subscribers.
+ */
 const RISKS = `SELECT current_setting('fsync') = 'off' AS skips_disk,
   current_setting('synchronous_standby_names') = '' AND EXISTS (
     SELECT FROM pg_stat_replication JOIN pg_stat_activity USING (pid) WHERE datid IS NULL
   ) AS skips_standby`;
 
 /**
- * A restore takes the revision back, so the first write of a process raises it to the clock. Compatibility: a store that
- * began counting at 1 is left alone, since its tokens may be kept in 32-bit columns.
+ * A restore rolls the revision back, so a process's first write raises it to the current time in microseconds.
+ * Compatibility: a store that began counting at 1 is left alone, since its tokens may be kept in 32-bit columns.
  */
 const raisingToClock = (schema: string, lockTimeoutMs: number, condition: string): string => `WITH raised AS (
   UPDATE "${schema}".store SET revision = ${MICROS.postgres} WHERE revision BETWEEN ${2 ** 32} AND ${MICROS.postgres} AND ${condition}
     AND set_config('lock_timeout', '${lockTimeoutMs}', true) IS NOT NULL RETURNING 1)`;
 
-/** The tables of a store, and what is known of their server. A statement runs only on that server: another one is examined first. */
+/**
+ * Access to a store's tables. Statements are pinned to a known server incarnation: after a change, the server is
+ * checked again before they run.
+ */
 export class Tables {
   /** The id that the tables got when they were created or upgraded. */
   cluster: string | undefined;
   readonly #settings: PostgresSettings;
   readonly #statements: Statements;
-  /** Changes when the server restarts, when another one takes over, and when the tables are made again. */
+  /** An SQL expression whose value changes on a server restart, on a failover, and when the tables are recreated. */
   readonly #incarnationSql: string;
   #incarnation: string | undefined;
   /** The incarnation whose revision this process has raised to the clock. */
@@ -59,10 +67,10 @@ export class Tables {
   }
 
   /**
-   * Runs a `SELECT` with a durable commit, and with the time limit of the call as its lock timeout. The statement must not have a `WHERE`.
-   * An empty result comes back as one row with `null` in each column.
+   * Runs a `SELECT` with a durable commit, and with a lock timeout derived from the call timeout. The statement must
+   * not have a `WHERE`. An empty result comes back as one row with `null` in each column.
    *
-   * @throws QuorateError as of `CoordinationStore`
+   * @throws QuorateError with one of the codes of `CoordinationStore`
    */
   select(
     kind: StatementKind,
@@ -73,7 +81,7 @@ export class Tables {
     return this.calls.run(signal, (until) => this.selectWithin(kind, select, values.length, () => [...values], until));
   }
 
-  /** As `select` with `count` parameters, on behalf of calls that are already open. */
+  /** Like `select` with `count` parameters, for calls that have already started and have their own timeout. */
   selectWithin(
     kind: StatementKind,
     select: string,
@@ -82,10 +90,10 @@ export class Tables {
     until: AbortSignal,
   ): Promise<readonly PostgresRow[]> {
     const isKnown = `${this.#incarnationSql} = $${count + 1}`;
-    // `OFFSET 0` keeps the planner from merging the parts: the first must have run before the second begins.
-    // Only a warning says that the wait for a standby was cancelled. Some drivers read all bytes as hex.
-    // The functions keep their plans, so one that was made for a small table must not scan it. JIT would then compile
-    // each scan of `store`, which has no index.
+    // `OFFSET 0` keeps the planner from merging the subqueries, so that the settings apply before the statement runs.
+    // Warnings are enabled because only a warning reveals a cancelled wait for a standby. Some drivers parse all
+    // `bytea` as hex. Sequential scans are off because functions cache their plans, even those made while a table was
+    // small. JIT is off because it would then compile each scan of `store`, which has no index.
     const textOf = (
       raises: boolean,
     ): string => `${raises ? raisingToClock(this.#settings.schema, this.#statements.lockTimeoutMs, isKnown) : ''} SELECT server.incarnation, result.* FROM (
@@ -116,14 +124,17 @@ export class Tables {
     });
   }
 
-  /** Takes note of a revision in an answer. Drivers give a `bigint` of the server as a text, as a number or as it is. */
+  /**
+   * Parses a revision from a result, and tracks the highest. Drivers return an SQL `bigint` as a string, a number or a
+   * bigint.
+   */
   noteRevision(value: unknown): bigint {
     const revision = BigInt(value as string | number | bigint);
     if (revision > this.#highest) this.#highest = revision;
     return revision;
   }
 
-  /** Creates or upgrades the tables, and examines their server; once for all who ask meanwhile. @throws QuorateError */
+  /** Creates or upgrades the tables and checks the server, once for all concurrent callers. @throws QuorateError */
   prepare(): Promise<void> {
     return (this.#preparing ??= this.#statements
       .run('read', undefined, (send) => this.#prepare(send))
@@ -142,7 +153,7 @@ export class Tables {
     let store = await this.#readStore(send);
     if (store['may_upgrade'] === true) store = await send(upgrade(schema)).then(() => this.#readStore(send));
     const cluster = /^quorate store (\S+)$/.exec(String(store['comment']))?.[1];
-    // New tables begin at the clock, so their revision does not show the loss.
+    // New tables start their revision at the current time, so the revision alone does not reveal the loss.
     const isReplaced = isMissing || (cluster !== undefined && this.cluster !== undefined && cluster !== this.cluster);
     if (seen > 0n && (isReplaced || BigInt(store['revision'] as string) < seen)) await this.#leap(send, seen);
     await this.#warnOfRisks(send);

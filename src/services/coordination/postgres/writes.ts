@@ -7,7 +7,10 @@ import { sendTogether, type Call } from '../sql/together.js';
 import type { PostgresRow, PostgresSettings, PostgresValue } from './statements.js';
 import type { Tables } from './tables.js';
 
-/** How many writes share a statement, and the size of their values. Other processes wait while it runs. */
+/**
+ * The limits on the writes per statement and on the total size of their values. Other processes wait while a statement
+ * runs.
+ */
 const MAX_WRITES = 100;
 const MAX_WRITE_BYTES = 1024 ** 2;
 
@@ -23,7 +26,7 @@ interface Write {
 type WriteCall = Call<PostgresRow> & { readonly write: Write };
 
 /**
- * The writes of one store. A transaction holds the lock of all writers until its commit is on disk, so the server cannot
+ * Batches a store's writes. A transaction holds the global write lock until its commit is on disk, so the server cannot
  * group commits. Instead one statement is in flight, and the writes that arrive meanwhile share the next.
  */
 export class Writes {
@@ -40,7 +43,10 @@ export class Writes {
     });
   }
 
-  /** Resolves with `refusal` and the new `revision`. For an enqueue that is `place`, beside the previous entry's columns. */
+  /**
+   * Resolves with a row that has `refusal` and the new `revision`. For an enqueue, the new revision is in `place`, and
+   * the other columns describe the previous entry.
+   */
   run(write: Write, given: AbortSignal | undefined): Promise<PostgresRow> {
     return this.#tables.calls.run(given, (signal) => {
       const result = deferred<PostgresRow>();
@@ -57,11 +63,11 @@ export class Writes {
     const text = prepared(batched(this.#schema));
     const rows = await this.#tables.selectWithin('write', text, 1, () => [jsonOf(calls)], signal);
     const byCall = new Map(rows.map((row) => [Number(row['at']), row]));
-    return calls.map((_, at) => byCall.get(at) ?? {}); // a call without a row was given up
+    return calls.map((_, at) => byCall.get(at) ?? {}); // an aborted call has no row
   }
 }
 
-/** The statement for one write, which is cheaper to plan than {@link batched}. */
+/** The statement for one write, which is cheaper to plan than {@link batchSql}. */
 function single(schema: string, { key, value, conditions, queue }: Write): [string, PostgresValue[]] {
   const { session = null, ifRevision, guard } = conditions;
   if (queue !== undefined) {
@@ -77,7 +83,10 @@ function single(schema: string, { key, value, conditions, queue }: Write): [stri
   return [text, [key, value, session, ...checks]];
 }
 
-/** Applies the writes of {@link jsonOf} in order. The subquery reads `at`, so that equal writes never share a cached result. */
+/**
+ * Applies the writes of {@link encodeWrites} in order. The subquery reads `at`, so that equal writes never share a
+ * cached result.
+ */
 function batched(schema: string): string {
   return `SELECT done.at, done.refusal, done.revision AS place, before.key, before.value,
       coalesce(before.revision, done.revision) AS revision
@@ -94,7 +103,7 @@ function batched(schema: string): string {
     ) AS before ON true`;
 }
 
-/** The writes whose callers still wait. */
+/** Encodes the writes as JSON, omitting aborted calls. */
 function jsonOf(calls: readonly WriteCall[]): string {
   const rows = calls.map(({ write: { key, value, conditions, queue } }, at) => ({
     at,

@@ -9,7 +9,10 @@ import { checkOwnerOptions, Queue, type OwnerOptions, type Turn } from './queue.
 
 const REVISION = /^\d{1,24}$/;
 
-/** The places of waits that failed, which the store may still have. The next wait deletes them first, or its process would count twice. */
+/**
+ * The keys of failed waits, which may still be in the store. The next wait deletes them first, so that this process is
+ * not counted twice.
+ */
 const givenUp = new WeakMap<CoordinationStore, Set<string>>();
 
 /**
@@ -22,7 +25,7 @@ export class Barrier {
   readonly #store: CoordinationStore;
   readonly #parties: number;
   readonly #places: Queue;
-  /** Its value is the revision of the last place that may go on. It stays when the processes are gone. */
+  /** The key that holds the revision of the last arrival allowed to pass. It outlives the processes. */
   readonly #gate: string;
 
   /**
@@ -83,14 +86,14 @@ export class Barrier {
     void place.release();
   }
 
-  /** Lets all places up to a revision go on, unless another process was faster. */
+  /** Lets all arrivals up to a revision pass, unless another process has moved the gate first. */
   async #open(last: bigint, ifRevision: bigint, signal: AbortSignal): Promise<void> {
     const put = (): Promise<bigint> => this.#store.put(this.#gate, `${last}`, { ifRevision, signal });
     await unlessRefused('conflict', retryCall(this.#store, signal, put));
   }
 }
 
-/** Waits until a key has another revision than the one that is known; `0n` for none. */
+/** Waits until a key's revision differs from `known`, where `0n` means that the key does not exist. */
 async function untilChanged(store: CoordinationStore, key: string, known: bigint, options: CallOptions): Promise<void> {
   for await (const event of store.watch(key, options)) {
     if (event.type !== 'resync') return;

@@ -13,7 +13,7 @@ import { runInStore, type Grant, type Place } from './grant.js';
 import { QueueLock } from './queue-lock.js';
 import { checkOwnerOptions, Queue, type Holder, type OwnerOptions } from './queue.js';
 
-/** The pause of `run` between two terms, in milliseconds, so that work that always throws does not spin. */
+/** The delay between two terms of `run`, in milliseconds, so that work that always throws does not spin. */
 const BETWEEN_TERMS_MS = 1000;
 
 /**
@@ -73,7 +73,7 @@ export class Election {
     }
   }
 
-  /** Campaigns, does the work, and releases the leadership when that has stopped. */
+  /** Campaigns, runs the work, and releases the leadership once the work has stopped. */
   async #serveTerm(work: (grant: Grant) => unknown, stop: AbortSignal): Promise<void> {
     const { store } = this.#queue;
     const place = (await this.#lock.lock({ signal: stop })) as Place;
@@ -106,7 +106,7 @@ export class Election {
     const { signal: resigned } = this.#resignation;
     const grant = await withAnySignal([given, resigned], (signal) => this.#lock.lock({ ...options, signal }));
     this.#leadership = grant;
-    if (resigned.aborted) void grant.release(); // in the moment in which it was won
+    if (resigned.aborted) void grant.release(); // resigned just as the election was won
     resigned.throwIfAborted();
     return grant;
   }
@@ -131,7 +131,7 @@ export class Election {
     const signal = signalOf('observe', options, this.#queue.logging);
     const { store, prefix } = this.#queue;
     let behind: Holder[] = [];
-    // New candidates stand behind the known ones, so the next of these leads if it is still there.
+    // New candidates queue behind the known ones, so the next known candidate is the leader if its key still exists.
     const find = async (): Promise<Holder | null> => {
       const next = behind.at(-1);
       const isThere = next !== undefined && (await store.get(next.key, { signal }))?.revision === next.token;

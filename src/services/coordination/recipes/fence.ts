@@ -25,7 +25,7 @@ export interface FenceState {
   readonly highest: string;
 }
 
-/** So many digits have all tokens of 64 bits, and a few more. */
+/** Allows enough digits for any 64-bit token, with some margin. */
 const TOKEN = /^\d{1,24}$/;
 
 /**
@@ -79,7 +79,7 @@ export class Fence {
     if (this.#engine !== null && engine !== this.#engine) throw foreignToken(token, engine, this.#engine);
     const isOther = cluster !== undefined && this.#cluster !== undefined && cluster !== this.#cluster;
     if (isOther) throw foreignToken(token, `${engine} cluster ${cluster}`, `${engine} cluster ${this.#cluster}`);
-    const newest = isShared ? this.#exclusive : this.#highest; // readers are no rivals of each other
+    const newest = isShared ? this.#exclusive : this.#highest; // readers do not fence each other out
     if (token < newest) throw staleToken(token, newest);
     this.#engine = engine;
     this.#cluster ??= cluster;
@@ -88,7 +88,7 @@ export class Fence {
   }
 }
 
-/** Each queue counts its own tokens, so it stands for the engine of a job. */
+/** Each job queue has its own token sequence, so the queue's name serves as the engine. */
 function toFenced(request: Parameters<Fence['check']>[0]): Fenced {
   const isJob = 'queue' in request && Number.isSafeInteger(request.token);
   return isJob ? { engine: `queue ${request.queue}`, token: BigInt(request.token) } : (request as Fenced);

@@ -50,42 +50,42 @@ export interface Grant extends Guard, AsyncDisposable {
   release(): Promise<void>;
 }
 
-/** Where the tokens of a store are from, as a `Fence` checks it. */
+/** Returns the `engine` and `cluster` fields by which a `Fence` identifies a token's issuer. */
 export function originOf({ engine, cluster }: Pick<Fenced, 'engine' | 'cluster'>): Pick<Fenced, 'engine' | 'cluster'> {
   return cluster === undefined ? { engine } : { engine, cluster };
 }
 
-/** Who has a place. */
+/** The store and session that own a ticket. */
 export interface Owner {
   readonly store: CoordinationStore;
   readonly session: Session;
-  /** Gets the loss of the place, and a release that keeps failing. */
+  /** Receives an error if the ticket is lost, or if its release keeps failing. */
   readonly report: Report;
 }
 
-/** The event of a lock that is in danger or lost, or cannot be released. */
+/** The log message for a lock that is at risk, is lost, or cannot be released. */
 export const LOCK_FAILED = 'a lock of the store failed';
 
-/** Calls the functions that run under the locks of a store. */
+/** Wraps the callbacks that run under a store's locks. */
 export interface Supervisor {
   run<Result>(place: Place, action: () => Result | Promise<Result>): Promise<Result>;
 }
 
-/** Only the store of an app has one. */
+/** Only a store that belongs to an app has a supervisor. */
 export const supervisors = /* @__PURE__ */ new WeakMap<CoordinationStore, Supervisor>();
 
-/** A place in a queue, or a lock: a key of its own that goes with a session. */
+/** An entry in a lock's queue, waiting or granted: a unique key that is attached to a session. */
 export class Place implements Grant {
   readonly key: string;
   readonly token: bigint;
   readonly isShared: boolean = false;
   readonly #owner: Owner & Holding;
-  /** As it was when the token was given: the servers may be replaced. */
+  /** The cluster id when the token was issued. The store's may change if the servers are replaced. */
   readonly #cluster: string | undefined;
-  /** Made when it is first read: most locks are released without, and a signal would take a tenth of their time. */
+  /** Created lazily: most locks are released without reading `signal`, which would add a tenth to their cost. */
   #lost: AbortController | null = null;
   #unlink: Cancel | null = null;
-  /** When its key was found to be deleted. */
+  /** When the key's deletion was detected. */
   #deletedAt = Infinity;
   #release: { readonly at: number; readonly wasLost: boolean; readonly done: Promise<void> } | null = null;
 
@@ -137,7 +137,7 @@ export class Place implements Grant {
     this.#owner.report(error);
   }
 
-  /** What a `Fence` checks. */
+  /** Returns the fields that a `Fence` checks. */
   toJSON(): Fenced {
     return { ...originOf(this), token: String(this.token), isShared: this.isShared };
   }
@@ -147,7 +147,7 @@ export class Place implements Grant {
     try {
       session.requireValid();
     } catch {
-      // Now the loss is reported, even if the work under the lock has kept all timers from firing.
+      // The check itself reports the loss, even if the work under the lock has kept all timers from firing.
     }
     if (this.#release !== null) return this.#release.done;
     const wasLost = session.signal.aborted;
@@ -166,9 +166,9 @@ export class Place implements Grant {
 }
 
 /**
- * Deletes the key of a place. Tries as long as its session lives: a key that is left over would keep others waiting.
+ * Deletes a ticket's key. Retries for as long as the session lives, since a leftover key would block other processes.
  *
- * @param token - leaves a key alone that has another revision: it belongs to another process by now
+ * @param token - if given, a key with a different revision is kept, because it now belongs to another process
  */
 export async function leave({ store, session, report }: Owner, key: string, token?: bigint): Promise<void> {
   const { signal } = session;
@@ -180,12 +180,12 @@ export async function leave({ store, session, report }: Owner, key: string, toke
     (failed ??= whenLasting(store.clock, report))(error);
     return true;
   };
-  // Without the signal, with which it would not share a request with others.
+  // `delete` gets no signal, which would keep it from being batched with other requests.
   const leaving = retryCall(store, signal, () => unlessAborted(store.delete(key, options), signal), mayRetry);
   await whileHeld(store.clock, leaving).catch(() => {}); // the key belongs to another process, or ends with its session
 }
 
-/** As {@link runUnder}, for a lock of a store. */
+/** Like {@link runWithGrant}, under the store's supervisor if it has one. */
 export function runInStore<Result>(
   store: CoordinationStore,
   grant: Grant,
@@ -196,7 +196,10 @@ export function runInStore<Result>(
   return runUnder(store.clock, grant, () => supervisor.run(grant, () => checkHandler('action', action)(grant)));
 }
 
-/** Does something under a lock, and gives it back. Keeps the process alive: the action may wait only for the loss. */
+/**
+ * Runs an action under a lock, then releases the lock. Keeps the process alive, since the action may be waiting only
+ * for the lock's loss.
+ */
 export async function runUnder<Result>(
   clock: Clock,
   grant: Grant,

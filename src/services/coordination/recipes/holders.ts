@@ -5,11 +5,17 @@ import { deferred, waitAtMost, type Deferred } from '../../../base/waiting/limit
 import { CLOSE_MS } from '../../../base/waiting/work.js';
 import type { Place, Supervisor } from './grant.js';
 
-/** The locks under which the current call is made. Async context slows all promises, so it is on only while one is held. */
+/**
+ * The locks that the current async context holds. Context tracking slows all promises, so it is enabled only while a
+ * lock is held.
+ */
 const caller = /* @__PURE__ */ createAsyncStorage<readonly Place[]>();
 let actions = 0;
 
-/** The functions that run under the locks and permits of an app's store. They end before the app gives up its sessions. */
+/**
+ * Tracks the callbacks that run under the locks and permits of an app's store, so that they finish before the app
+ * closes its sessions.
+ */
 export class Holders implements Supervisor {
   readonly #running = new Map<Place, Deferred>();
   #isDraining = false;
@@ -30,12 +36,15 @@ export class Holders implements Supervisor {
     }
   }
 
-  /** A function that closes the app may wait for that, so the drain must not wait for it. */
+  /** Excludes the calling callback from the drain. It may be awaiting the app's close, which would deadlock. */
   exemptCaller(): void {
     for (const place of this.#ofCaller()) this.#running.get(place)!.resolve();
   }
 
-  /** Waits for the functions. Those that watch their signal are told to stop first, since they may never end otherwise. */
+  /**
+   * Waits for the running callbacks. First aborts the signals that are in use, since those callbacks may never end
+   * otherwise.
+   */
   async drain(clock: Clock, deadline: number): Promise<void> {
     this.#isDraining = true;
     if (this.#running.size === 0) return;

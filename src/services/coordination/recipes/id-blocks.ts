@@ -43,10 +43,10 @@ export interface IdBlock {
   readonly last: number;
 }
 
-/** A counter above this follows the clock: the microseconds of the year 2001. */
+/** A counter at or above this value is clock-based. As microseconds since 1970, the value falls in 2001. */
 const OF_THE_CLOCK = 1e15;
 
-/** So many revisions since a counter was written suggest a restore in between. */
+/** If this many revisions have passed since a counter was written, the store was probably restored in between. */
 const RESTORE_GAP = 1e7;
 
 /** The first free id of a counter, as stored; `null` for any other key. */
@@ -110,7 +110,7 @@ export class IdBlocks {
         this.#block = { first: first + 1, last };
         return first;
       }
-      await unlessAborted((this.#refilling ??= this.#refill()), signal); // other callers go on waiting
+      await unlessAborted((this.#refilling ??= this.#refill()), signal); // an abort does not affect other callers
     }
   }
 
@@ -137,7 +137,7 @@ export class IdBlocks {
 
   async #take(options: CallOptions): Promise<IdBlock> {
     for (;;) {
-      const known = this.#end; // a block that is taken during the read may be missing in it
+      const known = this.#end; // capture first: the read may miss a block that is reserved concurrently
       const { entry, skipped } = await this.#read(options);
       const stored = entry === null ? null : this.#parse(entry.text);
       const jumps = this.#mayJump(stored, RESTORED_FROM);
@@ -154,8 +154,9 @@ export class IdBlocks {
   }
 
   /**
-   * The counter, and how many numbers it skips. A restored embedded store has lost blocks that were given, perhaps the whole counter. Its
-   * revisions have jumped above them, so from then on a counter also advances with each revision.
+   * Reads the counter, and how many numbers to skip. A restored embedded store has lost track of issued blocks, and
+   * perhaps of the whole counter. Its revisions have jumped past those blocks, so from then on a counter also advances
+   * with each revision.
    */
   async #read(options: CallOptions): Promise<{ readonly entry: Entry | null; readonly skipped: number }> {
     if (this.#store.engine !== 'quorate') return { entry: await this.#store.get(this.#key, options), skipped: 0 };
@@ -164,14 +165,14 @@ export class IdBlocks {
     return { entry, skipped: revision < RESTORED_FROM ? 0 : Number(revision - (entry?.revision ?? 0n)) };
   }
 
-  /** A counter that has begun low stays low: its numbers may have to fit 32 bits. */
+  /** A counter that started low stays low, because its numbers may have to fit in 32 bits. */
   #firstFree(stored: number | null): number {
     const followsClock =
       this.#mayLose && (stored === null || stored >= OF_THE_CLOCK) && this.#mayJump(stored, OF_THE_CLOCK);
     return Math.max(this.#first, stored ?? 0, followsClock ? Math.floor(1000 * this.#store.clock.wall()) : 0);
   }
 
-  /** A given `first` rules out a jump to numbers of this size, unless the series has made one before. */
+  /** An explicit `first` forbids jumping to numbers of this magnitude, unless the counter has jumped there before. */
   #mayJump(stored: number | null, size: number): boolean {
     return !this.#hasFirst || (this.#first < size && Math.max(stored ?? 0, this.#end) >= size);
   }

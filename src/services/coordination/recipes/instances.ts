@@ -2,20 +2,20 @@ import type { Entry } from '../entry.js';
 import type { WatchEvent } from '../store.js';
 import { parseInstance, type RegisteredInstance } from './service-instance.js';
 
-/** What a registration has written. */
+/** The store entry of a registration. */
 type Written = Pick<Entry, 'key' | 'text' | 'revision'>;
 
 interface Found extends Written {
   readonly instance: RegisteredInstance;
 }
 
-/** The instances of a service. A change costs the same however many there are, and each text is parsed once. */
+/** The instances of a service. Each change takes constant time, and each value is parsed only once. */
 export class Instances {
   #byKey = new Map<string, Found>();
-  /** A process that was started again may find the registration of the one before. */
+  /** An address can have several registrations: a restarted process may overlap with its predecessor's. */
   #byAddress = new Map<string, readonly Found[]>();
 
-  /** Takes in a change. Returns the instances whose addresses are gone with it. */
+  /** Applies a watch event. Returns the instances whose addresses it removed. */
   apply(event: WatchEvent): readonly RegisteredInstance[] {
     const isGone = ({ address }: RegisteredInstance): boolean => !this.has(address);
     if (event.type === 'resync') {
@@ -29,7 +29,7 @@ export class Instances {
     return former === undefined ? [] : [former.instance].filter(isGone);
   }
 
-  /** Forgets all but these. */
+  /** Replaces all instances with those in `entries`. */
   replace(entries: Iterable<Written>): this {
     const former = this.#byKey;
     this.#byKey = new Map();
@@ -42,7 +42,7 @@ export class Instances {
     return this.#byAddress.has(address);
   }
 
-  /** One instance for each address, in the order of these. */
+  /** Returns one instance per address, sorted by address. */
   list(): RegisteredInstance[] {
     return Array.from(this.#byAddress.values(), (found) => found.reduce(better).instance).sort(byAddress);
   }
@@ -64,13 +64,13 @@ export class Instances {
   }
 }
 
-/** Of two registrations of an address: the one that does not drain, else the newer one. */
+/** Chooses between two registrations of an address: prefers one that is not draining, then the newer. */
 function better(one: Found, other: Found): Found {
   if (one.instance.isDraining !== other.instance.isDraining) return one.instance.isDraining ? other : one;
   return other.revision > one.revision ? other : one;
 }
 
-/** The order of lists of instances. */
+/** Compares instances by address. */
 export function byAddress(one: RegisteredInstance, other: RegisteredInstance): number {
   return one.address < other.address ? -1 : 1;
 }

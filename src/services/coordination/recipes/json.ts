@@ -9,7 +9,7 @@ export interface JsonOwner extends LogOptions {
   readonly what: string;
 }
 
-/** A value as it is stored. @throws InvalidOptionError for what JSON cannot say */
+/** Serializes a value for storage. @throws InvalidOptionError if JSON cannot represent it */
 export function toJson(name: string, value: unknown, owner: JsonOwner): string {
   const allowed = 'a value that JSON can hold: no function, no bigint, no object that contains itself';
   const text = unlessThrown(() => JSON.stringify(value));
@@ -18,7 +18,7 @@ export function toJson(name: string, value: unknown, owner: JsonOwner): string {
   return text;
 }
 
-/** What a process stored as an object, or `null` when it is anything else. */
+/** Parses a stored JSON object. Returns `null` for anything else. */
 export function parseObject(text: string): object | null {
   const value = tryParseJson(text);
   const isObject = typeof value === 'object' && value !== null && !Array.isArray(value);

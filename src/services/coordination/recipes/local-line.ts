@@ -14,12 +14,13 @@ interface Waiter {
   readonly admit: () => void;
 }
 
-/** By store, then by the prefix of the queue. A line is here only while it has calls. */
+/** The local queues, by store and then by lock prefix. A queue is removed once it has no calls. */
 const lines = new WeakMap<object, Map<string, LocalLine>>();
 
 /**
- * The calls of one process that wait for one lock. Only the first has a place at the engine, so that connections, keys and requests do
- * not grow with their number. The next one takes a place when the first has got the lock, or has given up.
+ * Queues the calls of one process that wait for the same lock. Only the first has a key in the store, so that
+ * connections, keys and requests do not grow with the number of calls. The next call creates its key once the first has
+ * acquired the lock or given up.
  */
 export class LocalLine {
   readonly #prefix: string;
@@ -34,7 +35,7 @@ export class LocalLine {
     this.#all = all;
   }
 
-  /** The line of a queue, for a call that enters it at once. */
+  /** Returns the queue for a lock, creating it if needed. The caller must enter it immediately. */
   static of(store: object, prefix: string): LocalLine {
     let all = lines.get(store);
     if (all === undefined) lines.set(store, (all = new Map<string, LocalLine>()));
@@ -55,7 +56,9 @@ export class LocalLine {
     }
   }
 
-  /** Passes on how a request of the first call has ended, so that the timeouts of the others can name an outage. */
+  /**
+   * Records the outcome of the first call's request on all waiters, so that their timeout errors can mention an outage.
+   */
   note(error?: unknown): void {
     if (error === undefined && !this.#hasNoted) return;
     this.#hasNoted = error !== undefined;
@@ -70,7 +73,7 @@ export class LocalLine {
     try {
       await unlessAborted(promise, signal);
     } catch (error) {
-      if (!this.#waiters.delete(waiter)) this.#admitted--; // it was admitted in the same moment
+      if (!this.#waiters.delete(waiter)) this.#admitted--; // it was admitted just as it was aborted
       this.#admit();
       throw error;
     }

@@ -55,7 +55,7 @@ export function lockAll(locks: Iterable<QueueLock>, options: LockOptions = {}): 
     const held = new Map<QueueLock, Grant>();
     try {
       for (const lock of ordered) {
-        // One may be lost while another one is waited for.
+        // A lock that is already held may be lost while waiting for the next.
         const signals = [signal, ...Array.from(held.values(), (grant) => grant.signal)];
         held.set(lock, await withAnySignal(signals, (any) => lock.lock({ signal: any, timeoutMs })));
       }

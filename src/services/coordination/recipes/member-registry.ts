@@ -17,7 +17,7 @@ import {
   type ServiceRegistry,
 } from './service-instance.js';
 
-/** The entries of metadata that registrations use, of each member: it may have several registries. */
+/** The metadata keys in use by registrations. Tracked per member, since a member may have several registries. */
 const usedKeys = /* @__PURE__ */ new WeakMap<Membership, Set<string>>();
 
 /**
@@ -97,7 +97,7 @@ export class MemberRegistry implements ServiceRegistry {
   #instances(prefix: string, known = new Instances()): readonly RegisteredInstance[] {
     this.#membership.ended.throwIfAborted();
     const living = this.#membership.members().filter(({ state }) => state === 'alive' || state === 'suspect');
-    // As in a store the newest counts: that of the member that began last, and of its entries the one that it has set last.
+    // As in a store, the newest registration of an address wins: the latest entry of the member that started last.
     const entries = living.flatMap(({ metadata, run }) =>
       Object.entries(metadata)
         .filter(([key]) => key.startsWith(prefix))
@@ -126,7 +126,7 @@ function prefixOf(service: string): string {
   return `service/${checkName(service)}/`;
 }
 
-/** The start time in the text of a gpid. `parseGpid` would bring all the reading of addresses into bundles. */
+/** Extracts the start time from a gpid string. Using `parseGpid` would pull all address parsing into bundles. */
 function startOf(run: string): bigint {
   return BigInt(/:(\d+):[^:]*$/.exec(run)?.[1] ?? 0);
 }
@@ -161,7 +161,7 @@ class MemberRegistration implements ServiceRegistration {
     );
   }
 
-  /** There is always room for it: `true` is shorter than `false`. */
+  /** Never exceeds the metadata limit, since `true` is shorter than `false`. */
   drain(options?: CallOptions): Promise<void> {
     return this.update({ isDraining: true }, options);
   }

@@ -30,7 +30,7 @@ export interface NodeNumber extends Grant {
   readonly number: number;
 }
 
-/** What the names of places in line begin with. They lie beside the numbers, so that one listing shows both. */
+/** The name prefix of waiters' tickets. They are stored next to the numbers, so that one listing returns both. */
 const IN_LINE = 'wait-';
 
 /**
@@ -83,7 +83,10 @@ export class NodeNumbers {
     return whileHeld(this.#store.clock, taking);
   }
 
-  /** Processes that meet stand in line, and each tries the free number of its place: not all the same one. None waits for another. */
+  /**
+   * Contending processes take tickets, and the nth in the queue tries the nth free number, so that they do not collide.
+   * No process waits for another.
+   */
   async #takeWith(session: Session, signal: AbortSignal): Promise<NodeNumber> {
     const [store, prefix] = [this.#store, this.#prefix];
     const owner = { store, session, report: this.#report };
@@ -107,7 +110,10 @@ export class NodeNumbers {
     }
   }
 
-  /** How many stand in line before a place, and have no number yet. A place has the same value as its number. */
+  /**
+   * Counts the waiters ahead of a ticket that have no number yet. A waiter's ticket and its number key have the same
+   * value.
+   */
   #countAhead(entries: readonly Entry[], place: QueuePlace | undefined): number {
     const line = this.#prefix + IN_LINE;
     const served = new Set(entries.filter(({ key }) => !key.startsWith(line)).map(({ text }) => text));
@@ -115,7 +121,10 @@ export class NodeNumbers {
     return entries.filter(isAhead).length;
   }
 
-  /** The free number after so many others, or else the last one: those who stand before may be dead. */
+  /**
+   * Returns the free number after skipping `skipped` of them. If too few are free, returns the last, since the waiters
+   * ahead may be dead.
+   */
   #free(entries: readonly Entry[], skipped: number): number {
     const taken = new Set(entries.map(({ key }) => key));
     const free: number[] = [];
@@ -141,7 +150,7 @@ export class NodeNumbers {
     }
   }
 
-  /** Removes what an attempt without an answer may have left. */
+  /** Deletes the key if an unanswered attempt created it. */
   async #giveUp(key: string, value: string, session: Session): Promise<void> {
     const owner = { store: this.#store, session, report: this.#report };
     const entry = await owner.store.get(key).catch(unlessAway(owner.report));

@@ -12,12 +12,12 @@ import { holdingsOf } from './shared-session.js';
 /** The group of the readers of a `ReadWriteLock`. */
 export const READERS = 'readers/';
 
-/** After how long a wait behind a read lock of the same process gets a warning, in milliseconds. */
+/** How long a call may wait behind its own process's read lock before a warning, in milliseconds. */
 const OWN_READER_MS = 60_000;
 
 /** How a {@link QueueLock} uses its queue. */
 export interface QueueLockOptions extends PlaceKind {
-  /** The group of places that it waits for. @defaultValue `''`: all */
+  /** The group of tickets that conflict with this lock. @defaultValue `''`: all */
   readonly rivals?: string;
 }
 
@@ -104,7 +104,10 @@ export class QueueLock {
     return place;
   }
 
-  /** Unlike other nested locks, a nested read lock passes tests: it hangs only when a writer asks in between. */
+  /**
+   * Warns of a likely nested read lock. Unlike other nested locks, it passes tests, because it deadlocks only if a
+   * writer queues in between.
+   */
   async #warnOfOwnReader({ session, place, signal }: Turn): Promise<void> {
     const keys = Array.from(holdingsOf(session) ?? [], ({ key }) => key);
     const readers = keys.filter((key) => key !== place.key && key.startsWith(this.prefix + READERS));
@@ -115,7 +118,7 @@ export class QueueLock {
     warnerOf(this.#queue.logging)(what, 'timeout', () => `${what}; locks are not reentrant, so look for a nested call`);
   }
 
-  /** The last one that must go before it is the turn of a place. */
+  /** Returns the nearest conflicting entry ahead of a ticket, or `null` if there is none. */
   async #rivalBefore({ place, previous, signal }: Turn): Promise<Entry | null> {
     if (previous === null || previous.key.startsWith(this.#rivals)) return previous;
     return this.#queue.store.previous(this.#rivals, place.token, { signal });

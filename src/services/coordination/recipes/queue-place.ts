@@ -9,24 +9,24 @@ import { retryCall } from '../waits.js';
 import { leave, Place, type Owner } from './grant.js';
 import type { LocalLine } from './local-line.js';
 
-/** Where a {@link QueuePlace} is to be. */
+/** Options of {@link takeTicket}. */
 export interface QueuePlaceOptions extends Owner {
-  /** What all keys of the queue begin with. */
+  /** The prefix of all keys of the queue. */
   readonly prefix: string;
-  /** What the key of this place ends with: no other place has it, now or later. */
+  /** The suffix of the ticket's key. It is unique and never reused. */
   readonly name: string;
-  /** What the key holds, for people. */
+  /** The key's value: a human-readable label. */
   readonly owner: string;
   readonly isShared: boolean;
-  /** Whether its signal aborts when it is released, and not only with its session. */
+  /** Whether the ticket's signal also aborts on release, and not only when its session ends. */
   readonly abortsOnRelease: boolean;
-  /** Whether it asks again after a temporary refusal of the store. After a lost answer it does in any case. */
+  /** Whether to retry after the store temporarily rejects the request. A lost response is always retried. */
   readonly waits: boolean;
   /** The calls of this process that wait behind this one. */
   readonly line: LocalLine | undefined;
 }
 
-/** A place in a queue. It becomes a lock when it is its turn. */
+/** A ticket in a lock's queue. It becomes the grant when its turn comes. */
 export class QueuePlace extends Place {
   override readonly isShared: boolean;
   readonly #cleanUp: () => void;
@@ -43,7 +43,7 @@ export class QueuePlace extends Place {
   }
 }
 
-/** A place that another part of its process may give up, while the work under it follows its signal. */
+/** A ticket whose signal aborts on release, so that a leader's work stops when other code in the process resigns. */
 class Office extends QueuePlace {
   readonly #over = new AbortController();
   readonly #unlink = linkAbort(this.#over, [super.signal]);
@@ -60,14 +60,17 @@ class Office extends QueuePlace {
   }
 }
 
-/** Takes the last place in a queue, also when answers are lost. Resolves with the entry before it, too; `null` for none. */
+/**
+ * Adds a ticket to the end of a queue, tolerating lost responses. Also returns the preceding entry, or `null` if there
+ * is none.
+ */
 export async function takePlace(
   options: QueuePlaceOptions,
   signal: AbortSignal,
 ): Promise<{ readonly place: QueuePlace; readonly previous: Entry | null }> {
   const { store, prefix, name, owner, session, waits, line } = options;
   const key = prefix + name;
-  /** Whether a request without an answer may put the key there, also when it was deleted. */
+  /** Whether an unanswered request may still create the key, even after it has been deleted. */
   let mayArrive = false;
   const cleanUp = (): void => {
     if (mayArrive) void deleteLater(options, key);
@@ -83,7 +86,7 @@ export async function takePlace(
         throw error;
       }
     }
-    const revision = await findPlace(store, key, signal); // what an earlier attempt has put there
+    const revision = await findPlace(store, key, signal); // an earlier attempt created the key
     return { revision, previous: await store.previous(prefix, revision, { signal }) };
   };
   try {
@@ -102,17 +105,17 @@ export async function takePlace(
   }
 }
 
-/** Asks the store for the revision of a place. @throws SessionLostError when it is gone */
+/** Reads a ticket's revision from the store. @throws SessionLostError if the ticket is gone */
 export async function findPlace(store: CoordinationStore, key: string, signal: AbortSignal): Promise<bigint> {
   const entry = await retryCall(store, signal, () => store.get(key, { signal }));
   if (entry === null) throw new SessionLostError('the engine has ended it');
   return entry.revision;
 }
 
-/** Nine of these pauses take one to two minutes. Requests that are under way for longer have surely been lost. */
+/** Nine rounds of this backoff take one to two minutes. A request in flight for longer is assumed lost. */
 const LATE = { backoffMs: 250, maxBackoffMs: Infinity, times: 9 };
 
-/** Deletes a key that a late request has put there, so that it does not keep others waiting. */
+/** Keeps deleting a key that a delayed request may still create, so that it cannot block other waiters. */
 async function deleteLater({ store, session, report }: Owner, key: string): Promise<void> {
   for (let times = 1; times <= LATE.times && !session.signal.aborted; times++) {
     await pauseInBackground(store.clock, backOffMs(LATE, times, randomOf(store)), session.signal);

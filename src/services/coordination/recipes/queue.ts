@@ -47,38 +47,41 @@ export interface Holder extends Guard {
   readonly owner: string;
 }
 
-/** A place that was just taken. */
+/** A newly created ticket, with the context needed to wait for its turn. */
 export interface Turn {
   readonly place: QueuePlace;
-  /** The session that keeps the place. */
+  /** The session that owns the ticket. */
   readonly session: Session;
-  /** The entry that was the last one before; `null` for none. */
+  /** The entry directly ahead of the ticket, or `null` if there is none. */
   readonly previous: Entry | null;
-  /** Aborts when the wait is given up, or the place is lost. */
+  /** Aborts when the wait is cancelled or the ticket is lost. */
   readonly signal: AbortSignal;
 }
 
-/** Which places of a queue are taken. */
+/** The kind of ticket to create in a queue. */
 export interface PlaceKind {
-  /** What their names begin with. @defaultValue `''` */
+  /** The prefix of the ticket's name. @defaultValue `''` */
   readonly group?: string;
-  /** As of `Grant`. @defaultValue `false` */
+  /** See `isShared` of `Grant`. @defaultValue `false` */
   readonly isShared?: boolean;
-  /** Whether the signal of a place aborts when that is released, too. @defaultValue `false` */
+  /** Whether the ticket's signal also aborts on release. @defaultValue `false` */
   readonly abortsOnRelease?: boolean;
 }
 
-/** How a queue is joined. */
+/** Options of {@link Queue.join}. */
 interface JoinOptions extends PlaceKind {
-  /** Whether it waits while the store is away. @defaultValue `false`: it asks again only when an answer was lost */
+  /** Whether to wait while the store is unavailable. @defaultValue `false`: only a lost response is retried */
   readonly waits?: boolean;
-  /** Whether it takes its place only after the earlier calls of this process have had their turn. @defaultValue `false` */
+  /** Whether to queue behind this process's earlier calls before creating a ticket. @defaultValue `false` */
   readonly linesUp?: boolean;
-  /** Is told the key of the place before that is asked for. @defaultValue none */
+  /** Called with the ticket's key before the key is written. @defaultValue none */
   readonly onKey?: (key: string) => void;
 }
 
-/** A queue of waiters in a store. Places are ordered by when they were taken, and last as long as their owners live. */
+/**
+ * A queue of waiters in a store. Each waiter has a ticket. Tickets are ordered by creation, and last as long as their
+ * owners live.
+ */
 export class Queue {
   readonly store: CoordinationStore;
   /** The prefix of all keys of the queue. */
@@ -130,7 +133,7 @@ export class Queue {
   ): Promise<Result> {
     const { store, prefix, report } = this;
     signal.throwIfAborted();
-    // The end is marked, so that no name begins with another one: who waits for one place hears of that one only.
+    // The trailing dot keeps any name from being a prefix of another, so a watch on one ticket sees no others.
     const name = `${group}${uniqueName(session)}.`;
     onKey?.(prefix + name);
     const owner = this.#owner;
@@ -154,8 +157,8 @@ export class Queue {
   }
 
   /**
-   * As `join`, for long waits: waits through outages of the store, and rejoins at the end of the queue if the place is
-   * lost.
+   * Like `join`, for long waits: waits through outages of the store, and rejoins at the end of the queue if the ticket
+   * is lost.
    *
    * @throws QuorateError with code `unavailable` or `timeout` when the store has never answered
    */
@@ -163,12 +166,12 @@ export class Queue {
     return retryWhenLost(this.store, signal, () => this.join(action, signal, { ...kind, waits: true, linesUp: true }));
   }
 
-  /** Returns the owner of the first place, or `null` if the queue is empty. */
+  /** Returns the owner of the first ticket, or `null` if the queue is empty. */
   async first(signal?: AbortSignal): Promise<Holder | null> {
     return (await this.holders(signal)).at(-1) ?? null;
   }
 
-  /** Returns the owners of all places, from the last to the first. */
+  /** Returns the owners of all tickets, from the last to the first. */
   async holders(signal?: AbortSignal): Promise<Holder[]> {
     const { entries } = await this.store.list(this.prefix, { signal });
     const holders = entries.map(({ key, revision, text }) => ({ key, token: revision, owner: text }));

@@ -19,9 +19,9 @@ import type { CoordinationStore } from '../store.js';
 import { inBackground, retryCall, retryWhenLost } from '../waits.js';
 import { checkOwnInstance, type RegisteredInstance, type ServiceInstance } from './service-instance.js';
 
-/** What {@link Registration} is made with. */
+/** Options of {@link Registration.open}. */
 interface RegistrationOptions extends LogOptions {
-  /** What the keys of the service begin with. */
+  /** The key prefix of the service. */
   readonly prefix: string;
   readonly ttlMs: number;
   readonly onError: Report;
@@ -35,12 +35,12 @@ export class Registration implements AsyncDisposable {
   readonly #store: CoordinationStore;
   readonly #options: RegistrationOptions;
   readonly #over = new AbortController();
-  /** Resolves when the instance changes, or what the store has of it. */
+  /** Resolves when the instance or its stored state changes. */
   #change = deferred();
   #instance: RegisteredInstance;
-  /** What the store has. */
+  /** The instance as last written, or `null` if it is not in the store. */
   #written: RegisteredInstance | null = null;
-  /** Of its own, so that nothing of it is left when it ends, not even by a write that comes late. */
+  /** A dedicated session, so that closing it leaves no key behind, even from a delayed write. */
   #session: Session | null = null;
   #closing: Promise<void> | null = null;
 
@@ -98,7 +98,7 @@ export class Registration implements AsyncDisposable {
     checkValue(this.#store, JSON.stringify(instance));
     this.#instance = instance;
     this.#changed();
-    // Later changes have this one in them.
+    // Waiting for the latest state is enough, since later changes include this one.
     const written = withAnySignal([signal, this.#over.signal], (either) => this.#until(true, either));
     await whileHeld(this.#store.clock, written);
   }
@@ -111,7 +111,11 @@ export class Registration implements AsyncDisposable {
     return this.update({ isDraining: true }, options);
   }
 
-  /** Waits until the store has the instance as it is now, or until it has not. @throws the reason of the signal */
+  /**
+   * Waits until the stored instance is up to date, or out of date if `isWritten` is `false`.
+   *
+   * @throws the reason of the signal
+   */
   async #until(isWritten: boolean, signal: AbortSignal): Promise<void> {
     signal.throwIfAborted();
     while ((this.isRegistered && this.#written === this.#instance) !== isWritten) {
@@ -124,7 +128,7 @@ export class Registration implements AsyncDisposable {
     this.#change = deferred();
   }
 
-  /** Writes what has changed, and everything after the session was lost. */
+  /** Rewrites the instance whenever it changes or the session is lost. */
   async #keep(): Promise<void> {
     const { signal } = this.#over;
     const write = async (): Promise<void> => {
@@ -134,11 +138,11 @@ export class Registration implements AsyncDisposable {
     try {
       for (;;) await retryForever(inBackground(this.#store, signal), write, this.#options.onError);
     } catch {
-      // It has deregistered, or the store is closed.
+      // The instance has deregistered, or the store is closed.
     }
   }
 
-  /** Looks for its key once in `ttlMs`: renewals succeed also when that was deleted. */
+  /** Checks once per `ttlMs` that the key exists, because session renewals succeed even if it was deleted. */
   async #check(): Promise<void> {
     const { signal } = this.#over;
     while (!signal.aborted) {
@@ -195,7 +199,7 @@ export class Registration implements AsyncDisposable {
     await session.close();
   }
 
-  /** Tells that it leaves on purpose: who is only gone stays in the lists of balancers for a while. */
+  /** Marks the exit as deliberate. An instance that simply disappears stays in balancers' lists for a grace period. */
   async #sayGoodbye(session: Session): Promise<void> {
     const key = this.#keyOf(session);
     const value = JSON.stringify({ ...this.#instance, isDraining: true });

@@ -10,21 +10,24 @@ import type { RegisteredInstance } from './service-instance.js';
 
 interface Missing {
   readonly instance: RegisteredInstance;
-  /** When it leaves the list. */
+  /** When the instance's grace period ends. */
   readonly until: number;
 }
 
-/** Gives the changes of a service, until the signal aborts. */
+/** Yields a service's changes until the signal aborts. */
 type Follow = (signal: AbortSignal) => AsyncIterable<WatchEvent>;
 
-/** The servers of a service. One that is missing without a word stays for a while. A list is made only when it is read. */
+/**
+ * Returns a feed of a service's endpoints. An instance that disappears without draining stays listed for `graceMs`.
+ * Lists are built only when read.
+ */
 export function endpointsOf(
   follow: Follow,
   { clock, graceMs, signal }: CallOptions & { readonly clock: Clock; readonly graceMs: number },
 ): Feed<readonly Endpoint[]> {
   const over = new AbortController();
   const instances = new Instances();
-  /** By address, in the order in which they leave the list. */
+  /** Instances in their grace period, by address, in order of expiry. */
   const missing = new Map<string, Missing>();
   let isKnown = false;
   let following: Promise<void> | undefined;
@@ -57,7 +60,7 @@ export function endpointsOf(
     feed.end();
   };
   const newest = (): readonly Endpoint[] | undefined => {
-    following ??= run(); // not before it is read: a watch keeps the process alive
+    following ??= run(); // start lazily: a watch keeps the process alive
     if (!isKnown) return undefined;
     const stay = Array.from(missing.values(), ({ instance }) => instance).filter(
       ({ address }) => !instances.has(address),
@@ -68,12 +71,15 @@ export function endpointsOf(
   return feed;
 }
 
-/** Tells `followEndpoints` that each entry is the word of another process: an invalid one must not hide the others. */
+/**
+ * Makes `followEndpoints` skip invalid entries. Each comes from a different process, and one bad entry must not hide
+ * the rest.
+ */
 export function skippingInvalid<Source extends object>(source: Source): Source {
   return Object.assign(source, { skipInvalid: true });
 }
 
-/** What balancers get of an instance. */
+/** Converts an instance to a balancer endpoint. */
 export function toEndpoint({ address, weight, zone, isDraining }: RegisteredInstance): Endpoint {
   const share = isDraining ? 0 : weight;
   return {

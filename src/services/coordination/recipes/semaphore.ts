@@ -19,9 +19,9 @@ const SHARED = { isShared: true };
 export class Semaphore {
   readonly #store: CoordinationStore;
   readonly #count: number;
-  /** Those who have a permit, and the one who gets the next. */
+  /** The queue of permit holders, followed by the next process to get a permit. */
   readonly #permits: Queue;
-  /** Those who wait: only the first of them looks at the permits, so that one which is given back wakes one process. */
+  /** The queue of waiters. Only its head watches the permits, so a release wakes just one process. */
   readonly #line: QueueLock;
 
   /**
@@ -86,7 +86,7 @@ export class Semaphore {
     return place;
   }
 
-  /** Whether a place is among the first ones, which are the permits. */
+  /** Whether a ticket is among the first `#count` in the queue, and so holds a permit. */
   async #hasPermit({ place, signal }: Turn): Promise<boolean> {
     const { entries } = await this.#store.list(this.#permits.prefix, { signal });
     if (!entries.some(({ key }) => key === place.key)) throw new SessionLostError('the engine has ended it');

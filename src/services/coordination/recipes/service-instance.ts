@@ -29,13 +29,18 @@ export interface RegisteredInstance extends ServiceInstance {
   readonly isDraining: boolean;
 }
 
-/** What balancers take for a name. */
+/** The names that balancers accept. */
 const NAME = /^[\x21-\x7e]{1,512}$/;
 
-/** An address that a server listens on to take all of its own. */
+/** Matches wildcard listen addresses, such as `0.0.0.0` and `::`. */
 const ANY_ADDRESS = /^(\w+:\/\/)?(0\.0\.0\.0|\[::\]|::)(:|$)/;
 
-/** An instance from the program, which is warned of unknown fields. Those of other processes may have newer ones. @throws InvalidOptionError */
+/**
+ * Validates this process's own instance, and warns of unknown fields. Other processes' instances get no warning, since
+ * they may have newer fields.
+ *
+ * @throws InvalidOptionError
+ */
 export function checkOwnInstance(instance: ServiceInstance, owner: LogOptions = {}): RegisteredInstance {
   const fields: ServiceInstance & { readonly isDraining?: boolean } = checkOptions('instance', instance);
   checkOptionKeys('a service instance', fields, 'address weight zone version metadata isDraining', owner);
@@ -75,7 +80,7 @@ function checkText(name: string, value: unknown, form: RegExp, allowed: string):
   if (typeof value !== 'string' || !form.test(value)) throw new InvalidOptionError(name, value, allowed);
 }
 
-/** What is stored as an instance; `null` for what is none. */
+/** Parses a stored instance. Returns `null` if it is invalid. */
 export function parseInstance(text: string): RegisteredInstance | null {
   return unlessThrown(() => checkInstance(parseObject(text) as ServiceInstance)) ?? null;
 }

@@ -139,7 +139,7 @@ export class Settings<Value> {
     }
   }
 
-  /** What is in the store, or was. @throws MalformedError; what `check` throws */
+  /** Parses, validates and caches stored settings. @throws MalformedError; any error of `check` */
   #take(text: string): SettingsVersion<Value> {
     const { value, ...version } = parseVersion({ key: this.#key, text });
     const taken = { ...version, value: this.#check(value) };
@@ -148,7 +148,7 @@ export class Settings<Value> {
     return taken;
   }
 
-  /** Filling in the fields would bring back those that a program has deleted on purpose. */
+  /** Only warns: filling in the missing fields would restore fields that were deleted on purpose. */
   #warnOfMissing(value: unknown): void {
     const fields = missingFields(this.#initial, value).join(', ');
     if (fields === '') return;
@@ -201,22 +201,22 @@ export class Settings<Value> {
         const what = `the settings ${this.#prefix} have version ${version}, not ${ifVersion}`;
         throw new QuorateError('conflict', `${what}; read them again before you change them`);
       }
-      // Before it is replaced, so that no version is missing when this process ends now.
+      // Archive the old version first, so that a crash here leaves no gap in the history.
       if (entry !== null && this.#historyLimit > 0) await store.put(this.#historyKey(version), entry.text, call);
       const next = { version: version + 1, value, changedAt: Math.max(Math.floor(store.clock.wall()), 0), note };
       const put = store.put(this.#key, JSON.stringify(next), { ...call, ifRevision: entry?.revision ?? 0n });
       if ((await unlessRefused('conflict', put)) === null) continue; // another process was faster
-      await this.#forget(next.version - this.#historyLimit).catch(this.#report); // the next change does it
+      await this.#forget(next.version - this.#historyLimit).catch(this.#report); // the next change retries this
       return next;
     }
   }
 
-  /** Versions have as many digits, so that the oldest are listed first. */
+  /** Versions are zero-padded, so that the oldest are listed first. */
   #historyKey(version: number): string {
     return `${this.#prefix}history/${`${version}`.padStart(16, '0')}`;
   }
 
-  /** Deletes versions before one. */
+  /** Deletes all versions older than `before`. */
   async #forget(before: number): Promise<void> {
     const first = this.#historyKey(Math.max(before, 0));
     for (;;) {
@@ -247,13 +247,13 @@ export class Settings<Value> {
     const { signal } = checkOptionKeys('rollback', checkOptions('options', options), SET_KEYS, this.#owner);
     const noted = { note: `rollback to version ${version}`, ...pickOptions(options, SET_KEYS) };
     if (version === 0) return this.set(this.#initial, noted);
-    // It is stored unchanged, since `check` may strip the fields of a newer release.
+    // Store the old value unchanged, since `check` may strip the fields of a newer release.
     const stored = await this.#former(version, { signal });
     const value = this.#check(structuredClone(stored));
     return { ...(await whileHeld(this.#store.clock, this.#set(stored, noted, { signal }))), value };
   }
 
-  /** What an earlier version had, before it is checked. */
+  /** Reads the unvalidated value of an earlier version. */
   async #former(version: number, options: CallOptions): Promise<Value> {
     const entry = await this.#store.get(this.#historyKey(version), options);
     if (entry !== null) return parseVersion(entry).value as Value;
@@ -295,7 +295,7 @@ export class Settings<Value> {
     }
   }
 
-  /** The settings after an event; `null` when the last ones stay. */
+  /** Returns the settings after a watch event, or `null` if the current settings remain in effect. */
   #read(event: WatchEvent, last: SettingsVersion<Value> | null): SettingsVersion<Value> | null {
     if (event.type === 'delete') return null;
     const entry = event.type === 'put' ? event.entry : event.entries[0];
@@ -323,7 +323,7 @@ function hasFields(value: unknown): value is Record<string, unknown> {
   return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
-/** What stands in the store. @throws MalformedError */
+/** Parses a stored version. @throws MalformedError */
 function parseVersion({ key, text }: Pick<Entry, 'key' | 'text'>): SettingsVersion<unknown> {
   const fields: Partial<SettingsVersion<unknown>> = parseObject(text) ?? {};
   const { version, value, changedAt, note } = fields;
@@ -357,7 +357,7 @@ class LastSeen {
     }
   }
 
-  /** Saves one after another, and only the newest of those that wait. */
+  /** Saves sequentially, and skips pending values that a newer value has superseded. */
   save(text: string): void {
     if (this.#cache === undefined || text === this.#saved) return;
     this.#saved = text;

@@ -7,10 +7,10 @@ import type { Session } from '../session.js';
 import type { CoordinationStore } from '../store.js';
 import { retryCall } from '../waits.js';
 
-/** By store, then by TTL: those that live, or are being opened. */
+/** The live or opening sessions, by store and then by TTL. */
 const sessions = new WeakMap<CoordinationStore, Map<number, Promise<Session>>>();
 
-/** What is held by a shared session. */
+/** A key that is held through a shared session. */
 export interface Holding {
   readonly report: Report;
   readonly key: string;
@@ -29,7 +29,10 @@ export function uniqueName(session: Session): string {
   return `${session.id}-${number}`;
 }
 
-/** The failures of a shared session are reported to those who hold something by it; to its store while nobody does. */
+/**
+ * Returns the keys held through a shared session. Session failures are reported to their holders, or to the store if
+ * there are none.
+ */
 export function holdingsOf(session: Session): Set<Holding> | undefined {
   return holdings.get(session);
 }
@@ -44,12 +47,15 @@ export async function sharedSession(store: CoordinationStore, ttlMs: number, sig
   sessions.set(store, ofStore);
   const opening = ofStore.get(ttlMs) ?? open(store, ttlMs, ofStore);
   return new Promise((resolve, reject) => {
-    opening.then(resolve, reject); // as soon with a signal as without, so that calls keep their order
-    if (signal !== undefined) unlessAborted(opening, signal).catch(reject); // the others go on waiting
+    opening.then(resolve, reject); // settles equally fast with or without a signal, so calls keep their order
+    if (signal !== undefined) unlessAborted(opening, signal).catch(reject); // an abort does not affect other callers
   });
 }
 
-/** As {@link sharedSession}, and waits for the end of an outage. Not for a store that has never answered, or is full: that takes a person. */
+/**
+ * Like {@link sharedSession}, but waits through outages. Fails if the store has never answered or is full, since that
+ * needs an operator.
+ */
 export async function awaitSession(store: CoordinationStore, ttlMs: number, signal?: AbortSignal): Promise<Session> {
   const mayRetry = (error: unknown): boolean =>
     isTemporary(error) && store.hasAnswered !== false && !isQuorateError((error as Error).cause, 'store-full');
@@ -59,7 +65,7 @@ export async function awaitSession(store: CoordinationStore, ttlMs: number, sign
       session.requireValid();
       return session;
     } catch {
-      // It was asked for during the outage, and its time is over already.
+      // The session was requested during the outage, and has already expired.
     }
   }
 }
@@ -83,8 +89,8 @@ function open(store: CoordinationStore, ttlMs: number, ofStore: Map<number, Prom
 }
 
 /**
- * Renewals do not show that a key was deleted by hand, so its owner would go on beside the next one. This reads the keys in turn, one in
- * each `ttlMs`. A key that is held for less than that costs no request.
+ * Detects manually deleted keys. Renewals do not reveal them, so the old holder would keep running alongside the new
+ * one. Reads one key per `ttlMs`, round-robin, so a key held for less time costs no request.
  */
 async function findDeleted(
   store: CoordinationStore,

@@ -1,7 +1,10 @@
 import { ClosedError } from '../../../base/core/errors.js';
 import { checkSignal, linkAbort } from '../../../base/waiting/index.js';
 
-/** Values that end at once when their reader stops, also while the next one is awaited: a generator alone would go on until it comes. */
+/**
+ * Wraps a generator so that `return()` stops it immediately. A plain generator would first wait for its pending
+ * `next()`.
+ */
 export function stoppable<Value>(
   given: AbortSignal | undefined,
   start: (signal: AbortSignal) => AsyncGenerator<Value, void>,

@@ -14,21 +14,21 @@ import { Revisions, WRITES_LOST } from '../revisions.js';
 import { USUAL_CAPS, type Enqueued, type Listing, type StoreCapabilities } from '../store.js';
 import { KEYS, SCRIPT, SCRIPT_WITH_ROOM } from './script.js';
 
-/** What an operation of the script gives. */
+/** The reply of a script operation. */
 type RedisReply = readonly (Uint8Array | null)[];
 
-/** What a {@link RedisEngine} is made with. */
+/** Options of {@link RedisEngine}. */
 export interface RedisEngineOptions extends ServerSettings {
   readonly address: RedisAddress;
   readonly keyPrefix: string;
   readonly pollMs: number;
-  /** Whether the process may end while connections are open. */
+  /** Whether the process may exit while connections are open. */
   readonly letsProcessEnd?: boolean;
-  /** Whether it writes to a full server too. Only for a store whose size has a limit. */
+  /** Whether to keep writing when the server is at `maxmemory`. Use it only for a store of bounded size. */
   readonly passesMaxmemory?: boolean;
 }
 
-/** More entries than there are. */
+/** A limit that includes all entries. */
 const ALL = Number.MAX_SAFE_INTEGER;
 
 /** A store in Redis: see `script.ts`. */
@@ -163,14 +163,14 @@ function textOf(bytes: Uint8Array | null | undefined): string {
   return decoder.decode(bytes ?? undefined);
 }
 
-/** Of keys, each with what the script stores under it. */
+/** Decodes a flat list of alternating keys and stored values. */
 function entriesOf(found: RedisReply): readonly Entry[] {
   return Array.from({ length: found.length / 2 }, (_, i) => entryOf(textOf(found[2 * i]), found[2 * i + 1]!));
 }
 
 const SPACE = 0x20;
 
-/** @param stored - the revision, the session and the value, parted by spaces */
+/** @param stored - the revision, the session and the value, separated by spaces */
 function entryOf(key: string, stored: Uint8Array): Entry {
   const endOfRevision = stored.indexOf(SPACE);
   const value = stored.subarray(stored.indexOf(SPACE, endOfRevision + 1) + 1);

@@ -1,12 +1,13 @@
-/** The keys of the {@link SCRIPT}, after a prefix. */
+/** The Redis keys that the {@link SCRIPT} uses, without their prefix. */
 export const KEYS = ['revision', 'keys', 'entries', 'sessions', 'owned'] as const;
 
 /**
- * All that a store does in Redis: one operation for each call, as an atomic step. It first ends the sessions whose time is over by the clock of
- * the server. Each reply ends with the revisions before and after the call.
+ * The Lua script that implements the store. Each call runs one operation atomically, after ending the sessions that
+ * have expired by the server's clock. Each reply ends with the revisions before and after the call.
  *
- * `entries` has for each key its revision, its session and its value, parted by spaces; `keys` has them in their order; `sessions` when each
- * ends; `owned` the keys of each session, after its id. Revisions keep up with the time, so that they rise also after writes were lost.
+ * `entries` maps each key to its revision, session and value, separated by spaces. `keys` holds the keys in order,
+ * `sessions` the expiry times, and `owned` the `SESSION KEY` pairs. Revisions follow the clock, so that they keep
+ * rising even after writes are lost.
  */
 export const SCRIPT = `
 local REVISION, SORTED, ENTRIES, SESSIONS, OWNED = unpack(KEYS)
@@ -152,6 +153,9 @@ reply[#reply + 1] = latest or '0'
 return reply
 `;
 
-/** The {@link SCRIPT} for a small store that must go on when the server is full. That lets a script write on once it has tried to remove something. */
+/**
+ * A variant of {@link SCRIPT} for a small store that must keep working at `maxmemory`. Redis lets a script write once
+ * it has attempted a removal.
+ */
 export const SCRIPT_WITH_ROOM = `
 if ARGV[1] == 'put' or ARGV[1] == 'open_session' then redis.call('ZREM', KEYS[4], ' ') end${SCRIPT}`;

@@ -1,10 +1,12 @@
 import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import { explainNotHttp } from './fetch.js';
 
-/** The servers of an engine: requests go to the one that answered last, and to the next when it does not. */
+/**
+ * Failover between an engine's servers: requests stick to one server, and move to the next when it does not respond.
+ */
 export class Endpoints {
   readonly #urls: readonly string[];
-  /** By URL: see {@link Endpoints.untilSilent}. */
+  /** The controllers behind {@link Endpoints.unresponsiveSignal}, by URL. */
   readonly #silences = new Map<string, AbortController>();
   #current = 0;
 
@@ -13,10 +15,10 @@ export class Endpoints {
   }
 
   /**
-   * Asks a server, and the next ones if it is unavailable.
+   * Sends a request to the current server, and fails over if it is unavailable.
    *
-   * @param isRepeatable - whether a request may be sent again though the first one may have had an effect
-   * @param signal - aborts when the caller has given up
+   * @param isRepeatable - whether the request may be resent even if an earlier attempt took effect
+   * @param signal - aborts when the call is cancelled or times out
    */
   async ask<Result>(
     isRepeatable: boolean,
@@ -29,7 +31,7 @@ export class Endpoints {
         return await attempt(this.#urls[asked]!);
       } catch (error) {
         const isUnavailable = isQuorateError(error, 'unavailable');
-        // A server that lets people wait until they give up is passed over, too.
+        // Also move past a server that kept the caller waiting until it aborted.
         if ((isUnavailable || signal.aborted) && asked === this.#current)
           this.#current = (asked + 1) % this.#urls.length;
         if (isQuorateError(signal.reason, 'timeout')) this.#fellSilent(this.#urls[asked]!);
@@ -40,8 +42,8 @@ export class Endpoints {
   }
 
   /**
-   * Aborts when a server has not answered a request in time, and there are others: for what waits there for changes, and cannot tell a
-   * frozen server from a quiet one.
+   * Returns a signal that aborts when a request to the server times out, if other servers exist. Watches need it, since
+   * they cannot tell a frozen server from an idle one.
    */
   untilSilent(url: string): AbortSignal {
     const silence = this.#silences.get(url) ?? new AbortController();

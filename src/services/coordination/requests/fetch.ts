@@ -7,15 +7,15 @@ import { unavailableError } from '../../../io/client/errors.js';
 /** A function that sends HTTP requests: the platform's `fetch`, or a compatible function. */
 export type Fetch = (url: string, init: RequestInit) => Promise<Response>;
 
-/** That of the platform, as it is at each call: programs replace it, for instance in tests. */
+/** Looks up the global `fetch` on each call, because programs and tests may replace it. */
 const platformFetch: Fetch = (url, init) => fetch(url, init);
 
-/** Whether requests may have only the headers that their server allows (CORS). Compatibility: add no further test. */
+/** Whether CORS restricts the request headers. Compatibility: add no further test. */
 export function isInBrowser(): boolean {
   return 'origin' in globalThis;
 }
 
-/** What a failure of `fetch`, or of reading its answer, is for a store. */
+/** Converts a failure of `fetch`, or of reading its response, to a store error. */
 export function networkError(engine: string, url: string, cause: unknown, signal?: AbortSignal | null): unknown {
   if (signal?.aborted === true) return signal.reason;
   if (cause instanceof QuorateError) return cause;
@@ -24,7 +24,9 @@ export function networkError(engine: string, url: string, cause: unknown, signal
   return unavailableError(engine, why, { cause, outcome: wasNotSent(cause, url) ? 'failed' : 'unknown' });
 }
 
-/** The error for a server that does not speak HTTP, if a {@link networkError} says so; otherwise the same error. */
+/**
+ * Converts a {@link networkError} to `wrong-server` if the server does not speak HTTP. Returns other errors unchanged.
+ */
 export function explainNotHttp(url: string, error: unknown): unknown {
   const { cause } = Object(error) as { readonly cause?: { readonly cause?: unknown } };
   const { code, message } = Object(cause?.cause) as { readonly code?: unknown; readonly message?: unknown };
@@ -40,16 +42,16 @@ export function checkFetch(fetch: Fetch = platformFetch): Fetch {
   throw new InvalidOptionError('fetch', fetch, 'a function like fetch');
 }
 
-/** How much of an answer, or of a line of it, is read: more than engines send, and less than a process can hold. */
+/** The size limit of a response or a response line: more than engines send, and less than a process can hold. */
 const MAX_BYTES = 256 * 1024 * 1024;
 const REMEDY = 'list fewer keys at once';
 
-/** The whole text of an answer. @throws QuorateError with code `too-large` */
+/** Reads a response body as a string. @throws QuorateError with code `too-large` */
 export async function readAnswerText(response: Response, maxBytes = MAX_BYTES): Promise<string> {
   return new TextDecoder().decode(await readBody(response.body, maxBytes, REMEDY));
 }
 
-/** The lines of an answer as they arrive, without empty ones. @throws QuorateError with code `too-large` */
+/** Yields the non-empty lines of a response as they arrive. @throws QuorateError with code `too-large` */
 export async function* readLines(response: Response, most = MAX_BYTES): AsyncGenerator<string, void, undefined> {
   const decoder = new TextDecoder();
   let begun = '';

@@ -15,16 +15,16 @@ interface HttpOptions extends ServerStoreOptions {
 
 /** The settings of an engine that is reached by HTTP. Its `close` must call `closeConnections`. */
 export interface HttpSettings extends ServerSettings, Requester {
-  /** URLs without a slash at their ends. */
+  /** The base URLs, without trailing slashes. */
   readonly endpoints: readonly string[];
-  /** What all keys begin with. */
+  /** The prefix of all keys. */
   readonly prefix: string;
 }
 
 /**
  * Checks the options that all engines over HTTP have. Opens no connection.
  *
- * @param address - where the server is by default, as `host:port`
+ * @param address - the default server address, as `host:port`
  * @throws InvalidOptionError; QuorateError with code `not-supported`
  */
 export function checkHttpOptions(options: HttpOptions, address: string): HttpSettings {
@@ -45,7 +45,7 @@ function requesterOf(fetch: Fetch | undefined, tls: EngineTls): Requester {
   );
 }
 
-/** The addresses of servers as the beginnings of URLs. */
+/** Validates server addresses, and normalizes them to base URLs. */
 function checkEndpoints(endpoints: string | readonly string[], scheme: 'http' | 'https', address: string): string[] {
   const example = `${scheme}://${address}`;
   const list = typeof endpoints === 'string' ? [endpoints] : checkList('endpoints', endpoints, 'URLs');

@@ -7,14 +7,15 @@ import { HttpsClient } from '../../../io/client/https.js';
 import type { EngineTls } from '../../../io/client/tls.js';
 import type { Fetch } from './fetch.js';
 
-/** What sends requests, and what ends the connections that it keeps between them. */
+/** A `fetch` function, and a function that closes its keep-alive connections. */
 export interface Requester {
   readonly fetch: Fetch;
   readonly closeConnections: () => void;
 }
 
 /**
- * A `fetch` with certificates, which that of the platform does not take. It sends texts only, and follows no redirect.
+ * Creates a `fetch` with TLS certificates, which the platform's does not support. It sends only string bodies, and does
+ * not follow redirects.
  *
  * @throws InvalidOptionError; QuorateError with code `not-supported` where the modules of Node.js are missing
  */
@@ -33,7 +34,7 @@ export function createTlsFetch({ servername, ...certificates }: EngineTls): Requ
   return { fetch, closeConnections: () => client.close() };
 }
 
-/** Not imported, so that bundlers and browsers load this file. */
+/** Loads a Node.js module without an import, so that bundlers and browsers can load this file. */
 function builtin(name: string): unknown {
   const { process } = globalThis as { readonly process?: { getBuiltinModule?(name: string): unknown } };
   const module = process?.getBuiltinModule?.(`node:${name}`);

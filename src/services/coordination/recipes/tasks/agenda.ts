@@ -1,52 +1,53 @@
 import type { Reminder, TaskTable } from './table.js';
 import { TURNS_PER_MS } from './turns.js';
 
-/** How many reminders are read at most, besides those that a worker has room for and the rest of a millisecond. */
+/** The read-ahead limit, in addition to one reminder per free slot and the rest of the last millisecond. */
 const MAX_AHEAD = 256;
 
-/** How many reminders of one millisecond are read to sort them: those of a few processes. */
+/** The most reminders of one millisecond that are read for sorting: enough for a few concurrent producers. */
 const MAX_SORTED = 4 * TURNS_PER_MS;
 
-/** How many reminders that start no task are handed out at once. */
+/** The most maintenance reminders (those that start no task) in one batch. */
 const MAX_LOOKS = 32;
 
 /**
- * The reminders that a worker has read and whose time has come, in their order. Some engines take a request for each entry of a listing, so
- * it reads about as many as it has used: a task costs the same whatever stands behind it.
+ * A worker's ordered buffer of due reminders. Some engines need a request per listed entry, so the read-ahead follows
+ * recent consumption. That keeps the cost per task independent of the backlog.
  */
 export class Agenda {
   readonly #table: TaskTable;
   #due: Reminder[] = [];
-  /** How many were handed out since the last reading. */
+  /** How many reminders were taken since the last read. */
   #used = 0;
-  /** The keys of those that led to nothing since then. */
+  /** The keys of reminders that yielded no work since the last read. */
   #missed = new Set<string>();
-  /** The keys of those that were looked after since then, and before. */
+  /** The keys of the maintenance reminders handled since the last read, and in the round before. */
   #tended = new Set<string>();
   #tendedBefore = new Set<string>();
-  /** The earliest time that the bell has named since then. */
+  /** The earliest due time that a wake-up has announced since the last read. */
   #rung = Infinity;
 
   constructor(table: TaskTable) {
     this.#table = table;
   }
 
-  /** Whether it must be read before the next {@link Agenda.take}. */
+  /** Whether the buffer must be refilled before the next {@link ReminderBuffer.take}. */
   get isSpent(): boolean {
     return this.#due.length === 0 || this.#rung < this.#due.at(-1)!.due;
   }
 
   /**
-   * Reads the beginning of the timetable.
+   * Refills the buffer with the earliest reminders.
    *
-   * @param free - how many tasks can begin
-   * @returns how long it is until the first reminder is due, in milliseconds; 0 if it is
+   * @param free - the number of free task slots
+   * @returns the time until the first reminder is due, in milliseconds, or 0 if it is due now
    */
   async read(free: number, signal: AbortSignal): Promise<number> {
     this.#rung = Infinity;
     const listed = await this.#list(Math.min(2 * this.#used, MAX_AHEAD) + free + 1, signal);
     const now = this.#table.now();
-    // A start that is still there was not cleared by the worker that has its task.
+    // A missed start reminder that still exists was not deleted by the worker that claimed its task. Treat it as
+    // maintenance.
     const lookAgain = (one: Reminder): Reminder => (this.#missed.has(one.key) ? { ...one, isStart: false } : one);
     this.#due = listed.filter(({ due }) => due <= now).map(lookAgain);
     this.#missed = new Set();
@@ -55,7 +56,7 @@ export class Agenda {
     return Math.max((listed[0]?.due ?? Infinity) - now, 0);
   }
 
-  /** Whole milliseconds, if they are due: a part of one may lack its first task. */
+  /** Lists reminders, cutting due ones off at a millisecond boundary: a partial millisecond may lack its first task. */
   async #list(limit: number, signal: AbortSignal): Promise<readonly Reminder[]> {
     const listed = await this.#table.reminders(limit, signal);
     const last = listed[limit - 1]?.due ?? Infinity;
@@ -65,7 +66,7 @@ export class Agenda {
     return limit > MAX_SORTED ? listed : this.#list(limit + TURNS_PER_MS, signal);
   }
 
-  /** Hands out the next reminders, with at most `free` starts among them. */
+  /** Removes and returns the next reminders, of which at most `free` start a task. */
   take(free: number): readonly Reminder[] {
     let [starts, looks] = [0, 0];
     for (const { isStart } of this.#due) {
@@ -77,23 +78,25 @@ export class Agenda {
     return this.#due.splice(0, starts + looks);
   }
 
-  /** Notes that a reminder led to nothing. */
+  /** Records that a reminder yielded no work. */
   miss({ key }: Reminder): void {
     this.#missed.add(key);
   }
 
-  /** Notes that a reminder was looked after. Says whether that is progress: one whose task changes all the time comes back. */
+  /**
+   * Records that a maintenance reminder was handled. Returns `false` (no progress) if the previous round handled it
+   * too, as happens when its task keeps changing.
+   */
   tend({ key }: Reminder): boolean {
     this.#tended.add(key);
     return !this.#tendedBefore.has(key);
   }
 
-  /** Notes that a task was added for a time: it may come before those that were read. */
+  /** Records the due time of a new task, which may precede the buffered reminders. */
   rung(due: number): void {
     this.#rung = Math.min(this.#rung, due);
   }
 
-  /** Forgets what was read. */
   drop(): void {
     this.#due = [];
   }

@@ -13,47 +13,50 @@ const STATES: readonly TaskState[] = ['waiting', 'running', 'split', 'done', 'fa
  */
 export type TaskState = 'waiting' | 'running' | 'split' | 'done' | 'failed';
 
-/** A task as the store has it. */
+/** The stored form of a task. */
 export interface TaskRecord {
   readonly id: string;
   readonly state: TaskState;
-  /** When something is to be done with it, in milliseconds since 1970: run it, see whether its worker is alive, delete it. */
+  /**
+   * When the task next needs attention, in milliseconds since 1970: to run it, to check that its worker is alive, or to
+   * delete it.
+   */
   readonly due: number;
   /** Orders the waiting tasks of one millisecond. */
   readonly rank?: number | undefined;
-  /** Tells it from other tasks that had its id: the revision that it had when it was first begun. */
+  /** Distinguishes the task from earlier tasks with the same id: its revision when it was first started. */
   readonly run?: string | undefined;
   readonly input: unknown;
-  /** How often it was begun. */
+  /** How many times the task has been started. */
   readonly attempts: number;
-  /** Which worker has it. */
+  /** The worker that is running the task. */
   readonly worker?: string | undefined;
   readonly checkpoint?: unknown;
   readonly result?: unknown;
   /** Why the last attempt failed. */
   readonly error?: string | undefined;
-  /** The task of which this one is a part, and which part. Earlier versions write no `run`. */
+  /** For a part of a split task: the parent, and the part's index. Earlier versions write no `run`. */
   readonly parent?: { readonly id: string; readonly part: number; readonly run?: string | undefined } | undefined;
-  /** How many parts it has, once it was split. */
+  /** The number of parts, once the task has been split. */
   readonly parts?: number | undefined;
-  /** How many parts are over: none before the first that is not. */
+  /** The number of consecutive finished parts, counted from the first. */
   readonly partsOver?: number | undefined;
 }
 
-/** Whether it has ended, with a result or without one. */
+/** Whether the task is done or has failed permanently. */
 export function isOver({ state }: TaskRecord): boolean {
   return state === 'done' || state === 'failed';
 }
 
-/** Whether a task is a part of another one, and not of an earlier one with that id. */
+/** Whether a task is a part of `parentTask`, and not of an earlier task with the same id. */
 export function isPartOf({ parent }: TaskRecord, whole: TaskRecord): boolean {
   return parent?.id === whole.id && (parent.run === undefined || parent.run === whole.run);
 }
 
-/** What a task must leave free of a value for `run` and `worker`, in bytes. */
+/** The bytes of a task's value that are reserved for `run` and `worker`. */
 const ROOM_BYTES = 128;
 
-/** @throws QuorateError with code `too-large` for a new task that no worker could take */
+/** @throws QuorateError with code `too-large` if a new task would exceed the value limit once a worker claims it */
 export function checkRoom({ engine, caps }: CoordinationStore, record: TaskRecord): void {
   const bytes = byteLength(JSON.stringify(record)) + ROOM_BYTES;
   if (bytes <= caps.maxValueBytes) return;
@@ -61,7 +64,7 @@ export function checkRoom({ engine, caps }: CoordinationStore, record: TaskRecor
   throw new QuorateError('too-large', `${why}; store its input elsewhere, and pass a reference`);
 }
 
-/** @throws MalformedError for what another program wrote, or a later version of this one */
+/** @throws MalformedError if another program or a newer version wrote the entry */
 export function parseRecord({ key, text }: Entry): TaskRecord {
   const record = (parseObject(text) ?? {}) as { readonly [Field in keyof TaskRecord]?: unknown };
   const { id, state, due, attempts, parent = { id: '', part: 0 }, parts = 0, partsOver = 0 } = record;

@@ -6,10 +6,10 @@ import type { TaskTable } from './table.js';
 /** How many tasks a process adds before it first counts the queue. */
 const FIRST_COUNT = 100;
 
-/** How long it refuses tasks before it counts again. */
+/** How long a full queue rejects tasks before it is counted again. */
 const COUNT_AGAIN_MS = 5000;
 
-/** Keeps a queue at about `maxTasks`: counts now and then, and more often when there is less room. */
+/** Limits a queue to about `maxTasks`. Counts the queue periodically, and more often as it fills up. */
 export class Room {
   readonly #table: TaskTable;
   readonly #maxTasks: number;
@@ -18,7 +18,7 @@ export class Room {
   #fullUntil = -Infinity;
   /** Calls that add at the same time share one count. */
   #counting: Promise<void> | null = null;
-  /** The ends of the calls that have room, and may not have written their tasks yet. */
+  /** One promise for each call that has reserved a slot and may not have written its task yet. */
   readonly #adding = new Set<Promise<void>>();
 
   constructor(table: TaskTable, maxTasks: number) {
@@ -28,9 +28,9 @@ export class Room {
   }
 
   /**
-   * Takes the room for one task.
+   * Reserves a slot for one task.
    *
-   * @param ended - resolves when the task is written, or will not be
+   * @param ended - resolves once the write has succeeded or failed
    * @throws OverloadedError
    */
   async take(signal: AbortSignal, ended: Promise<void>): Promise<void> {
@@ -46,7 +46,7 @@ export class Room {
   }
 
   async #count(): Promise<void> {
-    await Promise.all(this.#adding); // or their room would be given out again
+    await Promise.all(this.#adding); // otherwise their slots would be handed out twice
     const room = this.#maxTasks - (await this.#table.count(this.#maxTasks));
     this.#untilCount = Math.ceil(room / 10);
     if (room <= 0) this.#fullUntil = this.#table.store.clock.now() + COUNT_AGAIN_MS;

@@ -16,15 +16,15 @@ export interface TaskFailure {
   readonly isGivenUp: boolean;
 }
 
-/** What is done with tasks, and when. */
+/** The retry, retention and liveness settings of a task queue. */
 export interface TaskTimes {
-  /** How often a task is begun before it is given up. */
+  /** How many attempts a task gets before it fails permanently. */
   readonly maxAttempts: number;
-  /** The longest pause after the first attempt; it doubles each time. */
+  /** The maximum backoff after the first attempt. It doubles with each retry. */
   readonly retryMs: number;
-  /** How long tasks are kept that are done. */
+  /** How long completed tasks are kept. */
   readonly keepMs: number;
-  /** How long tasks are kept that were given up. */
+  /** How long permanently failed tasks are kept. */
   readonly keepFailedMs: number;
   /** How often workers check that the worker of a task is alive. */
   readonly lookMs: number;
@@ -32,22 +32,22 @@ export interface TaskTimes {
   readonly report: Report<[TaskFailure]>;
 }
 
-/** The longest pause before another attempt, unless `retryMs` is longer: an hour. */
+/** The cap on the retry backoff (one hour), unless `retryMs` is longer. */
 const MAX_RETRY_MS = 3_600_000;
 
 /** How much of the message of an error is kept, in characters. */
 const MAX_REASON_LENGTH = 1000;
 
-/** How long a reminder may be there before its task is. */
+/** How long a reminder may exist without its task, which is written second. */
 const EARLY_MS = 10_000;
 
 /** How many parts are read at once. */
 const BATCH = 32;
 
-/** The name of a part of a task. */
+/** Returns the id of a task's part. */
 export const partId = (id: string, part: number): string => `${id}/${part}`;
 
-/** The steps in the life of a task. Any worker can do each of them, and it is done once. */
+/** The state transitions of a task. Any worker may attempt a transition, and only one succeeds. */
 export class TaskRules {
   readonly #table: TaskTable;
   readonly #times: TaskTimes;
@@ -58,9 +58,9 @@ export class TaskRules {
   }
 
   /**
-   * Does what is due for a task that no worker has to run now: puts back those of dead workers, deletes old ones.
+   * Handles a due reminder, including maintenance: requeues the tasks of dead workers and deletes expired tasks.
    *
-   * @returns the task when it is to be run; else whether the reminder is dealt with
+   * @returns the task if it is ready to run; otherwise whether the reminder has been handled
    */
   async look(reminder: Reminder, signal: AbortSignal): Promise<StoredTask | boolean> {
     const table = this.#table;
@@ -68,14 +68,14 @@ export class TaskRules {
     const task = await table.readFor(reminder, signal);
     const isEarly = task !== null && task.record.due > reminder.due;
     if (task?.record.state === 'waiting' && !isEarly) return task;
-    if (reminder.isStart) return false; // most likely another worker was faster, and clears it
+    if (reminder.isStart) return false; // another worker has probably claimed the task, and will delete the reminder
     if (task === null && reminder.due >= now - EARLY_MS) return false;
     if (task === null || isEarly) await table.forget(reminder, task, signal);
     else await this.#tend(task, reminder, now, signal);
     return true;
   }
 
-  /** Looks after a task that does not wait for a worker. */
+  /** Performs maintenance on a running, split or finished task. */
   async #tend(task: StoredTask, reminder: Reminder, now: number, signal: AbortSignal): Promise<void> {
     const table = this.#table;
     const { state } = task.record;
@@ -97,7 +97,7 @@ export class TaskRules {
     }
   }
 
-  /** Fails the attempt of a running task if its worker is dead. Says whether the worker is dead. */
+  /** Fails the attempt of a running task if its worker is dead. Returns whether the worker is dead. */
   async #rescue(task: StoredTask, reminder: Reminder, signal: AbortSignal): Promise<boolean> {
     if (await this.#table.isAlive(task.record.worker ?? '', signal)) return false;
     const error = new QuorateError('task-failed', 'its worker died, or was cut off');
@@ -105,21 +105,24 @@ export class TaskRules {
     return true;
   }
 
-  /** At fixed times, so that two reminders of a task become one. */
+  /** Returns the next check time. Times lie on a fixed grid, so that duplicate reminders of a task merge. */
   #nextLook(record: TaskRecord, now: number): number {
     const { keepMs, lookMs } = this.#times;
     const everyMs = isOver(record) ? Math.max(keepMs, lookMs) : lookMs;
     return record.due + (Math.floor((now - record.due) / everyMs) + 1) * everyMs;
   }
 
-  /** Whether a part has a result that its task still needs. One that was given up needs it when people retry it. */
+  /**
+   * Whether a part's result is still needed by its parent. A failed parent still needs it, since it may be retried
+   * manually.
+   */
   async #isAwaited(part: TaskRecord, signal: AbortSignal): Promise<boolean> {
     const whole = part.parent === undefined ? null : await this.#table.read(part.parent.id, signal);
     return whole !== null && isPartOf(part, whole.record) && whole.record.state !== 'done';
   }
 
   /**
-   * Takes a task for a worker. Gives it up if it has no room for the name of the worker.
+   * Claims a task for a worker. Fails it permanently if the worker's name makes the record too large.
    *
    * @returns null when another worker was faster
    */
@@ -145,7 +148,7 @@ export class TaskRules {
     return this.#nextLook(record, this.#table.now());
   }
 
-  /** Reports that the present attempt of a task has failed. */
+  /** Reports that the current attempt of a task has failed. */
   reportFailure({ id, attempts }: TaskRecord, error: unknown): void {
     this.#times.report(error, { id, attempt: attempts, isGivenUp: this.#verdictOf(error, attempts).isDead });
   }
@@ -157,7 +160,10 @@ export class TaskRules {
     return verdictOf(error, attempt, rules, random);
   }
 
-  /** Runs a task again after a pause, or gives it up; says whether no other process was faster. */
+  /**
+   * Schedules a retry after a backoff, or fails the task permanently. Returns `false` if another process changed it
+   * first.
+   */
   async retry(task: StoredTask, reminder: Reminder, reason: unknown, signal: AbortSignal): Promise<boolean> {
     const { isDead, pauseMs } = this.#verdictOf(reason, task.record.attempts);
     const error = reasonOf(reason).slice(0, MAX_REASON_LENGTH);
@@ -189,7 +195,7 @@ export class TaskRules {
     return true;
   }
 
-  /** Lets a task wait for a worker; says whether no other process was faster. */
+  /** Puts a task back into the `waiting` state. Returns `false` if another process changed it first. */
   async wait(
     record: TaskRecord,
     over: bigint,
@@ -209,7 +215,11 @@ export class TaskRules {
     if (reminder.due !== task.record.due) await this.#table.forget(reminder, task, signal);
   }
 
-  /** Lets a task wait for its parts, which are there. @throws QuorateError with code `too-large` if it could not go on after them */
+  /**
+   * Makes a task wait for its parts, which already exist.
+   *
+   * @throws QuorateError with code `too-large` if its record would be too large to resume
+   */
   async split(task: StoredTask, parts: number, signal: AbortSignal): Promise<void> {
     const record: TaskRecord = { ...task.record, state: 'split', worker: undefined, attempts: 0, parts, partsOver: 0 };
     const due = this.#table.now() + this.#times.keepFailedMs;
@@ -220,10 +230,11 @@ export class TaskRules {
   }
 
   /**
-   * Counts the parts that are over, and lets the task run again once all are. Each part that ends looks only whether the count waits for it;
-   * so the count is written before the next part is read, and none is missed.
+   * Advances the count of finished parts, and requeues the task once all have finished. A finishing part calls this
+   * only if the count points at it. So the count must be written before the next part is read, or a part could be
+   * missed.
    *
-   * @returns whether the task waits for them no longer
+   * @returns whether the task has stopped waiting for its parts
    */
   async gather(id: string, signal: AbortSignal): Promise<boolean> {
     for (;;) {
@@ -250,7 +261,7 @@ export class TaskRules {
     return parts;
   }
 
-  /** The parts of a task from one to before another; `null` for those that were removed. */
+  /** Reads the parts with indexes in [`from`, `to`). Removed parts are `null`. */
   async readParts(whole: TaskRecord, from: number, to: number, signal: AbortSignal): Promise<(StoredTask | null)[]> {
     const ids = Array.from({ length: to - from }, (_, index) => partId(whole.id, from + index));
     const found = await Promise.all(ids.map((id) => this.#table.read(id, signal)));
@@ -258,9 +269,9 @@ export class TaskRules {
   }
 
   /**
-   * Removes a task and its parts, and says whether there was one.
+   * Removes a task and its parts, and returns whether it existed.
    *
-   * @param whole - removes it only if it is a part of this task
+   * @param parentTask - if given, the task is removed only if it is a part of this task
    */
   async remove(id: string, signal: AbortSignal, whole?: TaskRecord): Promise<boolean> {
     for (;;) {
@@ -272,12 +283,12 @@ export class TaskRules {
     }
   }
 
-  /** Goes on beyond `parts` as long as it finds some: an attempt may have added them, and ended early. */
+  /** Continues past `parts` while more are found: an interrupted attempt may have added them. */
   async #removeParts(whole: TaskRecord, signal: AbortSignal): Promise<void> {
     const { id, parts = 0 } = whole;
     for (let first = 0, size = 1; ; first += size, size = Math.min(2 * size, BATCH)) {
       const ids = Array.from({ length: size }, (_, index) => partId(id, first + index));
-      const removing = ids.map((part) => unlessRefused('invalid-key', this.remove(part, signal, whole))); // too long for a part
+      const removing = ids.map((part) => unlessRefused('invalid-key', this.remove(part, signal, whole))); // the id may be too long to have parts
       if (!(await Promise.all(removing)).includes(true) && first + size >= parts) return;
     }
   }

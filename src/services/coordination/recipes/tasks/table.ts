@@ -13,19 +13,19 @@ import type { JsonOwner } from '../json.js';
 import { checkRoom, parseRecord, type TaskRecord } from './record.js';
 import { Turns } from './turns.js';
 
-/** A task, and the revision that it was read with or written. */
+/** A task with the revision at which it was read or written. */
 export interface StoredTask {
   readonly record: TaskRecord;
   readonly revision: bigint;
 }
 
-/** An entry of the timetable: says when to look at a task. */
+/** An entry in the due-time index. It tells workers when a task needs attention. */
 export interface Reminder {
   readonly key: string;
   readonly due: number;
-  /** The end of the key of the task. */
+  /** The encoded task id: the last segment of the task's key. */
   readonly name: string;
-  /** Whether the task is to be run then. */
+  /** Whether the task should start at that time, rather than just be checked. */
   readonly isStart: boolean;
   readonly lateMark?: LateMark;
 }
@@ -36,20 +36,20 @@ export interface Reminder {
  */
 type LateMark = Pick<Entry, 'key' | 'revision'>;
 
-/** A reminder is long overdue after so many milliseconds. */
+/** A reminder is long overdue after this many milliseconds. */
 const LATE_MS = 30_000;
 
 /** How many marks are read at once. */
 const MAX_MARKS = 1000;
 
-/** Stores a task, if it has the revision that it must have. */
+/** Writes a task, conditional on its expected revision. */
 type Put = (guard?: Guard) => Promise<bigint>;
 
 /**
- * Tasks in a store, and a timetable beside them: keys in the order of time, so that the next ones are found without reading all.
+ * Stores tasks along with a due-time index of reminders, so that the next tasks are found without a full scan.
  *
- * A task always has a reminder at its `due` time or later. So reminders are written first, and tasks on the condition that the reminder is still
- * there. One that leads to nothing is harmless: a worker removes it when its time comes.
+ * Invariant: a task always has a reminder at or after its `due` time. So the reminder is written first, and the task
+ * only if the reminder still exists. An orphaned reminder is harmless: a worker removes it when it is due.
  */
 export class TaskTable {
   readonly store: CoordinationStore;
@@ -67,25 +67,25 @@ export class TaskTable {
     this.#prefix = `tasks/${checkName(name)}/`;
   }
 
-  /** What all processes compare times of tasks with, in whole milliseconds. */
+  /** The wall-clock time that due times are compared with, in whole milliseconds. */
   now(): number {
     return Math.max(Math.floor(this.#wall()), 0);
   }
 
   /**
-   * Changes whenever there is something new to do. Earlier versions ring the key `bell`; to hear that on NATS would take a listing of the whole
-   * queue at each change.
+   * The prefix that workers watch for wake-ups. It also covers the key `bell`, which earlier versions write, except on
+   * NATS, where that would list the whole queue on each change.
    */
   get bellPrefix(): string {
     return `${this.#prefix}${this.store.engine === 'NATS' ? 'bell/' : 'bell'}`;
   }
 
-  /** Tells workers of a task for a time. They look by themselves, too, so nothing is lost when it fails. */
+  /** Notifies workers of a task that is due at the given time. Failure is harmless, since workers also poll. */
   ring(due: number): void {
     this.store.put(`${this.#prefix}bell/ring`, `${due}`).catch(unlessAway(this.#report));
   }
 
-  /** Is there as long as a worker lives. */
+  /** Returns the key that exists as long as a worker is alive. */
   workerKey(worker: string): string {
     return `${this.#prefix}workers/${worker}`;
   }
@@ -114,10 +114,10 @@ export class TaskTable {
   }
 
   /**
-   * Adds a task behind those that this process has added for the same time.
+   * Adds a task after any that this process has added for the same time.
    *
-   * @param mayAdd - is asked once the task has its turn, and before anything is written
-   * @returns null when it may not, or when there is a task with its id
+   * @param mayAdd - called once the task's position is assigned, before anything is written
+   * @returns null if `mayAdd` declines, or if a task with this id exists
    * @throws QuorateError with code `too-large`
    */
   async add(task: TaskRecord, signal: AbortSignal, mayAdd?: () => Promise<boolean>): Promise<StoredTask | null> {
@@ -136,12 +136,12 @@ export class TaskTable {
   /**
    * Writes a task with a new `due` time.
    *
-   * @param over - the revision that it must have; `0n`: there must be none
+   * @param ifRevision - the task's expected revision, or `0n` if it must not exist
    * @returns null when another process was faster
    */
   async schedule(record: TaskRecord, over: bigint, signal: AbortSignal): Promise<StoredTask | null> {
     const { caps } = this.store;
-    checkValue(this.store, JSON.stringify({ ...record, error: undefined })); // before it has a reminder
+    checkValue(this.store, JSON.stringify({ ...record, error: undefined })); // check before writing the reminder
     const remind = (): Promise<Guard> => this.#remind(this.reminderOf(record), record.rank, signal);
     const scheduled = await this.#write(record, over, signal, async (put) => {
       while (caps.guards) {
@@ -150,7 +150,7 @@ export class TaskTable {
       }
       await remind();
       const revision = await put();
-      await remind(); // in case that a worker removed it in between
+      await remind(); // in case a worker removed it in between
       return revision;
     });
     if (scheduled === null) await this.#withdraw(this.reminderOf(record), signal).catch(this.#unlessGivenUp(signal));
@@ -169,7 +169,7 @@ export class TaskTable {
   }
 
   /**
-   * Writes a task whose `due` time stays.
+   * Writes a task without changing its `due` time.
    *
    * @param guard - writes only while this lock is held, on engines that can do so
    * @returns null when another process was faster
@@ -179,7 +179,7 @@ export class TaskTable {
     return this.#write(record, task.revision, signal, (put) => put(condition));
   }
 
-  /** The text of an error is cut until the task fits into a value. */
+  /** Writes a task, truncating its error message until the record fits the value limit. */
   async #write(
     wanted: TaskRecord,
     over: bigint,
@@ -215,13 +215,16 @@ export class TaskTable {
     });
   }
 
-  /** Earlier versions take `run` with a rank for `look`, and run the task all the same. */
+  /**
+   * Writes a reminder: `run` to start the task, `look` to check it. Earlier versions read `run RANK` as `look`, but
+   * still run the task.
+   */
   async #remind({ key, isStart }: Reminder, rank: number | undefined, signal: AbortSignal): Promise<Guard> {
     const start = rank === undefined || rank === 0 ? 'run' : `run ${rank}`;
     return { key, token: await this.store.put(key, isStart ? start : 'look', { signal }) };
   }
 
-  /** Times have as many digits, so that the earliest are listed first. */
+  /** Times are zero-padded, so that the earliest are listed first. */
   #reminderKey(name: string, due: number): string {
     return `${this.#prefix}due/${`${due}`.padStart(16, '0')}/${name}`;
   }
@@ -232,7 +235,7 @@ export class TaskTable {
     return { key: this.#reminderKey(name, due), due, name, isStart: state === 'waiting' };
   }
 
-  /** Has a task looked at later, and resolves with the new reminder. */
+  /** Moves a reminder to a later time, and resolves with the new reminder. */
   async postpone(reminder: Reminder, due: number, seen: StoredTask | null, signal: AbortSignal): Promise<Reminder> {
     const { name } = reminder;
     const later = { key: this.#reminderKey(name, due), due, name, isStart: false };
@@ -244,7 +247,7 @@ export class TaskTable {
     return { ...later, ...mark };
   }
 
-  /** The marks of late tasks. The text of each is the end of its task's key. */
+  /** Lists the marks of late tasks. Each mark's value is its task's encoded id. */
   async lateMarks(signal: AbortSignal): Promise<readonly Entry[]> {
     return (await this.store.list(`${this.#prefix}late/`, { limit: MAX_MARKS, signal })).entries;
   }
@@ -255,7 +258,8 @@ export class TaskTable {
   }
 
   /**
-   * Removes a reminder that is of no use for a task as it was seen. If the task has changed since, it may need the reminder: then it stays.
+   * Deletes a reminder that the `seen` version of a task no longer needs. Keeps it if the task has changed since and
+   * may need it.
    */
   async forget({ key, name }: Reminder, seen: StoredTask | null, signal: AbortSignal): Promise<void> {
     const taskKey = `${this.#prefix}tasks/${name}`;
@@ -275,7 +279,7 @@ export class TaskTable {
     return unlessThrown(() => parseRecord(entry)) ?? null;
   }
 
-  /** The first reminders by key, sorted by their turns. */
+  /** Lists the earliest reminders, sorted by due time, rank and revision. */
   async reminders(limit: number, signal?: AbortSignal): Promise<readonly Reminder[]> {
     const prefix = `${this.#prefix}due/`;
     const { entries } = await this.store.list(prefix, { limit, signal });
@@ -288,13 +292,16 @@ export class TaskTable {
     return reminders.sort((a, b) => a.due - b.due || a.rank - b.rank || Number(a.revision - b.revision));
   }
 
-  /** About how many tasks there are; it may stop counting at the limit. A user who may not count keys lists them. */
+  /**
+   * Returns the approximate number of tasks, possibly capped at `limit`. Falls back to a listing if counting is not
+   * permitted.
+   */
   async count(limit: number): Promise<number> {
     const counted = await unlessRefused('unauthorized', countKeys(this.store, `${this.#prefix}tasks/`));
     return counted ?? (await this.reminders(limit)).length;
   }
 
-  /** Deletes a task with its reminder; says whether it was still the same. */
+  /** Deletes a task and its reminder. Returns `false` if the task has changed since it was read. */
   async remove({ record, revision }: StoredTask, signal: AbortSignal, reminder?: Reminder): Promise<boolean> {
     const remove = (): Promise<boolean> => this.#delete(this.#key(record.id), revision, signal);
     const isRemoved = await (record.state === 'failed' ? this.reviving(record, signal, remove) : remove());
@@ -311,7 +318,10 @@ export class TaskTable {
     return `${this.#prefix}failed/${checkName(id)}`;
   }
 
-  /** Gives a task up by an action that says whether it did. A note is written first, so that people find the task. */
+  /**
+   * Writes the marker under `failed/` by which users find a failed task, then runs `action`, which returns whether it
+   * failed the task.
+   */
   async givingUp(record: TaskRecord, signal: AbortSignal, action: () => Promise<boolean>): Promise<boolean> {
     const key = this.#failedKey(record);
     const note = await this.store.put(key, record.id, { signal });
@@ -321,7 +331,10 @@ export class TaskTable {
     return false;
   }
 
-  /** Changes a task that was given up by an action that says whether it did. Removes the note, unless it is given up again meanwhile. */
+  /**
+   * Runs `action`, which returns whether it changed a failed task. If so, deletes the task's marker, unless the task
+   * has failed again.
+   */
   async reviving(record: TaskRecord, signal: AbortSignal, action: () => Promise<boolean>): Promise<boolean> {
     const note = await this.store.get(this.#failedKey(record), { signal });
     const isChanged = await action();
@@ -329,7 +342,7 @@ export class TaskTable {
     return isChanged;
   }
 
-  /** Which tasks may have been given up. */
+  /** Lists the ids of tasks that have a failure marker. Some may not be in the `failed` state. */
   async markedFailed(options: ListOptions): Promise<readonly string[]> {
     const { entries } = await this.store.list(`${this.#prefix}failed/`, options);
     return entries.map(({ text }) => text);

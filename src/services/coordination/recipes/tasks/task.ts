@@ -53,34 +53,34 @@ export interface Task<Input = unknown, Result = unknown> {
   gather(): Promise<readonly PromiseSettledResult<Result>[] | null>;
 }
 
-/** As what a worker is known to others. */
+/** The name and session under which a worker is registered. */
 export interface WorkerIdentity {
   readonly name: string;
   readonly session: Session;
-  /** The key that says that it is alive. */
+  /** The worker's liveness key. */
   readonly guard: Guard;
-  /** Aborts when nothing that it still writes can matter. */
+  /** Aborts once the worker has stopped and its session has ended, so that further writes are pointless. */
   readonly over: AbortSignal;
 }
 
 const MAX_PARTS = 10_000;
 const BATCH = 32;
 
-/** What a handler gets. */
+/** The {@link Task} that is passed to a handler. */
 export class RunningTask implements Task {
   readonly token: bigint;
   readonly lastCheckpoint: unknown;
   readonly signal: AbortSignal;
-  /** To be called when the attempt is over. */
+  /** Unlinks the abort signals. Call it when the attempt has ended. */
   readonly end: () => void;
-  /** How many parts it was split into by this attempt. */
+  /** The number of parts, if this attempt has split the task. */
   parts: number | null = null;
   readonly #table: TaskTable;
   readonly #rules: TaskRules;
   readonly #worker: WorkerIdentity;
   readonly #lost = new AbortController();
   #stored: StoredTask;
-  /** Writes happen one after another. */
+  /** Serializes checkpoint writes. */
   #writing: Promise<unknown> = Promise.resolve();
 
   constructor(table: TaskTable, rules: TaskRules, claimed: StoredTask, worker: WorkerIdentity, stop: AbortSignal) {
@@ -107,7 +107,7 @@ export class RunningTask implements Task {
     return this.#stored.record.attempts;
   }
 
-  /** What a `Fence` checks. */
+  /** Returns the fields that a `Fence` checks. */
   toJSON(): Fenced {
     return { ...originOf(this.#table.store), token: String(this.token) };
   }
@@ -117,14 +117,14 @@ export class RunningTask implements Task {
     this.#lost.abort(reason);
   }
 
-  /** The task as this worker wrote it last. */
+  /** Waits for pending checkpoints, and returns the task as last written. */
   async settled(): Promise<StoredTask> {
     await this.#writing;
     return this.#stored;
   }
 
   async checkpoint(value: unknown): Promise<void> {
-    const checkpoint: unknown = JSON.parse(toJson('checkpoint', value, this.#table.owner)); // as it is now
+    const checkpoint: unknown = JSON.parse(toJson('checkpoint', value, this.#table.owner)); // snapshot the current value
     const writing = this.#writing.then(() => this.#write(checkpoint));
     this.#writing = writing.catch(() => {});
     await writing;
@@ -184,7 +184,10 @@ export class RunningTask implements Task {
     return { id: partId(id, part), state: 'waiting', due, input, attempts: 0, parent: { id, part, run } };
   }
 
-  /** Keeps what an earlier attempt added with the same input. Replaces other parts, such as those of an earlier task with this id. */
+  /**
+   * Adds a part. Keeps a part that an earlier attempt added with the same input. Replaces other parts, such as those of
+   * an earlier task with this id.
+   */
   async #addPart(part: TaskRecord, found: StoredTask | null): Promise<void> {
     const { signal } = this.#worker.session;
     if (found === null) {

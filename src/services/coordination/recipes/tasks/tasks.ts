@@ -142,7 +142,7 @@ export class Tasks<Input = unknown, Result = unknown> {
     this.#report = reporterOf(store, options, 'a task worker had an error and continues');
     this.#table = new TaskTable(store, name, this.#report, options.log);
     const fieldsOf = ({ id, attempt }: TaskFailure): Record<string, unknown> => ({ task: id, attempt });
-    // Two, so that the warning of a failed attempt does not hold back that of the last one.
+    // Separate reporters, so that throttling of retry warnings never suppresses the final failure.
     const [failed, givenUp] = ['failed, and is run again', 'was given up'].map((what) =>
       reporterOf(store, options, `a task of ${JSON.stringify(name)} ${what}`, fieldsOf),
     );

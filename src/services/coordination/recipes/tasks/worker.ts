@@ -19,7 +19,7 @@ import type { TaskRules } from './rules.js';
 import type { Reminder, StoredTask, TaskTable } from './table.js';
 import { RunningTask, type WorkerIdentity } from './task.js';
 
-/** What {@link TaskWorker} is made with. */
+/** Options of {@link TaskWorker}. */
 export interface TaskWorkerOptions {
   readonly table: TaskTable;
   readonly rules: TaskRules;
@@ -29,20 +29,20 @@ export interface TaskWorkerOptions {
   /** How long a handler may take. */
   readonly timeoutMs: number;
   readonly ttlMs: number;
-  /** Gets trouble with the store. */
+  /** Receives store errors. */
   readonly report: Report;
   /** Names the handler in warnings. */
   readonly name: string;
   readonly warnOnce: WarnOnce;
   readonly random: () => number;
-  /** Ends it. */
+  /** Stops the worker. */
   readonly stop: AbortSignal;
 }
 
-/** The longest time between two looks at the timetable: the bell may fail. */
+/** The longest interval between polls, since wake-ups can be lost. */
 const MAX_SLEEP_MS = 10_000;
 
-/** The pauses when no task could begin, since other workers were faster. */
+/** The backoff when other workers have claimed all due tasks. */
 const IDLE = { backoffMs: 40, maxBackoffMs: 1000 };
 
 /** A task that waits for a worker, and the reminder that led to it. */
@@ -51,19 +51,19 @@ interface Ready {
   readonly reminder: Reminder;
 }
 
-/** Takes tasks whose time has come, in their order, and runs them. */
+/** Claims due tasks in order, and runs them. */
 export class TaskWorker {
   readonly #options: TaskWorkerOptions;
   readonly #agenda: Agenda;
   readonly #runner: Runner;
   readonly #bell: WakeablePause;
-  /** Is woken when a task has ended here. */
+  /** Woken when one of this worker's tasks ends. */
   readonly #room: WakeablePause;
-  /** The claims and tasks under way. */
+  /** The in-flight claims and tasks. */
   readonly #pending = new Set<Promise<void>>();
   #draining: Promise<unknown> | undefined;
   #free: number;
-  /** How many readings in a row led to nothing, though reminders were due. */
+  /** The number of consecutive reads that found due reminders but made no progress. */
   #idleReadings = 0;
   #identity: WorkerIdentity | null = null;
 
@@ -79,13 +79,13 @@ export class TaskWorker {
     this.#room = new WakeablePause(table.store.clock);
   }
 
-  /** Resolves when it was stopped, and its tasks have ended. */
+  /** Resolves once the worker is stopped and its tasks have ended. */
   async run(): Promise<void> {
     const { table, stop, concurrency, report } = this.#options;
     const release = addWork({ kind: 'handlers', owner: table.store, drain: () => this.#drain() });
     try {
       const register = (): Promise<unknown> => retryCall(table.store, stop, () => this.#register());
-      await retryWhenLost(table.store, stop, register); // what is wrong from the beginning is thrown
+      await retryWhenLost(table.store, stop, register); // a permanent error at startup is thrown to the caller
       void this.#listen();
       void this.#patrol();
       for (;;) await retryForever(inBackground(table.store, stop), () => this.#step(), report);
@@ -111,7 +111,7 @@ export class TaskWorker {
     return work.finally(() => this.#pending.delete(work));
   }
 
-  /** Hears the bell. */
+  /** Watches for wake-ups from processes that add tasks. */
   async #listen(): Promise<void> {
     const { table, stop, report } = this.#options;
     try {
@@ -149,7 +149,7 @@ export class TaskWorker {
     try {
       const reminders = this.#agenda.take(this.#free);
       const looks = await Promise.allSettled(reminders.map((reminder) => this.#look(reminder)));
-      // Tasks keep their order: none begins behind one that could not be read.
+      // Preserve order: start no task that comes after one that could not be read.
       const gap = looks.findIndex(({ status }, at) => status === 'rejected' && reminders[at]!.isStart);
       const ready = looks
         .slice(0, gap < 0 ? undefined : gap)
@@ -157,18 +157,18 @@ export class TaskWorker {
       const chosen = ready.filter(
         (one, at) => at === ready.findIndex(({ reminder }) => reminder.name === one.reminder.name),
       );
-      if (chosen.length > this.#free) this.#agenda.drop(); // the others come first at the next reading
+      if (chosen.length > this.#free) this.#agenda.drop(); // the next read returns the remaining tasks first
       if (this.#draining !== undefined) return await this.#sleep(Infinity);
       await this.#track(this.#begin(chosen.slice(0, this.#free), identity));
       for (const look of looks) if (look.status === 'rejected') throw look.reason;
     } catch (error) {
       this.#agenda.drop();
       if (this.#idleReadings > 0 || stop.aborted || !isTemporary(error)) throw error;
-      report(error); // it gets on with its work, so the store is not away and needs no pause
+      report(error); // the worker is making progress, so the store is up and no backoff is needed
     }
   }
 
-  /** Reads the timetable, and says whether something is due. Otherwise it has waited. */
+  /** Reads reminders, and returns whether any are due. If none are, sleeps before returning. */
   async #read(): Promise<boolean> {
     const { stop, random } = this.#options;
     if (this.#idleReadings > 0) await this.#sleep(backOffMs(IDLE, this.#idleReadings, random));
@@ -178,12 +178,15 @@ export class TaskWorker {
     return waitMs === 0;
   }
 
-  /** Waits for the bell, but not for long. */
+  /** Waits for a wake-up, for at most `MAX_SLEEP_MS`. */
   #sleep(ms: number): Promise<void> {
     return this.#bell.wait(Math.min(ms, MAX_SLEEP_MS), this.#options.stop);
   }
 
-  /** Lets others see that this worker is alive. Again after its session was lost: as a new one, since its tasks may belong to others. */
+  /**
+   * Registers this worker as alive. After a lost session it registers under a new name, since others may have taken its
+   * tasks.
+   */
   async #register(): Promise<WorkerIdentity> {
     const { table, ttlMs, stop, report } = this.#options;
     if (this.#identity?.session.signal.aborted === false) return this.#identity;
@@ -204,7 +207,7 @@ export class TaskWorker {
     }
   }
 
-  /** Does what is due for a task; resolves with it if it is to be run. */
+  /** Handles a reminder. Resolves with its task if that is ready to run. */
   async #look(reminder: Reminder): Promise<Ready | null> {
     const { rules, stop } = this.#options;
     const found = await rules.look(reminder, stop).catch((error: unknown) => this.#putOff(reminder, error));
@@ -214,13 +217,19 @@ export class TaskWorker {
     return null;
   }
 
-  /** Other workers were faster. If this one has been at work since it read the timetable, they are far ahead: it reads again. */
+  /**
+   * Another worker claimed the task first. If this worker has done work since its last read, the buffer is probably
+   * stale, so clear it.
+   */
   #miss(reminder: Reminder): void {
     this.#agenda.miss(reminder);
     if (this.#idleReadings === 0 && reminder.isStart) this.#agenda.drop();
   }
 
-  /** Goes past a task that fails in a way that does not pass. It may be of a later version, whose workers know it. */
+  /**
+   * Postpones a task that causes a non-temporary error. A newer version may have written it, and its workers can handle
+   * it.
+   */
   async #putOff(reminder: Reminder, error: unknown): Promise<null> {
     const { table, stop, report } = this.#options;
     if (!this.#isOfTask(error)) throw error;
@@ -229,18 +238,18 @@ export class TaskWorker {
     return null;
   }
 
-  /** Whether an error concerns one task, so that the worker can go on with others. */
+  /** Whether an error concerns one task, so that the worker can continue with others. */
   #isOfTask(error: unknown): boolean {
     return !(this.#options.stop.aborted || isTemporary(error) || isQuorateError(error, 'closed'));
   }
 
-  /** Claims tasks at the same time, and calls their handlers in their order. */
+  /** Claims tasks concurrently, and starts their handlers in order. */
   async #begin(ready: readonly Ready[], identity: WorkerIdentity): Promise<void> {
     const { rules, stop, report } = this.#options;
     const claim = ({ task, reminder }: Ready): Promise<StoredTask | null> =>
       rules.claim(task, reminder, identity.name, stop).catch((error: unknown) => {
         if (!this.#isOfTask(error)) throw error;
-        report(error); // not put off: a waiting task keeps its reminder, and would get one more each time
+        report(error); // do not postpone: a waiting task keeps its reminder, and would gain another each time
         return null;
       });
     const claims = await Promise.allSettled(ready.map(claim));
@@ -277,22 +286,26 @@ export class TaskWorker {
       if (isHandled && (isTemporary(error) || task.signal.aborted)) unlessAway(report)(error);
       else if (!stop.aborted && !isQuorateError(task.signal.reason, 'closed'))
         rules.reportFailure(claimed.record, error);
-      // If the result was stored, this changes nothing. Otherwise it must succeed: the task would wait as long as this worker lives.
+      // A no-op if the result was stored. Otherwise it must succeed, or the task would be stuck for as long as this
+      // worker lives.
       const fail = async (): Promise<void> => this.#fail(await task.settled(), await postponed, error, over);
       const failed = (trouble: unknown): void => {
         report(trouble);
         if (stop.aborted && !isTemporary(trouble)) throw trouble; // others take the task once the session has ended
       };
-      await retryForever(inBackground(table.store, over), fail, failed).catch(() => {}); // it is stopped
+      await retryForever(inBackground(table.store, over), fail, failed).catch(() => {}); // the worker has stopped
     } finally {
       task.end();
       const { lateMark } = await postponed;
-      if (lateMark !== undefined) await table.unmarkLate(lateMark, over).catch(() => {}); // `tendLate` removes it then
+      if (lateMark !== undefined) await table.unmarkLate(lateMark, over).catch(() => {}); // on failure, `checkLateTasks` removes it
       this.#leave();
     }
   }
 
-  /** Only the time limit fails the attempt. After another abort of the task's signal, the store decides whether a result counts. */
+  /**
+   * Runs the handler. Only a timeout fails the attempt. If the task's signal aborts for another reason, the store
+   * decides whether the result counts.
+   */
   #handle(task: RunningTask): Promise<unknown> {
     return this.#runner.run({ what: `the task ${task.id}`, holdMs: 0 }, ({ signal }) => {
       onAbort(signal, () => task.giveUp(signal.reason));
@@ -304,7 +317,7 @@ export class TaskWorker {
     const { rules, stop } = this.#options;
     const { record, revision } = stored;
     if (!stop.aborted) return void (await rules.retry(stored, reminder, error, over));
-    const interrupted = { ...record, attempts: record.attempts - 1 }; // by this worker, and not by itself
+    const interrupted = { ...record, attempts: record.attempts - 1 }; // the worker stopped, so this attempt does not count
     await rules.wait(interrupted, revision, reminder, { afterMs: 0, signal: over });
   }
 }
