@@ -2,11 +2,14 @@ import { unlessThrown } from '../../base/core/returned.js';
 import { notEncodable } from './errors.js';
 import { formatMetadata, warnOfDropped, type Metadata } from './metadata.js';
 
-/** Fields that describe one message or connection. Metadata has them when a handler passes all of its own on. */
+/**
+ * Protocol and hop-by-hop headers, which are not metadata. They can appear when a handler forwards all its incoming
+ * metadata.
+ */
 const OWN_FIELDS =
   /^(:|grpc-(?!trace-bin$|tags-bin$)|connect-(protocol-version|timeout-ms|\w+-encoding)$|(connection|content-(type|encoding|length)|expect|host|http2-settings|keep-alive|proxy-connection|te|timeout-ms|transfer-encoding|upgrade)$)/;
 
-/** The metadata among header fields. Values of names that end in `-bin` stay base64, and get their padding. */
+/** Extracts metadata from headers. Values of `-bin` headers stay in base64, with padding added. */
 export function metadataOf(fields: Readonly<Record<string, unknown>>): Metadata {
   const metadata: Metadata = {};
   for (const name in fields) {
@@ -24,20 +27,24 @@ function padded(base64: string): string {
 
 /** Adds metadata to header fields. @throws InvalidOptionError */
 export function withMetadata(fields: Record<string, unknown>, metadata: Readonly<Metadata>): Record<string, string> {
-  formatMetadata(metadata); // which checks it
+  formatMetadata(metadata); // called only to validate
   for (const name in metadata) {
     if (OWN_FIELDS.test(name)) {
       if (name.startsWith('grpc-')) warnOfDropped(name, 'gRPC reserves names that begin with grpc-; rename it');
       continue;
     }
-    const value = String(metadata[name]).trim(); // HTTP/2 drops a field with space at an end
-    // Go does not split at commas.
+    const value = String(metadata[name]).trim(); // HTTP/2 drops a header with leading or trailing whitespace
+    // Send binary values as separate headers, because grpc-go does not split at commas.
     fields[name] = name.endsWith('-bin') && value.includes(',') ? value.split(/ *, */) : value;
   }
   return fields as Record<string, string>;
 }
 
-/** The same for the answer of a handler. @throws RequestError with code `internal`: the call has happened */
+/**
+ * Like {@link withMetadata}, for a handler's response.
+ *
+ * @throws RequestError with code `internal`, although the call has taken effect
+ */
 export function checkedFields(fields: Record<string, unknown>, metadata: Metadata): Record<string, string> {
   try {
     return withMetadata(fields, metadata);
@@ -46,10 +53,10 @@ export function checkedFields(fields: Record<string, unknown>, metadata: Metadat
   }
 }
 
-/** An error must reach the caller also when its metadata cannot. */
+/** Returns the metadata, or an empty object if it is invalid, so that an error can still be sent. */
 export function unlessInvalid(metadata: Metadata): Metadata {
   return unlessThrown(() => withMetadata({}, metadata)) === undefined ? {} : metadata;
 }
 
-/** Header fields, in which a name may come several times. */
+/** Headers as name-value pairs. A name may repeat. */
 export type HeaderList = [name: string, value: string][];

@@ -13,18 +13,18 @@ import { warnOfDropped, type AnswerMetadata, type Metadata } from './metadata.js
 import type { RpcServer } from './server.js';
 import { sendEach } from './streams/send-each.js';
 
-/** What all calls of a gRPC server, or of an HTTP handler, share. */
+/** The resources that all calls of a gRPC server or an HTTP handler share. */
 export interface Serving {
   readonly memory: Memory;
   readonly report: Report;
 }
 
-/** What the input of a call fails with after its status. */
+/** The error for reading a call's input after its status has been sent. */
 export const ENDED = new RequestError('cancelled', 'the call is over', { outcome: 'unknown' });
 
 /**
- * One call over gRPC, Connect or plain HTTP. It holds room for its large messages, and ends at its deadline and when
- * its caller leaves, whatever its handler does. Subclasses read and write their protocol.
+ * One incoming call over gRPC, Connect or plain HTTP. It reserves memory for large messages, and ends at its deadline
+ * or on disconnect even if the handler is still running. Subclasses implement the protocol.
  */
 export abstract class IncomingCall implements ArrivedCall, ServedStreams {
   abstract readonly from: string;
@@ -34,12 +34,12 @@ export abstract class IncomingCall implements ArrivedCall, ServedStreams {
   timeoutMs = Infinity;
   streams?: ServedStreams;
   sent = 0;
-  /** `service/method`. */
+  /** The called method, as `service/method`. */
   path = '';
   readonly connection: object;
-  /** Why the call was ended without its handler. */
+  /** The error that ended the call before its handler finished. */
   endedWith: QuorateError | undefined;
-  /** On the clock of the server. */
+  /** When the call times out, by the server's clock. */
   deadline = Infinity;
   protected readonly server: RpcServer;
   protected readonly room: InputRoom;
@@ -48,7 +48,7 @@ export abstract class IncomingCall implements ArrivedCall, ServedStreams {
   codecs!: MethodCodecs;
   /** The content type of the answer. */
   protected type = '';
-  /** Whether the status was sent, or can no longer be. */
+  /** Whether the status has been sent, or can no longer be sent. */
   protected isOver = false;
   /** Defined while a large message is being written. */
   writing: Promise<void> | undefined;
@@ -58,7 +58,7 @@ export abstract class IncomingCall implements ArrivedCall, ServedStreams {
   #sending: Interruptible | undefined;
   #controller: AbortController | undefined;
   #hasBegun = false;
-  /** The only input, until it is decoded. */
+  /** The encoded input of a call with no input stream, until it is decoded. */
   #message: Uint8Array | null = null;
 
   constructor(server: RpcServer, serving: Serving, connection?: object) {
@@ -68,30 +68,33 @@ export abstract class IncomingCall implements ArrivedCall, ServedStreams {
     this.room = new InputRoom(serving.memory, this.connection, (error) => this.end(error));
   }
 
-  /** Whether the client can still get bytes. */
+  /** Whether the response can still be written. */
   protected abstract readonly isOpen: boolean;
-  /** Checks the request, and sets `kind`, `codecs`, `type` and `input`. Returns the only input, if there is one. */
+  /**
+   * Checks the request, and sets `kind`, `codecs`, `type` and `input`. Returns the encoded input, unless it is absent
+   * or streamed.
+   */
   protected abstract read(): Promise<Uint8Array | null> | null;
   abstract sendHeaders(): void;
-  /** A message as it is sent. */
+  /** Adds the protocol's framing to a message. */
   protected abstract frame(bytes: Uint8Array): Uint8Array | Promise<Uint8Array>;
-  /** Sends a small message, and waits while the client is behind. */
+  /** Writes a small message, and waits under backpressure. */
   protected abstract writeSmall(bytes: Uint8Array): Promise<void>;
-  /** The same for a piece of a frame. */
+  /** Writes one chunk of a large frame, and waits under backpressure. */
   protected abstract writePiece(piece: Uint8Array): Promise<unknown>;
-  /** Ends the answer, after the output if that is not a stream. */
+  /** Sends the output, unless it was streamed, and ends the response. */
   protected abstract succeed(output: Uint8Array | undefined): void;
   /** Ends the answer with an error, after the message that is being written. */
   protected abstract sendError(error: unknown): void;
-  /** Breaks the answer off. */
+  /** Aborts the response without a status. */
   protected abstract reset(reason: Error): void;
 
-  /** Aborts when the call ends without its handler. Made when it is first asked for. */
+  /** Aborts if the call ends before its handler finishes. Created lazily. */
   get signal(): AbortSignal {
     return (this.#controller ??= new AbortController()).signal;
   }
 
-  /** Has the server answer the call. Resolves when the handler has ended. */
+  /** Reads the request and dispatches it to the server. Resolves when the handler has finished. */
   async answer(): Promise<void> {
     const { server } = this;
     try {
@@ -129,7 +132,7 @@ export abstract class IncomingCall implements ArrivedCall, ServedStreams {
       this.#logged(() => warnOfDropped(late[0], 'the headers were sent before; set it earlier, or use trailers'));
   }
 
-  /** Whether the handler is not to run any more. */
+  /** Whether the deadline has passed, so that the handler must not start. */
   protected isTooLate(): boolean {
     return this.timeoutMs <= 0;
   }
@@ -142,7 +145,7 @@ export abstract class IncomingCall implements ArrivedCall, ServedStreams {
     if (this.writing === undefined) this.#serving.memory.sending.release(this);
   }
 
-  /** Ends the call, whatever its handler does. @param abortReason - for the signal of the handler */
+  /** Ends the call, even if its handler is still running. @param abortReason - the reason for the handler's signal */
   end(reason: QuorateError, abortReason: unknown = reason): void {
     if (this.isOver && this.writing === undefined) return;
     this.fail(abortReason);
@@ -156,7 +159,10 @@ export abstract class IncomingCall implements ArrivedCall, ServedStreams {
     this.end(new TimeoutError(this.path.slice(0, 128), timeoutMs, { outcome: this.#hasBegun ? 'unknown' : 'failed' }));
   }
 
-  /** The client does not read a large message, and others need its room. No status can follow half a message. */
+  /**
+   * Resets a call whose client has stopped reading a large message while other calls need the memory. A status cannot
+   * follow a partial message.
+   */
   stalled(): void {
     if (this.writing === undefined) return; // the answer turned out small
     const reason = buffersFull(`a client stopped reading a large answer of ${this.path}`);
@@ -186,7 +192,7 @@ export abstract class IncomingCall implements ArrivedCall, ServedStreams {
     return (this.#sending ??= new Interruptible());
   }
 
-  /** Nothing to do: the request is read when its items are. */
+  /** A no-op: the request is read on demand, as the handler iterates. */
   accept(): void {}
 
   async *[Symbol.asyncIterator](): AsyncGenerator<unknown, void> {
@@ -204,7 +210,7 @@ export abstract class IncomingCall implements ArrivedCall, ServedStreams {
     return decodeValue(this.codecs.input, bytes);
   }
 
-  /** The handler reads no more items. */
+  /** Called when the handler stops reading items. */
   protected stopReading(): void {
     this.room.release();
   }
@@ -217,7 +223,10 @@ export abstract class IncomingCall implements ArrivedCall, ServedStreams {
     return sendEach(items, this.sending, send, report);
   }
 
-  /** A large item that must wait is encoded again later: many streams may share one item, but each has its own bytes. */
+  /**
+   * Sends an item. A large item that must wait for memory is re-encoded afterwards, because streams may share one item
+   * but not its encoded bytes.
+   */
   #sendItem(item: unknown, hasWaited = false): Promise<void> {
     const { sending } = this.#serving.memory;
     const bytes = this.encode(item);
@@ -233,7 +242,7 @@ export abstract class IncomingCall implements ArrivedCall, ServedStreams {
     return (this.writing = this.#writePieces(this.frame(bytes)));
   }
 
-  /** Writes piece by piece, to tell a slow client from a stalled one. May never end if the stream closes. */
+  /** Writes in chunks, to distinguish a slow client from a stalled one. May never settle if the stream closes. */
   async #writePieces(framing: Uint8Array | Promise<Uint8Array>): Promise<void> {
     const { sending } = this.#serving.memory;
     const frame = await framing;
@@ -249,10 +258,13 @@ export abstract class IncomingCall implements ArrivedCall, ServedStreams {
     if (this.endedWith !== undefined) throw context.givenUp();
     this.succeed(streamsOutput(this.kind) ? undefined : this.#encodeOnly(output));
     this.isOver = true;
-    return this.writing && this.sending.wait(() => this.writing); // a large answer may still be broken off
+    return this.writing && this.sending.wait(() => this.writing); // a large response may still be aborted
   };
 
-  /** The handler has run, so its output cannot wait for room. */
+  /**
+   * Encodes a non-streamed output. The handler has already run, so the output is dropped, not delayed, if memory is
+   * exhausted.
+   */
   #encodeOnly(output: unknown): Uint8Array {
     const bytes = this.encode(output);
     if (bytes.length > SMALL_BYTES && !this.#serving.memory.sending.mayOverdraw(this))
@@ -260,7 +272,7 @@ export abstract class IncomingCall implements ArrivedCall, ServedStreams {
     return bytes;
   }
 
-  /** An output or item as a message. @throws QuorateError */
+  /** Encodes an output or a stream item. @throws QuorateError */
   protected encode(value: unknown): Uint8Array {
     try {
       return encodeMessage(this.codecs, 'output', value);

@@ -6,8 +6,8 @@ import { warnOnce } from '../../base/core/report.js';
 import { createDecoder, decoder, encoder } from '../../base/core/utf8.js';
 
 /**
- * The JSON of calls. It refuses bytes, maps, sets and bigints. Other values that JSON lacks, such as `NaN`, are written as
- * `JSON.stringify` does, with a warning. Objects go through their `toJSON`, and lose their methods.
+ * The JSON codec for calls. It refuses bytes, maps, sets and bigints. Other values that JSON lacks, such as `NaN`, are
+ * written as `JSON.stringify` does, with a warning. Objects go through their `toJSON`, and lose their methods.
  */
 export const json: Codec = {
   encode: (value) => encoder.encode(stringify(value, warnOfChange)),
@@ -20,10 +20,10 @@ export const json: Codec = {
   },
 };
 
-/** Texts, which are passed over, and numbers. */
+/** Matches JSON strings and numbers. Strings are matched so that digits inside them are skipped. */
 export const JSON_TOKENS = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
 
-/** The same for callers in other languages: it refuses a 64-bit integer that `JSON.parse` would round. */
+/** Like {@link json}, but rejects a 64-bit integer that `JSON.parse` would round. For callers in other languages. */
 export const exactJson: Codec = {
   encode: (value) => json.encode(value),
   decode(bytes) {
@@ -38,7 +38,7 @@ export const exactJson: Codec = {
   },
 };
 
-/** Turns values into such as JSON can hold, and back. */
+/** Converts values to and from JSON-compatible values. */
 export interface JsonMapping {
   toJson(value: unknown): unknown;
   /** @throws MalformedError */
@@ -47,12 +47,12 @@ export interface JsonMapping {
 
 const AS_THEY_ARE: JsonMapping = { toJson: (value) => value, fromJson: (value) => value };
 
-/** How a codec of JSON maps values, for those that stand inside other JSON. Only ProtoJSON changes them. */
+/** A JSON codec's value mapping, for embedding values in other JSON. It is the identity except for ProtoJSON. */
 export function mappingOf(codec: Codec | undefined): JsonMapping {
   return codec !== undefined && 'toJson' in codec ? (codec as Codec & JsonMapping) : AS_THEY_ARE;
 }
 
-/** JSON for stored data: it refuses all that would be read as another value. @throws NotEncodableError */
+/** Serialises data for storage, rejecting values that would not survive a round trip. @throws NotEncodableError */
 export function toJsonText(value: unknown): string {
   return stringify(value);
 }
@@ -64,7 +64,9 @@ export function checkJsonWithBigints(value: unknown): void {
 
 type Holder = Readonly<Record<string, unknown>>;
 
-/** @param onChange - gets the problems that lose no contents; without it they are refused too */
+/**
+ * @param onChange - called for conversions that lose no contents, such as `NaN` to `null`. Without it, they throw too
+ */
 function stringify(whole: unknown, onChange?: (whole: unknown, problem: string) => void, skipsBigints = false): string {
   let refused: string | undefined;
   try {
@@ -91,7 +93,7 @@ function warnOfChange(whole: unknown, problem: string): void {
   warnOnce(problem, 'not-encodable', () => `JSON has changed a value of a call: ${explain(whole, problem).message}`);
 }
 
-/** A second walk, paid only on failure, so that the first one need not keep track of where it is. */
+/** Walks the value again to find a problem's path, so that the fast path need not track paths. */
 function explain(whole: unknown, sought: string | undefined, cause?: unknown): NotEncodableError {
   const paths = new Map<unknown, string>();
   let error: NotEncodableError | undefined;
@@ -104,12 +106,12 @@ function explain(whole: unknown, sought: string | undefined, cause?: unknown): N
       return value;
     });
   } catch {
-    // as the first time
+    // Expected: the walk stops at the problem, or fails as the first one did.
   }
   return error ?? new NotEncodableError('', 'is circular, is nested too deeply, or has a toJSON that throws', cause);
 }
 
-/** @param value - what `toJSON` has returned, so a `Buffer` or a `Date` shows only in its holder */
+/** @param value - the result of `toJSON`, so an original `Buffer` or `Date` is visible only in `holder` */
 function problemOf(holder: Holder, key: string, value: unknown): string | undefined {
   switch (typeof value) {
     case 'string':
@@ -131,7 +133,7 @@ function problemOf(holder: Holder, key: string, value: unknown): string | undefi
 
 function problemOfObject(value: object, original: unknown): string | undefined {
   const isBuffer = (value as { readonly type?: unknown }).type === 'Buffer' && isBytes(original);
-  if (!isBuffer && value.constructor === Object) return undefined; // as most are
+  if (!isBuffer && value.constructor === Object) return undefined; // the common case
   if (isBuffer || ArrayBuffer.isView(value) || value instanceof ArrayBuffer) {
     const remedy = "send base64, or use MessagePack (httpClient: type: 'application/msgpack', except in streams)";
     return `is binary, and JSON has no bytes: ${remedy}`;
@@ -143,7 +145,7 @@ function problemOfObject(value: object, original: unknown): string | undefined {
   return isWhole ? undefined : `is of type ${type}, which JSON cannot hold; send an array or a plain object`;
 }
 
-/** Such as `Map`, also for objects of another realm. */
+/** Returns a value's built-in tag, such as `Map`. Works across realms. */
 export function typeOf(value: unknown): string {
   return Object.prototype.toString.call(value).slice('[object '.length, -1);
 }

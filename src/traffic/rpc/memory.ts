@@ -3,7 +3,7 @@ import type { QuorateError } from '../../base/core/errors.js';
 import { RequestError } from '../../io/requests/request.js';
 import { Budget, type Holder } from './budget.js';
 
-/** A request that waits still fills the buffers of its stream, so their number has a limit. */
+/** The limit on requests that wait for memory, because each still fills its stream's buffers. */
 const MAX_WAITING = 2048;
 
 /** The memory that the calls of a server share for their large messages. */
@@ -17,7 +17,7 @@ export class Memory {
   }
 }
 
-/** The space for the message that a call is reading. */
+/** A call's memory reservation for the message that it is reading. */
 export class InputRoom implements Holder {
   readonly connection: object;
   readonly budget: Budget;

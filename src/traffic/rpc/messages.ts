@@ -5,22 +5,22 @@ import { SMALL_BYTES } from './budget.js';
 import { COMPRESSED, tooLarge, type Envelope, type Framing } from './envelopes.js';
 import type { InputRoom } from './memory.js';
 
-/** What limits the messages that arrive. */
+/** The limits on incoming messages. */
 export interface MessageLimits {
   readonly maxBytes: number;
-  /** What to do about a larger message, for the error. */
+  /** The advice to include in the `too-large` error. */
   readonly remedy: string;
-  /** Without it, large messages do not wait. */
+  /** The memory quota. Without one, large messages never wait. */
   readonly room?: InputRoom | undefined;
 }
 
-/** The messages that a peer sends, in any protocol over HTTP. The peer is held back while they are not read. */
+/** Reads a peer's messages in any HTTP-based protocol, and applies backpressure while they are unread. */
 export abstract class Messages {
   readonly #framing: Framing;
   readonly #encoding: string;
   readonly #limits: MessageLimits;
   readonly #arrived: Envelope[] = [];
-  /** How many of them were read. */
+  /** The index of the next unread message in `#queue`. */
   #read = 0;
   #state: 'open' | 'ended' | { readonly reason: unknown } = 'open';
   /** The first reason given to `fail`. */
@@ -35,14 +35,14 @@ export abstract class Messages {
     this.#limits = limits;
   }
 
-  /** Asks the source for a call of `push` or `end`. */
+  /** Requests more data. The source then calls `push` or `end`. */
   protected abstract resume(): void;
-  /** Tells the source that no more is wanted. */
+  /** Tells the source that no more data is needed. */
   protected abstract discard(): void;
   /** @throws RangeError or QuorateError as soon as the result is too large */
   protected abstract gunzip(bytes: Uint8Array, maxBytes: number): Promise<Uint8Array>;
 
-  /** Takes the next piece. Returns false if the source must pause. */
+  /** Consumes a chunk. Returns `false` if the source must pause. */
   protected push(piece: Uint8Array): boolean {
     const isBehind = this.#arrived.length > 0;
     const { room } = this.#limits;
@@ -51,7 +51,7 @@ export abstract class Messages {
     return this.#state !== 'open' || !(isBehind || this.#needsRoom);
   }
 
-  /** No more comes. */
+  /** Signals the end of the input. */
   end(): void {
     this.#step(() => {
       this.#framing.end(this.#add);
@@ -60,8 +60,8 @@ export abstract class Messages {
   }
 
   /**
-   * The next message; `undefined` after the last. For one reader at a time. A stream that is reset may seem to end, so its owner must look
-   * at that, and call `fail`.
+   * Returns the next message, or `undefined` after the last. Not for concurrent use. A reset stream may appear to end
+   * normally, so its owner must detect the reset and call `fail`.
    *
    * @throws MalformedError; QuorateError with code `too-large`; the reason of `fail`
    */
@@ -81,7 +81,7 @@ export abstract class Messages {
     return flags === 0 ? bytes : this.#decompress(flags, bytes);
   }
 
-  /** Drops what was not read and all that comes: `next` throws the reason. */
+  /** Discards all unread and future messages, and makes `next` throw `reason`. */
   fail(reason: unknown): void {
     this.#arrived.length = this.#read = 0;
     this.#state = this.#failure ??= { reason };
@@ -96,7 +96,7 @@ export abstract class Messages {
     return heldBytes > SMALL_BYTES && room !== undefined && heldBytes > room.budget.heldBy(room);
   }
 
-  /** Messages that came before an error are still read. */
+  /** Runs a parsing step and records any error. Messages parsed before the error remain readable. */
   #step(action: () => void): void {
     if (this.#state !== 'open') return;
     try {
@@ -118,16 +118,16 @@ export abstract class Messages {
     if (flags !== COMPRESSED) throw new MalformedError(`a message has the flags ${flags}, which are invalid here`);
     if (this.#encoding !== 'gzip')
       throw new MalformedError(`a message is compressed, but its encoding is ${this.#encoding.slice(0, 40)}; use gzip`);
-    const seemsSmall = !bytes.at(-1) && !bytes.at(-2); // gzip ends with the plain size, which may be a lie
+    const seemsSmall = !bytes.at(-1) && !bytes.at(-2); // gzip ends with the uncompressed size, which is untrusted
     const small = seemsSmall ? await this.#upTo(Math.min(SMALL_BYTES, maxBytes), bytes) : undefined;
     if (small !== undefined) return small;
-    await room?.growTo(Math.min(maxBytes, room.budget.maxBytes / 4)); // gunzip cannot pause for space
+    await room?.growTo(Math.min(maxBytes, room.budget.maxBytes / 4)); // reserve up front: gunzip cannot wait for memory
     const large = await this.#upTo(maxBytes, bytes);
     if (large === undefined) throw tooLarge(maxBytes, remedy);
     return large;
   }
 
-  /** Decompresses a message; `undefined` if the result is larger. */
+  /** Decompresses a message. Returns `undefined` if the result exceeds `maxBytes`. */
   async #upTo(maxBytes: number, bytes: Uint8Array): Promise<Uint8Array | undefined> {
     if (this.#failure !== undefined) throw this.#failure.reason;
     try {
@@ -139,7 +139,11 @@ export abstract class Messages {
   }
 }
 
-/** The input of a method that takes no stream. @throws RequestError with code `not-supported` unless there is one message */
+/**
+ * Reads the input of a method with no input stream.
+ *
+ * @throws RequestError with code `not-supported` unless there is exactly one message
+ */
 export async function onlyMessage(messages: Messages): Promise<Uint8Array> {
   const bytes = await messages.next();
   if (bytes === undefined) throw wrongCount('none');
@@ -151,7 +155,7 @@ function wrongCount(count: string): QuorateError {
   return new RequestError('not-supported', `this method takes one message, and got ${count}`);
 }
 
-/** The compression that a request names. @throws RequestError with code `unsupported-type` */
+/** Validates a request's compression encoding. @throws RequestError with code `unsupported-type` */
 export function checkEncoding(encoding: string | null | undefined): string {
   const name = encoding ? encoding.toLowerCase() : 'identity';
   if (name === 'identity' || name === 'gzip') return name;

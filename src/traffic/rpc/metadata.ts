@@ -20,25 +20,28 @@ export interface AnswerMetadata {
   readonly trailers: Metadata;
 }
 
-/** Servers behind proxies refuse more. */
+/** The size limit for metadata. Servers behind proxies reject larger headers. */
 const MAX_LENGTH = 8192;
 
 const NAME = /^[a-z0-9][a-z0-9._-]*$/;
 const VALUE = /^[\x20-\x7e]*$/;
 
-/** Copies the metadata of a caller. A missing value is left out: as the text `undefined`, it would be one key for all calls. */
+/**
+ * Copies a caller's metadata without nullish values. Sent as the string `undefined`, a missing key would be shared by
+ * all calls.
+ */
 export function copyMetadata(given: Readonly<Record<string, string | null | undefined>>): Metadata {
   const metadata = { ...given };
   for (const name in metadata) if (metadata[name] === undefined || metadata[name] === null) delete metadata[name];
   return metadata as Metadata;
 }
 
-/** What was written last, as names and values in turn: many calls have the same metadata. */
+/** The last formatted metadata, as alternating names and values. Cached because many calls have the same metadata. */
 let lastEntries: readonly string[] = [];
 let lastText = '';
 
 /**
- * Metadata as one text, with a line `name:value` for each: an object of texts takes several times as long to encode and decode.
+ * Formats metadata as one string of `name:value` lines, which encodes and decodes several times faster than an object.
  *
  * @throws InvalidOptionError
  */
@@ -62,10 +65,13 @@ function isLast(metadata: Readonly<Metadata>): boolean {
   return at === lastEntries.length;
 }
 
-/** Each by itself: a line break in one would add metadata that the caller did not mean. Values may be secrets, so no error shows them. */
+/**
+ * Validates one entry, because a line break would inject extra metadata. Errors never include the value, which may be
+ * secret.
+ */
 function checkEntry(name: string, value: string): void {
   if (!NAME.test(name)) {
-    const shown = name.replace(/([^\w.-]).+/s, '$1...'); // it may be a whole line with its value
+    const shown = name.replace(/([^\w.-]).+/s, '$1...'); // an invalid name may contain a secret value
     throw new InvalidOptionError('a name in metadata', shown, 'lower-case letters, digits and -._');
   }
   if (VALUE.test(value)) return;
@@ -74,7 +80,7 @@ function checkEntry(name: string, value: string): void {
   throw new InvalidOptionError(`metadata.${name}`, found, allowed);
 }
 
-/** The metadata in a text from outside. What is no line of a name and a value is left out. */
+/** Parses untrusted metadata, skipping lines that are not `name:value`. */
 export function parseMetadata(text: string): Metadata {
   const metadata: Metadata = {};
   for (const line of text.split('\n')) {
@@ -85,8 +91,8 @@ export function parseMetadata(text: string): Metadata {
 }
 
 /**
- * Adds what goes on from a call to those that its handler makes, unless it is there already. Header fields of HTTP may have what metadata
- * may not: that is left out, or each of those calls would fail.
+ * Copies trace and `global-` metadata to a nested call, without overwriting. Values that are valid in HTTP headers but
+ * not in metadata are skipped, or every nested call would fail.
  */
 export function passOn(from: Readonly<Metadata>, to: Metadata): void {
   for (const name in from) {
@@ -102,7 +108,7 @@ export function passOn(from: Readonly<Metadata>, to: Metadata): void {
   if (tracestate !== undefined) to.tracestate ??= tracestate;
 }
 
-/** Warns once for each reason. */
+/** Warns that a metadata entry was dropped, once per reason. */
 export function warnOfDropped(name: string, why: string): void {
   warnOnce(why, 'not-encodable', () => `the metadata ${name.slice(0, 80)} was not sent, since ${why}`);
 }

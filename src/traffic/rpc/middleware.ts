@@ -25,7 +25,7 @@ export type Middleware<Context extends Call> = (next: Handler<Context>) => Handl
 /** A {@link Middleware} that works on both servers and clients. */
 export type CommonMiddleware = <Context extends Call>(next: Handler<Context>) => Handler<Context>;
 
-/** The handler with all middleware around it. */
+/** Wraps a handler in all middleware, the first outermost. */
 export function compose<Context extends Call>(
   middleware: readonly Middleware<Context>[],
   handler: Handler<Context>,
@@ -33,11 +33,13 @@ export function compose<Context extends Call>(
   return middleware.reduceRight((next, around) => around(next), handler);
 }
 
-/** Makes a function that takes the results of a middleware's callback, which nobody awaits, and reports rejections. */
+/**
+ * Returns a function that reports a rejected promise from a middleware's callback, since the callback is not awaited.
+ */
 export function rejectionWatch(middleware: string): (returned: unknown) => void {
   const report = reporter({}, `the callback of ${middleware} failed`);
   return (returned) => {
-    if (returned instanceof Promise) returned.catch(report); // a query builder would run at `then`
+    if (returned instanceof Promise) returned.catch(report); // native promises only: `then` would run a lazy query builder
   };
 }
 
@@ -54,22 +56,22 @@ export function isRecorder(middleware: object): boolean {
 }
 
 /**
- * How a call ended.
+ * Called when a call ends.
  *
  * @param code - `ok`, or the code of the error that the caller got
- * @param error - why; `undefined` for an answer, and `null` if it was `undefined` that was thrown
+ * @param error - the error; `undefined` on success, and `null` if `undefined` was thrown
  */
 export type Ended = (code: string, error: unknown) => void;
 
-/** The context of a server, which alone knows whether the output could be sent. */
+/** A server's call context, which reports the final result, since only the server knows whether the output was sent. */
 export interface Observable {
-  /** Has `ended` called when the caller has its answer. Returns false if that is past. */
+  /** Registers a callback for the end of the call. Returns `false` if the call has already ended. */
   observe(ended: Ended, isLog: boolean): boolean;
 }
 
 /**
- * Runs a handler, and calls `ended` with what the caller got. Makes no promise where the handler makes none: that would
- * cost more than most middleware.
+ * Runs a handler, and calls `ended` with the caller's result. Stays synchronous if the handler is, because a promise
+ * would cost more than most middleware.
  *
  * @param isLog - whether `ended` writes the error to a log, so that the server need not warn of it
  */

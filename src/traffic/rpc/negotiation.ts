@@ -5,31 +5,34 @@ import type { CallCodec, MethodCodecs } from './codecs.js';
 import type { Call } from './middleware.js';
 import { Head } from './wire.js';
 
-/** How long a client remembers that a server does not know a codec: it may be started again with a newer version. */
+/** How long a client remembers that a server rejected a codec. The server may later be upgraded. */
 const REFUSED_MS = 60_000;
 
-/** How many refusals are remembered; beyond it the oldest are forgotten, which costs a message each. */
+/** The maximum number of cached rejections. The oldest are evicted, at the cost of one extra request each. */
 const MAX_REFUSALS = 10_000;
 
-/** What a server that does not know a codec answers; those that know none look for a method with its name. */
+/**
+ * The error codes that mean an unsupported codec. A server with no codec support treats the codec's name as part of the
+ * method name.
+ */
 const REFUSALS: readonly string[] = ['unsupported-type', 'unknown-method'];
 
 /** A codec for one method. */
 export interface Agreed extends MethodCodecs {
   readonly type: string;
-  /** Begins the calls that use it. */
+  /** Formats the header of calls that use this codec. */
   readonly head: Head;
 }
 
 /**
- * Finds for each call the first codec that the server knows, too. A client begins with the one that it likes best. A server that does not
- * know it refuses the call before anything has happened, and gets it with the next one.
+ * Negotiates the codec for each call. The client tries its preferred codec first. A server that does not support it
+ * rejects the call with no effect, and the client retries with the next codec.
  */
 export class Negotiation {
   readonly #codecs: readonly CallCodec[];
   readonly #clock: Clock;
   readonly #methods = new Map<string, readonly Agreed[]>();
-  /** Until when each is remembered. */
+  /** The expiry time of each cached rejection. */
   readonly #refused = new Map<string, number>();
 
   constructor(codecs: readonly CallCodec[], clock: Clock) {
@@ -37,7 +40,7 @@ export class Negotiation {
     this.#clock = clock;
   }
 
-  /** The codec for a call to a server; `undefined` for what all servers know. */
+  /** Chooses the codec for a call to a server; `undefined` means the default that all servers support. */
   choose(server: string, { service, method }: Call): Agreed | undefined {
     const all = this.#codecsOf(service, method);
     if (this.#refused.size === 0) return all[0];
@@ -57,7 +60,10 @@ export class Negotiation {
     return codecs;
   }
 
-  /** Whether an error says that the server does not know the codec. It is then not chosen for a while. */
+  /**
+   * Whether an error means that the server does not support the codec. If so, the codec is skipped for
+   * {@link REFUSED_MS}.
+   */
   isRefusal(error: unknown, server: string, { service, method }: Call, { type }: Agreed): boolean {
     if (!isQuorateError(error) || error.outcome !== 'failed' || !REFUSALS.includes(error.code)) return false;
     this.#refused.set(keyOf(server, service, method, type), this.#clock.now() + REFUSED_MS);

@@ -1,7 +1,7 @@
 import type { Clock } from '../../base/core/clock.js';
 import { Deadlines } from '../../base/waiting/index.js';
 
-/** A set of calls, each of which is told at its deadline unless it was deleted. */
+/** A set of open calls. Calls `expire` on each call that is still in the set at its deadline. */
 export class OpenCalls<Call extends { readonly deadline: number; expire(): void }> extends Set<Call> {
   readonly clock: Clock;
   readonly #deadlines: Deadlines<Call>;
@@ -23,7 +23,7 @@ export class OpenCalls<Call extends { readonly deadline: number; expire(): void 
     return this;
   }
 
-  /** Stops the timer, and gives `end` each call. */
+  /** Stops the timer, and calls `end` for each open call. */
   close(end?: (call: Call) => void): void {
     this.#deadlines.close();
     for (const call of this) end?.(call);

@@ -46,7 +46,7 @@ export interface Within {
 
 const NO_OPTIONS: CallOptions = {};
 
-/** A method with its names. */
+/** A method's definition, with its service name and method name. */
 export interface CalledMethod {
   readonly service: string;
   readonly name: string;
@@ -54,10 +54,10 @@ export interface CalledMethod {
   readonly method: Method;
 }
 
-/** Who reads what a server streams. */
+/** The consumer of a server's response stream. */
 export interface ItemReader {
   readonly onItems: (items: AsyncIterable<unknown>) => void;
-  /** Settles when it has ended, with the error that it got. */
+  /** Resolves when the consumer has finished, or rejects with its error. */
   readonly done: Promise<void>;
 }
 
@@ -77,9 +77,9 @@ export class OutgoingCall implements Call {
   readonly stream: StreamKind;
   /** @internal */
   readonly onMetadata: CallOptions['onMetadata'];
-  /** Takes what the server streams. @internal */
+  /** The consumer of the response stream. @internal */
   reader: ItemReader | undefined = undefined;
-  /** Whether a server has begun with its streams, so that it cannot be repeated. @internal */
+  /** Whether streaming has started, so that the call can no longer be retried. @internal */
   isTaken = false;
 
   /**

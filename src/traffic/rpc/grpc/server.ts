@@ -29,10 +29,10 @@ export interface GrpcServerStatus {
   readonly calls: number;
 }
 
-/** Further connections are closed at once. */
+/** Connections beyond this limit are closed immediately. */
 const MAX_CONNECTIONS = 50_000;
 
-/** How long the status of calls that were cut has to reach their clients. */
+/** Extra time at shutdown for the status of aborted calls to reach their clients. */
 const LAST_WORDS_MS = 250;
 
 /** A listening gRPC server. Create one with {@link openGrpcServer}. */
@@ -50,7 +50,7 @@ export class GrpcServer implements AsyncDisposable {
   readonly #graceful: GracefulServer;
   readonly #calls: Calls;
   readonly #health: Health;
-  /** Those that answer what the services of the user do not: health, and reflection. */
+  /** The RPC servers for the built-in health and reflection services. */
   readonly #builtIn: readonly RpcServer[];
   readonly #stopped = new AbortController();
   #port = 0;
@@ -67,7 +67,7 @@ export class GrpcServer implements AsyncDisposable {
     const shared = { clock, onError: this.#report };
     const reflection = settings.reflection ? reflectionServices(server.routes) : [];
     this.#builtIn = [
-      new RpcServer({ ...shared, services: [this.#health.implementation] }), // probes have no credentials
+      new RpcServer({ ...shared, services: [this.#health.implementation] }), // no middleware: probes have no credentials
       new RpcServer({ ...shared, services: reflection, middleware: server.middleware }),
     ];
     const sessions = new Sessions({
@@ -176,7 +176,7 @@ export class GrpcServer implements AsyncDisposable {
   }
 }
 
-/** By the names under which gRPC calls them. */
+/** The gRPC names of a server's services. */
 function servicesOf({ routes }: RpcServer): string[] {
   return [...routes.values()].map(({ service, codecs }) => codecs.get(PROTOBUF_TYPE)?.path?.split('/')[0] ?? service);
 }

@@ -8,35 +8,38 @@ import { namesIn } from '../../../io/transport/tcp/certificate.js';
 import { codecTypeOf } from './fields.js';
 import { keepAlive, TCP_KEEP_ALIVE_MS, type KeepAlive } from './keep-alive.js';
 
-/** What {@link Sessions} are made with. */
+/** Options of {@link Http2Sessions}. */
 export interface SessionsOptions {
   readonly keepAlive: KeepAlive;
   readonly maxAgeMs: number;
-  /** @param from - who calls */
+  /** @param from - the caller's identity */
   readonly onCall: (stream: ServerHttp2Stream, fields: IncomingHttpHeaders, from: string) => void;
-  /** Gets what is no call of gRPC. */
+  /** Handles non-gRPC requests. */
   readonly onRequest: (request: Http2ServerRequest, response: Http2ServerResponse) => void;
 }
 
-/** How much a peer may send ahead on a connection. The default of 64 KiB is slow between regions, as it is for a stream. */
+/** The flow control window of a connection. The default of 64 KiB, like that for streams, is slow between regions. */
 export const CONNECTION_WINDOW = 8 << 20;
 
-/** The options of HTTP/2 that servers and clients share, with the settings of one side. */
+/** The HTTP/2 session options that servers and clients share, merged with one side's settings. */
 export function sessionOptions(settings: Settings): SessionOptions {
   return {
-    maxSessionMemory: 2 ** 32 - 1, // in MB, so no limit: Node.js counts reset streams for ever. We count for ourselves.
-    maxHeaderListPairs: 4096, // more than 8 KiB of metadata can have
+    maxSessionMemory: 2 ** 32 - 1, // in MB, so unlimited: Node.js never stops counting reset streams, so we track memory ourselves
+    maxHeaderListPairs: 4096, // more than fit in 8 KiB of metadata
     settings: { initialWindowSize: 256 << 10, ...settings },
   };
 }
 
-/** More streams wait in the client. */
+/** The limit on concurrent streams per connection. Clients queue any more. */
 const MAX_STREAMS = 10_000;
 
-/** How many calls a client may cancel, at once and each second, before it loses its connection. Node.js 20 stays at 1000 and 33. */
+/**
+ * The burst and per-second rate of cancellations above which a client is disconnected. Node.js 20 always uses 1000
+ * and 33.
+ */
 const RESETS = { streamResetBurst: 10 * MAX_STREAMS, streamResetRate: MAX_STREAMS };
 
-/** The connections of HTTP/2 that a server has. */
+/** A server's HTTP/2 connections. */
 export class Sessions {
   readonly #options: SessionsOptions;
   readonly #open = new Set<ServerHttp2Session>();
@@ -48,15 +51,16 @@ export class Sessions {
     this.#server.on('session', (session) => this.#add(session));
   }
 
-  /** Speaks HTTP/2 on a connection. */
+  /** Serves HTTP/2 on a connection. */
   serve(socket: Socket): void {
     socket.allowHalfOpen = false; // as in servers of node:http2: a session does not notice the end of its input
     this.#server.emit('connection', socket.setKeepAlive(true, TCP_KEEP_ALIVE_MS));
   }
 
   /**
-   * Sends each client a GOAWAY with the last call that was taken, so that it repeats later ones elsewhere. Each connection closes after its
-   * last call. A warning GOAWAY before it, as grpc-go sends, would only delay that: Node.js ignores all new streams after any GOAWAY.
+   * Sends each client a GOAWAY with the last accepted stream, so that the client retries later calls elsewhere. Each
+   * connection closes after its last call. A warning GOAWAY before it, as grpc-go sends, would only delay that: Node.js
+   * ignores all new streams after any GOAWAY.
    */
   drain(): void {
     this.#isDraining = true;
@@ -67,9 +71,9 @@ export class Sessions {
     const { onCall, onRequest } = this.#options;
     const from = nameOf(session.socket);
     this.#open.add(session.once('close', () => this.#open.delete(session)));
-    session.on('error', () => {}); // its calls are cancelled
+    session.on('error', () => {}); // the session's calls are cancelled anyway
     session.on('stream', (stream, fields, _flags, raw?: string[]) => {
-      stream.on('error', () => {}); // it closes then
+      stream.on('error', () => {}); // the stream closes after an error anyway
       if (fields[':method'] === 'POST' && codecTypeOf(fields['content-type']) !== undefined)
         onCall(stream, fields, from);
       else onRequest(new Http2ServerRequest(stream, fields, {}, raw ?? []), new Http2ServerResponse(stream));

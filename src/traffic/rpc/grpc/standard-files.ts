@@ -15,7 +15,7 @@ type Messages = Readonly<Record<string, Readonly<Record<string, Declaration>>>>;
 
 const [ASKED, ANSWERED] = ['message_request', 'message_response'];
 
-/** Both versions of reflection have the same. */
+/** The reflection messages, which are identical in v1 and v1alpha. */
 const REFLECTION: Messages = {
   ServerReflectionRequest: {
     host: [1, 'string'],
@@ -41,7 +41,7 @@ const REFLECTION: Messages = {
   ErrorResponse: { error_code: [1, 'int32'], error_message: [2, 'string'] },
 };
 
-/** The fields of a message of reflection, for `messageCodec`: with names in camel case. */
+/** A reflection message's fields in the format of `messageCodec`, with camelCase names. */
 export function reflectionFields(message: string): Fields {
   const fields = Object.entries(REFLECTION[message]!).map(([name, [number, type, kind]]) => [
     camelCase(name),
@@ -59,7 +59,7 @@ export function reflectionFile(scope: string): Descriptor {
   return { name, package: scope, syntax: 'proto3', messageType, service: [service] };
 }
 
-/** Describes what `health.ts` serves. */
+/** The file descriptor of the service in `health.ts`. */
 export function healthFile(): Descriptor {
   const scope = 'grpc.health.v1';
   const value = ['UNKNOWN', 'SERVING', 'NOT_SERVING', 'SERVICE_UNKNOWN'].map((name, number) => ({ name, number }));
@@ -103,12 +103,12 @@ export function errorDetailsFiles(): Descriptor[] {
   return [duration, { name, package: scope, dependency: [duration.name], syntax: 'proto3', messageType }];
 }
 
-/** @param stem - what the names of its request and its response begin with */
+/** @param stem - the common prefix of the request and response type names */
 function rpc(scope: string, name: string, stem: string): { name: string; inputType: string; outputType: string } {
   return { name, inputType: `.${scope}.${stem}Request`, outputType: `.${scope}.${stem}Response` };
 }
 
-/** It may have one oneof. @param scope - the package of the messages that its fields name */
+/** Builds a message descriptor with at most one oneof. @param scope - the package of its fields' message types */
 function message(scope: string, name: string, fields: Messages[string]): Descriptor & { field: object[] } {
   const oneof = Object.values(fields).find(([, , kind = 'repeated']) => kind !== 'repeated')?.[2];
   const field = Object.entries(fields).map(([key, [number, type, kind]]) => ({

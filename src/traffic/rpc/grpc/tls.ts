@@ -23,7 +23,7 @@ export interface TlsContext {
   readonly minVersion: 'TLSv1.2';
 }
 
-/** @throws InvalidOptionError, which never repeats a key */
+/** @throws InvalidOptionError, whose message never includes a key */
 export function checkGrpcTls(tls: GrpcTlsOptions, side: 'server' | 'client'): TlsContext {
   checkOptionKeys('tls', checkOptions('tls', tls, 'an object { cert, key, ca }'), 'cert key ca');
   const own = side === 'server' || tls.cert !== undefined || tls.key !== undefined ? checkIdentity(tls) : undefined;

@@ -5,13 +5,13 @@ import { soon } from '../../../base/waiting/index.js';
 import type { Envelope, Framing } from '../envelopes.js';
 import { Messages, type MessageLimits } from '../messages.js';
 
-/** How much of a stream may wait to be read from a body, in bytes. One item may exceed it. */
+/** The buffer size of a streamed body, in bytes. A single item may exceed it. */
 const BUFFERED_BYTES = 1 << 16;
 
-/** A body that is written as fast as it is read. All that is written in one turn of the event loop is one piece. */
+/** Writes a body stream with backpressure. All writes in one event loop turn are merged into one chunk. */
 export class BodyWriter {
   readonly body: ReadableStream<Uint8Array<ArrayBuffer>>;
-  /** Whether it has ended, or its reader has left. */
+  /** Whether the body has ended or been cancelled. */
   isOver = false;
   readonly #clock: Clock;
   readonly #waiting = new Gathered();
@@ -19,7 +19,7 @@ export class BodyWriter {
   #isFlushing = false;
   #wake: () => void = () => {};
 
-  /** @param onLeft - the reader has left the body */
+  /** @param onLeft - called when the reader cancels the body */
   constructor(clock: Clock, onLeft: () => void) {
     this.#clock = clock;
     const source: UnderlyingDefaultSource<Uint8Array<ArrayBuffer>> = {
@@ -34,14 +34,14 @@ export class BodyWriter {
     this.body = new ReadableStream(source, { highWaterMark: BUFFERED_BYTES, size: ({ length }) => length });
   }
 
-  /** Writes bytes, and waits until there is room for more. */
+  /** Writes bytes, and waits while the buffer is full. */
   async write(bytes: Uint8Array): Promise<void> {
     this.#add(bytes);
     while (this.#waiting.length >= BUFFERED_BYTES && !this.isOver)
       await new Promise<void>((resolve) => (this.#wake = resolve));
   }
 
-  /** Writes a filler, unless something waits to be read. */
+  /** Writes keep-alive bytes, unless data is already buffered. */
   touch(filler: Uint8Array): void {
     if (this.#waiting.length === 0 && this.#controller.desiredSize === BUFFERED_BYTES) this.#add(filler);
   }
@@ -55,7 +55,7 @@ export class BodyWriter {
     this.#controller.close();
   }
 
-  /** Drops what was not read. The reader gets the error. */
+  /** Discards unread data, and fails the reader with `reason`. */
   reset(reason: Error): void {
     this.isOver = true;
     this.#controller.error(reason);
@@ -82,7 +82,7 @@ export class BodyWriter {
   };
 }
 
-/** The messages in a body, which is read when they are asked for. */
+/** Reads messages from a body on demand. */
 export class BodyMessages extends Messages {
   readonly #reader: ReadableStreamDefaultReader<Uint8Array> | undefined;
 
@@ -108,12 +108,12 @@ export class BodyMessages extends Messages {
   }
 }
 
-/** Bytes as a body. */
+/** Wraps bytes in a body stream. */
 export function streamOf(bytes: Uint8Array): ReadableStream<Uint8Array<ArrayBuffer>> {
   return new Blob([bytes as Uint8Array<ArrayBuffer>]).stream();
 }
 
-/** The body of a request as one message. */
+/** A framing that treats a request's whole body as one message. */
 export function wholeBody(request: Request, { maxBytes, remedy }: MessageLimits, flags = 0): Framing {
   const gathered = new Gathered();
   const framing = {
@@ -142,7 +142,7 @@ function lengthOf({ headers }: Request): number {
   return Number(headers.get('content-length'));
 }
 
-/** A mistake of the program and not of its client, so that `onError` gets it. */
+/** The error for an already consumed body. It is a `TypeError`, so that it goes to `onError` as an application bug. */
 export function bodyIsGone(): TypeError {
   return new TypeError('the body of the request was read already; call httpHandler before any body parser');
 }

@@ -111,29 +111,32 @@ export function httpClient(options: HttpClientOptions): HttpClient {
   };
 }
 
-/** What sends the calls of a client. */
+/** The settings used to send a client's calls. */
 interface Sender {
   readonly fetch: Fetch;
   readonly prefix: string;
   readonly clock: Clock;
   readonly negotiation: Negotiation;
-  /** That of a service from a `.proto` file, whose streams are ProtoJSON. */
+  /** The codec of a service from a `.proto` file, whose streams use ProtoJSON. */
   readonly codec?: CallCodec;
-  /** For what `negotiation` has no codec. */
+  /** The fallback codecs, used when `negotiation` finds none. */
   readonly common: MethodCodecs & { readonly type: string };
 }
 
-/** A call that is under way. */
+/** A call in flight. */
 interface Exchange {
   readonly call: OutgoingCall;
   readonly sender: Sender;
-  /** Ends its request. A stream is aborted after its answer too, which may come before the server has all items. */
+  /**
+   * Aborts the request. A streaming call is also aborted after its response, which may arrive before all items are
+   * sent.
+   */
   readonly over: AbortController;
 }
 
 async function send(input: unknown, call: OutgoingCall, sender: Sender): Promise<unknown> {
   const { service, method, metadata, timeoutMs, signal } = call;
-  formatMetadata(metadata); // which checks it
+  formatMetadata(metadata); // called only to validate
   const over = new AbortController();
   callTimeouts.set(over.signal, Math.min(timeoutMs, MAX_TIMEOUT));
   const unwatch = watchLimit(
@@ -154,7 +157,7 @@ async function send(input: unknown, call: OutgoingCall, sender: Sender): Promise
   }
 }
 
-/** Sends a call in the best way that the server is known to take. */
+/** Sends a unary call with the preferred codec, and falls back to the next if the server rejects it. */
 async function request(input: unknown, exchange: Exchange): Promise<unknown> {
   const { call, sender } = exchange;
   const { negotiation, common } = sender;
@@ -171,10 +174,17 @@ async function request(input: unknown, exchange: Exchange): Promise<unknown> {
   }
 }
 
-/** Header fields that describe one message or connection. Metadata has them when a handler passes all of its own on. */
+/**
+ * Protocol and hop-by-hop headers, which are not sent as metadata. They can appear when a handler forwards all its
+ * incoming metadata.
+ */
 const OWN_FIELDS = /^(connection|content-(encoding|length)|expect|keep-alive|timeout-ms|transfer-encoding|upgrade)$/;
 
-/** Sends a call, with the content types of its body and its output. @throws what the server answers in place of an output */
+/**
+ * Sends a call's HTTP request with the given request and response content types.
+ *
+ * @throws the server's error, if it sent one
+ */
 async function post({ call, sender, over }: Exchange, body: unknown, type: string, accept: string): Promise<Response> {
   const { service, method, metadata, timeoutMs, idempotent } = call;
   const { fetch, prefix, clock } = sender;
@@ -183,7 +193,7 @@ async function post({ call, sender, over }: Exchange, body: unknown, type: strin
     method: idempotent ? 'PUT' : 'POST',
     headers: {
       ...Object.fromEntries(Object.entries(metadata).filter(([name]) => !OWN_FIELDS.test(name))),
-      accept: COMMON_CODECS.has(accept) ? accept : `${asked}, ${JSON_TYPE}`, // for errors
+      accept: COMMON_CODECS.has(accept) ? accept : `${asked}, ${JSON_TYPE}`, // JSON is needed for errors
       'content-type': type,
       ...(timeoutMs <= MAX_TIMEOUT && { [TIMEOUT]: String(Math.ceil(timeoutMs)) }),
     },
@@ -199,14 +209,11 @@ async function post({ call, sender, over }: Exchange, body: unknown, type: strin
   return response;
 }
 
-/** The whole body. */
 async function bytesOf(response: Response): Promise<Uint8Array> {
   return new Uint8Array(await response.arrayBuffer());
 }
 
-/**
- * Makes a call with streams. Resolves when it is over, with the output that is not streamed, if there is one.
- */
+/** Makes a streaming call. Resolves when the call ends, with its output unless that is streamed. */
 async function callWithStreams(input: unknown, exchange: Exchange): Promise<unknown> {
   const { call, sender, over } = exchange;
   const sendsItems = streamsInput(call.stream);
@@ -228,7 +235,7 @@ async function callWithStreams(input: unknown, exchange: Exchange): Promise<unkn
   return unlessAborted(read.promise, over.signal);
 }
 
-/** What the client streams, as a body. */
+/** Encodes the client's items as an NDJSON request body. */
 function linesOf(items: AsyncIterable<unknown>, mapping: JsonMapping, { sender, over }: Exchange): ReadableStream {
   if (!canStreamBodies()) {
     const remedy = 'use rpcClient with WebSockets, or a method that takes a list';
@@ -241,12 +248,12 @@ function linesOf(items: AsyncIterable<unknown>, mapping: JsonMapping, { sender, 
   onAbort(over.signal, stop);
   sendEach(items, sending, (item) => sending.wait(() => lines.write(lineOf(mapping.toJson(item))))).then(
     () => lines.end(),
-    (error: unknown) => error !== stopped && over.abort(afterEffect(error)), // a server that has read enough still answers
+    (error: unknown) => error !== stopped && over.abort(afterEffect(error)), // a server that stops reading may still respond
   );
   return lines.body;
 }
 
-/** Others would send the text `[object ReadableStream]`. */
+/** Detects support for streamed request bodies. Without it, `fetch` would send the string `[object ReadableStream]`. */
 function canStreamBodies(): boolean {
   let isRead = false;
   const init = {
@@ -260,7 +267,7 @@ function canStreamBodies(): boolean {
   return !new Request('http://localhost', init).headers.has('content-type') && isRead;
 }
 
-/** The call has begun, also when an item cannot be read. */
+/** Decodes a stream item. A failure has the outcome `unknown`, because the call has already started. */
 function decodeItem(mapping: JsonMapping, item: unknown): unknown {
   try {
     return mapping.fromJson(item);
@@ -269,7 +276,7 @@ function decodeItem(mapping: JsonMapping, item: unknown): unknown {
   }
 }
 
-/** The items in the answer of a server. */
+/** Yields the items of a streamed response. */
 async function* itemsOf(
   response: Response,
   mapping: JsonMapping,

@@ -55,7 +55,7 @@ function testsOf({ host, path, headers = {}, language }: ContentRule<unknown>, l
     return (request) => field(request) === value;
   });
   if (path !== undefined) {
-    const start = normalPath(`${path}x`).slice(0, -1); // the rule `/.` is the start of a name, not a whole segment
+    const start = normalPath(`${path}x`).slice(0, -1); // the x keeps a prefix such as `/.` from being removed as a dot segment
     tests.push((request) => pathOf(request).startsWith(start));
   }
   if (host !== undefined) {
@@ -73,16 +73,22 @@ function pathOf({ url = '/' }: HttpRequest): string {
   return normalPath(escapeBytes(splitTarget(url).path));
 }
 
-/** One spelling for all that mean the same: without dot segments, and a character for each byte. `%2F` is not a slash, and stays. */
+/**
+ * Normalises a path: resolves dot segments, and decodes each escape to one character. `%2F` is not a slash, so it stays
+ * encoded.
+ */
 function normalPath(path: string): string {
   if (!path.startsWith('/')) return path;
-  const { pathname, search } = new URL(`http://host${path}`); // after a host, `//a` is a path too
+  const { pathname, search } = new URL(`http://host${path}`); // with a host in front, `//a` parses as a path
   return (pathname + search).replace(/%([\da-f]{2})/gi, (escape, hex: string) =>
     /2f|25|3f/i.test(hex) ? escape.toUpperCase() : String.fromCharCode(parseInt(hex, 16)),
   );
 }
 
-/** A target that names a host counts before the field `Host` (RFC 9112). The URL of a request of `fetch` always names one. */
+/**
+ * A host in the request target overrides the `Host` header (RFC 9112). For a fetch `Request`, whose URL always has a
+ * host, the header comes first.
+ */
 function hostOf({ url = '/', headers }: HttpRequest): string {
   const { authority } = splitTarget(url);
   const field = fieldValue(headers, 'host');
@@ -98,7 +104,9 @@ function fitsHost(wanted: string, host: string): boolean {
   return wanted.startsWith('*.') ? host.endsWith(wanted.slice(1)) : host === wanted;
 }
 
-/** The language of these that a field `Accept-Language` ranks highest; of equal ones that which it names first. */
+/**
+ * Returns the entry of `languages` that an `Accept-Language` header ranks highest. Ties go to the first in the header.
+ */
 function bestLanguage(field: string, languages: readonly string[]): string | undefined {
   const ranges = field.toLowerCase().split(',').map(rangeOf);
   const liked = ranges.filter(({ quality }) => quality > 0).sort((a, b) => b.quality - a.quality);

@@ -77,7 +77,10 @@ export function httpHandler(
 
 const NOT_GRPC = 'httpHandler cannot speak gRPC or gRPC-Web; use Connect, or serve gRPC with openGrpcServer';
 
-/** @param ownTypes - the content types of the server's codecs, which mean what they did before it knew Connect */
+/**
+ * @param ownTypes - the content types of the server's codecs. For backward compatibility, they select the native
+ *   protocol
+ */
 function protocolOf(request: Request, ownTypes: ReadonlySet<string>): 'own' | 'connect' | 'grpc' {
   const { headers, method, url } = request;
   if (headers.has(VERSION) || (method === 'GET' && new URL(url).searchParams.has('connect'))) return 'connect';

@@ -9,13 +9,16 @@ import { BodyMessages } from './bodies.js';
 /** The content type of streams: a line of JSON for each item. */
 export const LINES_TYPE = 'application/x-ndjson';
 
-/** The largest item that `httpClient` takes, in bytes, as over TCP. */
+/** The largest item that `httpClient` accepts, in bytes, as over TCP. */
 export const MAX_ITEM_BYTES = 8 << 20;
 
-/** How it says so in the header field `accept`, so that the server fails the call itself. Other readers have no limit. */
+/**
+ * The `Accept` value with which `httpClient` announces its item limit, so that the server fails the call itself. Other
+ * clients have no limit.
+ */
 export const LIMITED_LINES = `${LINES_TYPE}; max-item-bytes=${MAX_ITEM_BYTES}`;
 
-/** The largest item that the sender of a request takes. */
+/** The item size limit that a request's `Accept` header announces. */
 export function maxItemBytesOf({ headers }: Request): number {
   return Number(/max-item-bytes=(\d+)/.exec(headers.get('accept') ?? '')?.[1] ?? Infinity);
 }
@@ -23,10 +26,10 @@ export function maxItemBytesOf({ headers }: Request): number {
 const NEWLINE = 10;
 const REMEDY = 'send smaller items, or raise maxBodyBytes of httpHandler if a client sends them';
 
-/** Senders write it so that nothing between takes a quiet stream for a dead one. */
+/** A keep-alive line, so that proxies do not close an idle stream. */
 export const EMPTY_LINE = /* @__PURE__ */ Uint8Array.of(NEWLINE);
 
-/** A value as a line. @throws QuorateError with code `not-encodable` or `too-large` */
+/** Encodes a value as a line of JSON. @throws QuorateError with code `not-encodable` or `too-large` */
 export function lineOf(value: unknown, maxBytes = Infinity): Uint8Array {
   const text = json.encode(value ?? null);
   if (text.length > maxBytes) throw tooLarge(maxBytes);
@@ -36,7 +39,7 @@ export function lineOf(value: unknown, maxBytes = Infinity): Uint8Array {
   return line;
 }
 
-/** The lines of a body that are not blank. @param maxBytes - how many one line may have */
+/** Reads a body's non-blank lines. @param maxBytes - the maximum length of a line */
 export function linesIn(body: ReadableStream<Uint8Array> | null, maxBytes: number, room?: InputRoom): Messages {
   const line = new Gathered();
   const gather = (piece: Uint8Array): Gathered => {
@@ -52,7 +55,7 @@ export function linesIn(body: ReadableStream<Uint8Array> | null, maxBytes: numbe
       let start = 0;
       for (let end; (end = piece.indexOf(NEWLINE, start)) !== -1; start = end + 1) {
         const last = piece.subarray(start, end);
-        const bytes = line.length === 0 && last.length <= maxBytes ? last : gather(last).take(); // most need no copy
+        const bytes = line.length === 0 && last.length <= maxBytes ? last : gather(last).take(); // most lines need no copy
         if (!isBlank(bytes)) found({ flags: 0, bytes });
       }
       gather(piece.subarray(start));

@@ -13,10 +13,10 @@ import { EMPTY_LINE, lineOf, LINES_TYPE, linesIn, maxItemBytesOf, parseLine } fr
 import { FetchCall, pathOf } from './serving.js';
 import { answerType, hasNoValue, parseTimeout, TIMEOUT, typeOf, writeError, writeValue } from './wire.js';
 
-/** How often an answer has at least an empty line: proxies often give up after a minute of silence. */
+/** The interval between keep-alive lines in a stream. Proxies often time out after a minute of silence. */
 const TOUCH_MS = 15_000;
 
-/** A call in the handler's own protocol. The items of its streams are lines of JSON. */
+/** A call in the native HTTP protocol. Streams are sent as JSON lines. */
 export class PlainCall extends FetchCall {
   readonly metadata: Metadata = Object.fromEntries(this.request.headers);
   protected allowed = ['POST', 'PUT'];
@@ -40,7 +40,7 @@ export class PlainCall extends FetchCall {
     this.admit();
     if (streamsInput(stream)) this.input = linesIn(bodyOf(request), this.limits.maxBytes, this.room);
     const bytes = streamsInput(stream) ? null : await this.#readBody(type ?? JSON_TYPE, takesInput);
-    // Pages of other sites can have a browser send a body without a type, and with the cookies of this one.
+    // Require a content type to prevent CSRF: a cross-site page can send a body without one, with this site's cookies.
     if (bytes !== null && type === undefined) throw unsupported('none', codecs.keys());
     if (request.signal.aborted) this.abort(cancelled(), request.signal.reason);
     else this.watch(timeoutMs, (reason) => this.end(cancelled(), reason));
@@ -53,12 +53,12 @@ export class PlainCall extends FetchCall {
     const bytes = (await this.input.next())!;
     if (bytes.length > 0) return bytes;
     if (hasNoValue(request)) return null;
-    if (!COMMON_CODECS.has(type)) return bytes; // a message of Protobuf may take no bytes
+    if (!COMMON_CODECS.has(type)) return bytes; // an empty Protobuf message is valid
     if (takesInput && request.headers.has('transfer-encoding')) throw bodyIsGone();
     return null;
   }
 
-  /** A request that has arrived whole reaches its handler, also without time, or after its client has left. */
+  /** A fully received request always reaches its handler, even after a timeout or a disconnect. */
   protected override isTooLate(): boolean {
     return false;
   }
@@ -84,7 +84,7 @@ export class PlainCall extends FetchCall {
     }
   }
 
-  /** Does nothing: until the handler returns its items, an error still gets a status of its own. */
+  /** Does nothing, so that an error thrown before the handler returns its items still gets its own HTTP status. */
   sendHeaders(): void {}
 
   override sendAll(items: AsyncIterable<unknown> | Iterable<unknown>, report?: Report): Promise<void> {
@@ -103,7 +103,7 @@ export class PlainCall extends FetchCall {
 
   protected succeed(output: Uint8Array | undefined): void {
     if (output !== undefined) return this.respond(200, output, this.type);
-    if (this.output === undefined) this.respondStream(LINES_TYPE); // middleware has answered
+    if (this.output === undefined) this.respondStream(LINES_TYPE); // middleware responded instead of the handler
     this.finish(lineOf({ end: this.sent }));
   }
 

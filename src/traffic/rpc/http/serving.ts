@@ -14,10 +14,10 @@ import type { MessageLimits } from '../messages.js';
 import type { RpcServer } from '../server.js';
 import { BodyWriter } from './bodies.js';
 
-/** What to do about an input that is too large. */
+/** The advice in the error for an input that is too large. */
 const SEND_LESS = 'send less, or raise maxBodyBytes of httpHandler';
 
-/** The option `prefix`. @throws InvalidOptionError */
+/** Validates the option `prefix`. @throws InvalidOptionError */
 export function checkPrefix(prefix = ''): string {
   if (prefix !== '' && !/^\/.*[^/]$/.test(prefix)) {
     throw new InvalidOptionError('prefix', prefix, 'a path that begins with a slash and does not end with one');
@@ -25,7 +25,7 @@ export function checkPrefix(prefix = ''): string {
   return prefix;
 }
 
-/** `service/method`. @throws RequestError with code `unknown-method` */
+/** Extracts `service/method` from the URL. @throws RequestError with code `unknown-method` */
 export function pathOf(request: Request, prefix: string): string {
   const { pathname } = new URL(request.url);
   const [, service = '', method = '', more] = pathname.startsWith(`${prefix}/`)
@@ -35,13 +35,15 @@ export function pathOf(request: Request, prefix: string): string {
   return `${service}/${method}`;
 }
 
-/** Keep nginx and middleware that compresses from holding items back. */
+/** Headers that stop nginx and compression middleware from buffering a stream. */
 const UNBUFFERED = { 'x-accel-buffering': 'no', 'cache-control': 'no-transform' };
 
-/** Smaller answers are handed over whole. In pieces, as much would wait in buffers that no budget counts. */
+/**
+ * Responses up to this size are not streamed. Streaming would hold just as much in buffers outside the memory budget.
+ */
 const MAX_WHOLE_BYTES = 256 << 10;
 
-/** Without `maxCalls`, more open calls than this get a warning. It is the limit of a gRPC server. */
+/** Without `maxCalls`, more open calls than this cause a warning. It equals the gRPC server's default limit. */
 const MANY_CALLS = 10_000;
 
 /** Counts the open calls of an `httpHandler`. */
@@ -71,7 +73,7 @@ export class CallLimit {
   }
 }
 
-/** What the calls of an `httpHandler` share. */
+/** The settings that all calls of an `httpHandler` share. */
 export interface HttpSettings extends Serving {
   readonly server: RpcServer;
   readonly prefix: string;
@@ -86,16 +88,16 @@ export abstract class FetchCall extends IncomingCall {
   protected readonly request: Request;
   protected readonly settings: HttpSettings;
   protected readonly limits: MessageLimits;
-  /** The body of a response that is written piece by piece. */
+  /** The body of a streamed response. */
   protected output: BodyWriter | undefined;
-  /** The methods of HTTP that the path takes. */
+  /** The HTTP methods that this path allows. */
   protected abstract allowed: readonly string[];
   readonly #response = deferred<Response>();
   #unwatch: Cancel | undefined;
   #leave: Cancel | undefined;
 
   constructor(request: Request, settings: HttpSettings) {
-    super(settings.server, settings); // a Request does not tell its connection
+    super(settings.server, settings); // a Request does not expose its connection
     this.request = request;
     this.settings = settings;
     this.limits = { maxBytes: settings.maxBodyBytes, remedy: SEND_LESS, room: this.room };
@@ -115,7 +117,7 @@ export abstract class FetchCall extends IncomingCall {
     this.#leave = this.settings.calls.enter();
   }
 
-  /** Ends the call after this time, or calls `onLeft` when the client leaves. */
+  /** Expires the call after `timeoutMs`, or calls `onDisconnect` if the client disconnects. */
   protected watch(timeoutMs: number, onLeft: (reason: unknown) => void): void {
     const { clock } = this.server;
     const limit = { clock, timeoutMs, signal: this.request.signal, letsProcessEnd: timeoutMs === Infinity };
@@ -123,23 +125,26 @@ export abstract class FetchCall extends IncomingCall {
     this.#unwatch = watchLimit(limit, () => this.expire(timeoutMs), onLeft);
   }
 
-  /** Reports the errors that are the fault of the program. */
+  /** Also reports the error if the application, not the client, is at fault. */
   protected override refuse(error: unknown): void {
     const hasLeft = this.request.signal.aborted;
     if (!isQuorateError(error) && !hasLeft && meaningOf(error).kind === 'other') this.settings.report(error);
     super.refuse(hasLeft ? cancelled() : error);
   }
 
-  /** Responds with a length: nginx asks by HTTP/1.0, where a body that was cut would otherwise look whole. */
+  /**
+   * Responds with `Content-Length`, because nginx proxies over HTTP/1.0, where a truncated body would otherwise look
+   * complete.
+   */
   protected respond(status: number, bytes: Uint8Array, type: string, fields: HeaderList = []): void {
     const isLarge = status === 200 && bytes.length > MAX_WHOLE_BYTES;
     const headers: HeaderList = [['content-type', type], ['content-length', String(bytes.length)], ...fields];
     this.#response.resolve(new Response(isLarge ? this.#open() : (bytes as BodyInit), { status, headers }));
-    if (isLarge) void this.writeLarge(new Uint8Array(bytes)); // a codec may use its buffer again
+    if (isLarge) void this.writeLarge(new Uint8Array(bytes)); // copied, because a codec may reuse its buffer
     this.finish();
   }
 
-  /** Responds with the header fields that say what an error means, in place of the handler's own of those names. */
+  /** Sends an error response. The headers that describe the error override the handler's headers of the same name. */
   protected respondError(error: QuorateError, status: number, bytes: Uint8Array, type: string, own?: HeaderList): void {
     const headers = new Headers(own);
     const retryAfterMs = retryAfterOf(error);

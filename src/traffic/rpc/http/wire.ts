@@ -12,7 +12,7 @@ import { ERROR_FIELD, parseErrorField } from '../../http/failed-calls.js';
 import { COMMON_CODECS, JSON_TYPE } from '../codecs.js';
 import { afterEffect } from '../errors.js';
 
-/** An error as a client gets it. */
+/** The body of an error response. */
 export interface ErrorBody {
   readonly code: string;
   readonly message: string;
@@ -21,10 +21,10 @@ export interface ErrorBody {
   readonly retryAfterMs: number | undefined;
 }
 
-/** Writes an error; without its details when they cannot be written. */
+/** Encodes an error. Omits the details if they cannot be encoded. */
 export function writeError<T>(error: QuorateError, write: (body: ErrorBody) => T): T {
   const { code, outcome, details } = error as RequestError;
-  const message = wellFormed(error.message); // it may quote a text that was cut
+  const message = wellFormed(error.message); // truncated quotes may contain a lone surrogate
   const body = { code, message, outcome, retryAfterMs: retryAfterOf(error) };
   try {
     return write({ ...body, details });
@@ -34,7 +34,7 @@ export function writeError<T>(error: QuorateError, write: (body: ErrorBody) => T
   }
 }
 
-/** The error that a server has written; `undefined` when it is none. */
+/** Parses an {@link ErrorBody}. Returns `undefined` if the value is not one. */
 export function readError(value: unknown): RequestError | undefined {
   const { code, message, outcome, details, retryAfterMs } = Object(value) as Readonly<Record<string, unknown>>;
   if (typeof code !== 'string' || typeof message !== 'string') return undefined;
@@ -43,9 +43,9 @@ export function readError(value: unknown): RequestError | undefined {
 }
 
 /**
- * The error in an answer that is not a success. Only an RPC server can say that a call had no effect, and only of the
- * attempt that it saw. Earlier versions send no {@link ERROR_FIELD}, and pages of other origins cannot read it: without
- * it, the status must be one that a gateway would not make up.
+ * Builds the error for a failed response. Only an RPC server can state that a call had no effect, and only for the
+ * attempt that it saw. {@link ERROR_FIELD} is missing from older servers and hidden from cross-origin pages. Without
+ * it, the outcome is trusted only for statuses that a gateway would not generate.
  */
 export async function errorOf(response: Response, clock: Clock): Promise<unknown> {
   const { status, headers, redirected } = response;
@@ -57,16 +57,19 @@ export async function errorOf(response: Response, clock: Clock): Promise<unknown
   return isSure && !redirected ? error : afterEffect(error);
 }
 
-/** As large as an error can be over TCP. */
+/** The size limit for an error body, the same as over TCP. */
 const MAX_ERROR_BYTES = 8 << 20;
 
-/** The value in the body of an error, if it has a type that errors can have. */
+/** Decodes an error response's body, if it is JSON or MessagePack. */
 async function bodyOf(response: Response): Promise<unknown> {
   const codec = COMMON_CODECS.get(typeOf(response) ?? '');
   return codec?.decode(await readBody(response.body, MAX_ERROR_BYTES, 'send smaller details'));
 }
 
-/** What the statuses of gateways mean. None proves that the server saw nothing: some answer 413 for a large output. */
+/**
+ * The error codes for gateway statuses. None proves that the call never ran: some gateways send 413 for a large
+ * response.
+ */
 const FOREIGN_CODES: Readonly<Record<number, string>> = {
   413: 'too-large',
   429: 'rate-limited',
@@ -75,7 +78,7 @@ const FOREIGN_CODES: Readonly<Record<number, string>> = {
   504: 'unavailable',
 };
 
-/** Something between has answered, or something else listens there. Frees the connection. */
+/** The error for a response from a proxy or a non-RPC server. Also cancels the body, to free the connection. */
 export function foreign({ status, headers, body }: Response, clock: Clock): RequestError {
   body?.cancel().catch(() => {}); // it rejects if the body is being read
   const message = `the answer with status ${status} did not come from an RPC server`;
@@ -83,7 +86,7 @@ export function foreign({ status, headers, body }: Response, clock: Clock): Requ
   return new RequestError(FOREIGN_CODES[status] ?? 'not-rpc', message, { outcome: 'unknown', retryAfterMs });
 }
 
-/** What a caller is told when a request fails: why it was given up, if it was; what the server said; or that the connection is lost. */
+/** Maps a failed request to the caller's error: the abort reason, the server's error, or else `connection-lost`. */
 export function callError(error: unknown, signal: AbortSignal): unknown {
   if (signal.aborted) return signal.reason;
   if (isQuorateError(error)) return error;
@@ -98,10 +101,13 @@ export function typeOf({ headers }: Request | Response): string | undefined {
   return bare(headers.get('content-type') ?? undefined);
 }
 
-/** A parameter of the content type: the value is `null`. In Protobuf, no bytes would be a message with all defaults. */
+/**
+ * A content type parameter that marks the value as `null`. In Protobuf, an empty body would mean a message with default
+ * values.
+ */
 const NO_VALUE = '; value=null';
 
-/** A value as a body with its content type. @throws what the codec throws */
+/** Encodes a value as a body with its content type. @throws any error from the codec */
 export function writeValue(value: unknown, type: string, codec: Codec): { type: string; bytes: Uint8Array } {
   const isMissing = (value === undefined || value === null) && !COMMON_CODECS.has(type);
   return isMissing ? { type: type + NO_VALUE, bytes: new Uint8Array(0) } : { type, bytes: codec.encode(value ?? null) };
@@ -112,7 +118,7 @@ export function hasNoValue({ headers }: Request | Response): boolean {
   return headers.get('content-type')?.includes(NO_VALUE) === true;
 }
 
-/** The content type of an answer: that of the request, unless the client accepts only others. */
+/** Chooses the response's content type: the request's, unless `Accept` excludes it. */
 export function answerType(request: Request, known: ReadonlyMap<string, unknown>): string {
   const own = typeOf(request) ?? JSON_TYPE;
   const accepted = (request.headers.get('accept') ?? '*/*').split(',').map((range) => bare(range)!);
@@ -125,13 +131,13 @@ function bare(type: string | undefined): string | undefined {
   return type?.split(';', 1)[0]!.trim().toLowerCase();
 }
 
-/** The header field with the time that the caller gives, in milliseconds. */
+/** The header with the caller's timeout, in milliseconds. */
 export const TIMEOUT = 'timeout-ms';
 
-/** The longest time that it can say, 115 days. Without the field there is no limit. */
+/** The largest value of the timeout header, 115 days. Without the header there is no timeout. */
 export const MAX_TIMEOUT = 9_999_999_999;
 
-/** How much time a caller gives, in milliseconds. @throws MalformedError */
+/** Parses a timeout header into milliseconds. @throws MalformedError */
 export function parseTimeout(text: string | null, field = TIMEOUT): number {
   if (text === null) return Infinity;
   if (/^\d{1,10}$/.test(text)) return Number(text);

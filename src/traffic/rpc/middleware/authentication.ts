@@ -58,7 +58,10 @@ export function authentication<Identity extends NonNullable<unknown>>(
   return Object.assign(middleware, { of });
 }
 
-/** `token && isValid(token)` refuses with `''` or `false`. 0 and an empty list may be an id and roles, or a query that found no user. */
+/**
+ * Whether a result of `identify` is an identity. `''` and `false`, as from `token && isValid(token)`, are not. 0 and
+ * `[]` are accepted: they may be an id or roles, though also an empty query result.
+ */
 function isKnown(identity: unknown, warnOnce: WarnOnce): boolean {
   const isUnclear = identity === 0 || identity === 0n || (Array.isArray(identity) && identity.length === 0);
   if (identity === '' || identity === false) {
@@ -72,7 +75,10 @@ function isKnown(identity: unknown, warnOnce: WarnOnce): boolean {
   return isUnclear || (Boolean(identity) && !isError(identity) && !isGenerator(identity));
 }
 
-/** JWT libraries throw for a bad token, and so does a database that is down. Only the operator can tell which it was. */
+/**
+ * Reports an error from `identify`, and rejects the caller. It may mean a bad JWT or a database outage, which only the
+ * operator can distinguish.
+ */
 function refusal(error: unknown, context: CallContext): unknown {
   if (isQuorateError(error)) return error;
   if (context instanceof ServedCall) context.report(error);

@@ -41,7 +41,10 @@ export interface IdempotencyKeysOptions {
 /** How long a call continues without its caller, so that a retry can get its response. */
 const GRACE_MS = 60_000;
 
-/** The default owner. Other fields of an identity may differ in a retry, which would then run again. */
+/**
+ * The default key owner: the caller's user id. Other identity fields are ignored, because a change in them would make a
+ * retry run again.
+ */
 function userOf(context: CallContext): string {
   const caller = callers.get(context) ?? '';
   const { id, sub } = caller as { readonly id?: unknown; readonly sub?: unknown };
@@ -64,8 +67,8 @@ function ownerInMemory(context: CallContext): string {
 }
 
 /**
- * A value with its fields in one order: clients in other languages may write them in another one each time. Numbers that Protobuf has and
- * MessagePack refuses become strings.
+ * Canonicalises a value for hashing. Sorts fields, because clients in other languages may reorder them. Converts
+ * bigints and non-finite numbers, which MessagePack rejects, to strings.
  */
 function ordered(value: unknown): unknown {
   if (typeof value === 'bigint' || (typeof value === 'number' && !Number.isFinite(value))) return String(value);

@@ -13,9 +13,9 @@ interface Kept {
   readonly until: number;
   readonly answer: Promise<unknown>;
   isOver: boolean;
-  /** Whether the handler was called; known when it is over. */
+  /** Whether the handler was called. Accurate only once the call has ended. */
   hasBegun: boolean;
-  /** What a retry gets in place of the handler's error: for an abort, its reason. */
+  /** The error to replay to retries: the handler's error, or the reason if it was aborted. */
   error?: unknown;
 }
 
@@ -49,7 +49,7 @@ export class MemoryKeys {
     answer.then(
       () => (kept.isOver = true),
       (error: unknown) => {
-        // Outside a server, the context cannot say whether a plain error came before the handler.
+        // A context that is not from a server lacks `hasBegun`, so assume that a plain error came from the handler.
         const call: Partial<ServedCall> = context;
         kept.isOver = true;
         kept.hasBegun = call.hasBegun ?? !isQuorateError(error);

@@ -20,7 +20,7 @@ export interface MethodMetrics {
   readonly within: readonly number[];
 }
 
-/** Codes come from servers, too. Further ones count as `other`. */
+/** The limit on distinct error codes, since servers can send any. Further codes count as `other`. */
 const MAX_CODES = 64;
 
 /** Middleware that counts calls. Made by {@link callMetrics}. */
@@ -34,7 +34,7 @@ class Counts {
   calls = 0;
   totalMs = 0;
   readonly errors = new Map<string, number>();
-  /** Calls by the first limit that they kept to. */
+  /** The number of calls in each duration bucket, not cumulative. */
   readonly durations = new Float64Array(DURATIONS_MS.length + 1);
 
   add(ms: number, code: string, error: unknown): void {

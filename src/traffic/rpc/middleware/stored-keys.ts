@@ -27,7 +27,7 @@ export interface IdempotencyStore {
    * key.
    */
   put(key: string, value: string | Uint8Array, options?: { readonly ifRevision?: bigint }): Promise<bigint>;
-  /** Deletes a key, on the same condition. */
+  /** Deletes a key. `ifRevision` works as in `put`. */
   delete(key: string, options?: { readonly ifRevision?: bigint }): Promise<boolean>;
   /** Lists the first keys under a prefix, in sorted order. */
   list(
@@ -38,21 +38,22 @@ export interface IdempotencyStore {
 
 /** A call with an idempotency key. */
 export interface KeyedCall {
-  /** Its service, method, owner and key. */
+  /** The call's service, method, owner and idempotency key, as JSON. */
   readonly name: string;
+  /** A checksum of the input, to detect a key that is reused with different input. */
   readonly inputSum: number;
   readonly context: ServedCall;
   /** Calls the handler. */
   readonly run: () => unknown;
 }
 
-/** Times are milliseconds since the Unix epoch. */
+/** The stored record of an idempotency key. Times are milliseconds since the Unix epoch. */
 interface KeyRecord extends Pick<KeyedCall, 'name' | 'inputSum'> {
   readonly format: 1;
-  /** Tells a server its own claim after a write whose answer was lost. */
+  /** A random id, by which a server recognises its own claim if a write's response was lost. */
   readonly claim: string;
   readonly expiresAt: number;
-  /** Its server moves this forward while the handler runs. */
+  /** A heartbeat deadline, which the claiming server extends while the handler runs. */
   readonly aliveUntil: number;
   readonly response?: StoredResponse;
 }
@@ -127,7 +128,7 @@ export class StoredKeys {
     }
   }
 
-  /** Returns the record of a key, after it has written one if there was none. */
+  /** Returns a key's record. If there is none or it has expired, writes a new claim first. */
   async #claim(hash: string, claim: string, { name, inputSum, context }: KeyedCall): Promise<KeyRecord> {
     for (;;) {
       const found = await this.#read(hash);
@@ -141,7 +142,7 @@ export class StoredKeys {
         return record;
       } catch (error) {
         if (isQuorateError(error, 'conflict')) continue;
-        void this.#finish(hash, claim, null, context); // it may have been written
+        void this.#finish(hash, claim, null, context); // release the claim, in case the write succeeded
         throw error;
       }
     }
@@ -172,7 +173,7 @@ export class StoredKeys {
       const bytes = this.#codec.encode({ ...record, response: responseOf() });
       if (bytes.length <= this.#store.caps.maxValueBytes) return bytes;
     } catch {
-      // A retry is told.
+      // Store a `result-not-kept` error instead.
     }
     const response = storedError(notKept(`by a call whose response does not fit into the store; ${CHECK_EFFECT}`));
     return this.#codec.encode({ ...record, response });
@@ -183,11 +184,11 @@ export class StoredKeys {
       await pauseInBackground(this.#clock, ALIVE_MS / 3, ended);
       if (ended.aborted) return;
       const bytes = this.#codec.encode({ ...record, aliveUntil: this.#clock.wall() + ALIVE_MS });
-      await this.#replace(hash, record.claim, bytes).catch(() => {}); // then retries stop waiting sooner
+      await this.#replace(hash, record.claim, bytes).catch(() => {}); // a missed heartbeat only makes retries stop waiting sooner
     }
   }
 
-  /** Stores the response, or with `null` frees the key. It outlasts an outage of the store, and never rejects. */
+  /** Stores the response, or frees the key if `bytes` is `null`. Retries during a store outage, and never rejects. */
   async #finish(hash: string, claim: string, bytes: Uint8Array | null, context: ServedCall): Promise<void> {
     const deadline = this.#clock.now() + MAX_SAVE_MS;
     for (let failures = 1; ; failures++) {
@@ -200,7 +201,7 @@ export class StoredKeys {
     }
   }
 
-  /** Changes a record only while it is this claim's, and has no response. */
+  /** Updates or deletes a record, but only if it still belongs to this claim and has no response. */
   async #replace(hash: string, claim: string, bytes: Uint8Array | null): Promise<void> {
     const found = await this.#read(hash);
     if (found?.record.claim !== claim || found.record.response !== undefined) return;

@@ -31,7 +31,7 @@ export function replay(response: StoredResponse): unknown {
   throw new RequestError(code, message, { outcome, details: unpack(details) });
 }
 
-/** Whatever MessagePack has no type for becomes an array of its kind and its parts. */
+/** Converts a value for MessagePack. Containers and unsupported types become tagged arrays: `[kind, ...parts]`. */
 function pack(value: unknown): unknown {
   if (value === undefined || typeof value === 'function') return ['undefined'];
   if (typeof value === 'number' && !Number.isFinite(value)) return ['number', String(value)];
@@ -39,7 +39,7 @@ function pack(value: unknown): unknown {
   if (typeof value !== 'object' || value === null || isBytes(value)) return value;
   if (isDate(value)) return ['date', pack(Number(value))];
   if (Array.isArray(value)) return ['array', ...value.map(pack)];
-  // A message of protobufjs, which has `$type`, is sent by its fields.
+  // Skip `toJSON` for a protobufjs message (which has `$type`), because it is sent field by field.
   const { toJSON, $type } = value as { readonly toJSON?: unknown; readonly $type?: unknown };
   if (typeof toJSON === 'function' && $type === undefined) return pack(toJSON.call(value));
   if (typeOf(value) !== 'Object') throw new NotEncodableError('', `is of type ${typeOf(value)}`);

@@ -71,7 +71,7 @@ export function protobufCodec(root: ProtobufRoot, options: ProtobufOptions = {})
   };
 }
 
-/** The one that `protobufjs` finds first: programs may rely on that. */
+/** Resolves an ambiguous service name to the first match of `protobufjs`, which applications may rely on, and warns. */
 function guess(root: ProtobufRoot, name: string, services: readonly Service[]): Service {
   const first = root.lookup(name) ?? root.lookup(capital(name));
   const taken = services.find((service) => service === first) ?? services[0]!;
@@ -100,7 +100,7 @@ export function servicesIn(root: ProtobufRoot): Service[] {
   return declaredIn(root as Partial<Declared>).filter(isService);
 }
 
-/** The service with this full name, or else all whose names end with it. */
+/** Returns the service with this full name, or else all services whose names end with it. */
 export function servicesNamed(root: ProtobufRoot, name: string): Service[] {
   const [all, names] = [servicesIn(root), [name, capital(name)]];
   const exact = names.flatMap((one) => all.filter((service) => nameOf(service) === one));
@@ -114,12 +114,12 @@ function own(methods: Service['methods'], name: string): ServiceMethod | undefin
   return Object.hasOwn(methods, name) ? methods[name] : undefined;
 }
 
-/** `stock` as `Stock`, and `shop.stock` as `shop.Stock`. */
+/** Capitalises the last segment: `stock` becomes `Stock`, and `shop.stock` becomes `shop.Stock`. */
 function capital(name: string): string {
   return name.replace(/[^.]*$/, (last) => last.slice(0, 1).toUpperCase() + last.slice(1));
 }
 
-/** @param onRead - gets each message that was read */
+/** @param onRead - called with each decoded message */
 export function methodCodecs(method: ServiceMethod, form: ValueForm, onRead?: (values: Values) => void): MethodCodecs {
   const { resolvedRequestType: input, resolvedResponseType: output } = method.resolve();
   const binary = (type: MessageType): Codec => ({

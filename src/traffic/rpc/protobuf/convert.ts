@@ -10,13 +10,19 @@ export function isEmptyCollection(value: unknown): boolean {
   return Array.isArray(value) ? value.length === 0 : value instanceof Map && value.size === 0;
 }
 
-/** An `Error` may have the fields of a message. A `Date` has none of a `Timestamp`. */
+/**
+ * Whether a non-plain value can be encoded as this message. An `Error` may have matching fields; a `Date` has no field
+ * of `Timestamp`.
+ */
 export function standsForMessage({ fieldsArray }: MessageType, value: unknown): boolean {
   if (/^(Array|Map|Set)$/.test(typeOf(value))) return isEmptyCollection(value);
   return typeof value === 'object' && value !== null && fieldsArray.some(({ name }) => name in value);
 }
 
-/** `null`, an empty form field, or the result of `condition && value`, where that cannot be a value. */
+/**
+ * Whether a value means "unset": `null`, or `''` (an empty form field) or `false` (from `condition && value`) where the
+ * field's type cannot hold it.
+ */
 export function isBlank({ field: { type, resolvedType } }: Slot, value: unknown): boolean {
   if (value === null) return true;
   if (resolvedType === null) return type === 'bytes' && value === false;
@@ -24,13 +30,13 @@ export function isBlank({ field: { type, resolvedType } }: Slot, value: unknown)
   return name !== 'Value' && ((value === '' && name !== 'StringValue') || (value === false && name !== 'BoolValue'));
 }
 
-/** What every object inherits, such as `toString`, does not set a field of that name. */
+/** Reads a field, ignoring methods inherited from `Object.prototype`, such as `toString`. */
 export function fieldOf(message: Values, name: string): unknown {
   const value = message[name];
   return typeof value === 'function' && name in {} && !Object.hasOwn(message, name) ? undefined : value;
 }
 
-/** Whether a later field of the same `oneof` is set, which a reader would take in place of this one. */
+/** Whether a later field of the same `oneof` is set, which would override this field when decoded. */
 export function isOverridden({ field, rivals }: Slot, message: Values): boolean {
   const { fields } = field.parent as MessageType;
   return rivals.some((other) => fields[other]!.id > field.id && (fieldOf(message, other) ?? null) !== null);
@@ -53,21 +59,21 @@ export function convertScalar(type: string, value: unknown): unknown {
   return integer === undefined ? value : type.endsWith('64') ? integer : Number(integer);
 }
 
-/** Also of an object with a text of its own, such as a `Date`, a `URL`, an id or a decimal. */
+/** Converts a primitive, or an object with a custom `toString` such as a `Date`, a `URL`, an id or a decimal. */
 function toText(value: unknown): string | undefined {
   if (value === undefined || value === null || typeof (value as Values)['toString'] !== 'function') return undefined;
-  if (isBytes(value) && !('toJSON' in value)) return undefined; // only a Buffer decodes itself
+  if (isBytes(value) && !('toJSON' in value)) return undefined; // only a Buffer's toString decodes its bytes
   const text = (value as { toString(): string }).toString();
   return typeof value === 'object' && /\[object |\uFFFD/.test(text) ? undefined : wellFormed(text);
 }
 
-/** None for what says no, and is true to JavaScript. */
+/** Returns `undefined` for a truthy value that means false, such as `'off'`. */
 function toBoolean(value: unknown): boolean | undefined {
   const saysNo = isBytes(value) ? !value.some(Boolean) : /^\s*(0|f|false|n|no|off)\s*$/i.test(toText(value) ?? '');
   return value && saysNo ? undefined : Boolean(value);
 }
 
-/** Base64 for URLs or without its padding, and other typed arrays. */
+/** Normalises URL-safe or unpadded base64, and typed arrays other than `Uint8Array`. */
 function toBytes(value: unknown): unknown {
   if (typeof value === 'string' && /^[\w+/-]*={0,2}$/.test(value)) {
     const base64 = value.replaceAll('-', '+').replaceAll('_', '/');
@@ -83,12 +89,15 @@ function toNumber(value: unknown): number | undefined {
   return Number.isNaN(number) && value !== undefined && value !== 'NaN' ? undefined : number;
 }
 
-/** The part of a number that may be cut off, as from `Date.now() / 1000` or `1.1 * 100`. But 19.99 is not 19. */
+/**
+ * The largest relative fraction that may be truncated, as from `Date.now() / 1000` or `1.1 * 100`. 19.99 must not
+ * become 19.
+ */
 const NEGLIGIBLE = 1e-8;
 
-/** In decimal digits, which hold all 64 bits. */
+/** Converts to an integer as a decimal string, which preserves all 64 bits. */
 function toInteger(value: unknown): string | undefined {
-  if (typeOf(value) === 'Date') return undefined; // the field does not say its unit
+  if (typeOf(value) === 'Date') return undefined; // the field's time unit is unknown
   if (isCopiedLong(value)) {
     const high = value.unsigned === true ? value.high >>> 0 : value.high | 0;
     return String((BigInt(high) << 32n) + BigInt(value.low >>> 0));
@@ -100,7 +109,7 @@ function toInteger(value: unknown): string | undefined {
   return Math.abs(number % 1) <= NEGLIGIBLE * Math.abs(number) ? String(BigInt(Math.trunc(number))) : undefined;
 }
 
-/** A `Long` that has lost its class, as in JSON. */
+/** Whether a value is a `Long` that has lost its prototype, as after JSON serialisation. */
 function isCopiedLong(value: unknown): value is { low: number; high: number; unsigned?: boolean } {
   const copy = Object(value) as Values;
   return isPlain(copy) && Number.isInteger(copy['low']) && Number.isInteger(copy['high']);

@@ -29,7 +29,7 @@ import {
   type ConnectError,
 } from './wire.js';
 
-/** How requests are refused that are not calls: with a status of HTTP, and the code that clients take it for. */
+/** For requests that are not valid calls: the HTTP status, and the Connect code that clients map it to. */
 const NOT_CALLS: Readonly<Record<string, readonly [status: number, code: string]>> = {
   malformed: [400, 'invalid_argument'],
   'unknown-method': [404, 'unimplemented'],
@@ -37,7 +37,7 @@ const NOT_CALLS: Readonly<Record<string, readonly [status: number, code: string]
   'unsupported-type': [415, 'unknown'],
 };
 
-/** One call of Connect. With streams, the response has status 200, and its last message says how the call ended. */
+/** One Connect call. A streaming response always has status 200, and its last message carries the call's result. */
 export class ConnectCall extends FetchCall {
   readonly metadata = Object.assign(metadataOf(Object.fromEntries(this.request.headers)), {
     host: this.request.headers.get('host') ?? new URL(this.request.url).host,
@@ -78,7 +78,7 @@ export class ConnectCall extends FetchCall {
     this.type = type;
   }
 
-  /** The message of a call without streams: its body, or a part of its URL. */
+  /** Reads a unary call's message from the body or, for GET, from the query string. */
   async #readBody({ takesInput }: Route): Promise<Uint8Array | null> {
     const { request, limits } = this;
     const query = this.#query;
@@ -117,7 +117,7 @@ export class ConnectCall extends FetchCall {
       const [status, code] = NOT_CALLS[told.code] ?? [500, 'internal'];
       this.respondError(told, status, json.encode({ ...written, code }), JSON_TYPE);
     } else if (this.kind === 'none') {
-      // gRPC says `internal`. As a 500, a bad request would count against the server in proxies.
+      // gRPC maps `malformed` to `internal`, but proxies would count a 500 against the server, so send 400.
       const body =
         told.code === 'malformed' && told.outcome === 'failed' ? { ...written, code: 'invalid_argument' } : written;
       this.respondError(told, httpStatusOfConnect(body), json.encode(body), JSON_TYPE, unaryFields(headers, trailers));
@@ -143,7 +143,7 @@ function messageIn(query: URLSearchParams): Uint8Array {
   const text = query.get('message');
   if (text === null) throw new MalformedError('the URL lacks the parameter message');
   if (query.get('base64') !== '1') {
-    // It stands for each byte that is not UTF-8.
+    // URL decoding replaces invalid UTF-8 with U+FFFD.
     if (text.includes('\uFFFD')) throw new MalformedError('the parameter message is not text; send it with base64=1');
     return encoder.encode(text);
   }
@@ -165,10 +165,10 @@ function fieldsOf(metadata: Metadata, prefix = ''): HeaderList {
   return fields.flatMap(([name, values]): HeaderList => [values].flat().map((value) => [prefix + name, value]));
 }
 
-/** The flag of the message that ends an answer. */
+/** The flag of the end-of-stream message. */
 const END = 2;
 
-/** The last message of an answer with streams. @throws RequestError with code `internal` for trailers that are not valid */
+/** Builds the end-of-stream message. @throws RequestError with code `internal` for trailers that are not valid */
 function endMessage(trailers: Metadata, error?: ConnectError): Uint8Array {
   const fields = Object.entries(checkedFields({}, trailers)).map(([name, values]) => [name, [values].flat()] as const);
   return envelope(END, json.encode({ error, metadata: fields.length > 0 ? Object.fromEntries(fields) : undefined }));

@@ -4,18 +4,18 @@ import { PROTOBUF_TYPE, type MethodCodecs } from '../../codecs.js';
 import type { StreamKind } from '../../contract.js';
 import { STATUSES, statusOf } from '../../status.js';
 
-/** The header fields with the version of the protocol, and with the time that the caller gives. */
+/** The headers for the protocol version and the caller's timeout. */
 export const [VERSION, CONNECT_TIMEOUT] = ['connect-protocol-version', 'connect-timeout-ms'];
 
-/** How content types begin, before the name of a codec: for methods without streams, and for those with. */
+/** The content type prefixes for unary and streaming methods. The codec's name follows the prefix. */
 export const [UNARY_TYPES, STREAM_TYPES] = ['application/', 'application/connect+'];
 
-/** The content type of a codec for its name in Connect. */
+/** Converts a Connect codec name to a content type. */
 export function codecTypeOf(name: string): string {
   return name === 'proto' ? PROTOBUF_TYPE : UNARY_TYPES + name;
 }
 
-/** The other way round. */
+/** The inverse of {@link codecTypeOf}. */
 export function codecNameOf(type: string): string {
   return type === PROTOBUF_TYPE ? 'proto' : type.replace(/^.*\//, '');
 }
@@ -25,17 +25,17 @@ export function allowsGet(stream: StreamKind, protobuf: MethodCodecs | undefined
   return stream === 'none' && protobuf?.declared?.options?.['idempotency_level'] === 'NO_SIDE_EFFECTS';
 }
 
-/** The statuses of HTTP, by the numbers of those of gRPC. */
+/** HTTP statuses, indexed by gRPC status code. */
 const HTTP_STATUSES = [200, 499, 500, 400, 504, 404, 409, 403, 429, 400, 409, 400, 501, 500, 503, 500, 401];
 
-/** An error as Connect writes it. */
+/** An error in Connect's JSON format. */
 export interface ConnectError {
   readonly code: string;
   readonly message: string;
   readonly details: readonly { readonly type: string; readonly value: string }[];
 }
 
-/** Far below what clients take of a body or a message. */
+/** The size limit for error details, well below the message limits of clients. */
 const MAX_DETAIL_BYTES = 1 << 20;
 
 /** @param path - `service/method` as the caller named it */
@@ -45,7 +45,7 @@ export function connectErrorOf(error: QuorateError, path: string): ConnectError 
   return { code: STATUSES[code]![0], message, details: written };
 }
 
-/** The status of HTTP for an error of a method without streams. */
+/** The HTTP status for an error of a unary method. */
 export function httpStatusOfConnect({ code }: ConnectError): number {
   return HTTP_STATUSES[STATUSES.findIndex(([name]) => name === code)]!;
 }

@@ -5,22 +5,24 @@ export type Part = Record<string, unknown>;
 
 const SCHEMAS = '#/components/schemas/';
 
-/** A reference to a schema among the components. */
+/** Returns a `$ref` to a component schema. */
 export function schemaNamed(name: string): Part {
   return { $ref: SCHEMAS + name };
 }
 
-/** The keywords whose values are schemas by name. */
+/** Keywords whose value maps names to schemas. */
 const BY_NAME = /^(properties|patternProperties|dependentSchemas|\$defs|definitions)$/;
 
-/** Those whose values are a schema or a list of them. All others hold data, in which `$ref` means nothing. */
+/**
+ * Keywords whose value is a schema or a list of schemas. All other keywords hold data, in which `$ref` has no meaning.
+ */
 const NESTED =
   /^((prefixI|additionalI|unevaluatedI|i)tems|(additional|unevaluated)Properties|(all|any|one)Of|contains|contentSchema|propertyNames|not|if|then|else)$/;
 
-/** Those that change what references mean. */
+/** Keywords that change how references resolve. */
 const SCOPES = /^\$(id|anchor|dynamicAnchor|dynamicRef)$/;
 
-/** The schemas of a document. Each comes as a document of its own, so its references must be rewritten. */
+/** A document's component schemas. Each input is a standalone JSON Schema, so its references must be rewritten. */
 export class Components {
   readonly #schemas: Map<string, unknown>;
 
@@ -29,10 +31,10 @@ export class Components {
   }
 
   /**
-   * Adds a schema and its definitions. These keep their names, unless one is taken by another schema.
+   * Adds a schema and its `$defs`. Definitions keep their names unless one conflicts with a different schema.
    *
-   * @returns a reference to it
-   * @throws TypeError that says why it cannot be part of a document
+   * @returns a reference to the schema
+   * @throws TypeError if the schema cannot be embedded in a document
    */
   add(name: string, schema: Part): Part {
     for (let attempt = 0; ; attempt++) {
@@ -53,7 +55,7 @@ export class Components {
   }
 }
 
-/** A schema and each of its definitions, by their names as components. */
+/** Splits a schema into its root and its definitions, each with a component name. */
 function takenApart(whole: Part, root: string, prefix: string): (readonly [string, unknown])[] {
   const { $schema, $id, $defs = {}, ...schema } = whole;
   if (typeof $schema === 'string' && !$schema.includes('2020-12')) {
@@ -76,17 +78,17 @@ function takenApart(whole: Part, root: string, prefix: string): (readonly [strin
   return [[root, moved(schema, move)], ...definitions];
 }
 
-/** The way from the root of a schema to what a reference names. @throws TypeError when there is none */
+/** Resolves a reference to its key path from the schema's root. @throws TypeError if the target does not exist */
 function keysOf(reference: string, whole: Part): string[] {
   const [start, ...parts] = reference.split('/');
-  const decoded = parts.map((part) => unlessThrown(() => decodeURIComponent(part)) ?? part); // zod leaves a % as it is
+  const decoded = parts.map((part) => unlessThrown(() => decodeURIComponent(part)) ?? part); // zod does not escape %
   const keys = decoded.map((part) => part.replaceAll('~1', '/').replaceAll('~0', '~'));
   const found = keys.reduce<unknown>((part, key) => (Object(part) as Part)[key], whole);
   if (start === '#' && found !== undefined) return keys;
   throw new TypeError(`its reference ${reference} does not point into the schema itself`);
 }
 
-/** A copy of a schema, or of a list of them, with other references. */
+/** Copies a schema or a list of schemas, rewriting each reference. */
 function moved(schema: unknown, move: (reference: string) => string): unknown {
   if (Array.isArray(schema)) return schema.map((one) => moved(one, move));
   if (typeof schema !== 'object' || schema === null) return schema;

@@ -119,12 +119,14 @@ function definitionOf(given: ServiceDefinition | Implementation): ServiceDefinit
   throw new InvalidOptionError('a service in services', given, 'a result of defineService() or implement()');
 }
 
-/** What Standard JSON Schema adds to a schema. */
+/** The Standard JSON Schema extension of a schema. */
 interface Convertible {
   readonly jsonSchema?: { readonly input: (options: { readonly target: string }) => object };
 }
 
-/** Always of what the schema takes: an output, too, travels as the handler returned it, and is converted by the client. */
+/**
+ * Always converts the schema's input type: outputs too are sent as the handler returned them, and parsed by the client.
+ */
 function jsonSchemaOf(schema: AnySchema): object {
   const { jsonSchema, vendor } = schema['~standard'] as AnySchema['~standard'] & Convertible;
   if (jsonSchema !== undefined) return jsonSchema.input({ target: 'draft-2020-12' });
@@ -135,7 +137,7 @@ function jsonSchemaOf(schema: AnySchema): object {
   );
 }
 
-/** A copy that shares nothing. @throws when JSON cannot hold it */
+/** Deep-copies a value through JSON. @throws if the value cannot be serialised */
 function plain(value: object): Part {
   const copy: unknown = JSON.parse(toJsonText(value));
   if (typeof copy === 'object' && copy !== null && !Array.isArray(copy)) return copy as Part;

@@ -12,7 +12,7 @@ interface Described {
   readonly service: string;
   readonly name: string;
   readonly method: Method;
-  /** `undefined` when it takes none. */
+  /** `undefined` if the method takes no input. */
   readonly input: Part | undefined;
   readonly output: Part;
 }
@@ -25,7 +25,7 @@ function objectOf(required: Part, optional: Part = {}): Part {
 
 const [ERROR, CONNECT_ERROR] = ['quorate.Error', 'connect.Error'];
 
-/** The schemas of errors, by their names as components. */
+/** The error schemas, by component name. */
 export function errorSchemas(): Part {
   const outcome = {
     enum: ['failed', 'unknown'],
@@ -47,7 +47,7 @@ export function errorSchemas(): Part {
   };
 }
 
-/** The operations of a method in the handler's own protocol, by their methods of HTTP. */
+/** A method's operations in the native protocol, by HTTP method. */
 export function ownOperations(described: Described): Part {
   const { method, input, output } = described;
   const line = {
@@ -78,7 +78,7 @@ export function ownOperations(described: Described): Part {
   };
 }
 
-/** The operations of a method in Connect, by their methods of HTTP. */
+/** A method's operations in the Connect protocol, by HTTP method. */
 export function connectOperations(described: Described, allowsGet: boolean): Part {
   const { method, input = {}, output } = described;
   const isUnary = method.stream === 'none';
