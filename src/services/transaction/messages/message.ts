@@ -49,7 +49,7 @@ export function randomId(): string {
 }
 
 /**
- * Takes an answer of `fetch` for what it is: that does not reject for a status such as 500.
+ * Throws if a send function returned a failed response, because `fetch` does not reject for a status such as 500.
  *
  * @throws QuorateError with code `not-received`
  */
@@ -76,12 +76,12 @@ export function warnIfRedirected(name: string, answer: unknown, owner: WarningOw
   warnerOf(owner)(fact, 'invalid-option', () => `${fact} to ${originOf(String(url))}; ${risk}; ${remedy}`);
 }
 
-/** The scheme and the host of a URL; any other string as it is. */
+/** The scheme and host of a URL. Any other string is returned unchanged. */
 export function originOf(to: string): string {
   return /^\w+:\/\/[^/?#]+/.exec(to)?.[0] ?? to;
 }
 
-/** A receiver's `Retry-After` counts up to an hour, so that a wrong one cannot stop a key for good. */
+/** Caps a receiver's `Retry-After` at an hour, so that a wrong value cannot block a key permanently. */
 const MAX_RETRY_AFTER_MS = 3_600_000;
 
 /**

@@ -77,7 +77,9 @@ export type OutboxRelayOptions = RelayOptions &
     readonly target?: string;
   };
 
-/** The adapters of this library put the messages of many keys into one request, so more at once cost little. */
+/**
+ * The default concurrency for built-in adapters. They batch many keys into one request, so high concurrency is cheap.
+ */
 const ADAPTER_CONCURRENCY = 256;
 
 /**
@@ -132,10 +134,10 @@ export class Outbox {
 
   /**
    * Starts a relay that sends messages in the background, including messages that other processes added. Each message
-   * goes to one relay, so all relays of an outbox must send to the same place.
+   * goes to one relay, so all relays of an outbox must send to the same destination.
    *
    * @throws InvalidOptionError; QuorateError with code `relay-conflict` if this process already has a relay for this
-   * outbox with a different `target`, on the same `Database` object
+   *   outbox with a different `target`, on the same `Database` object
    */
   relay<Body = unknown>(send: SendMessage<Body>, options: OutboxRelayOptions = {}): Relay {
     checkHandler('send', send, 'a function that sends a message');

@@ -7,7 +7,10 @@ import { forCall } from '../../../io/sql/share.js';
 import { statement } from '../../../io/sql/statement.js';
 import { inAppSchema, SqlTable, type ColumnTypes } from '../../../io/sql/table.js';
 
-/** A row: who has a range, or that a relay is there (`name` is `owner` then). Owners count `renewals` up while they live. */
+/**
+ * A row of the lease table: the lease of a range, or a relay's presence (then `name` equals `owner`). A live owner
+ * keeps incrementing `renewals`.
+ */
 interface Lease {
   readonly name: string;
   /** Empty for a range that is free. */
@@ -17,22 +20,22 @@ interface Lease {
 
 interface HeldRange {
   readonly range: number;
-  /** Whether it goes to another relay once the messages under way have ended. */
+  /** Whether the range passes to another relay once its messages in flight have finished. */
   readonly isLeaving: boolean;
 }
 
-/** What {@link RangeLeases} tells and asks of other relays. */
+/** Callbacks of {@link RangeLeases} that concern other relays. */
 interface Others {
   /** Called for a relay that has stopped renewing its leases. */
   readonly onLost?: (relay: string) => void;
-  /** Says why this relay must not work beside those that live, if so. */
+  /** Returns an error if this relay must not run alongside the given live relays. */
   readonly objection?: (relays: readonly string[], hasJoined: boolean) => Error | undefined;
 }
 
 /**
- * Divides the ranges of keys among the relays of all processes, by leases in the database. A relay takes over from one that renewed nothing for
- * `ttlMs` by its own clock, so clocks need not agree. Each change is one statement that compares and sets, so a relay that
- * freezes holds no lock.
+ * Divides the ranges of keys among the relays of all processes, by leases in the database. A relay takes over a lease
+ * that has not changed for `ttlMs` by its own clock, so clocks need not agree. Each change is a single compare-and-set
+ * statement, so a relay that freezes holds no lock.
  */
 export class RangeLeases {
   readonly #database: Database;
@@ -40,7 +43,7 @@ export class RangeLeases {
   readonly #ttlMs: number;
   readonly #table: string;
   readonly #others: Others;
-  /** What was seen of each lease, and since when. */
+  /** The last observed value of each lease, and when that value was first seen. */
   #seen = new Map<string, { readonly lease: Lease; readonly since: number }>();
   #held: readonly HeldRange[] = [];
   #heldUntil = -Infinity;
@@ -60,7 +63,7 @@ export class RangeLeases {
     return this.#current.filter(({ isLeaving }) => !isLeaving).map(({ range }) => range);
   }
 
-  /** Whether this relay has a range, and no other one does. */
+  /** Whether this relay holds an unexpired lease on the range. */
   has(range: number): boolean {
     return this.#current.some((held) => held.range === range);
   }
@@ -70,10 +73,10 @@ export class RangeLeases {
   }
 
   /**
-   * Renews the leases when it is time to, takes over ranges that are free, and passes on those that are due to others.
+   * Renews the leases if due, acquires free ranges, and hands over ranges that are assigned to other relays.
    *
-   * @param isBusy - whether messages of a range are under way: it is kept until they are not
-   * @throws an objection to this relay, which has no leases then
+   * @param isBusy - whether a range has messages in flight, which delays its handover
+   * @throws if this relay conflicts with another, after releasing all leases
    */
   async renew(isBusy: (range: number) => boolean): Promise<void> {
     const now = this.#database.clock.now();
@@ -105,14 +108,14 @@ export class RangeLeases {
     const ranges = rangesIn(leases);
     const given = ranges.filter((lease, range) => lease.owner === this.#owner && !isDue(range) && !isBusy(range));
     const taken = ranges.filter((lease, range) => isDue(range) && !this.#isAlive(lease, now));
-    this.#held = this.#held.filter(({ range }) => !given.includes(ranges[range]!)); // also if the answer is lost
+    this.#held = this.#held.filter(({ range }) => !given.includes(ranges[range]!)); // before the write, in case its response is lost
     await this.#pass(query, given, '');
     await this.#pass(query, taken, this.#owner);
     const after = given.length + taken.length === 0 ? ranges : rangesIn(await this.#read(query));
     return after.flatMap(({ owner }, range) => (owner === this.#owner ? [{ range, isLeaving: !isDue(range) }] : []));
   }
 
-  /** Notes the leases, and asks whether this relay may work beside the others. */
+  /** Records the leases, and checks whether this relay conflicts with a live one. */
   #objection(leases: readonly Lease[], now: number): Error | undefined {
     this.#note(leases);
     const living = leases.filter((lease) => lease.name === lease.owner && this.#isAlive(lease, now));
@@ -124,7 +127,7 @@ export class RangeLeases {
     return this.#change(query, `UPDATE ${this.#table} SET owner = $1, renewals = renewals + 1`, leases, owner);
   }
 
-  /** Changes those of the leases that are still as they were read. */
+  /** Applies `change` to the leases that are unchanged since they were read. */
   async #change(query: Query, change: string, leases: readonly Lease[], ...values: readonly string[]): Promise<void> {
     if (leases.length === 0) return;
     const which = leases.map(({ renewals }, i) => `(name = $${values.length + i + 1} AND renewals = ${renewals})`);
@@ -135,7 +138,7 @@ export class RangeLeases {
     return statement(this.#database.dialect, text)(query, ...values);
   }
 
-  /** All rows, after adding those that are missing. */
+  /** Inserts any missing rows, and returns all rows. */
   async #addMissing(query: Query, leases: readonly Lease[]): Promise<readonly Lease[]> {
     const missing = [...NAMES, this.#owner].filter((name) => !leases.some((lease) => lease.name === name));
     if (missing.length === 0) return leases;
@@ -156,9 +159,9 @@ export class RangeLeases {
     }));
   }
 
-  /** Remembers since when each lease is as it is. */
+  /** Records when each lease was last seen to change. */
   #note(leases: readonly Lease[]): void {
-    const now = this.#database.clock.now(); // the owner may have renewed it until now
+    const now = this.#database.clock.now(); // the owner may have renewed just before the read returned
     const entries = leases.map((lease) => {
       const seen = this.#seen.get(lease.name);
       const isSame = seen?.lease.owner === lease.owner && seen.lease.renewals === lease.renewals;
@@ -173,7 +176,7 @@ export class RangeLeases {
     return owner !== '' && now - this.#seen.get(name)!.since < this.#ttlMs;
   }
 
-  /** Lets others have the ranges at once. */
+  /** Releases all ranges, so that other relays can take them at once. */
   async release(): Promise<void> {
     this.#heldUntil = -Infinity;
     await writeAlone(this.#database, async (query) => {
@@ -201,7 +204,10 @@ function rangesIn(leases: readonly Lease[]): readonly Lease[] {
   return NAMES.map((name) => leases.find((lease) => lease.name === name)!);
 }
 
-/** Into how many ranges keys are divided: so many processes can share the work. Stored with each message, so it stays. */
+/**
+ * The number of key ranges, and so the maximum number of relays that can share the work. Must not change, because each
+ * message stores its range.
+ */
 const RANGES = 16;
 
 /** The names of the ranges in the table. */

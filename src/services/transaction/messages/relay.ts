@@ -46,22 +46,25 @@ export interface RelayWork {
   send(message: StoredMessage, signal: AbortSignal): Promise<void>;
   /** Whether the messages of a key must not overtake each other. @defaultValue false */
   readonly keepsOrder?: boolean;
-  /** Names who gets a message, where that is known. */
+  /** Identifies a message's receiver, if known. */
   readonly receiverOf?: ((message: StoredMessage) => string) | undefined;
-  /** Writes that messages were sent. */
+  /** Records that messages were sent. */
   finish(messages: readonly StoredMessage[]): Promise<void>;
-  /** Writes that a message failed, and when it is due again. */
+  /** Records a failure, and schedules the retry. */
   fail(message: StoredMessage, error: unknown): Promise<void>;
-  /** Keeps relays with different targets apart. */
+  /** Prevents relays with different targets from sharing a table. */
   readonly rivals?: Rivals;
-  /** Called when the relay starts. The signal aborts when it begins to close, and the result is called at its end. */
+  /**
+   * Called when the relay starts. The signal aborts when it begins to close, and the returned function is called when
+   * it has stopped.
+   */
   readonly start?: (closing: AbortSignal) => (() => Promise<void>) | undefined;
 }
 
 /** How many messages are read, and deleted, at once. */
 const BATCH_SIZE = 100;
 
-/** For how many milliseconds a key keeps its place while others wait. */
+/** How long a key keeps its slot while other keys wait, in milliseconds. */
 const TURN_MS = 1000;
 
 /**
@@ -155,7 +158,10 @@ export class Relay implements AsyncDisposable {
     return this.close();
   }
 
-  /** Also sends what the last handlers have written. Closes only if that takes too long. */
+  /**
+   * Sends the remaining messages on shutdown, including those that the last handlers add. Closes the relay only if that
+   * takes too long.
+   */
   async #drain(handlersEnded?: Promise<unknown>): Promise<void> {
     await drainBackground(this.#clock, handlersEnded, { finish: () => this.idle(), close: () => this.close() });
   }
@@ -187,7 +193,10 @@ export class Relay implements AsyncDisposable {
     release();
   }
 
-  /** Waits for the database, and reports each `ttlMs` without an answer. A relay that closes then gives up. */
+  /**
+   * Awaits a database call, and reports a timeout after every `ttlMs` without a response. A closing relay throws
+   * instead.
+   */
   async #watch<Result>(call: Promise<Result>): Promise<Result> {
     const limit = { clock: this.#clock, timeoutMs: this.#ttlMs };
     const answer = call.then((result) => ({ result }));
@@ -204,10 +213,11 @@ export class Relay implements AsyncDisposable {
     return this.#leases.renew((range) => Array.from(this.#groups.keys()).some((key) => rangeOf(key) === range));
   }
 
-  /** Reads messages if there is room for them. @returns whether there is nothing to do */
+  /** Reads more messages if the queues have capacity. @returns whether the relay is idle */
   async #look(): Promise<boolean> {
     await this.#renew();
-    // Retries that have waited for long are read again: others may have failed less often, or an operator has dropped them.
+    // Reload retries that have been queued for long: other messages may have fewer failures, or an operator may have
+    // dropped them.
     if (this.#clock.now() >= this.#retriesReadAt + this.#pollMs)
       for (const { key } of this.#lanes.takeSuspects()) this.#groups.delete(key);
     const { room } = this.#lanes;
@@ -238,7 +248,7 @@ export class Relay implements AsyncDisposable {
     for (let group = this.#lanes.next(); group !== undefined; group = this.#lanes.next()) void this.#takeTurn(group);
   }
 
-  /** Sends the messages of a group. One that takes long lets others have its place, and queues again. */
+  /** Sends a group's messages. After `TURN_MS`, the group yields its slot to waiting groups and is requeued. */
   async #takeTurn(group: Group): Promise<void> {
     const { key, messages, read } = group;
     const finished: Promise<void>[] = [];
@@ -300,7 +310,7 @@ export class Relay implements AsyncDisposable {
     });
   }
 
-  /** Writes something, again until it succeeds or the relay closes: then messages are sent once more. */
+  /** Retries a write until it succeeds or the relay closes. If it never succeeds, the messages are resent later. */
   async #write(write: () => Promise<void>): Promise<void> {
     const { signal } = this.#closing;
     do {
@@ -312,7 +322,7 @@ export class Relay implements AsyncDisposable {
     } while (!signal.aborted);
   }
 
-  /** Reports an error of the database. @returns the next pause: at most `pollMs`, to keep the leases */
+  /** Reports a database error. @returns the backoff, which is at most `pollMs` so that the leases do not expire */
   #failed(error: unknown): number {
     this.#report(error);
     return backOffMs({ backoffMs: this.#pollMs, maxBackoffMs: this.#pollMs }, 1);

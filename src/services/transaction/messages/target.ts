@@ -4,11 +4,11 @@ import { encoder } from '../../../base/core/utf8.js';
 import type { Database } from '../../../io/sql/database.js';
 import type { MessageTable } from './message-table.js';
 
-/** What a send function of this library tells its relay. */
+/** Metadata that a built-in send function provides to its relay. */
 interface Adapter {
-  /** Where it sends. */
+  /** The name of the destination. */
   readonly target: string;
-  /** Called when a relay starts. The relay calls the result at its end. */
+  /** Called when a relay starts. The relay calls the returned function when it stops. */
   readonly use?: () => () => Promise<void>;
 }
 
@@ -16,27 +16,27 @@ type Send = (...values: never[]) => unknown;
 
 const adapters = /* @__PURE__ */ new WeakMap<Send, Adapter>();
 
-/** Marks a send function as one of this library. */
+/** Registers a send function as a built-in adapter. */
 export function asAdapter<Marked extends Send>(send: Marked, adapter: Adapter): Marked {
   adapters.set(send, adapter);
   return send;
 }
 
-/** Where a relay sends, as far as relays can compare that. */
+/** A relay's destination, in a form that relays can compare. */
 interface Target {
-  /** The same in all processes and versions of a program; `undefined` if it has none. */
+  /** A name that is stable across processes and versions, or `undefined` for an unnamed destination. */
   readonly name: string | undefined;
   readonly adapter: Adapter | undefined;
 }
 
-/** A name fits into the name of a relay, which has at most 128 characters. */
+/** A valid target name. It must fit within a relay's name, which has at most 128 characters. */
 const NAME = /^[!-~]([ -~]{0,78}[!-~])?$/;
 
 /**
  * Identifies where a relay sends messages.
  *
- * @param given - the option `target`
- * @throws InvalidOptionError if `given` is not a valid name
+ * @param option - the `target` option
+ * @throws InvalidOptionError if `option` is not a valid name
  */
 export function targetOf(send: Send, given: string | undefined): Target {
   if (given !== undefined && !(typeof given === 'string' && NAME.test(given)))
@@ -74,9 +74,10 @@ export interface LocalRelay {
 const localRelays = /* @__PURE__ */ new WeakMap<Database, Set<LocalRelay>>();
 
 /**
- * Compares a new relay with those of this process. Different functions may send to one place, so only names can conflict.
+ * Checks a new relay against the other relays in this process. Different functions may share a destination, so only
+ * names can conflict.
  *
- * @returns the relays of the database: keep the new one there while it runs
+ * @returns the database's set of running relays, to which the caller must add the new relay while it runs
  * @throws QuorateError with code `relay-conflict`
  */
 export function checkLocalRelays(database: Database, relay: LocalRelay): Set<LocalRelay> {
@@ -91,11 +92,11 @@ export function checkLocalRelays(database: Database, relay: LocalRelay): Set<Loc
 }
 
 /**
- * Compares a relay with those of all processes. Each has its target at the end of its name in the table of leases, where released versions
- * take it for a part of the name. A relay without a target conflicts with none.
+ * Detects relays in any process that have a different target. Each relay appends its target to its name in the lease
+ * table, which older releases treat as part of the name. A relay without a target never conflicts.
  */
 export class Rivals {
-  /** The end of the name of this relay. */
+  /** The suffix of this relay's name. */
   readonly suffix: string;
   readonly #table: string;
   readonly #target: Target;
@@ -107,10 +108,11 @@ export class Rivals {
   }
 
   /**
-   * A relay does not join those of another target. If two joined at the same moment, the target that sorts first stays.
+   * A relay may not join relays with a different target. If two joined simultaneously, the target that sorts first
+   * wins.
    *
-   * @param relays - the names of those that live
-   * @returns why this relay must take no messages, if so
+   * @param relays - the names of the live relays
+   * @returns an error if this relay must not take messages
    */
   objection(relays: readonly string[], hasJoined: boolean): Error | undefined {
     const mine = this.#target.name;

@@ -7,8 +7,8 @@ import type { Begin, Propose, Roles, Voted } from './messages.js';
 import type { Transaction } from './state.js';
 
 /**
- * Phase 2b of ballot 0. The acceptor answers when it has the votes of all participants: one write and one message for all of
- * them. Until then they are not durable, and were not spoken of.
+ * Phase 2b of ballot 0. The acceptor answers when it has the votes of all participants: one write and one message for
+ * all of them. Until then the votes are neither persisted nor acknowledged.
  */
 export function answerVote(pc: PaxosCommit, from: NodeId, { transaction, roles, vote }: Voted): void {
   const known = openToAccept(pc, from, transaction, roles);
@@ -41,13 +41,13 @@ export function answerPropose(pc: PaxosCommit, from: NodeId, { transaction, role
   sendDurably(pc, from, { type: 'accepted', transaction, ballot, votes });
 }
 
-/** The highest ballot of a node that begins one is durable in the same way: it is never used again. */
+/** Persists a promise. A proposer also persists its own ballot this way, so that it never reuses the ballot. */
 export function promise(pc: PaxosCommit, known: Transaction, ballot: Ballot): void {
   known.promised = ballot;
   keep(pc, known);
 }
 
-/** Accepting promises the ballot too: what is accepted next is not below. */
+/** Accepting a ballot also promises it, so no lower ballot is accepted afterwards. */
 function accept(pc: PaxosCommit, known: Transaction, ballot: Ballot | null, votes: readonly Vote[]): void {
   known.promised = ballot;
   known.accepted = { ballot, votes };
@@ -60,7 +60,10 @@ function keep(pc: PaxosCommit, known: Transaction): void {
   write(pc, { type: 'accepted', transaction, roles, promised, accepted });
 }
 
-/** The transaction of a question to the acceptor here; `null` when there is none, or when the decision is the answer. */
+/**
+ * Opens the transaction for a request to the local acceptor. Returns `null` if the request is ignored, or has been
+ * answered with the decision.
+ */
 function openToAccept(pc: PaxosCommit, from: NodeId, name: string, roles: Roles): Transaction | null {
   if (!pc.options.acceptors.includes(pc.id)) return null;
   const known = openTransaction(pc, name, roles);
@@ -73,7 +76,10 @@ function openToAccept(pc: PaxosCommit, from: NodeId, name: string, roles: Roles)
   return null;
 }
 
-/** A leader that meets a higher ballot leaves the transaction to the leader of that one. */
+/**
+ * Rejects a ballot below the promised one. Otherwise, if the ballot is another node's, this node stops leading the
+ * transaction.
+ */
 function isRefused(pc: PaxosCommit, from: NodeId, known: Transaction, ballot: Ballot): boolean {
   const { name: transaction, promised } = known;
   if (promised !== null && compareBallots(ballot, promised) < 0) {

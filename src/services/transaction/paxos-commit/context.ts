@@ -8,18 +8,18 @@ import type { PaxosCommitMessage, PaxosCommitRecord, Roles } from './messages.js
 import type { ResolvedPaxosCommitOptions } from './options.js';
 import { forget as forgetIn, newTransaction, type PaxosCommitState, type Transaction } from './state.js';
 
-/** What a machine has at hand when it takes a step. */
+/** The context passed to every Paxos Commit handler: options, state and pending effects. */
 export interface PaxosCommit extends EffectsInTheMaking<PaxosCommitMessage, CommitOutput, PaxosCommitRecord> {
   readonly id: NodeId;
   readonly options: ResolvedPaxosCommitOptions;
   readonly state: PaxosCommitState;
-  /** What this node tells itself in this step, and what need not wait for the disk. */
+  /** Messages from this node to itself that are delivered within this step, without waiting for the disk. */
   readonly inbox: PaxosCommitMessage[];
   /** The time of this step. */
   now: number;
 }
 
-/** How often the time for an answer doubles. */
+/** The maximum number of times that the retry timeout doubles. */
 const MAX_DOUBLINGS = 4;
 
 /** Makes a record durable. */
@@ -28,7 +28,7 @@ export function write(pc: PaxosCommit, record: PaxosCommitRecord): void {
   pc.state.writeCount++;
 }
 
-/** Sends a message that may leave once all that was written up to now is durable, also if it is for this node. */
+/** Sends a message once all earlier writes are durable, even if it is addressed to this node. */
 export function sendDurably(pc: PaxosCommit, to: NodeId, plain: PaxosCommitMessage): void {
   const { journal } = pc.state;
   const message = journal === undefined ? plain : { ...plain, journal };
@@ -37,20 +37,20 @@ export function sendDurably(pc: PaxosCommit, to: NodeId, plain: PaxosCommitMessa
   else pc.messages = addEffect(pc.messages, { to, message, after });
 }
 
-/** Sends a message that says nothing that a crash of this node could take back. */
+/** Sends a message immediately. It must stay valid if this node crashes. */
 export function sendAtOnce(pc: PaxosCommit, to: NodeId, message: PaxosCommitMessage): void {
   if (to === pc.id) pc.inbox.push(message);
   else pc.messages = addEffect(pc.messages, { to, message, after: 0 });
 }
 
-/** Tells the host something that does not depend on the disk of this node. */
+/** Emits an output without waiting for this node's disk. */
 export function output(pc: PaxosCommit, told: CommitOutput | JournalLost): void {
   pc.outputs = addEffect(pc.outputs, { output: told as CommitOutput, after: 0 });
 }
 
 /**
- * The transaction of a message, which may be the first that this node hears of it. `undefined` when there is no room for it, and
- * when two transactions have one name: then this one is not answered.
+ * Finds or creates the transaction of a message. Returns `undefined`, so that the message is ignored, if
+ * `maxTransactions` is reached or a different transaction has the same name.
  */
 export function openTransaction(pc: PaxosCommit, name: string, roles: Roles): Transaction | undefined {
   const known = pc.state.transactions[name];
@@ -59,7 +59,7 @@ export function openTransaction(pc: PaxosCommit, name: string, roles: Roles): Tr
   return addTransaction(pc, name, roles);
 }
 
-/** A transaction that is new here. */
+/** Adds a transaction that is new to this node. */
 export function addTransaction({ state }: PaxosCommit, name: string, roles: Roles): Transaction {
   state.openCount++;
   return (state.transactions[name] = newTransaction(name, roles));
@@ -71,22 +71,25 @@ function haveSameParticipants({ participants }: Roles, other: Roles): boolean {
   );
 }
 
-/** Forgets a transaction that has ended everywhere, or of which nothing here matters to others. */
+/** Forgets a transaction that has ended everywhere, or whose local state no other node needs. */
 export function forget(pc: PaxosCommit, { name, recorded, roles, decision }: Transaction): void {
   const isCommitted = roles.leader === pc.id && decision === 'committed';
   if (recorded) write(pc, { type: 'forgotten', transaction: name, isCommitted });
   forgetIn(pc.state, name, isCommitted);
 }
 
-/** Waits for an answer; longer each time, but for votes, where participants must see that the leader is alive. */
+/**
+ * Sets the retry timer, with exponential backoff. Vote requests do not back off, because participants must see that the
+ * leader is alive.
+ */
 export function awaitAnswer(pc: PaxosCommit, { name, attempt, attempts }: Transaction): void {
   const doublings = attempt?.ballot === null ? 0 : Math.min(attempts, MAX_DOUBLINGS);
   wakeIn(pc, name, doubled(pc.options.retryMs, doublings));
 }
 
-/** A leader is at work, or may be: this node takes over when it has not heard of one for some time. */
+/** Resets the randomized timer after which this node takes over from a silent leader. */
 export function awaitLeader(pc: PaxosCommit, { name, attempt, owing }: Transaction): void {
-  if (attempt !== null || owing !== null) return; // it leads itself
+  if (attempt !== null || owing !== null) return; // this node is the leader
   wakeIn(pc, name, pc.options.leaderTimeoutMs * (1 + nextRandom(pc.state.random)));
 }
 

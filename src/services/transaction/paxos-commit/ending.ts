@@ -14,7 +14,7 @@ import {
 import type { End, Ended, Forget, Roles } from './messages.js';
 import { abortRecord, remembers, replay, type Transaction } from './state.js';
 
-/** The decision is known on this node: answers the calls that wait for it here. */
+/** Records the decision, answers a waiting caller, and has the local participant carry it out. */
 export function learn(pc: PaxosCommit, known: Transaction, decision: CommitDecision): void {
   if (known.decision !== null) return;
   const { name: transaction, roles, asked, work } = known;
@@ -22,16 +22,16 @@ export function learn(pc: PaxosCommit, known: Transaction, decision: CommitDecis
   known.attempt = null;
   known.asked = false;
   if (asked) output(pc, { type: 'decided', transaction, decision });
-  const isOver = work === 'ended' || (work === 'idle' && decision === 'committed'); // then it has committed before
+  const isOver = work === 'ended' || (work === 'idle' && decision === 'committed'); // an idle participant has already committed
   if (isOver || !roles.participants.includes(pc.id)) return finish(pc, known, null);
   known.work = 'ending';
   output(pc, { type: 'end', transaction, decision });
 }
 
 /**
- * Has the node that was asked to commit remember an abort, unless it knows the decision already. An acceptor that misses
- * the abort may still hold a yes from each participant, and gets those chosen once the others have forgotten it. No work
- * is left to commit by then, but a retry would answer `committed`.
+ * Persists an abort on the original leader, unless it already knows the decision. An acceptor that misses the abort may
+ * still hold a yes from each participant, and can get those votes chosen once the other nodes have forgotten the
+ * transaction. No work is left to commit by then, but a retry would return `committed`.
  */
 export function rememberAbort(pc: PaxosCommit, name: string, { leader }: Roles): void {
   const { state } = pc;
@@ -41,7 +41,7 @@ export function rememberAbort(pc: PaxosCommit, name: string, { leader }: Roles):
   replay(state, record);
 }
 
-/** Nothing is left to do here. A node that was asked to commit remembers it for programs that ask again after a crash. */
+/** Marks the local work as ended. The original leader also persists a commit, for callers that retry after a crash. */
 function finish(pc: PaxosCommit, known: Transaction, heuristic: HeuristicOutcome | null): void {
   const { name: transaction, roles, vote } = known;
   const decision = known.decision!;
@@ -53,8 +53,8 @@ function finish(pc: PaxosCommit, known: Transaction, heuristic: HeuristicOutcome
 }
 
 /**
- * Tells the participants, but for those that are done, and the node that was asked to commit, whose program waits: no acceptor may
- * forget before it knows. Goes on until all have ended.
+ * Sends the decision, until acknowledged, to the participants not in `done` and to the original leader. The leader's
+ * caller is waiting, so no acceptor may forget the transaction before the leader knows.
  */
 export function announce(pc: PaxosCommit, known: Transaction, done: readonly NodeId[]): void {
   const { leader, participants } = known.roles;
@@ -66,23 +66,23 @@ export function announce(pc: PaxosCommit, known: Transaction, done: readonly Nod
   settle(pc, known);
 }
 
-/** Tells those again that have not ended. */
+/** Resends the decision to the nodes that have not acknowledged it. */
 export function remind(pc: PaxosCommit, known: Transaction): void {
   awaitAnswer(pc, known);
   for (const to of known.owing!) tellDecision(pc, known, to);
 }
 
-/** Every question about a transaction has the same answer once the decision is known. */
+/** Sends the decision, which is the reply to every request once it is known. */
 export function tellDecision(pc: PaxosCommit, { name: transaction, roles, decision }: Transaction, to: NodeId): void {
   sendAtOnce(pc, to, { type: 'end', transaction, roles, decision: decision! });
 }
 
-/** Another node tells the decision. */
+/** Handles a decision received from another node. */
 export function answerEnd(pc: PaxosCommit, from: NodeId, message: End): void {
   const { transaction, roles, decision } = message;
   if (decision === 'aborted') rememberAbort(pc, transaction, roles);
   if (pc.state.transactions[transaction] === undefined && !concerns(pc, message)) {
-    return sendDurably(pc, from, { type: 'ended', transaction, heuristic: null }); // that it forgot it may not be durable
+    return sendDurably(pc, from, { type: 'ended', transaction, heuristic: null }); // the `forgotten` record may not be durable yet
   }
   const known = openTransaction(pc, transaction, roles);
   if (known === undefined) return;
@@ -92,15 +92,15 @@ export function answerEnd(pc: PaxosCommit, from: NodeId, message: End): void {
 }
 
 /**
- * Whether a decision means something to a node that does not know the transaction. It may have work to drop; what it had to commit, it
- * has committed. If it was asked to commit, before a crash, it may be asked again.
+ * Whether a decision matters to a node that has no record of the transaction. A participant may have work to abort, but
+ * has already done any commit. The original leader may have crashed, and its caller may retry.
  */
 function concerns({ id, state }: PaxosCommit, { transaction, roles, decision }: End): boolean {
   if (decision === 'aborted') return roles.participants.includes(id);
   return roles.leader === id && !remembers(state, transaction);
 }
 
-/** The participant here has done what was decided. */
+/** Called when the local participant has carried out the decision. */
 export function end(pc: PaxosCommit, transaction: string, heuristic: HeuristicOutcome | null): void {
   const known = pc.state.transactions[transaction];
   if (known?.work !== 'ending') return;
@@ -110,7 +110,7 @@ export function end(pc: PaxosCommit, transaction: string, heuristic: HeuristicOu
   settle(pc, known);
 }
 
-/** Tells the node that told the decision, once nothing is left to do here. */
+/** Acknowledges the decision to its sender, once the local work has ended. */
 function report(pc: PaxosCommit, known: Transaction): void {
   const { name: transaction, informant, heuristic, recorded, owing } = known;
   if (isBusy(known)) return;
@@ -120,9 +120,9 @@ function report(pc: PaxosCommit, known: Transaction): void {
   else if (owing === null) forget(pc, known);
 }
 
-/** A node has ended a transaction. */
+/** Handles another node's acknowledgement of the decision. */
 export function countEnded(pc: PaxosCommit, from: NodeId, { transaction, heuristic, asks }: Ended): void {
-  if (asks !== undefined) return; // only an introduction
+  if (asks !== undefined) return; // the message only carries a journal identity
   const known = pc.state.transactions[transaction];
   if (known?.owing?.includes(from) !== true) return;
   known.owing = known.owing.filter((id) => id !== from);
@@ -130,7 +130,7 @@ export function countEnded(pc: PaxosCommit, from: NodeId, { transaction, heurist
   settle(pc, known);
 }
 
-/** When all have ended, no one will ask for the transaction again, and all may forget it. */
+/** Once all nodes have acknowledged, none will ask about the transaction again, so tell them all to forget it. */
 function settle(pc: PaxosCommit, known: Transaction): void {
   const { name: transaction, roles, owing } = known;
   if (owing === null || owing.length > 0 || isBusy(known)) return;
@@ -140,7 +140,7 @@ function settle(pc: PaxosCommit, known: Transaction): void {
   forget(pc, known);
 }
 
-/** All have ended. */
+/** Handles `forget`, which means that all nodes have ended the transaction. */
 export function answerForget(pc: PaxosCommit, { transaction, decision }: Forget): void {
   const known = pc.state.transactions[transaction];
   if (known === undefined) return;
@@ -148,7 +148,7 @@ export function answerForget(pc: PaxosCommit, { transaction, decision }: Forget)
   if (!isBusy(known)) forget(pc, known);
 }
 
-/** Whether the participant here has something to do yet. */
+/** Whether the local participant still has work to finish. */
 function isBusy({ work }: Transaction): boolean {
   return work !== 'idle' && work !== 'ended';
 }

@@ -6,14 +6,18 @@ import type { Ended, Roles } from './messages.js';
 import { identityRecord, NO_TRANSACTION, type Transaction } from './state.js';
 
 /*
- * An acceptor that lost its journal has forgotten its votes and promises. As in a replicated log, an identity tells its
- * journals apart. But it is not refused for good, since it is a sound acceptor for later transactions. Instead, each
- * transaction lists the journals that the acceptors had when it began, and only those make a majority.
+ * An acceptor that lost its journal has forgotten its votes and promises. As in a replicated log, each journal has an
+ * identity. The acceptor is not rejected permanently, because it is safe for later transactions. Instead, each
+ * transaction lists the journals that the acceptors had when it began, and only those count towards a majority.
  *
  * Identities travel in fields that version 0.2.0 ignores. Nothing is checked where an identity is unknown.
  */
 
-/** Starts the checks. @param identity - for the journal of an acceptor that has none yet */
+/**
+ * Enables the journal identity checks.
+ *
+ * @param identity - assigned to this acceptor's journal if it has none yet
+ */
 export function watchJournals(pc: PaxosCommit, identity: number): void {
   const { id, options, state } = pc;
   state.journals = { known: {}, askAt: -Infinity };
@@ -24,12 +28,12 @@ export function watchJournals(pc: PaxosCommit, identity: number): void {
   for (const to of options.acceptors) introduce(pc, to, true);
 }
 
-/** Tells a node the identity of this journal, which `sendDurably` adds. */
+/** Sends this journal's identity, which `sendDurably` attaches, to a node. */
 function introduce(pc: PaxosCommit, to: NodeId, asks: boolean): void {
   sendDurably(pc, to, { type: 'ended', transaction: NO_TRANSACTION, heuristic: null, asks });
 }
 
-/** Notes the journal of the sender of a message, and answers its question for this one. */
+/** Records the sender's journal identity, and replies with this node's identity if requested. */
 export function noteJournal(pc: PaxosCommit, from: NodeId, { journal, asks }: Pick<Ended, 'journal' | 'asks'>): void {
   const { journals } = pc.state;
   if (journals === undefined) return;
@@ -37,7 +41,9 @@ export function noteJournal(pc: PaxosCommit, from: NodeId, { journal, asks }: Pi
   if (asks === true) introduce(pc, from, false);
 }
 
-/** An acceptor that connects or disconnects may have another journal next. */
+/**
+ * Discards an acceptor's journal identity when it connects or disconnects, because it may return with a new journal.
+ */
 export function forgetJournal(pc: PaxosCommit, acceptor: NodeId, isUp: boolean): void {
   const { journals } = pc.state;
   if (journals === undefined) return;
@@ -46,7 +52,9 @@ export function forgetJournal(pc: PaxosCommit, acceptor: NodeId, isUp: boolean):
   if (isUp) introduce(pc, acceptor, true);
 }
 
-/** The journals for a new transaction. Also asks again from time to time, since an introduction may be lost. */
+/**
+ * The journal identities for a new transaction. Also requests them again periodically, because messages may be lost.
+ */
 export function currentJournals(pc: PaxosCommit): Pick<Roles, 'journals'> {
   const { options, state, now } = pc;
   const { journals } = state;
@@ -63,7 +71,7 @@ function isReplaced(pc: PaxosCommit, { roles }: Transaction, acceptor: NodeId, j
   return journal !== undefined && journal !== first;
 }
 
-/** Notes and reports an acceptor that answers the current attempt from another journal than the transaction lists. */
+/** Records and reports an acceptor whose reply comes from a different journal than the transaction lists. */
 export function checkJournal(pc: PaxosCommit, known: Transaction, acceptor: NodeId, journal: number | undefined): void {
   const { name: transaction, replaced = [], attempt } = known;
   // Before any node takes over, there is no promise to forget. The list may just have been out of date.
@@ -73,14 +81,14 @@ export function checkJournal(pc: PaxosCommit, known: Transaction, acceptor: Node
   output(pc, { type: 'journalLost', transaction, acceptor });
 }
 
-/** Whether these acceptors are a majority that has kept its journals. If all have answered, none is left to wait for. */
+/** Whether the replies include a majority of acceptors with intact journals, or all acceptors have replied. */
 export function areEnough({ options }: PaxosCommit, { replaced }: Transaction, answered: readonly NodeId[]): boolean {
   const { length } = options.acceptors;
   const intact = answered.filter((id) => replaced?.includes(id) !== true);
   return intact.length >= majoritySize(length) || answered.length === length;
 }
 
-/** A node that has forgotten its own ballots goes on from a random round, so that it does not use one twice. */
+/** A node that lost its journal continues from a random round, so that it does not reuse a ballot. */
 export function ballotAfterLoss(pc: PaxosCommit, known: Transaction): Ballot | null {
   const { journal } = pc.state;
   return isReplaced(pc, known, pc.id, journal) ? { round: journal!, proposer: pc.id } : null;

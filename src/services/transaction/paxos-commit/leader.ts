@@ -17,7 +17,7 @@ import { areEnough, ballotAfterLoss, checkJournal, currentJournals } from './jou
 import type { Accepted, AcceptedReply, PromiseReply, Refused } from './messages.js';
 import { rememberedDecision, type Attempt, type Transaction } from './state.js';
 
-/** A program on this node wants a transaction committed: this node leads it, unless another one does. */
+/** Handles a local request to commit. This node becomes the leader, unless the transaction already has one. */
 export function commit(pc: PaxosCommit, transaction: string, participants: readonly NodeId[]): void {
   const decision = rememberedDecision(pc.state, transaction);
   if (decision !== undefined) return output(pc, { type: 'decided', transaction, decision });
@@ -35,7 +35,7 @@ export function commit(pc: PaxosCommit, transaction: string, participants: reado
   ask(pc, begun);
 }
 
-/** No answer came in time. */
+/** Handles the retry timer: resends the requests, or starts a new ballot after `prepareTimeoutMs`. */
 export function askAgain(pc: PaxosCommit, known: Transaction): void {
   const { retryMs, prepareTimeoutMs } = pc.options;
   known.attempts++;
@@ -44,8 +44,8 @@ export function askAgain(pc: PaxosCommit, known: Transaction): void {
 }
 
 /**
- * Begins a ballot: the leader of the transaction is silent, or a participant is. No other node hears of the ballot before it is durable,
- * so no later run of this node uses it again.
+ * Starts a new ballot because the leader or a participant is silent. The ballot is persisted before it is sent, so this
+ * node cannot reuse it after a restart.
  */
 export function begin(pc: PaxosCommit, known: Transaction): void {
   const ballot = ballotAbove(pc.id, known.promised, known.outbid, ballotAfterLoss(pc, known));
@@ -56,7 +56,7 @@ export function begin(pc: PaxosCommit, known: Transaction): void {
   ask(pc, known);
 }
 
-/** Asks for what the attempt lacks. */
+/** Sends the requests for the attempt's current phase. */
 function ask(pc: PaxosCommit, known: Transaction): void {
   const { name: transaction, roles, attempts } = known;
   const { ballot, votes } = known.attempt!;
@@ -72,7 +72,10 @@ function ask(pc: PaxosCommit, known: Transaction): void {
   }
 }
 
-/** As few acceptors as will do: those that can be reached, and of them this node and participants, who need fewer messages. */
+/**
+ * Picks a minimal majority of acceptors. Prefers reachable ones, especially this node and the participants, which need
+ * fewer messages.
+ */
 function nearestMajority({ id, options, state }: PaxosCommit, { roles }: Transaction): readonly NodeId[] {
   const distance = (acceptor: NodeId): number => {
     if (state.away.includes(acceptor)) return 3;
@@ -83,7 +86,7 @@ function nearestMajority({ id, options, state }: PaxosCommit, { roles }: Transac
   return [...acceptors].sort((a, b) => distance(a) - distance(b)).slice(0, majoritySize(acceptors.length));
 }
 
-/** Phase 2a: when a majority has promised this very ballot, proposes what may have been chosen. */
+/** Phase 2a: once a majority has promised this ballot, proposes the votes that may already have been chosen. */
 export function countPromise(
   pc: PaxosCommit,
   from: NodeId,
@@ -101,8 +104,8 @@ export function countPromise(
 }
 
 /**
- * The votes of the highest ballot that an acceptor reports: they may be chosen. In ballot 0 each participant has proposed its own
- * vote, and no other; a vote that no acceptor of a majority has is not chosen there, so that "no" may be proposed.
+ * The votes of the highest reported ballot, since they may have been chosen. In ballot 0 only a participant proposes
+ * its own vote. If no acceptor in the majority has that vote, it was not chosen, so "no" may be proposed.
  */
 export function votesToPropose(promises: readonly Accepted[]): readonly Vote[] {
   const highest = promises.reduce((a, b) => (compareBallots(b.ballot, a.ballot) > 0 ? b : a));
@@ -110,7 +113,7 @@ export function votesToPropose(promises: readonly Accepted[]): readonly Vote[] {
   return highest.votes.map((_, i) => voted.find(({ votes }) => votes[i] !== null)?.votes[i] ?? 'no');
 }
 
-/** A majority has accepted in one ballot: the votes are chosen. */
+/** Counts a phase 2b reply. The votes are chosen once a majority has accepted them in one ballot. */
 export function countAccepted(
   pc: PaxosCommit,
   from: NodeId,
@@ -137,7 +140,7 @@ export function countNo(pc: PaxosCommit, from: NodeId, transaction: string): voi
   announce(pc, known, [from]);
 }
 
-/** Another leader has outbid this one, and goes on. */
+/** Abandons this attempt because another leader has a higher ballot. */
 export function yieldTo(pc: PaxosCommit, from: NodeId, { transaction, ballot, promised }: Refused): void {
   const known = pc.state.transactions[transaction];
   if (known === undefined || attemptOf(pc, known, from, ballot) === null) return;
@@ -146,7 +149,7 @@ export function yieldTo(pc: PaxosCommit, from: NodeId, { transaction, ballot, pr
   awaitLeader(pc, known);
 }
 
-/** The present attempt, if this is the answer of an acceptor to it. */
+/** The current attempt, if the reply comes from an acceptor and matches the attempt's ballot. */
 function attemptOf(
   { options }: PaxosCommit,
   known: Transaction | undefined,

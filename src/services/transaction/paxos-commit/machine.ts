@@ -13,9 +13,9 @@ import { answerPrepare, recover, vote } from './participant.js';
 import type { PaxosCommitState, Transaction } from './state.js';
 
 /**
- * One node of Paxos Commit as a {@link Machine}, after "Consensus on Transaction Commit" (Gray and Lamport 2006): participant,
- * acceptor and leader, whose rules are in the files of these names. Each participant has an instance of Paxos that chooses its vote;
- * one message serves those of all participants of a transaction.
+ * One node of Paxos Commit as a {@link Machine}, after "Consensus on Transaction Commit" (Gray and Lamport 2006): see
+ * `participant.ts`, `acceptor.ts` and `leader.ts` for the three roles. One Paxos instance chooses each participant's
+ * vote, and each message covers all instances of a transaction.
  *
  * It does no I/O. Give `paxosCommit` to a `CommitNode` to run one, and use this to simulate or check it.
  */
@@ -28,18 +28,18 @@ export class PaxosCommitMachine implements Machine<
 > {
   readonly #pc: PaxosCommit;
 
-  /** Made by the `create` of `paxosCommit`. @internal */
+  /** Created by `paxosCommit().create`. @internal */
   constructor(id: NodeId, options: ResolvedPaxosCommitOptions, state: PaxosCommitState, identity?: number) {
     this.#pc = { id, options, state, inbox: [], now: 0, ...NOTHING };
     if (identity !== undefined) watchJournals(this.#pc, identity);
   }
 
-  /** No deadline is earlier. */
+  /** A lower bound on the next deadline. */
   get wakeAt(): number {
     return this.#pc.state.wakeAt;
   }
 
-  /** Takes one input in. */
+  /** Processes one input. */
   step(input: Input<PaxosCommitMessage, CommitCommand>, now: number): void {
     const pc = this.#pc;
     pc.now = now;
@@ -51,7 +51,7 @@ export class PaxosCommitMachine implements Machine<
     hearOneself(pc);
   }
 
-  /** What to do since the last take. */
+  /** Returns and clears the pending effects. */
   take(): Effects<PaxosCommitMessage, CommitOutput, PaxosCommitRecord> {
     return takeEffects(this.#pc);
   }
@@ -95,7 +95,7 @@ function receive(pc: PaxosCommit, from: NodeId, message: PaxosCommitMessage): vo
   }
 }
 
-/** The host asks for something, or answers. */
+/** Handles a request or a reply from the host. */
 function runCommand(pc: PaxosCommit, command: CommitCommand): void {
   switch (command.type) {
     case 'commit':
@@ -106,11 +106,11 @@ function runCommand(pc: PaxosCommit, command: CommitCommand): void {
       return end(pc, command.transaction, command.heuristic);
     case 'found':
       return recover(pc, command.transaction);
-    case 'recorded': // answers `record`, which this machine never puts out
+    case 'recorded': // the reply to `record`, which this machine never emits
   }
 }
 
-/** Looks at the transactions for which something is due. */
+/** Processes the transactions whose timers have expired. */
 function wake(pc: PaxosCommit): void {
   const { state } = pc;
   const { timers, transactions } = state;
@@ -127,7 +127,7 @@ function wake(pc: PaxosCommit): void {
   }
 }
 
-/** No answer came, or no word of the leader. */
+/** Handles an expired timer: a reply is overdue, or the leader has been silent. */
 function proceed(pc: PaxosCommit, known: Transaction): void {
   const { attempt, decision, owing, work } = known;
   if (owing !== null) {
@@ -138,7 +138,7 @@ function proceed(pc: PaxosCommit, known: Transaction): void {
   else if (work !== 'ending') announce(pc, known, []);
 }
 
-/** This node hears what it has told itself, as far as that is durable. */
+/** Delivers this node's messages to itself, except those still waiting for a write. */
 function hearOneself(pc: PaxosCommit): void {
   const { inbox, id, state } = pc;
   const { toSelf } = state;

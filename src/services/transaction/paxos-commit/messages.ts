@@ -2,7 +2,7 @@ import type { NodeId } from '../../../base/core/node-id.js';
 import type { Ballot } from '../../../replication/paxos/ballot.js';
 import type { CommitDecision, HeuristicOutcome, Vote } from '../commit/participant.js';
 
-/** Who does what in a transaction, besides the acceptors. */
+/** The leader and participants of a transaction. */
 export interface Roles {
   /** The node that was asked to commit. It learns what is chosen in ballot 0. */
   readonly leader: NodeId;
@@ -26,7 +26,7 @@ interface OfTransaction {
   readonly journal?: number;
 }
 
-/** What may reach a node that does not know the transaction yet. */
+/** A message that may reach a node that does not know the transaction yet. */
 interface WithRoles extends OfTransaction {
   readonly roles: Roles;
 }
@@ -84,7 +84,7 @@ export interface End extends WithRoles {
   readonly decision: CommitDecision;
 }
 
-/** The answer to {@link End}: nothing is left to do here. */
+/** The acknowledgement of {@link End}: the sender has finished its work. */
 export interface Ended extends OfTransaction {
   readonly type: 'ended';
   readonly heuristic: HeuristicOutcome | null;
@@ -92,7 +92,7 @@ export interface Ended extends OfTransaction {
   readonly asks?: boolean;
 }
 
-/** All have ended: the transaction can be forgotten. */
+/** All nodes have ended the transaction, so it can be forgotten. */
 export interface Forget extends OfTransaction {
   readonly type: 'forget';
   readonly decision: CommitDecision;
@@ -134,7 +134,10 @@ export type PaxosCommitRecord =
       readonly decision: CommitDecision;
       readonly heuristic: HeuristicOutcome | null;
     }
-  /** All have ended. `isCommitted`: this node was asked to commit it, and remembers that it is committed. */
+  /**
+   * All nodes have ended the transaction. `isCommitted` means that this node was its original leader and remembers the
+   * commit.
+   */
   | {
       readonly type: 'forgotten';
       readonly transaction: string;

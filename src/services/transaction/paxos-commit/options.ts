@@ -37,7 +37,7 @@ export interface PaxosCommitOptions {
   readonly maxTransactions?: number;
 }
 
-/** {@link PaxosCommitOptions}, checked and complete. */
+/** {@link PaxosCommitOptions}, validated and with defaults. */
 export type ResolvedPaxosCommitOptions = Required<PaxosCommitOptions>;
 
 /** The most acceptors that a transaction may have. */

@@ -14,11 +14,11 @@ import { learn, tellDecision } from './ending.js';
 import type { Prepare } from './messages.js';
 import type { Transaction } from './state.js';
 
-/** The leader asks for the vote of the participant here. */
+/** Handles the leader's request for the local participant's vote. */
 export function answerPrepare(pc: PaxosCommit, from: NodeId, { transaction, roles, acceptors }: Prepare): void {
   if (!roles.participants.includes(pc.id)) return;
   const known = openTransaction(pc, transaction, roles);
-  if (known === undefined) return; // a "no" that it did not remember could become a "yes"
+  if (known === undefined) return; // do not vote: an unrecorded "no" could later become a "yes"
   if (known.decision !== null) return tellDecision(pc, known, from);
   awaitLeader(pc, known);
   known.voteTo = acceptors;
@@ -29,8 +29,8 @@ export function answerPrepare(pc: PaxosCommit, from: NodeId, { transaction, role
 }
 
 /**
- * The participant here has voted. Yes is final once it is durable. No is final at once: the participant lets its work go, and never
- * votes yes for it again. So the transaction cannot be committed, and no acceptor need know.
+ * Handles the local participant's vote. Yes is final once it is durable. No is final at once, because the participant
+ * discards its work and can never vote yes, so no acceptor needs to know.
  */
 export function vote(pc: PaxosCommit, transaction: string, voted: Vote): void {
   const known = pc.state.transactions[transaction];
@@ -51,7 +51,7 @@ function sendVote(pc: PaxosCommit, { name, roles, voteTo }: Transaction, voted: 
   for (const acceptor of voteTo) sendDurably(pc, acceptor, { type: 'vote', transaction: name, roles, vote: voted });
 }
 
-/** The participant here had this transaction prepared when the node started. One for which it had not voted is aborted. */
+/** Handles a transaction that the local participant had prepared at startup. Aborts it if no vote was recorded. */
 export function recover(pc: PaxosCommit, transaction: string): void {
   const alone = { leader: pc.id, participants: [pc.id] };
   const known = pc.state.transactions[transaction] ?? addTransaction(pc, transaction, alone);
