@@ -1,24 +1,24 @@
 /*
- * The names of the records that a coordinator keeps with a transaction. The outcome of a step has the name of the step.
- * All other names begin with a mark: coordinators that do not know them pass them over.
+ * The names of the records that a coordinator stores with a transaction. A step's outcome is stored under the step's
+ * name. All other names begin with `MARK`, and coordinators ignore those that they do not know.
  */
 
-/** No name of a step begins with it. */
+/** The reserved prefix. No step name begins with it. */
 export const MARK = '~';
 
-/** Before the name of a step: it may have begun. */
+/** Followed by a step name: the step may have begun. */
 export const BEGIN = `${MARK}begin `;
 
-/** Before a token: the coordinator with that claim gave the transaction back. */
+/** Followed by a claim token: the coordinator released that claim. */
 export const PAUSE = `${MARK}pause `;
 
-/** Before the name of an event: its value, or that its time limit came first. */
+/** Followed by an event name: holds the event's value, or a timeout marker. */
 export const EVENT = `${MARK}event `;
 
-/** What `continueAsNew` passed on from the previous run. */
+/** Holds the data that `continueAsNew` passed on from the previous run. */
 export const RUN = `${MARK}run`;
 
-/** Before a token: an operator asked for a retry during that claim. */
+/** Followed by a claim token: an operator requested a retry during that claim. */
 export const RETRY = `${MARK}retry `;
 
 /** The name under which the transactions of a saga's version are stored, so that older code does not claim them. */

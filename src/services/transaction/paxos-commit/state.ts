@@ -20,41 +20,41 @@ export interface Attempt {
   unrivalledUntil?: number;
 }
 
-/** Where the work of the participant here is; `idle` also where this node is none. */
+/** The state of the local participant's work. Also `idle` if this node is not a participant. */
 export type Work = 'idle' | 'preparing' | 'prepared' | 'ending' | 'ended';
 
-/** What a node knows of a transaction. */
+/** A node's state for one transaction. */
 export interface Transaction {
   readonly name: string;
   readonly roles: Roles;
-  /** Whether the journal knows it, so that it must be told when it can be forgotten. */
+  /** Whether the journal has records of the transaction, so that forgetting it must also be recorded. */
   recorded: boolean;
 
   work: Work;
-  /** What the participant here has voted; `null` as long as it has not, and after a `no`, which needs no memory. */
+  /** The local participant's vote. `null` before it votes, and after a `no`, which need not be stored. */
   vote: Vote | null;
-  /** Who is to have the vote. */
+  /** The acceptors to send the vote to. */
   voteTo: readonly NodeId[];
   heuristic: HeuristicOutcome | null;
-  /** The node that is told when the participant here has ended. */
+  /** The node to notify when the local participant has finished. */
   informant: NodeId | null;
 
-  /** The highest ballot that the acceptor here takes part in, or that the leader here has begun. */
+  /** The highest ballot that this node has promised as an acceptor, or started as a leader. */
   promised: Ballot | null;
   accepted: Accepted;
 
   /** Whether a program on this node waits for the decision. */
   asked: boolean;
-  /** What this node attempts as a leader, while there is no decision. */
+  /** This node's current attempt as leader, until there is a decision. */
   attempt: Attempt | null;
-  /** How often it has tried, or repeated what it said. */
+  /** How often this node has resent its current request or the decision. */
   attempts: number;
-  /** The highest ballot for which an acceptor has refused one of this node. */
+  /** The highest competing ballot that an acceptor has reported in a refusal. */
   outbid: Ballot | null;
-  /** The acceptors that have answered from another journal than `roles` lists. */
+  /** The acceptors that have answered from a different journal than `roles` lists. */
   replaced?: readonly NodeId[];
   decision: CommitDecision | null;
-  /** The nodes that this one has told the decision as a leader, and that have not ended yet. */
+  /** The nodes that have not yet acknowledged the decision that this node announced. */
   owing: NodeId[] | null;
 }
 
@@ -103,7 +103,7 @@ export function abortRecord(aborted: string): PaxosCommitRecord {
   return { type: 'forgotten', transaction: NO_TRANSACTION, isCommitted: false, aborted };
 }
 
-/** The state of a node whose journal is blank. */
+/** The state of a node whose journal is empty. */
 export function initialState(id: NodeId): PaxosCommitState {
   return {
     transactions: {},
@@ -119,7 +119,7 @@ export function initialState(id: NodeId): PaxosCommitState {
   };
 }
 
-/** A transaction of which nothing is known but who takes part. */
+/** Creates the initial state of a transaction. */
 export function newTransaction(name: string, roles: Roles): Transaction {
   return {
     name,
@@ -157,7 +157,7 @@ export function replay(state: PaxosCommitState, record: PaxosCommitRecord): void
     known.vote = record.vote;
     if (known.work !== 'ended') known.work = record.vote === 'yes' ? 'prepared' : 'ended';
   } else if (record.type === 'accepted') {
-    if (compareBallots(record.promised, known.promised) < 0) return; // a checkpoint may be newer than records behind it
+    if (compareBallots(record.promised, known.promised) < 0) return; // a checkpoint may be newer than the records that follow it
     known.promised = record.promised;
     known.accepted = record.accepted;
   } else {
@@ -209,7 +209,7 @@ export function* recordsOf({
   }
 }
 
-/** For whom a node waits. A majority of the acceptors is enough to go on. */
+/** The transactions that wait for other nodes. All acceptors are listed, though a majority is enough to continue. */
 export function* waitingIn(state: PaxosCommitState, acceptors: readonly NodeId[]): Generator<WaitingTransaction> {
   for (const { name: transaction, work, decision, attempt, owing } of Object.values(state.transactions)) {
     if (attempt !== null || owing !== null) yield { transaction, role: 'coordinator', waitsFor: owing ?? acceptors };

@@ -139,7 +139,7 @@ export function consumeRabbitMq<Body = unknown>(
   return { close, [Symbol.asyncDispose]: close };
 }
 
-/** The options, checked. */
+/** The validated options, with defaults. */
 interface Rules extends Required<Omit<RabbitMqConsumerOptions, 'onError' | 'log'>> {
   readonly handler: RabbitMqHandler;
   readonly warnOnce: WarnOnce;
@@ -171,7 +171,7 @@ function rulesOf(options: RabbitMqConsumerOptions, handler: RabbitMqHandler): Ru
   };
 }
 
-/** Subscribes, and again after each failure. */
+/** Subscribes to the queue, and resubscribes after each failure. */
 async function consume(
   connect: ConnectAmqp,
   rules: Rules,
@@ -196,19 +196,22 @@ async function consume(
 
 type Received = Omit<RabbitMqMessage, 'attempt'> & { readonly traceparent: string | undefined };
 
-/** The messages of one channel. Their tags mean nothing on another one, so they are acknowledged here or not at all. */
+/**
+ * Consumes the messages of one channel. Delivery tags are valid only on their channel, so a message can only be
+ * acknowledged here.
+ */
 class Subscription {
   readonly #line: Line;
   readonly #rules: Rules;
   /** Aborts when no more attempts may begin. */
   readonly #stopping = new AbortController();
-  /** Aborts when those that have begun must not commit. */
+  /** Aborts when running attempts must no longer commit. */
   readonly #abandoning = new AbortController();
-  /** Aborts when handlers have had their `drainMs`. */
+  /** Aborts when `drainMs` has elapsed during a shutdown. */
   readonly #drained = new AbortController();
   readonly #runner: Runner;
   readonly #unlink: readonly (() => void)[];
-  /** A message without a key is its own key. The option `prefetch` limits how many wait. */
+  /** Serializes the messages of each key; a message without a key waits for no other. `prefetch` bounds the queues. */
   readonly #turns = new KeyTurns<unknown>('messages of one key', Infinity);
   readonly #unfinished = new Set<Promise<unknown>>();
 
@@ -236,14 +239,14 @@ class Subscription {
     });
   }
 
-  /** @throws why it has stopped */
+  /** @throws the reason why the subscription stopped */
   async untilStopped(): Promise<void> {
     await pauseInBackground(this.#rules.clock, Infinity, this.#stopping.signal);
     this.#stopping.signal.throwIfAborted();
   }
 
   /**
-   * Lets handlers finish, and closes the line. The broker takes back what is not acknowledged. Cancelling the
+   * Lets handlers finish, and closes the connection. The broker requeues unacknowledged messages. Cancelling the
    * subscription first would activate a standby consumer, which would overtake the messages prefetched here.
    */
   async end(): Promise<void> {
@@ -273,7 +276,10 @@ class Subscription {
     this.#unfinished.add(handled);
   }
 
-  /** The message stays here between attempts: the broker would deliver it again at once, and behind later ones of its key. */
+  /**
+   * Retries locally instead of requeueing, because the broker would redeliver the message at once, behind later
+   * messages of its key.
+   */
   async #handle(delivery: AmqpMessage, { traceparent, ...message }: Received): Promise<void> {
     const { inbox, consumer, handler, clock, maxAttempts } = this.#rules;
     const { signal } = this.#abandoning;
@@ -284,7 +290,7 @@ class Subscription {
       holdUntil: this.#drained.signal,
     };
     for (let attempt = 1, failures = 1; !this.#stopping.signal.aborted; failures++) {
-      // Only an attempt that reaches the handler counts, or an outage of the database would make dead letters of all messages.
+      // Count only attempts that reach the handler, or a database outage would dead-letter every message.
       let counts = false;
       try {
         await inbox.run({ consumer, id: message.id, traceparent }, async (query) => {
@@ -331,7 +337,7 @@ function read({ content, properties: { messageId, headers } }: AmqpMessage): Rec
       traceparent: textOf(headers?.['traceparent']),
     };
   } catch (cause) {
-    // The error of JSON.parse quotes the content.
+    // Hide the error of JSON.parse, because it quotes the content.
     const why = isQuorateError(cause) ? reasonOf(cause) : 'its content is not JSON in UTF-8';
     throw new MalformedError(`a message from RabbitMQ cannot be handled: ${why}`);
   }

@@ -8,7 +8,7 @@ import type { AmqpChannel, AmqpConnection, ConnectAmqp } from './amqp.js';
 /** The header with the key of a message. */
 export const KEY_HEADER = 'quorate-key';
 
-/** The pauses between attempts to connect. */
+/** The reconnect backoff. */
 export const RECONNECTS = { backoffMs: 100, maxBackoffMs: 5000 };
 
 /** How long a broker may take to answer a close, in milliseconds. */
@@ -21,7 +21,7 @@ export function checkAmqpName(option: string, name: unknown, minBytes = 1): stri
   throw new InvalidOptionError(option, name, `a text of ${minBytes} to 255 bytes`);
 }
 
-/** A connection with one channel. When either fails, both are given up. */
+/** An AMQP connection with one channel. If either fails, both are closed. */
 export class Line {
   readonly connection: AmqpConnection;
   readonly #clock: Clock;
@@ -36,7 +36,11 @@ export class Line {
     connection.on('close', this.fail);
   }
 
-  /** Connects. What opens after the limit is closed. @throws TimeoutError; what `connect` throws; the reason of the signal */
+  /**
+   * Connects. A connection that opens after the timeout is closed.
+   *
+   * @throws TimeoutError; any error of `connect`; the signal's reason
+   */
   static open(connect: ConnectAmqp, clock: Clock, timeoutMs: number, signal: AbortSignal): Promise<Line> {
     const limit = { clock, timeoutMs, signal, what: 'the attempt to connect to RabbitMQ', outcome: 'failed' as const };
     return withLimit(limit, async (given) => {
@@ -49,7 +53,7 @@ export class Line {
         given.throwIfAborted();
         line.#channel = await connection.createConfirmChannel();
         line.#channel.on('error', line.fail);
-        // A connection closes its channels before it says why.
+        // Deferred, because a connection closes its channels before it emits the reason.
         line.#channel.on('close', () => void Promise.resolve().then(line.fail));
         return line;
       } catch (error) {
@@ -70,7 +74,7 @@ export class Line {
     return this.#lost.signal;
   }
 
-  /** Gives it up. */
+  /** Marks the session as lost, and closes it. */
   readonly fail = (cause?: unknown): void => {
     const why = cause === undefined ? 'it was closed' : reasonOf(cause);
     this.#lost.abort(
@@ -87,7 +91,7 @@ export class Line {
 
   async #close(): Promise<void> {
     const politely = async (): Promise<void> => {
-      // The channel first, or the close of the connection may overtake acknowledgements. Either may be closed already.
+      // Close the channel first, or closing the connection may overtake acknowledgements. Either may already be closed.
       await this.#channel?.close().catch(() => null);
       await this.connection.close();
     };

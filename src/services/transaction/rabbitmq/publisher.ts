@@ -103,14 +103,14 @@ interface Routed {
   readonly message: Message;
 }
 
-/** Keeps one line open for all messages. */
+/** Publishes all messages over one session, and reconnects when it is lost. */
 class Publisher {
   readonly #connect: ConnectAmqp;
   readonly #clock: Clock;
   readonly #timeoutMs: number;
-  /** The line, or the attempt to open it. */
+  /** The current session, or the attempt to open it. */
   #current: { readonly opened: Promise<Confirms>; readonly giveUp: AbortController } | undefined;
-  /** How many lines were opened since a message went through. */
+  /** Connection attempts since the last confirmed message. */
   #attempts = 0;
   #relays = 0;
   #isClosed = false;
@@ -130,7 +130,7 @@ class Publisher {
     this.#attempts = 0;
   }
 
-  /** For a relay. @returns what it calls at its end; the last one disconnects */
+  /** Registers a relay. @returns a function for the relay to call when it stops; the last call disconnects */
   use(): () => Promise<void> {
     this.#relays++;
     return async () => (--this.#relays === 0 ? this.#disconnect() : undefined);
@@ -148,7 +148,7 @@ class Publisher {
     await (await current?.opened.catch(() => undefined))?.line.close();
   }
 
-  /** A line that is not known to be lost. Messages share an attempt to connect, and its error. */
+  /** Returns a channel that is not known to be lost. Concurrent messages share one connection attempt and its error. */
   async #working(signal: AbortSignal): Promise<Confirms> {
     for (;;) {
       if (this.#isClosed) throw new ClosedError('the RabbitMQ target');
@@ -168,23 +168,23 @@ class Publisher {
     };
     const current = { opened: open(), giveUp };
     current.opened.catch(() => {
-      if (this.#current === current) this.#current = undefined; // the messages that wait get the error
+      if (this.#current === current) this.#current = undefined; // the waiting messages receive the error
     });
     return current;
   }
 }
 
-/** Publishes on one line, and finds the broker's answer to each message. */
+/** Publishes on one session, and matches the broker's confirms and returns to messages. */
 class Confirms {
   readonly line: Line;
   readonly #unconfirmed = new Set<{ readonly id: string; isReturned: boolean }>();
-  /** While the broker reads nothing, for lack of memory or disk space. */
+  /** Set while the broker blocks publishers for lack of memory or disk space. */
   #blocked: { readonly error: Error; readonly ended: Deferred } | undefined;
   readonly #waiting = new Set<AbortSignal>();
 
   constructor(line: Line) {
     this.line = line;
-    // The broker returns a message that no queue takes, and then confirms it all the same.
+    // The broker returns an unroutable message, but then still confirms it.
     line.channel.on('return', (returned) => {
       const { properties } = returned as AmqpMessage;
       for (const sent of this.#unconfirmed) sent.isReturned ||= sent.id === properties.messageId;
@@ -204,7 +204,7 @@ class Confirms {
     this.#waiting.add(signal);
     try {
       await withAnySignal([signal, this.line.lost], async (either) => {
-        // Nothing is written meanwhile, or each attempt would leave a copy in the socket.
+        // Do not write while blocked, or each attempt would leave a copy in the socket buffer.
         while (this.#blocked !== undefined) {
           noteError(signal, this.#blocked.error);
           await unlessAborted(this.#blocked.ended.promise, either);
@@ -214,7 +214,8 @@ class Confirms {
       });
     } finally {
       this.#waiting.delete(signal);
-      // A connection may be dead without any sign of it. One that is blocked would be blocked again.
+      // Reconnect after a timeout, because the connection may have died silently. That would not help if the broker is
+      // blocking.
       if (isQuorateError(signal.reason, 'timeout') && this.#blocked === undefined) this.line.fail(signal.reason);
     }
   }

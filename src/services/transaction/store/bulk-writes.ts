@@ -5,17 +5,19 @@ import { statement } from '../../../io/sql/statement.js';
 import { MICROS } from '../../../io/sql/time.js';
 import { hasEnded, statesBefore, type NewTransaction, type TransactionChange, type TransactionState } from './store.js';
 
-/** Milliseconds since the Unix epoch, by the clock of the database. Local time would come twice when clocks are set back. */
+/**
+ * Milliseconds since the Unix epoch, by the clock of the database. Local time would repeat when clocks are set back.
+ */
 export const NOW: Readonly<Record<SqlDialect, string>> = {
   postgres: 'CAST(extract(epoch FROM statement_timestamp()) * 1000 AS bigint)',
   mysql: `${MICROS.mysql} DIV 1000`,
   sqlite: "CAST((julianday('now') - 2440587.5) * 86400000 AS integer)",
 };
 
-/** Ends a SELECT that must see what was committed since its transaction began. */
+/** A suffix for a SELECT that must see rows committed since its transaction began. */
 export const LATEST: Readonly<Record<SqlDialect, string>> = { postgres: '', mysql: 'LOCK IN SHARE MODE', sqlite: '' };
 
-/** What a call of `update` or `suspend` asks for. */
+/** The arguments of `update` or `suspend`. */
 export interface Update {
   readonly id: string;
   readonly token: number;
@@ -24,23 +26,23 @@ export interface Update {
   readonly wakeOn?: readonly string[];
 }
 
-/** A change of the row of a transaction. */
+/** A change to a transaction's row, without step records. */
 export type RowChange = Omit<TransactionChange, 'steps'>;
 
-/** The most characters and results of steps in a write that shares its statements: databases limit their size and their parameters. */
+/** The maximum characters and step records of a batched write. Databases limit statement size and parameter count. */
 export const [MAX_BULK_LENGTH, MAX_BULK_STEPS] = [4000, 8];
 
-/** Whether a change can share its statements with others. */
+/** Whether a change is small enough to be batched. */
 export function isSmall({ output = '', problem, steps = [] }: TransactionChange): boolean {
   const length = steps.reduce((sum, { value }) => sum + value.length, output.length + (problem?.length ?? 0));
   return length <= MAX_BULK_LENGTH && steps.length <= MAX_BULK_STEPS;
 }
 
-/** Collects the values of a statement. */
+/** Collects the parameter values of a statement. */
 export class Parameters {
   readonly values: unknown[] = [];
 
-  /** @returns what stands for the value in the statement */
+  /** @returns the value's placeholder */
   readonly add = (value: unknown): string => `$${this.values.push(value)}`;
 
   list(values: readonly unknown[]): string {
@@ -48,7 +50,7 @@ export class Parameters {
   }
 }
 
-/** What follows `INSERT` for new transactions. */
+/** The `INTO ... VALUES ...` clause that inserts new transactions. */
 export function intoTransactions(
   dialect: SqlDialect,
   table: string,
@@ -64,9 +66,9 @@ export function intoTransactions(
 }
 
 /**
- * What follows `SET` for a change.
+ * The assignments of the `SET` clause for a change.
  *
- * @param valueOf - gives the SQL for the value of a column, which `read` finds in a change
+ * @param valueOf - returns the SQL for a column's value, which `read` extracts from a change
  */
 export function assignments(
   dialect: SqlDialect,
@@ -82,7 +84,7 @@ export function assignments(
   return set;
 }
 
-/** Writes for many transactions by a few statements, in a transaction of the database that is under way. */
+/** Writes many transactions with a few statements, within an open database transaction. */
 export class BulkWrites {
   readonly #dialect: SqlDialect;
   readonly #table: string;
@@ -94,7 +96,7 @@ export class BulkWrites {
     this.#steps = steps;
   }
 
-  /** @returns the ids that were added. The others may be there already */
+  /** @returns the inserted ids. The other ids may already exist */
   async create(query: Query, transactions: readonly NewTransaction[]): Promise<Set<unknown>> {
     const parameters = new Parameters();
     const insert = `INSERT ${intoTransactions(this.#dialect, this.#table, transactions, parameters)}`;
@@ -111,7 +113,7 @@ export class BulkWrites {
     }
   }
 
-  /** Does what the updates would do one after the other. @returns whether each was allowed */
+  /** Applies the updates as if in sequence. @returns whether each was allowed */
   async update(query: Query, updates: readonly Update[]): Promise<boolean[]> {
     const found = await this.#lock(query, updates);
     const changes = new Map<string, RowChange>();
@@ -123,7 +125,7 @@ export class BulkWrites {
       const isOpen = Number(row['due']) > 0 && (changed === undefined || !hasEnded(changed));
       const before = changed ?? (row['state'] as TransactionState);
       if (!(change.state === undefined ? isOpen : statesBefore[change.state].includes(before))) return false;
-      if (change.state === before && isOpen) delete change.state; // only a condition
+      if (change.state === before && isOpen) delete change.state; // the state is only a precondition
       changes.set(id, { ...changes.get(id), ...change });
       for (const { name, value } of steps) results.push([id, name, value]);
       return true;
@@ -138,8 +140,8 @@ export class BulkWrites {
   }
 
   /**
-   * Makes the transactions due that have a record of their `wakeOn`. Their rows must be locked by an earlier statement:
-   * a concurrent `send` has then either committed its record, or waits for the lock.
+   * Makes transactions due now if one of their `wakeOn` records exists. Their rows must be locked by an earlier
+   * statement: a concurrent `send` has then either committed its record, or waits for the lock.
    */
   async wake(query: Query, updates: readonly Update[]): Promise<void> {
     const parameters = new Parameters();
@@ -159,7 +161,7 @@ export class BulkWrites {
     );
   }
 
-  /** A claim waits for the lock or skips the row, so tokens and states stay as they are read. */
+  /** Reads and locks the rows. A claim waits for the lock or skips the row, so tokens and states cannot change. */
   async #lock(query: Query, updates: readonly Update[]): Promise<Map<unknown, Row>> {
     const parameters = new Parameters();
     const ids = parameters.list(updates.map(({ id }) => id));
@@ -176,7 +178,7 @@ export class BulkWrites {
     await this.#run(query, insert, parameters);
   }
 
-  /** Changes that set the same columns. */
+  /** Groups the changes that set the same columns. */
   #groupsOf(changes: ReadonlyMap<string, RowChange>): Iterable<Map<string, RowChange>> {
     const groups = new Map<string, Map<string, RowChange>>();
     for (const [id, change] of changes) {

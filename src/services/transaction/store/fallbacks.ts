@@ -3,10 +3,10 @@ import type { AwaitedRecords, TransactionChange, TransactionStore } from './stor
 /** How long an event can stay unseen after a crash in {@link suspendByUpdates}. */
 const RECHECK_MS = 3_600_000;
 
-/** Limits the reads of {@link wokenByReads} that a renewal may have to wait for. */
+/** Limits the concurrent reads of {@link wokenByReads}, which could delay a lease renewal. */
 const READS_AT_ONCE = 20;
 
-/** `suspend` for a store that lacks it. This is not atomic, so the wait is cut short. */
+/** `suspend` for a store that lacks it. This is not atomic, so the wait is capped at `RECHECK_MS`. */
 export async function suspendByUpdates(
   store: TransactionStore,
   id: string,

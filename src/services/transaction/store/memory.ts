@@ -37,12 +37,12 @@ export interface MemoryTransactionStoreOptions {
   readonly clock?: Clock;
 }
 
-/** A transaction, with times by the clock of the store in place of durations. */
+/** A stored transaction, with timestamps from the store's clock instead of durations. */
 interface Entry extends Omit<TransactionRecord, 'ageMs' | 'dueInMs'> {
-  /** Counts up with each new transaction. */
+  /** The creation sequence number. */
   readonly serial: number;
   readonly createdAt: number;
-  /** Once it has ended: when it did. */
+  /** When the transaction is due or, once it has ended, when it ended. */
   readonly dueAt: number;
   readonly steps: Map<string, StepRecord>;
 }
@@ -53,7 +53,7 @@ export class MemoryTransactionStore implements TransactionStore {
   readonly #maxTransactions: number;
   readonly #open = new Map<string, Entry>();
   readonly #ended = new Map<string, Entry>();
-  /** An index of the open transactions. */
+  /** The open transactions, indexed by due time. */
   readonly #due = new SortedPages<readonly [dueAt: number, serial: number], Entry>();
   #created = 0;
 
@@ -159,7 +159,7 @@ export class MemoryTransactionStore implements TransactionStore {
   async list(options: ListOptions = {}): Promise<readonly TransactionRecord[]> {
     const { stuck = false, limit = 100 } = checkOptionKeys('list', options, LIST_OPTIONS);
     const found = Array.from(this.#open.values()).filter(({ problem }) => !stuck || problem !== null);
-    return found.slice(0, limit).map((entry) => this.#recordOf(entry)); // a Map keeps the order in which they were added
+    return found.slice(0, limit).map((entry) => this.#recordOf(entry)); // a Map keeps insertion order
   }
 
   async clean(olderThanMs: number, limit = 1000): Promise<number> {
@@ -168,7 +168,7 @@ export class MemoryTransactionStore implements TransactionStore {
     const latest = this.#clock.now() - olderThanMs;
     let count = 0;
     for (const { id, dueAt } of this.#ended.values()) {
-      if (count === limit || dueAt > latest) break; // in the order in which they ended
+      if (count === limit || dueAt > latest) break; // entries are ordered by end time
       if (this.#ended.delete(id)) count++;
     }
     return count;

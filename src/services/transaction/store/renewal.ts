@@ -15,15 +15,18 @@ interface Renewal {
   readonly leaseMs: number;
 }
 
-/** A renewal times out after a third of its lease, so that a second attempt is in time, but no sooner than this. */
+/**
+ * The minimum timeout of a renewal. The timeout is otherwise a third of the lease, which leaves time for a second
+ * attempt.
+ */
 const MIN_TIMEOUT_MS = 1000;
 
-/** Extends leases on a connection of its own, which it gets before other calls. */
+/** Extends leases on a separate connection, which is acquired with priority over other calls. */
 export function renewLeases(database: Database, renewal: Renewal): Promise<void> {
   const { dialect, clock } = database;
   const write = (through: Database): Promise<void> =>
     new SharedWrites(through).add({ one: (query) => extend(dialect, query, renewal) }, null);
-  if (knownPoolOf(database) === undefined) return write(database); // its statements cannot be ended
+  if (knownPoolOf(database) === undefined) return write(database); // statements on an unknown pool cannot be cancelled
   const limit = {
     clock,
     timeoutMs: Math.max(Math.ceil(renewal.leaseMs / 3), MIN_TIMEOUT_MS),

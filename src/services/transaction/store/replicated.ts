@@ -109,7 +109,7 @@ function hasPages(calls: StateCalls): calls is StateCalls & PageCalls {
 function histories(calls: StateCalls, ids: readonly string[]): Promise<TransactionHistory[]> {
   return orOnOlderMembers(hasPages(calls) ? readPages(calls, ids, true) : undefined, async () => {
     const found: TransactionHistory[] = [];
-    for (const id of ids) found.push(...(await calls.get([id]))); // several may not fit into a message
+    for (const id of ids) found.push(...(await calls.get([id]))); // several histories may not fit in one message
     return found;
   });
 }

@@ -4,32 +4,32 @@ import { faultOf } from '../../../io/sql/errors.js';
 import type { Query } from '../../../io/sql/query.js';
 import { Batch } from '../../../base/waiting/batch.js';
 
-/** A kind of write. Its functions may run again. */
+/** A kind of write. Its functions may be retried. */
 export interface WriteKind<Item, Result> {
   /** Runs the statements of one write. */
   one(query: Query, item: Item): Promise<Result>;
-  /** Does the same for several, by fewer statements. */
+  /** Runs several writes with fewer statements. */
   many?(query: Query, items: readonly Item[]): Promise<readonly Result[]>;
-  /** Whether only one statement of `one` writes. @defaultValue it is so */
+  /** Whether `one` runs only a single writing statement. @defaultValue true */
   isSingle?(item: Item): boolean;
 }
 
 interface Write {
   readonly kind: WriteKind<unknown, unknown>;
   readonly item: unknown;
-  /** Gives what came of it, or throws it. */
+  /** Returns the write's result, or throws its error. */
   end: () => unknown;
 }
 
 /** How many writes share a transaction at most. */
 export const BATCH_SIZE = 100;
 
-/** Fewer writes of a kind save no statement by sharing. */
+/** The minimum number of writes for which `many` saves statements. */
 const MIN_MANY = 3;
 
 /**
- * Runs small writes of many callers. Those that come while others are under way share one transaction, and so one forced write to the disk. Those of
- * a kind also share their statements.
+ * Group commit for small writes. Writes that arrive while others are in flight share one transaction, and so one fsync.
+ * Writes of the same kind also share statements.
  */
 export class SharedWrites {
   readonly #database: Database;
@@ -45,7 +45,9 @@ export class SharedWrites {
     return write.end() as Result;
   }
 
-  /** Runs a transaction that is not shared. After a wait for a lock, PostgreSQL shows it what the holder wrote. */
+  /**
+   * Runs an unshared transaction. PostgreSQL uses READ COMMITTED, so that it sees a lock holder's writes after waiting.
+   */
   transaction<Result>(work: (query: Query) => Promise<Result>): Promise<Result> {
     const isPostgres = this.#database.dialect === 'postgres';
     return this.#database.transaction(
@@ -61,11 +63,11 @@ export class SharedWrites {
       for (const write of writes) write.end = () => results.get(write);
     } catch (error) {
       if (isQuorateError(error)) for (const write of writes) write.end = () => fail(error);
-      else for (const write of writes) await this.#runAlone(write); // only one of them may be wrong
+      else for (const write of writes) await this.#runAlone(write); // a single write may have caused the failure
     }
   }
 
-  /** A single statement needs no transaction around it: that saves two ways to the server. */
+  /** A single statement needs no explicit transaction, which saves two round trips. */
   async #runAlone(write: Write): Promise<void> {
     const { kind, item } = write;
     const database = this.#database;
@@ -92,7 +94,7 @@ async function runTogether(query: Query, writes: readonly Write[]): Promise<Map<
 }
 
 /**
- * Runs statements that each commit by themselves; in a transaction, which is repeated, if the database refuses one for the sake of another transaction.
+ * Runs statements in autocommit mode. After a conflict, falls back to a transaction with retries.
  *
  * @throws QuorateError with code `commit-unknown` when the connection ends: the write may have arrived
  */

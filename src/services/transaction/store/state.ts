@@ -17,10 +17,10 @@ import {
   type TransactionRecord,
 } from './store.js';
 
-/** A transaction, with times by the clock of the log. */
+/** A stored transaction, with timestamps from the replicated log's clock. */
 interface StoredTransaction extends Omit<TransactionRecord, 'id' | 'ageMs' | 'dueInMs'> {
   readonly began: number;
-  /** When it can be claimed; once it has ended, when it did. */
+  /** When the transaction can be claimed or, once it has ended, when it ended. */
   readonly at: number;
 }
 
@@ -28,13 +28,13 @@ const collections = {
   rows: map<string, StoredTransaction>(),
   /** The results of steps, by `ID\0STEP`. */
   steps: orderedMap<string, string>(),
-  /** The ids of transactions that have not ended, by the time when they can be claimed; see `placeOf`. */
+  /** The ids of transactions that have not ended, by the time when they can be claimed; see `timeKey`. */
   due: orderedMap<string, string>(),
-  /** Those of transactions that have ended, by the time when they did. */
+  /** The ids of ended transactions, by end time. */
   ended: orderedMap<string, string>(),
 };
 
-/** Only an app counts the memory of its sagas. */
+/** The state as commands see it. The byte counters exist only when the state is part of an app. */
 type Writable = CommandState<typeof collections> & {
   readonly sagaBytes?: { add(bytes: number): unknown };
   readonly bytesByName?: {
@@ -45,7 +45,7 @@ type Writable = CommandState<typeof collections> & {
 };
 type Readable = QueryState<typeof collections>;
 
-/** Results of commands are kept only if they are small: more ids than this might be too much. */
+/** Limits a claim's result, because the result of a command is retained only if it is small. */
 const MAX_CLAIMED = 100;
 
 /** The most characters in a page or a claim, unless its first item alone has more. */
@@ -54,10 +54,10 @@ const PAGE_LENGTH = 250_000;
 /** About how many characters the names and numbers of a record take. */
 const OVERHEAD = 150;
 
-/** What a transaction takes in memory besides its texts, roughly. */
+/** The approximate memory used by a transaction, excluding its strings. */
 export const ROW_BYTES = 500;
 
-// These are left out of the state's public type, so that programs which implement all its calls still compile.
+// Commands that are left out of the state's public type, so that programs which implement all its calls still compile.
 const untypedCommands = {
   /** Gives a transaction a fresh history. Returns `false` if it has changed since the caller read it. */
   restart(state: Writable, id: string, token: number, { name, steps, stepCount }: FreshHistory): boolean {
@@ -223,12 +223,12 @@ function* dueIds({ rows, due, context }: Readable, names: readonly string[]): It
   for (const id of due.values(upTo(context.time))) if (names.includes(rows.get(id)!.name)) yield id;
 }
 
-/** The places up to and including a time. */
+/** The range of index keys up to and including a time. */
 function upTo(at: number): { readonly to: string } {
   return { to: placeOf(at + 1, '') };
 }
 
-/** Keys in the order of time: it has 13 digits until the year 2286. */
+/** An index key that sorts by time. A timestamp has 13 digits until the year 2286. */
 export function placeOf(at: number, id: string): string {
   return `${String(Math.max(Math.ceil(at), 0)).padStart(16, '0')} ${id}`;
 }
@@ -237,7 +237,7 @@ export function stepsOf(id: string, fromStep = ''): { readonly from: string; rea
   return { from: `${id}\0${fromStep}`, to: `${id}\x01` };
 }
 
-/** Stores a row, and its place by time. */
+/** Stores a row, and updates its entry in the time index. */
 function put(state: Writable, id: string, row: StoredTransaction): void {
   const { rows, due, ended } = state;
   const before = rows.get(id);
@@ -264,7 +264,7 @@ function removeSteps(state: Writable, id: string): void {
   countBytes(state, state.rows.get(id)!.name, -freed);
 }
 
-/** Adds to the total, and to the bytes of a saga. Its versions count together. */
+/** Adds to the total byte count and to the saga's own count, which all its versions share. */
 export function countBytes({ sagaBytes, bytesByName }: Writable, storedName: string, bytes: number): void {
   if (bytes === 0 || sagaBytes === undefined) return;
   sagaBytes.add(bytes);
