@@ -53,11 +53,11 @@ export interface Session extends AsyncDisposable {
   close(): Promise<void>;
 }
 
-/** What a {@link KeptSession} keeps alive. */
+/** Options of {@link RenewingSession}. */
 interface Opened {
   readonly session: EngineSession;
   readonly clock: Clock;
-  /** When the request that opened it was sent, by this clock. */
+  /** When the request to open the session was sent, by `clock`. */
   readonly openedAt: number;
   readonly report: Report;
   readonly random: (() => number) | undefined;
@@ -69,27 +69,33 @@ export function checkTtl(options: SessionOptions, minMs = 1000): number {
   return checkNumber('ttlMs', ttlMs, { min: minMs, max: 86_400_000, integer: false });
 }
 
-/** Clocks of two machines may differ in speed by so much: far more than any quartz. */
+/** The assumed maximum difference in clock rate between two machines: far more than real hardware drifts. */
 const CLOCK_DRIFT = 0.01;
 
-/** How often a session is renewed in the time that it lives, when all goes well. */
+/** The number of renewals per TTL, if none fails. */
 const RENEWALS = 3;
 
 /** How long closing a session waits for the engine, in milliseconds. */
 const END_WITHIN_MS = 5000;
 
-/** Ends a session here that the engine has ended, as the answer to another request says. */
+/** Marks a session as lost, after another request's response has shown that the engine ended it. */
 export function loseSession(session: Session): void {
   if (session instanceof KeptSession) session.lose(ENDED);
 }
 
-/** Why a session is lost when the engine says so. */
+/** The reason given when the engine reports that a session has ended. */
 const ENDED = 'the engine has ended it';
 
-/** A session whose opening took this share of its time, as during an election, would be lost before its first renewal is answered. */
+/**
+ * If opening took this fraction of the TTL, as it can during an election, the session would expire before its first
+ * renewal is answered.
+ */
 export const LATE_SHARE = 0.9;
 
-/** Renews a session before anybody has it. Resolves with when that was asked; `null` if it has failed, so the session will be lost. */
+/**
+ * Renews a session before it is returned to the caller. Resolves with the time from which its TTL counts, or `null` on
+ * failure, in which case the session will be lost.
+ */
 export async function renewedAt(session: EngineSession, clock: Clock): Promise<number | null> {
   const sentAt = clock.now();
   const limit = { clock, timeoutMs: session.ttlMs / RENEWALS, what: 'a renewal of the session' };
@@ -97,7 +103,7 @@ export async function renewedAt(session: EngineSession, clock: Clock): Promise<n
   return isAlive ? (session.countedAt?.() ?? sentAt) : null;
 }
 
-/** Keeps a session alive that was just opened. */
+/** A session that renews itself in the background. */
 export class KeptSession implements Session {
   readonly id: string;
   readonly #session: EngineSession;
@@ -105,7 +111,7 @@ export class KeptSession implements Session {
   readonly #over = new AbortController();
   readonly #report: Report;
   readonly #random: (() => number) | undefined;
-  /** Since the last renewal that succeeded. */
+  /** The latest error since the last successful renewal, and its throttled reporter. */
   #outage: { readonly error: unknown; readonly report: Report } | null = null;
   #validUntil = 0;
   #cancelRenewal: Cancel;
@@ -119,7 +125,7 @@ export class KeptSession implements Session {
     this.#session = session;
     this.#clock = clock;
     this.#extend(openedAt);
-    // Opening may have taken most of the time, as during an election: then it is renewed at once.
+    // If opening used up much of the TTL, as it can during an election, renew immediately.
     const dueIn = openedAt + session.ttlMs / RENEWALS - clock.now();
     this.#cancelRenewal = clock.after(Math.max(dueIn, 0), () => void this.#renew());
   }
@@ -139,7 +145,7 @@ export class KeptSession implements Session {
     this.#over.signal.throwIfAborted();
   }
 
-  /** The engine counts from a moment after this one. */
+  /** Counts the TTL from the send time. That is safe, since the engine starts counting later. */
   #extend(sentAt: number): void {
     const clock = this.#clock;
     const { ttlMs } = this.#session;
@@ -148,7 +154,10 @@ export class KeptSession implements Session {
     this.#cancelExpiry = onDeadline(clock, this.#validUntil - clock.now(), () => this.#expire());
   }
 
-  /** Asks again and again, since an answer can be lost: the engine counts from the last question that it got. */
+  /**
+   * Sends a renewal and schedules the next. Repeating is safe: the engine counts from the last renewal that it
+   * received.
+   */
   async #renew(): Promise<void> {
     const clock = this.#clock;
     const intervalMs = this.#session.ttlMs / RENEWALS;
@@ -167,7 +176,7 @@ export class KeptSession implements Session {
     } catch (error) {
       if (this.#over.signal.aborted) return;
       if (isQuorateError(error, 'session-lost')) return this.lose(ENDED);
-      // Without an answer it lives on until its time is over: ask again soon.
+      // The session stays valid until its TTL runs out, so retry soon.
       this.#outage = { error, report: this.#outage?.report ?? whenLasting(clock, this.#report) };
       this.#outage.report(error);
     }
@@ -179,7 +188,7 @@ export class KeptSession implements Session {
     const cause = this.#outage?.error;
     const detail = cause === undefined ? ', or this process was paused' : ` (${reasonOf(cause)})`;
     this.lose(`no renewal was answered in time${detail}`, cause);
-    void this.#end(); // what is left of it would keep others waiting
+    void this.#end(); // its leftover keys would block other processes
   }
 
   lose(why: string, cause?: unknown): void {
@@ -196,7 +205,7 @@ export class KeptSession implements Session {
     this.#over.abort(reason);
   }
 
-  /** Does not wait for an engine that does not answer: that ends it when its time is over. */
+  /** Ends the session, with a bounded wait: an unresponsive engine will expire it anyway. */
   #end(): Promise<void> {
     const limit = { clock: this.#clock, timeoutMs: END_WITHIN_MS, letsProcessEnd: true };
     return (this.#ending ??= waitAtMost(limit, this.#session.end().catch(unlessAway(this.#report))));

@@ -35,7 +35,7 @@ export interface StoreCapabilities {
   readonly maxValueBytes: number;
 }
 
-/** What most engines promise. Each one says where it differs. */
+/** The default capabilities. Each engine overrides the fields in which it differs. */
 export const USUAL_CAPS: StoreCapabilities = {
   expiry: 'server',
   keepsTtl: true,

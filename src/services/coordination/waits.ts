@@ -27,25 +27,25 @@ export interface LockOptions extends CallOptions {
   readonly timeoutMs?: number;
 }
 
-/** The pauses of a call: it goes on at most a second after an outage. */
+/** The retry backoff of user calls, which resume at most a second after an outage. */
 const IN_CALLS = { backoffMs: 50, maxBackoffMs: 1000 };
 
-/** The pauses of work that reports each failure. */
+/** The retry backoff of background work, which reports each failure. */
 const IN_BACKGROUND = { backoffMs: 50, maxBackoffMs: 5000 };
 
-/** The signal of a call that has no other option. @throws its reason; InvalidOptionError */
+/** Validates options that consist only of `signal`, and returns it. @throws the signal's reason; InvalidOptionError */
 export function signalOf(call: string, options: CallOptions | undefined, owner?: LogOptions): AbortSignal | undefined {
   if (options === undefined) return undefined;
   return checkSignal(checkOptionKeys(call, checkOptions('options', options), 'signal', owner).signal);
 }
 
 /**
- * Waits within the limits that the caller gave. Without `timeoutMs` it makes no signal: most locks are free, and a
- * signal would take a tenth of their time.
+ * Applies the caller's `signal` and `timeoutMs` to a wait. Without `timeoutMs` it creates no signal: most locks are
+ * free, and a signal would add a tenth to their cost.
  *
- * @param call - the public call, for the warning of an unknown option
- * @param what - what is waited for, for the error message
- * @param take - for a `timeoutMs` of 0: resolves with null in place of waiting
+ * @param call - the name of the public call, for the unknown-option warning
+ * @param what - the awaited resource, for the error message
+ * @param tryAcquire - used if `timeoutMs` is 0; resolves with null instead of waiting
  * @throws TimeoutError with outcome `failed`, which names the last error of the store; InvalidOptionError
  */
 export async function withLockOptions<Result>(
@@ -80,7 +80,7 @@ function throwAsBusy(what: string, error: unknown): never {
   throw error;
 }
 
-/** `retryTemporary` with the clock and the pauses of a store. */
+/** Calls `retryTemporary` with the store's clock and backoff. */
 export function retryCall<Result>(
   store: CoordinationStore,
   signal: AbortSignal | undefined,
@@ -92,7 +92,10 @@ export function retryCall<Result>(
   return retryTemporary(options, attempt, mayRetry);
 }
 
-/** As {@link retryCall}, for a watch. Its reader cannot tell an outage from silence, so a long one is reported. */
+/**
+ * Like {@link retryCall}, for a watch. Reports long outages, which the consumer could not tell from an absence of
+ * changes.
+ */
 export function retryWatch<Result>(
   store: CoordinationStore,
   signal: AbortSignal | undefined,
@@ -108,12 +111,12 @@ export function inBackground(store: CoordinationStore, signal: AbortSignal): Ret
   return { ...IN_BACKGROUND, clock: store.clock, signal, random: randomOf(store) };
 }
 
-/** The pause of a call after so many failures. @throws the reason of the signal */
+/** Sleeps for the backoff that follows the given number of failures. @throws the reason of the signal */
 export function pauseAfter(store: CoordinationStore, failures: number, signal: AbortSignal | undefined): Promise<void> {
   return pause(store.clock, backOffMs(IN_CALLS, failures, randomOf(store)), signal);
 }
 
-/** Begins again when the session of an attempt is lost: at once the first time, since a new session usually helps. */
+/** Retries an attempt whose session was lost. The first retry is immediate, since a new session usually helps. */
 export async function retryWhenLost<Result>(
   store: CoordinationStore,
   signal: AbortSignal | undefined,

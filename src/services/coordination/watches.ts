@@ -20,13 +20,13 @@ export interface ChangesAfter {
   readonly revision: bigint;
 }
 
-/** What is followed, and until when. */
+/** The parameters of a running watch. */
 interface Watch {
   readonly store: CoordinationStore;
   readonly engine: StoreEngine;
   readonly prefix: string;
   readonly signal: AbortSignal;
-  /** Gets outages that last. */
+  /** Receives the errors of prolonged outages. */
   readonly report: Report;
 }
 
@@ -39,12 +39,15 @@ export function revisionOf(change: StoreChange): bigint {
 
 const followed = /* @__PURE__ */ new WeakSet<WatchEvent>();
 
-/** Whether its watch has the next event at hand. A reader that makes a whole list of them can wait for that one. */
+/** Whether more events of the same batch follow. A consumer that rebuilds a list can then wait for the last one. */
 export function isFollowed(event: WatchEvent): boolean {
   return followed.has(event);
 }
 
-/** Changes that arrived together. The marked ones are copies, since an engine may give one object to several watches. */
+/**
+ * Marks all but the last change of a batch for {@link hasMoreInBatch}. Marks copies, since an engine may pass one
+ * object to several watches.
+ */
 function together(changes: readonly StoreChange[]): readonly StoreChange[] {
   return changes.map((change, at) => {
     if (at === changes.length - 1) return change;
@@ -54,13 +57,13 @@ function together(changes: readonly StoreChange[]): readonly StoreChange[] {
   });
 }
 
-/** Follows a prefix in the best way that the engine has. */
+/** Watches a prefix with the best mechanism that the engine supports. */
 export function eventsOf(watch: Watch): Events {
   if (watch.engine.changesAfter !== undefined) return replayed(watch);
   return watch.engine.subscribe === undefined ? polled(watch) : pushed(watch);
 }
 
-/** For an engine that remembers what happened after a revision: nothing is missed when an answer is lost. */
+/** Watches an engine that keeps a change history, so that a lost response loses no changes. */
 async function* replayed({ store, engine, prefix, signal, report }: Watch): Events {
   for (;;) {
     const listing = await retryWatch(store, signal, report, () => engine.list(prefix, signal));
@@ -74,7 +77,9 @@ async function* replayed({ store, engine, prefix, signal, report }: Watch): Even
   }
 }
 
-/** For an engine that does not tell what changed: compares listings. Several changes of a key may arrive as one. */
+/**
+ * Watches an engine that does not report changes, by comparing listings. Several changes of a key may arrive as one.
+ */
 async function* polled({ store, engine, prefix, signal, report }: Watch): Events {
   let known = await retryWatch(store, signal, report, () => engine.list(prefix, signal));
   let { cluster } = engine;
@@ -82,25 +87,26 @@ async function* polled({ store, engine, prefix, signal, report }: Watch): Events
   for (;;) {
     let attempts = 0;
     const listing = await retryWatch(store, signal, report, async () => {
-      // After a failure it looks at once: an engine that has lost its data would wait for a revision that is long over.
+      // After a failure, list immediately: an engine that has lost its data would wait for a revision far ahead of its
+      // own.
       if (attempts++ === 0) await engine.changed!(prefix, known, signal);
       signal.throwIfAborted();
       return engine.list(prefix, signal);
     });
-    const isReplaced = cluster !== undefined && cluster !== engine.cluster; // equal revisions say nothing then
+    const isReplaced = cluster !== undefined && cluster !== engine.cluster; // revisions of different clusters are not comparable
     cluster = engine.cluster;
     yield* isReplaced ? [{ type: 'resync', ...listing } as const] : together(changesBetween(known, listing));
     known = listing;
   }
 }
 
-/** What happened between two listings, in the order of revisions. */
+/** Returns the differences between two listings, in revision order. */
 function changesBetween(before: Listing, after: Listing): StoreChange[] {
   const old = new Map(before.entries.map((entry) => [entry.key, entry]));
   const puts: StoreChange[] = [];
   for (const entry of after.entries) {
     const known = old.get(entry.key);
-    // Servers that have lost their data give the same revisions again.
+    // Compare values too, because a server that has lost its data reuses revisions.
     if (known?.revision !== entry.revision || known.text !== entry.text) puts.push({ type: 'put', entry });
     old.delete(entry.key);
   }
@@ -109,7 +115,7 @@ function changesBetween(before: Listing, after: Listing): StoreChange[] {
   return [...puts, ...deletes];
 }
 
-/** For an engine that tells each change: a listing, what changed since, and another listing after each gap. */
+/** Watches an engine that pushes changes. Yields a listing, then each change, and a new listing after each gap. */
 async function* pushed(watch: Watch): Events {
   const { store, signal, report } = watch;
   for (let cuts = 0; ;) {
@@ -123,7 +129,7 @@ async function* pushed(watch: Watch): Events {
     } finally {
       end();
     }
-    if (changes.isCut) await pauseAfter(store, ++cuts, signal); // all clients may have been cut together
+    if (changes.isCut) await pauseAfter(store, ++cuts, signal); // all clients may have been disconnected at once
   }
 }
 
@@ -149,14 +155,14 @@ interface Subscription {
   readonly end: () => void;
 }
 
-/** How many changes wait for a slow reader. Then it gets a listing in their place. */
+/** How many changes are buffered for a slow consumer. On overflow, it gets a new listing instead. */
 const MOST_WAITING = 1024;
 
-/** Changes that wait for their reader. */
+/** Buffers pushed changes until the consumer reads them. */
 class Changes {
   /** Whether the engine has ended the subscription. */
   isCut = false;
-  /** `null` after a gap. */
+  /** The buffered changes, or `null` after a gap. */
   #waiting: StoreChange[] | null = [];
   readonly #pause: WakeablePause;
 

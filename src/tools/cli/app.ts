@@ -1,4 +1,4 @@
-/** How a command reaches one part of an app. */
+/** The parts of an app that a command can open. */
 import { qualifierIn } from '../../io/sql/locate.js';
 import type { Query } from '../../io/sql/query.js';
 import type { AppEngine } from '../../services/app/app.js';
@@ -17,7 +17,7 @@ import { FOR_ONE_COMMAND, LIMIT, requireTable } from './transactions/load.js';
 
 type PartName = 'store' | 'jobs' | 'streams' | 'transactions';
 
-/** Disposing of it closes all that was opened for it. */
+/** An open part of an app. Disposing of it closes the whole engine. */
 type OpenPart<Name extends PartName> = NonNullable<AppEngine[Name]> & AsyncDisposable;
 
 async function placeAt({ name, url }: AppUrl): Promise<MembersPlace | ServerPlace> {
@@ -26,7 +26,7 @@ async function placeAt({ name, url }: AppUrl): Promise<MembersPlace | ServerPlac
   throw wrong(`${name} is memory:, which no other process can reach; use sqlite:FILE or quorate://a=HOST:PORT`);
 }
 
-/** The members that a URL names. @throws UsageError */
+/** Returns the cluster members in an app URL. @throws UsageError */
 export async function membersAt(app: AppUrl): Promise<MembersPlace> {
   const place = await placeAt(app);
   if (place.engine === 'embedded') return place;
@@ -34,7 +34,11 @@ export async function membersAt(app: AppUrl): Promise<MembersPlace> {
   throw wrong(`this command needs members, as in quorate://a=HOST:PORT, but ${found}; use the tools of that engine`);
 }
 
-/** Opens a part of an app in a database or in Redis; `null` if the call names no such app. @throws UsageError */
+/**
+ * Opens a part of an app that runs on a database or Redis. Returns `null` if the command names no such app.
+ *
+ * @throws UsageError
+ */
 export async function partOnServer<Name extends PartName>(
   name: Name,
   { app }: Pick<StoreChoice, 'app'>,
@@ -47,7 +51,7 @@ export async function partOnServer<Name extends PartName>(
   return partOf(await openEngine(place, LIMIT), name);
 }
 
-/** Opening would create an empty app, also for a misspelt URL. */
+/** Throws unless the app's tables exist. Otherwise opening a misspelt URL would create an empty app. */
 async function requireApp(place: ServerPlace, { name }: AppUrl): Promise<void> {
   const { url, prefix, tls } = place;
   const { database, close } = await openPool(url, {
@@ -62,10 +66,10 @@ async function requireApp(place: ServerPlace, { name }: AppUrl): Promise<void> {
 }
 
 /**
- * Connects to a part on members, which may run an app.
+ * Connects to a part that is hosted by cluster members, within an app or standalone.
  *
- * @param connectAlone - for members that run the part in a group of its own
- * @throws as {@link findGroup}
+ * @param connectAlone - used if the members run the part in its own group
+ * @throws the errors of {@link findGroup}
  */
 export async function partOnMembers<Name extends PartName, Options extends ConnectStoreOptions>(
   name: Name,

@@ -3,7 +3,7 @@ import { journalKeysOf, KEY_OPTIONS, type JournalKeys } from './journal-keys.js'
 import { numberOf, parseOptions, shown, wrong } from './shell.js';
 import { appUrlOf, type AppUrl } from './store/choice.js';
 
-/** What was asked for. */
+/** A parsed `help`, `--version` or `journal` command. */
 export type Command =
   | { readonly type: 'help'; readonly topic: string | undefined; readonly json: boolean }
   | { readonly type: 'version'; readonly json: boolean }
@@ -11,27 +11,27 @@ export type Command =
   | BackupCommand
   | RestoreCommand;
 
-/** What `backup` was asked for. */
+/** The parsed arguments of `journal backup`. */
 interface BackupCommand {
   readonly type: 'backup';
   readonly directory: string;
   readonly target: string;
   readonly json: boolean;
   readonly acceptTruncated: boolean;
-  /** With `--every`: how often, how many to keep, and the keys to try them out with. */
+  /** With `--every`: the interval, how many backups to keep, and the keys for test restores. */
   readonly regularly: { readonly everyMs: number; readonly keep: number; readonly keys: JournalKeys | null } | null;
 }
 
-/** What `restore` was asked for. */
+/** The parsed arguments of `journal restore`. */
 export interface RestoreCommand {
   readonly type: 'restore';
   readonly backup: string;
   readonly target: string;
   readonly cluster: string;
-  /** With the keys of the backup, if it is encrypted; the new journals get the first one. */
+  /** The keys of an encrypted backup. The new journals are encrypted with the first key. */
   readonly keys: JournalKeys | null;
   readonly members: Readonly<Record<string, string | null>>;
-  /** Stands in place of `members`. */
+  /** If set, the members come from this URL instead of `members`. */
   readonly app?: AppUrl;
   readonly json: boolean;
 }
@@ -50,7 +50,7 @@ const OPTIONS = {
 
 type Values = ReturnType<typeof parseOptions<typeof OPTIONS>>['values'];
 
-/** Understands a command line. @throws UsageError */
+/** Parses a command line. @throws UsageError */
 export function parseCommand(args: readonly string[], environment: NodeJS.ProcessEnv = {}): Command {
   const { values, positionals } = parseOptions(args, OPTIONS);
   const json = values.json ?? false;
@@ -131,14 +131,17 @@ function newClusterOf(
   return { cluster, keys: journalKeysOf(values), members: Object.fromEntries(members) };
 }
 
-/** `false` for what no transport can dial: a host without a port, or with an impossible one. */
+/** Returns `false` for an address that no transport can dial: a host with a missing or invalid port. */
 function canBeReached(address: string): boolean {
   if (address === '' || address === 'localhost' || isIP(address.replace(/^\[|\]$/g, '')) !== 0) return false;
   const port = /^(?:\[.*\]|[\w.-]+):(\d*)$/.exec(address)?.[1];
   return port === undefined || (Number(port) >= 1 && Number(port) <= 65_535);
 }
 
-/** What is odd about a command, though it may be meant: a transport of one's own may have any addresses. */
+/**
+ * Returns warnings for addresses without a port. They are not errors, since a custom transport may use any address
+ * format.
+ */
 export function doubtsAbout({ members }: RestoreCommand): string[] {
   const names = Object.entries(members).filter(([, address]) => address !== null && /^[\w.-]+$/.test(address));
   return names.map(

@@ -7,15 +7,15 @@ import { appUrlOf, STORE_OPTIONS, storeChoice, warnOfIgnoredUrl, type StoreChoic
 import { connectionOf, given } from './store/connect.js';
 import { LIMIT, openDatabase, requireTable, schemaWith } from './transactions/load.js';
 
-/** How a call names an engine of jobs or streams. */
+/** The command-line options that select a job or stream engine. */
 export const ENGINE_OPTIONS = { ...STORE_OPTIONS, database: { type: 'string' }, prefix: { type: 'string' } } as const;
 
-/** Where an engine is: in a database, or on a server or members. */
+/** The location of an engine: a database, another server, or cluster members. */
 export type EnginePlace = { readonly database: string; readonly prefix: string | undefined } | StoreChoice;
 
 type Values = ReturnType<typeof parseOptions<typeof ENGINE_OPTIONS>>['values'];
 
-/** Options come before the environment. @throws UsageError */
+/** Determines the engine to use. Options take precedence over the environment. @throws UsageError */
 export function placeOf(values: Values, environment: NodeJS.ProcessEnv): EnginePlace {
   const options = (['member', 'database', 'store'] as const).filter((name) => values[name] !== undefined);
   const variables = ['QUORATE_MEMBERS', 'QUORATE_DATABASE', 'QUORATE_STORE'].filter((name) => environment[name]);
@@ -37,27 +37,27 @@ export function placeOf(values: Values, environment: NodeJS.ProcessEnv): EngineP
   return { database: values.database ?? environment['QUORATE_DATABASE']!, prefix: values.prefix };
 }
 
-/** Shorter, so that the error says why the members do not answer. */
+/** Shorter than the command's timeout, so that the error says why the members do not answer. */
 const CALL_MS = 4000;
 
 type Limited<Options> = Options & typeof LIMIT;
 
 /** How to open jobs, or streams, on each engine. */
 export interface Engines<Opened> {
-  /** What they keep, such as `queues`. */
+  /** The name of the stored items for messages, such as `queues`. */
   readonly kept: string;
-  /** The usual prefix in a database, and what follows it in the name of one table. */
+  /** The default table prefix, and the suffix of one table whose existence is checked. */
   readonly tables: readonly [prefix: string, table: string];
   readonly sql: (options: Limited<{ database: Database; prefix: string }>, schema?: string) => Opened;
-  /** `null` unless the call names an app on a server. */
+  /** Resolves with `null` unless the command names an app on a database or Redis. */
   readonly app: (choice: StoreChoice) => Promise<Opened | null>;
   readonly members: (options: Limited<ConnectStoreOptions>, choice: StoreChoice) => Promise<Opened>;
   readonly redis: (options: Limited<{ url: string; prefix?: string; tls?: EngineTlsOptions }>) => Promise<Opened>;
-  /** For any other `--store`. @throws UsageError */
+  /** Handles any other `--store` URL. @throws UsageError */
   readonly other: (url: string, limit: typeof LIMIT) => Promise<Opened>;
 }
 
-/** Opens the engine that a call names, for one command. @throws UsageError */
+/** Opens the selected engine, runs `use`, and closes the engine. @throws UsageError */
 export async function withEngine<Opened extends AsyncDisposable, Result>(
   at: EnginePlace,
   engines: Engines<Opened>,

@@ -114,7 +114,7 @@ ${APP}  --database URL              postgres://USER:PASSWORD@HOST/DATABASE, mysq
   --secret-file FILE          the secret that clients share with the members or nodes; repeat it during a rotation
 `;
 
-/** How a call names an engine of jobs or streams. */
+/** The help text for the options that select a job or stream engine. */
 const engineHelp = (
   group: string,
   prefix: string,
@@ -237,7 +237,7 @@ Exit codes: 0 success, 1 the command failed or found a problem, 2 invalid argume
 const TITLE = `quorate: operate clusters, keys, locks, transactions, jobs, streams, supervised programs and journals
 `;
 
-/** What explains a command. */
+/** The help sections of each command. */
 const TOPICS = new Map([
   ['cluster', [CLUSTER, STORE, GENERAL]],
   ['kv', [KEYS, STORE, GENERAL]],
@@ -251,7 +251,7 @@ const TOPICS = new Map([
   ['journal', [JOURNAL, GENERAL]],
 ]);
 
-/** What `--help` prints: all, or what is about one command. */
+/** Returns the help for one command, or the full help. */
 export function helpOf(command = ''): string {
   return (
     TOPICS.get(command) ?? [

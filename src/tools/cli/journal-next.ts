@@ -11,10 +11,10 @@ import { asText } from './terminal.js';
 
 const NO_ADDRESS = 'HOST:PORT';
 
-/** How to restore a backup, for people. */
+/** Returns instructions for restoring a backup. */
 export async function afterBackupText({ directory, cluster }: JournalReport): Promise<string> {
   await using backup = await openJournalBackup(directory);
-  const voters = await lastVoters(backup).catch(() => []); // encrypted, or of another protocol
+  const voters = await lastVoters(backup).catch(() => []); // fails if the backup is encrypted or from another protocol
   const members = voters.length === 0 ? [{ id: 'ID', address: NO_ADDRESS }] : voters;
   const name = nextName(cluster);
   const restore = line('journal', 'restore', directory, name, '--as-new-cluster', name, ...memberOptions(members));
@@ -23,13 +23,13 @@ export async function afterBackupText({ directory, cluster }: JournalReport): Pr
   return `\nIf the majority is lost for good, ${how}${keys}\n\n${restore}`;
 }
 
-/** `shop-2` after `shop`, and `shop-3` after that. */
+/** Suggests a new cluster name: `shop` becomes `shop-2`, and `shop-2` becomes `shop-3`. */
 function nextName(cluster: string): string {
   const [, stem = cluster, count = 1] = /^(.+)-(\d{1,6})$/.exec(cluster) ?? [];
   return `${stem}-${Number(count) + 1}`;
 }
 
-/** Who voted in the log that was written last. */
+/** Returns the voters of the latest configuration in a backup. */
 async function lastVoters(backup: Pick<Journal, 'replay'>): Promise<readonly Member[]> {
   let voters: readonly Member[] = [];
   for await (const item of backup.replay()) {
@@ -43,7 +43,7 @@ async function lastVoters(backup: Pick<Journal, 'replay'>): Promise<readonly Mem
   return voters;
 }
 
-/** How to start a cluster that was restored, for people. */
+/** Returns instructions for starting a restored cluster. */
 export function afterRestoreText(
   { cluster, members, keys }: RestoreCommand,
   directories: readonly string[],
@@ -56,7 +56,7 @@ export function afterRestoreText(
     const how = 'and start your app there with this QUORATE_URL. Add your secret or TLS to it. Clients need it too.';
     return `Move each directory to its server, ${how}\n\n  ${asText(url)}\n\nThe cluster serves once all members have started.\n${end}`;
   }
-  // `quorate cluster start` runs the store on Raft alone.
+  // `quorate cluster start` can run the store only on Raft.
   if (!groups.some(({ group, protocol }) => group === GROUP && protocol === undefined)) {
     const how = `start your program there with the option cluster: ${asText(JSON.stringify(cluster))}`;
     return `Move each journal to its server, and ${how}. Clients need that option too. The cluster serves once all members have started.\n${end}`;
@@ -76,7 +76,7 @@ function memberOptions(members: readonly Member[]): string[] {
   return members.flatMap(({ id, address }) => ['--member', address === null ? id : `${id}=${address}`]);
 }
 
-/** A command that can be pasted into a shell. */
+/** Formats a command, quoted so that it can be pasted into a shell. */
 function line(...words: readonly string[]): string {
   const quoted = words.map((word) => (/^[\w%+,./:=@-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`));
   return `  quorate ${quoted.map((word) => asText(word)).join(' ')}\n`;

@@ -27,10 +27,10 @@ import { untilSignal, type Streams } from './shell.js';
 import { asText } from './terminal.js';
 import { reportText, restoreText, UNVERIFIED } from './text.js';
 
-/** Prints what a command did: as data, or for people. */
+/** Prints a command's result as JSON or as text. */
 type Tell = (data: object, text: string) => void;
 
-/** Runs a command of `quorate journal`. Each prints what it did, and throws when it could not. */
+/** Runs a `quorate journal` command and prints its result. Throws on failure. */
 export async function runJournalCommand(
   command: Exclude<Command, { readonly type: 'help' | 'version' }>,
   { out, error }: Streams,
@@ -51,7 +51,7 @@ export async function runJournalCommand(
   if (command.acceptTruncated) return tellReport(await backUpTruncated(directory, target));
   if (regularly === null) return tellReport(await backupFileJournal(directory, target));
   const { everyMs, keep, keys } = regularly;
-  if (keys !== null) await readJournalKeys(keys); // a wrong file is told at once
+  if (keys !== null) await readJournalKeys(keys); // fail fast on a bad key file
   await backUpRegularly({
     ...{ directory, target, everyMs, keep, signal: untilSignal() },
     // Read each time, since the journal may get a new key meanwhile.
@@ -64,7 +64,7 @@ export async function runJournalCommand(
   });
 }
 
-/** Makes the journals of a new cluster from a backup. */
+/** Creates the journals of a new cluster from a backup. */
 async function restore(command: RestoreCommand, tell: Tell, layer: FileLayer): Promise<void> {
   await using backup = await openJournalBackup(command.backup);
   checkRestore(command, backup);
@@ -117,7 +117,7 @@ async function seed(
   });
 }
 
-/** A node id as one name of a path. */
+/** Escapes a node id for use as a directory name. */
 function directoryOf(node: string): string {
   return encodeURIComponent(node).replace(/^\.+$/, (dots) => '%2E'.repeat(dots.length));
 }

@@ -27,8 +27,8 @@ import { parseTransactionCommand, TRANSACTION_OPTIONS } from './transactions/arg
 import { runTransactionCommand } from './transactions/run.js';
 
 /**
- * Runs one command and resolves to its exit code: 0 as wished, 1 what was checked does not hold or could not be done,
- * 2 the call or its input is wrong.
+ * Runs one command and resolves to its exit code: 0 for success, 1 if the command failed or found a problem, 2 for
+ * invalid arguments or input.
  */
 export async function runCommand(args: readonly string[], given: Streams): Promise<number> {
   const streams = withoutControlCodes(given);
@@ -50,7 +50,7 @@ export async function runCommand(args: readonly string[], given: Streams): Promi
   }
 }
 
-/** The same call with its command first: options may stand before it. */
+/** Moves the command name to the front, since options may precede it. */
 function commandFirst(args: readonly string[]): readonly string[] {
   const options = {
     ...CLUSTER_OPTIONS,
@@ -66,7 +66,7 @@ function commandFirst(args: readonly string[]): readonly string[] {
   return [...args.slice(at, at + 1), ...args.slice(0, at), ...args.slice(at + 1)];
 }
 
-/** The file is as far from here in the sources as it is from the program that is built of them. */
+/** Reads the version from the package's `package.json`. */
 async function version(): Promise<string> {
   const text = await readTextFile(new URL(import.meta.resolve('quorate/package.json')));
   return (JSON.parse(text) as { readonly version: string }).version;
@@ -78,7 +78,7 @@ function fail(error: unknown, json: boolean, { out, error: tell }: Streams): num
   const message = isQuorateError(error) ? `${text} [${code}]` : text;
   const { path, offset } = Object(error) as { path?: unknown; offset?: unknown };
   const place = { path: typeof path === 'string' ? path : null, offset: typeof offset === 'number' ? offset : null };
-  tell(`quorate: ${message.replace(/\n(?! )/g, '\n  ')}\n`); // no value in it begins a line
+  tell(`quorate: ${message.replace(/\n(?! )/g, '\n  ')}\n`); // indent, so that no value in the message can start a line
   if (json) out(`${JSON.stringify({ ok: false, code, ...place, message })}\n`);
   if (isQuorateError(error)) return meaningOf(error).exit ?? 1;
   return error instanceof UsageError ? 2 : 1;

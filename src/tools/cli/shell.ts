@@ -16,23 +16,23 @@ export interface Streams {
   readonly closed?: AbortSignal | undefined;
 }
 
-/** Prints a result: as data, an object a line, or for people. */
+/** Prints a result, either as JSON with one object per line, or as text. */
 export type Tell = (data: readonly object[], text: string) => void;
 
-/** @param json - whether the call has `--json` */
+/** @param json - whether `--json` was passed */
 export function teller(json: boolean, { out }: Pick<Streams, 'out'>): Tell {
   return (data, text) => out(json ? data.map((one) => `${asText(JSON.stringify(one))}\n`).join('') : text);
 }
 
-/** The arguments are wrong. The message says which, and what is right. */
+/** Invalid command-line arguments. The message names the problem and the fix. */
 export class UsageError extends Error {}
 
-/** A {@link UsageError} that ends with where to find help. */
+/** Creates a {@link UsageError} that points to `--help`. */
 export function wrong(what: string): UsageError {
   return new UsageError(`${what}; see quorate --help`);
 }
 
-/** An argument as an error shows it: in quotes where it could not be seen, or would look like several. */
+/** Formats an argument for an error message. Quotes it if it is empty, or contains whitespace or control characters. */
 export function shown(argument: string): string {
   return /^[^\s\p{C}]+$/u.test(argument) ? argument : JSON.stringify(argument);
 }
@@ -41,7 +41,7 @@ type Parsed<Options extends ParseArgsConfig['options']> = ReturnType<
   typeof parseArgs<{ args: string[]; options: Options; allowPositionals: true }>
 >;
 
-/** Tells options from other arguments. @throws UsageError */
+/** Splits arguments into options and positionals. @throws UsageError */
 export function parseOptions<Options extends NonNullable<ParseArgsConfig['options']>>(
   args: readonly string[],
   options: Options,
@@ -49,12 +49,12 @@ export function parseOptions<Options extends NonNullable<ParseArgsConfig['option
   try {
     return parseArgs({ args: [...args], options, allowPositionals: true });
   } catch (error) {
-    // Node.js goes on with advice for arguments that begin with a dash.
+    // Drop the advice that Node.js appends about arguments that start with a dash.
     throw wrong((error as Error).message.replace(/\. To specify a positional[^]*$/, ''));
   }
 }
 
-/** The number that an option gives. @throws UsageError */
+/** Parses a numeric option and checks its range. @throws UsageError */
 export function numberOf(option: string, text: string, max: number, min = 0): number {
   const number = Number(text);
   if (text.trim() !== '' && number >= min && number <= max) return number;
@@ -62,10 +62,10 @@ export function numberOf(option: string, text: string, max: number, min = 0): nu
 }
 
 /**
- * A signal that aborts when the process is asked to end, with the name of the signal as its reason. The command then
- * stops in good order and chooses its exit code, which `stopOnSignals` would not let it do.
+ * Returns a signal that aborts on SIGINT, SIGTERM or SIGHUP, with that name as its reason. Unlike `stopOnSignals`, this
+ * lets the command choose its exit code after a graceful shutdown.
  *
- * @param also - ends the command too
+ * @param extra - another signal that ends the command
  */
 export function untilSignal(also?: AbortSignal): AbortSignal {
   const controller = new AbortController();

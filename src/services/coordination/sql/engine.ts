@@ -21,11 +21,11 @@ const MAX_READS = 32;
 /** How many sessions are opened or ended in one transaction. */
 const MAX_SESSIONS = 32;
 
-/** How many writes share a transaction, and the size of their values. */
+/** The limits on the writes per transaction and on the total size of their values. */
 const MAX_WRITES = 200;
 const MAX_WRITE_BYTES = 2 * 1024 ** 2;
 
-/** What a {@link SqlStoreEngine} is made with. */
+/** Options of {@link SqlStoreEngine}. */
 interface Settings {
   readonly prefix: string;
   readonly clock: Clock;
@@ -33,21 +33,21 @@ interface Settings {
   readonly pollMs?: number;
   /** @defaultValue 5000 */
   readonly callTimeoutMs?: number;
-  /** Gets `went-back`. @defaultValue none: lost writes are not reported */
+  /** Receives `went-back` errors. @defaultValue none: lost writes are not reported */
   readonly report?: Report;
   /** Wraps the creation of missing tables. */
   readonly aroundCreation?: (create: () => Promise<void>) => Promise<void>;
 }
 
-/** Opens or ends a session, under the lock of the writers and with a revision of its own. */
+/** Opens or ends a session. Runs under the global write lock, with its own revision. */
 interface SessionChange {
   readonly apply: (tables: StoreTables, revision: string) => Promise<unknown>;
 }
 
 /**
- * A store in three tables of any `Database`. Writers take turns, so a process has one transaction of writes under way,
- * and those that come meanwhile share the next. The same holds for opening and ending sessions.
- * The first call that meets an expired session ends it.
+ * A store in three tables of any `Database`. Writers are serialized, so a process keeps one write transaction in flight
+ * and batches new writes into the next. Opening and ending sessions are batched the same way. The first call that finds
+ * an expired session ends it.
  */
 export class SqlStoreEngine implements StoreEngine {
   readonly name: string;
@@ -56,7 +56,7 @@ export class SqlStoreEngine implements StoreEngine {
   readonly access: Access<StoreTables>;
   readonly #calls: EngineCalls;
   readonly #lookout: Lookout;
-  /** By schema, since each tenant's tables count by themselves. */
+  /** One detector per schema, since each tenant's tables have their own revisions. */
   readonly #revisions = new Map<string, Revisions>();
   readonly #report: Report;
   readonly #reads: Batch<Search & Call<Listing>>;
@@ -127,7 +127,10 @@ export class SqlStoreEngine implements StoreEngine {
     });
   }
 
-  /** Runs a transaction with `count` new revisions. They follow the clock, so only the one before them shows a loss. */
+  /**
+   * Runs a transaction with `count` new revisions. New revisions follow the clock, so only the previous revision can
+   * reveal a data loss.
+   */
   async #change<Result>(
     count: number,
     signal: AbortSignal,
@@ -150,7 +153,7 @@ export class SqlStoreEngine implements StoreEngine {
   }
 
   async get(key: string, signal?: AbortSignal): Promise<Entry | null> {
-    return (await this.#list([key, `${key}\u0001`], 1, signal)).entries[0] ?? null; // a NUL is in no key
+    return (await this.#list([key, `${key}\u0001`], 1, signal)).entries[0] ?? null; // keys never contain NUL, so this range is one key
   }
 
   sessionKeys(): Promise<readonly string[]> {

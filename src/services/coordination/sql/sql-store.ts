@@ -62,7 +62,7 @@ export function sqlStore(options: SqlStoreOptions): SqlStore {
   return sqlStoreOn(connections, { ...options, prefix }, (create) => createUnlessOtherStore(opening, create));
 }
 
-/** The same store on connections that other engines use too. */
+/** Like {@link sqlStore}, on connections shared with other engines. */
 export function sqlStoreOn(
   connections: Connections,
   options: Omit<SqlStoreOptions, 'database'> & { readonly prefix: string },

@@ -9,11 +9,11 @@ import { StoredEntry } from '../entry.js';
 import type { KeyRange } from '../key-range.js';
 import { USUAL_CAPS, type Listing } from '../store.js';
 
-/** The statements that create the tables of a store. That of the entries comes last. */
+/** The statements that create the tables of a store. The entries table is created last. */
 export function storeSchemaOf(dialect: SqlDialect, prefix: string): readonly string[] {
   const { name, text } = exactTypes(dialect, USUAL_CAPS.maxKeyBytes);
   return [
-    // Its one row is the lock of all writers.
+    // The single row of this table is the global write lock.
     ...creationOf(dialect, `${prefix}_head`, { columns: 'id integer NOT NULL PRIMARY KEY, revision bigint NOT NULL' }),
     ...creationOf(dialect, `${prefix}_sessions`, {
       columns: `id ${name} NOT NULL PRIMARY KEY, ends_at bigint NOT NULL`,
@@ -28,15 +28,15 @@ export function storeSchemaOf(dialect: SqlDialect, prefix: string): readonly str
 
 const toRevision = (value: unknown): bigint => BigInt(value as string | number);
 
-/** Asks for the first entries of a range. */
+/** A query for the first `limit` entries of a range. */
 export interface Search {
   readonly range: KeyRange;
   readonly limit: number;
 }
 
-/** The tables of a store by one connection. */
+/** Access to a store's tables over one connection. */
 export class StoreTables extends SqlSession<'head' | 'sessions' | 'entries'> {
-  /** A listing for each search, all of one moment. `isStale`: a session has expired, and its keys are still there. */
+  /** Runs all searches on one snapshot. `isStale` means that an expired session's keys have not been deleted yet. */
   async list(searches: readonly Search[]): Promise<{ readonly listings: Listing[]; readonly isStale: boolean }> {
     const expired = sql`SELECT count(*) FROM ${this.table('sessions')} WHERE ends_at <= ${this.now}`;
     const found = searches.map(
@@ -63,8 +63,8 @@ export class StoreTables extends SqlSession<'head' | 'sessions' | 'entries'> {
   }
 
   /**
-   * Takes the lock of the writers, ends the sessions that have expired, and returns the first of `count` new revisions. That is at least
-   * the time in microseconds, so it also grows across a restore.
+   * Takes the global write lock, ends expired sessions, and returns the first of `count` new revisions. A revision is
+   * at least the current time in microseconds, so revisions keep growing across a restore.
    */
   async begin(count = 1): Promise<bigint> {
     const further = count - 1;
@@ -79,20 +79,20 @@ export class StoreTables extends SqlSession<'head' | 'sessions' | 'entries'> {
     return toRevision(rows[0]!['revision']) - BigInt(further);
   }
 
-  /** A renewal that is under way may have come in time. */
+  /** Ends a session if it is still expired. Skips a locked row, since an in-flight renewal may have arrived in time. */
   async #expire(id: string): Promise<void> {
     const rows =
       await this.run`SELECT id FROM ${this.table('sessions')} WHERE id = ${id} AND ends_at <= ${this.now} ${this.lock('skip')}`;
     if (rows.length > 0) await this.end(id);
   }
 
-  /** Deletes a session with its keys. Follows `begin`. */
+  /** Deletes a session and its keys. Call `begin` first. */
   async end(id: string): Promise<void> {
     await this.run`DELETE FROM ${this.table('entries')} WHERE owner = ${id}`;
     await this.run`DELETE FROM ${this.table('sessions')} WHERE id = ${id}`;
   }
 
-  /** It does not wait for the writers, so that load cannot starve it. */
+  /** Extends a session without taking the write lock, so that write load cannot starve renewals. */
   async renew(id: string, ttlMs: number): Promise<boolean> {
     const isAlive = sql`AND ends_at > ${this.now}`;
     const update = sql`UPDATE ${this.table('sessions')} SET ends_at = ${this.now} + ${ttlMs} WHERE id = ${id} ${isAlive}`;
@@ -101,7 +101,7 @@ export class StoreTables extends SqlSession<'head' | 'sessions' | 'entries'> {
     return (await this.sessionsAmong([id], isAlive)).has(id);
   }
 
-  /** Those of the sessions that exist. */
+  /** Returns the subset of `ids` whose sessions exist. */
   async sessionsAmong(ids: readonly string[], condition = NOTHING): Promise<Set<string>> {
     const rows = await this.each(
       ids,
@@ -115,7 +115,7 @@ export class StoreTables extends SqlSession<'head' | 'sessions' | 'entries'> {
     return rows.map((row) => textOf(row['path']));
   }
 
-  /** The revisions of those keys that exist. */
+  /** Returns the revision of each key that exists. */
   async revisionsOf(keys: readonly string[]): Promise<Map<string, bigint>> {
     const rows = await this.each(
       keys,

@@ -4,19 +4,19 @@ import { onAbort, unlessAborted, type Deferred } from '../../../base/waiting/ind
 import { asUpkeep, isUpkeep } from '../../../io/client/engine-calls.js';
 import { isPermanent } from '../../../io/sql/errors.js';
 
-/** A call that waits to be sent with others. */
+/** A call that is waiting to be batched. */
 export interface Call<Result> {
   readonly signal: AbortSignal;
   readonly result: Deferred<Result>;
 }
 
 /**
- * Settles several calls by one request, which is aborted when the last caller has given up. Never rejects.
+ * Settles several calls with one request, which is aborted once all callers have aborted. Never rejects.
  *
  * If the database rejects the request, as for a value that it cannot store, each half of the calls is sent again, until
  * only those at fault fail. Any other failure goes to all calls, since the request may have taken effect.
  *
- * @param request - gets the calls that still wait, applies all or none, and returns a result for each
+ * @param request - receives the calls that are not aborted, applies all or none, and returns a result for each
  */
 export async function sendTogether<Result, Details>(
   all: readonly (Call<Result> & Details)[],
@@ -38,7 +38,7 @@ export async function sendTogether<Result, Details>(
   for (const end of unwatch) end();
 }
 
-/** A signal that aborts once all of these have, and the functions that stop watching them. */
+/** Returns a signal that aborts once all `signals` have aborted, and the functions that remove its listeners. */
 function signalOfAll(signals: readonly AbortSignal[]): [AbortSignal, readonly Cancel[]] {
   if (signals.length === 1) return [signals[0]!, []];
   const all = new AbortController();

@@ -9,11 +9,11 @@ export interface Write {
   readonly key: string;
   readonly base64: string | null;
   readonly conditions: PutConditions;
-  /** Aborts when the caller has given up. */
+  /** Aborts when the call is cancelled or times out. */
   readonly signal: AbortSignal;
 }
 
-/** The revision of a write; `null` if it was left out; or why it was refused. */
+/** The write's revision, `null` if it was skipped, or the error that rejected it. */
 export type Written = bigint | null | Error;
 
 /** Rolls back a transaction in which no write applied, so that it neither waits for the disk nor wakes watches. */
@@ -27,11 +27,11 @@ export class NothingWritten extends Error {
 }
 
 /**
- * Applies writes in one transaction as if they ran one after another, each with its own revision. Leaves out writes that
- * were given up, and deletes of missing keys.
+ * Applies writes in one transaction as if they ran one after another, each with its own revision. Skips aborted writes
+ * and deletes of missing keys.
  *
  * @param first - the result of `tables.begin`
- * @throws NothingWritten
+ * @throws NothingWrittenError
  */
 export async function applyWrites(
   tables: StoreTables,

@@ -9,21 +9,24 @@ import { adaptDriver } from './driver.js';
 import { AUTH_FAILED, errorOf, SESSION_EXPIRED, UNEXPECTED, wrongServerError } from './errors.js';
 import type { Client, Done, ZooKeeperPackage } from './load.js';
 
-/** What a {@link Connection} is made with. */
+/** Options of {@link Connection}. */
 export interface ConnectionOptions {
   readonly library: ZooKeeperPackage;
-  /** With commas between them. */
+  /** A comma-separated list of servers. */
   readonly servers: string;
   readonly user: User | null;
   readonly tls: EngineTls | null;
   readonly ttlMs: number;
-  /** Whether locks depend on the session: then it lives by the requests of its owner alone, and its loss is `session-lost`. */
+  /**
+   * Whether the session owns locks. If so, only explicit requests keep it alive, not pings, and its expiry is a
+   * `session-lost` error.
+   */
   readonly isOwner: boolean;
-  /** Gets what fails outside of calls. */
+  /** Receives errors that occur outside of calls. */
   readonly report: Report;
 }
 
-/** A session at ZooKeeper, with the connection that carries it at the time. */
+/** A ZooKeeper session and its current connection. */
 export class Connection {
   readonly #client: Client;
   readonly #library: ZooKeeperPackage;
@@ -32,13 +35,13 @@ export class Connection {
   #refusal: Error | undefined;
 
   constructor({ library, servers, user, tls, ttlMs, isOwner, report }: ConnectionOptions) {
-    const client = library.createClient(servers, { sessionTimeout: ttlMs, spinDelay: 200 }); // it takes a random part
+    const client = library.createClient(servers, { sessionTimeout: ttlMs, spinDelay: 200 }); // the package adds jitter to this delay
     this.#client = client;
     this.#library = library;
     this.#isOwner = isOwner;
-    client.setMaxListeners(0); // each call that waits for a connection is one
+    client.setMaxListeners(0); // each call that waits for a connection adds a listener
     if (user !== null) client.addAuthInfo('digest', Buffer.from(`${user.name}:${user.password}`));
-    if (isOwner) client.connectionManager.onSocketTimeout = () => {}; // it would send pings
+    if (isOwner) client.connectionManager.onSocketTimeout = () => {}; // disable automatic pings
     adaptDriver(client.connectionManager, {
       tls,
       report,
@@ -54,17 +57,17 @@ export class Connection {
     client.connect();
   }
 
-  /** Aborts when the session is over, with the error that says why. */
+  /** Aborts when the session ends, with the cause as its reason. */
   get over(): AbortSignal {
     return this.#over.signal;
   }
 
-  /** Why the last attempt to connect has failed, while there is no connection. */
+  /** The error of the last connection attempt, while disconnected. */
   get refusal(): Error | undefined {
     return this.#refusal;
   }
 
-  /** Calls a function each time when the connection was lost or is there again. */
+  /** Calls `listener` on each disconnect and reconnect. */
   onChange(listener: () => void): void {
     this.#client.on('state', listener);
   }
@@ -80,7 +83,7 @@ export class Connection {
   }
 
   /**
-   * Sends a request as soon as there is a connection. Resolves with `null` when the nodes are not as the request expects them.
+   * Sends a request as soon as there is a connection. Resolves with `null` if the znodes are not in the expected state.
    *
    * @throws QuorateError; the reason of the signal
    */
@@ -90,7 +93,7 @@ export class Connection {
   ): Promise<Results | null> {
     await this.connected(signal);
     const unwatch = onAbort(signal, () => {
-      // The package notices no connection that is silent. A new one may lead to a server that answers.
+      // The package does not detect an unresponsive connection. Reconnecting may reach a working server.
       if (isQuorateError(signal.reason, 'timeout')) this.#client.connectionManager.socket?.destroy();
     });
     return new Promise((resolve, reject) => {
@@ -103,7 +106,10 @@ export class Connection {
     });
   }
 
-  /** Waits for a connection. What is sent without one would wait in the package, and perhaps happen long after the call has ended. */
+  /**
+   * Waits for a connection. The package would queue a request sent while disconnected, and might run it long after the
+   * call has ended.
+   */
   async connected(signal: AbortSignal): Promise<void> {
     for (;;) {
       signal.throwIfAborted();
@@ -114,13 +120,16 @@ export class Connection {
     }
   }
 
-  /** Gives up a session that finds no server: one that has lost data refuses for ever those that have seen more than it has. */
+  /**
+   * Abandons a session that cannot reconnect. A server that has lost data permanently rejects clients that have seen
+   * newer data.
+   */
   abandon(): void {
-    if (this.#isConnected || /^0*$/.test(this.id)) return; // one that never began is refused by none
+    if (this.#isConnected || /^0*$/.test(this.id)) return; // a session that never started is not rejected
     this.#end(errorOf(SESSION_EXPIRED, this.#isOwner));
   }
 
-  /** The package notices a little later that a connection has ended. */
+  /** Also checks the socket, because the package notices a closed connection late. */
   get #isConnected(): boolean {
     const { socket } = this.#client.connectionManager;
     return this.#client.getState() === this.#library.State.SYNC_CONNECTED && socket?.destroyed !== true;
@@ -141,7 +150,7 @@ export class Connection {
   #end(reason: unknown): void {
     if (this.over.aborted) return;
     this.#over.abort(reason);
-    this.#client.close(); // otherwise the package connects again
+    this.#client.close(); // otherwise the package reconnects
     this.#client.connectionManager.socket?.destroy();
   }
 }

@@ -20,10 +20,10 @@ export interface DriverOptions {
   readonly report: Report;
 }
 
-/** How long a server may take to open a session or to find it again, in milliseconds. */
+/** How long a server may take to open or resume a session, in milliseconds. */
 const WELCOME_MS = 2000;
 
-/** Longer answers are not of ZooKeeper: other protocols begin with letters. */
+/** A larger length prefix means that the server is not ZooKeeper: text protocols start with letters. */
 const MAX_ANSWER_BYTES = 0x1000_0000;
 
 /** States of a {@link ConnectionManager}. */
@@ -33,13 +33,16 @@ const CONNECTED = 2;
 const NO_SESSION =
   'the connection ended without a session; check that ZooKeeper has a leader, that maxClientCnxns is not reached, and whether this port needs tls';
 
-/** Gives a client of the package what it lacks: TLS, a clean start of each connection, and errors in place of exceptions. */
+/**
+ * Patches the package's client to add TLS, reset state on each connection, and report errors instead of throwing them.
+ */
 export function adaptDriver(manager: ConnectionManager, options: DriverOptions): void {
   manager.connect = () => {
     manager.setState(CONNECTING);
     manager.findNextServer((address) => void (manager.state === CONNECTING && open(manager, address, options)));
   };
-  // It would name all its watches in one request, which may be too large. Waiters look again after each new connection.
+  // The package would restore all watches in one request, which may be too large. Instead, waiters re-read after each
+  // reconnect.
   manager.watcherManager.isEmpty = () => true;
   guardReading(manager, options);
 }
@@ -48,9 +51,9 @@ function open(manager: ConnectionManager, address: Address, { tls, isConnected, 
   const socket = socketTo(address, tls);
   let why = NO_SESSION;
   manager.socket = socket;
-  manager.pendingBuffer = null; // half of an answer on the connection before
+  manager.pendingBuffer = null; // drop any partial response from the previous connection
   socket.setNoDelay();
-  // A server that is just starting takes the connection and never answers.
+  // A server that is still starting accepts the connection but never responds.
   socket.setTimeout(WELCOME_MS, () => void (isConnected() || socket.destroy()));
   socket.on(tls === null ? 'connect' : 'secureConnect', () => manager.onSocketConnected());
   socket.on('data', (data: Buffer) => manager.onSocketData(data));
@@ -58,7 +61,8 @@ function open(manager: ConnectionManager, address: Address, { tls, isConnected, 
   socket.on('error', (error) => void (why = reasonOf(error)));
   socket.on('close', () => {
     if (manager.state !== CONNECTED) onRefused(new Error(`${address.host}:${address.port}: ${why}`));
-    // They would go out on the next connection: after their calls have ended, and before the password.
+    // Fail unsent requests. Otherwise they would go out on the next connection, after their calls have ended and before
+    // authentication.
     for (let unsent; (unsent = manager.packetQueue.shift()) !== undefined;) {
       unsent.callback(failure(CONNECTION_LOSS, 'the connection was lost'));
     }
@@ -72,7 +76,10 @@ function socketTo({ host, port }: Address, tls: EngineTls | null): Socket {
   return connectTls({ ...address, ...(isIP(host) === 0 && { servername: host }), ...tls, rejectUnauthorized: true });
 }
 
-/** The package throws where no caller can catch it: at bytes that are not of ZooKeeper, and at errors that came after ZooKeeper 3.4. */
+/**
+ * Catches exceptions that the package throws from its socket handler: on non-ZooKeeper data, and on error codes newer
+ * than ZooKeeper 3.4.
+ */
 function guardReading(manager: ConnectionManager, { onWrongServer, report }: DriverOptions): void {
   const read = manager.onSocketData;
   manager.onSocketData = (data) => {

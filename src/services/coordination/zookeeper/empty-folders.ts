@@ -3,28 +3,32 @@ import type { Stat } from './load.js';
 import type { Nodes } from './nodes.js';
 
 /*
- * The version of a folder tells a key from an earlier one with the same name, and it begins again when the folder is removed. So a write
- * that has looked before the removal could take a new key for the one that it has seen. A folder goes only when that does no harm.
+ * A folder's version distinguishes a key from an earlier key with the same name, but it resets when the folder is
+ * removed. A write that read before the removal could then mistake a new key for the one that it saw. So a folder is
+ * removed only when that is harmless.
  */
 
-/** The folders of recipes whose keys are never used again, or only need to be there: places in queues, and the timetable of tasks. */
+/** Matches folders whose keys are never reused, or matter only by existing: lock queue tickets and task reminders. */
 const DISPOSABLE = /^(?:(?:locks|read-write-locks|elections|semaphores)\/[^/]+|tasks\/[^/]+\/due\/\d+)\//;
 
-/** No write has looked so long ago, in milliseconds: its call and its session would be over. */
+/**
+ * The idle time after which no write can still rely on a folder's version, in milliseconds: its call and session would
+ * have timed out.
+ */
 const UNUSED_MS = 3_600_000;
 
 /** The data of a folder that was found empty. The next key in it removes the mark. */
 const MARK = Buffer.from('empty');
 
-/** Whether a folder may go with its last key. */
+/** Whether a folder may be removed as soon as it is empty. */
 export function isDisposable(folder: string): boolean {
   return DISPOSABLE.test(folder);
 }
 
 /**
- * Removes a folder that was found empty; or marks it, so that a later listing removes it.
+ * Removes an empty folder, or marks it so that a later listing removes it.
  *
- * @param now - a node that was just written, which has the time of the leader
+ * @param now - the stat of a znode that was just written, which carries the leader's time
  */
 export async function tidy(
   nodes: Nodes,

@@ -19,30 +19,32 @@ import { split, type Paths } from './paths.js';
 import { Predecessors } from './predecessors.js';
 import { Renewals } from './renewals.js';
 
-/** What a {@link ZooKeeperEngine} is made with. */
+/** Options of {@link ZooKeeperEngine}. */
 export interface ZooKeeperEngineOptions
   extends Omit<ConnectionOptions, 'ttlMs' | 'isOwner' | 'report'>, ServerSettings {
   readonly paths: Paths;
 }
 
-/** The session of the connection that no lock depends on, in milliseconds. ZooKeeper shortens it to 20 ticks. */
+/**
+ * The session timeout of the shared connection, which owns no locks, in milliseconds. ZooKeeper caps it at 20 ticks.
+ */
 const CONNECTION_TTL_MS = 30_000;
 
-/** How long a watch trusts that it is told of changes, in milliseconds. */
+/** How long a watch relies on notifications before it re-reads, in milliseconds. */
 const LOOK_AGAIN_MS = 60_000;
 
-/** The session of nodes that have none. */
+/** The `ephemeralOwner` of persistent znodes. */
 const NOBODY = '0'.repeat(16);
 
-/** A key as it was found: its node and the one above. */
+/** The stats of a key's parent znode and of its own znode. */
 type Found = readonly [folder: Stat | null, value: Stat | null];
 
 /** A write to a key. */
 interface Write extends WriteConditions {
   readonly key: string;
-  /** Whether it only makes sense when the key is there. */
+  /** Whether this is a deletion, which does nothing if the key is missing. */
   readonly isDeletion: boolean;
-  /** Adds it to a transaction, by what is there. */
+  /** Adds the write's operations to a transaction, based on the current znodes. */
   readonly add: (transaction: Transaction, found: Found) => Transaction;
 }
 
@@ -57,7 +59,7 @@ export class ZooKeeperEngine implements StoreEngine {
   readonly name = 'ZooKeeper';
   readonly caps: StoreCapabilities = {
     ...USUAL_CAPS,
-    maxValueBytes: 1_000_000, // of a request of 1 MiB, which has the path, too
+    maxValueBytes: 1_000_000, // a request is limited to 1 MiB, including the path
   };
   readonly clock: Clock;
   readonly #options: ZooKeeperEngineOptions;
@@ -65,7 +67,7 @@ export class ZooKeeperEngine implements StoreEngine {
   readonly #access: AccessList;
   readonly #calls: EngineCalls;
   readonly #waiters = new Set<Waiter>();
-  /** Given with each request: the package keeps the same function once for a node, however often it is given. */
+  /** One watcher for all requests, because the package registers the same function only once per znode. */
   readonly #watcher: Watcher = ({ path }) => {
     for (const { paths, pause } of this.#waiters) if (paths.has(path)) pause.wake();
   };
@@ -86,7 +88,10 @@ export class ZooKeeperEngine implements StoreEngine {
     this.#connection = this.#connect();
   }
 
-  /** ZooKeeper has no name for a cluster. The time when the store was created changes when the servers lose their data. */
+  /**
+   * ZooKeeper has no cluster id. The store's creation time serves as one, since it changes when the servers lose their
+   * data.
+   */
   get cluster(): string | undefined {
     return this.#cluster;
   }
@@ -98,7 +103,7 @@ export class ZooKeeperEngine implements StoreEngine {
     return connection;
   }
 
-  /** Does something with the connection that no lock depends on. When its session is over there is another one. */
+  /** Runs an action on `owner`, or else on the shared connection, which is replaced when its session expires. */
   #run<Result>(
     given: AbortSignal | undefined,
     action: (nodes: Nodes) => Promise<Result>,
@@ -109,7 +114,7 @@ export class ZooKeeperEngine implements StoreEngine {
     );
   }
 
-  /** A timeout says why there was no connection. */
+  /** Runs a call, and adds the last connection error to a timeout. */
   async #call<Result>(
     given: AbortSignal | undefined,
     owner: Connection | undefined,
@@ -160,7 +165,7 @@ export class ZooKeeperEngine implements StoreEngine {
     const renewals = new Renewals(connection.ttlMs, openedAt);
     const renew = async (signal: AbortSignal): Promise<boolean> => {
       const sentAt = clock.now();
-      const now = await new Nodes(connection, signal).write(this.#paths.now, EMPTY, -1); // a follower that is cut off answers reads
+      const now = await new Nodes(connection, signal).write(this.#paths.now, EMPTY, -1); // must be a write: a partitioned follower still serves reads
       if (now?.czxid.equals(czxid) !== true) abandon(new SessionLostError('the root node of the store was deleted'));
       renewals.add({ sentAt, answeredAt: clock.now() });
       return true;
@@ -176,9 +181,10 @@ export class ZooKeeperEngine implements StoreEngine {
   }
 
   /**
-   * Reads are answered by any server, which may be behind. A write takes it up to the present, and what is sent after it waits for it.
+   * Makes later reads current. Any server may serve a stale read, but a write makes it catch up, and later requests
+   * wait for that write.
    *
-   * @returns the node that was written, which has the revision of the store
+   * @returns the stat of the written znode, which has the store's revision
    */
   async #sync(nodes: Nodes): Promise<Stat> {
     const { now } = this.#paths;
@@ -207,13 +213,14 @@ export class ZooKeeperEngine implements StoreEngine {
     const path = this.#paths.value(key);
     const data = typeof value === 'string' ? Buffer.from(value) : Buffer.from(value);
     const add = (transaction: Transaction, [folder, found]: Found): Transaction => {
-      // The same node, so the same session. Its data may have changed: writes without a condition do not wait for each other.
+      // An unchanged folder version proves that the znode, and so its session, is the same. Its data may have changed:
+      // unconditional writes do not conflict.
       if (found?.ephemeralOwner.toString('hex') === session)
         return transaction.check(this.#paths.folder(key), folder!.version).setData(path, data, -1);
-      if (found !== null) transaction.remove(path, -1); // nodes keep their session for life
+      if (found !== null) transaction.remove(path, -1); // a znode's session cannot be changed
       return transaction
         .create(path, EMPTY, this.#access, mode)
-        .setData(path, data, -1) // only the answer to this has the revision
+        .setData(path, data, -1) // only the response to setData includes the revision
         .setData(this.#paths.folder(key), EMPTY, -1);
     };
     const write = { ...conditions, key, isDeletion: false, add };
@@ -228,9 +235,10 @@ export class ZooKeeperEngine implements StoreEngine {
   }
 
   /**
-   * Writes if what it depends on has not changed since it looked, and looks again otherwise. Refuses only by what is there at present.
+   * Reads, then writes on the condition that nothing has changed, and retries otherwise. Rejects only on the basis of a
+   * synced read.
    *
-   * @returns the revision; `null` when there was nothing to delete
+   * @returns the revision, or `null` if there was nothing to delete
    */
   async #write(nodes: Nodes, write: Write): Promise<bigint | null> {
     const { key, guard, ifRevision, isDeletion, add } = write;
@@ -253,7 +261,7 @@ export class ZooKeeperEngine implements StoreEngine {
       }
       const missing = folder === null ? await nodes.missing(this.#paths.folder(key)) : [];
       const revision = await nodes.commit((transaction) => {
-        // Together with the key, since a listing may remove a folder that is empty.
+        // Create folders in the same transaction as the key, since a listing may remove an empty folder.
         for (const path of missing) transaction.create(path, EMPTY, this.#access, PERSISTENT);
         if (lock !== null) this.#require(transaction, guard!.key, lock);
         if (value !== null && ifRevision !== undefined) this.#require(transaction, key, target);
@@ -265,7 +273,7 @@ export class ZooKeeperEngine implements StoreEngine {
     }
   }
 
-  /** Removes the folders above a key that was deleted, as far as they are empty and may go. */
+  /** Removes the ancestors of a deleted key, as long as they are empty and disposable. */
   async #removeFolders(nodes: Nodes, key: string): Promise<void> {
     for (let { folder } = split(key); isDisposable(folder); { folder } = split(folder.slice(0, -1))) {
       const removed = await nodes.remove(this.#paths.folder(folder), -1).catch(unlessAway(this.#options.report));
@@ -273,7 +281,7 @@ export class ZooKeeperEngine implements StoreEngine {
     }
   }
 
-  /** Looks again if the key was created between the two requests. */
+  /** Reads the stats of a key and its folder. Retries if the key was created between the two requests. */
   async #find(nodes: Nodes, key: string): Promise<Found> {
     for (;;) {
       const found = await Promise.all([nodes.stat(this.#paths.folder(key)), nodes.stat(this.#paths.value(key))]);
@@ -282,7 +290,10 @@ export class ZooKeeperEngine implements StoreEngine {
     }
   }
 
-  /** The versions of a node begin again when it is deleted and created; that of its folder tells such nodes apart. */
+  /**
+   * Adds a check that a key is unchanged. A recreated znode restarts its version, so the folder's version is checked
+   * too.
+   */
   #require(transaction: Transaction, key: string, [folder, value]: Found): void {
     transaction.check(this.#paths.folder(key), folder!.version).check(this.#paths.value(key), value!.version);
   }
@@ -330,7 +341,7 @@ export class ZooKeeperEngine implements StoreEngine {
     while (!(await this.#watch(over, isGone)));
   }
 
-  /** Looks, and waits for a change if that is not enough. @returns whether it was */
+  /** Runs `check`, and waits for a change if it returns `false`. @returns the result of `check` */
   async #watch(over: AbortSignal, look: (waiter: Waiter) => Promise<boolean>): Promise<boolean> {
     const waiter = { paths: new Set<string>(), pause: new WakeablePause(this.clock) };
     this.#waiters.add(waiter);

@@ -2,19 +2,19 @@ import { QuorateError } from '../../../base/core/errors.js';
 import { unavailableError } from '../../../io/client/errors.js';
 import { SessionLostError } from '../errors.js';
 
-/** Codes of ZooKeeper: the nodes are not as a request expects them. */
+/** The ZooKeeper codes that mean that the znodes were not in the expected state. */
 export const UNEXPECTED: readonly unknown[] = [-101, -103, -110, -111]; // no node, bad version, node exists, not empty
 
-/** The code of ZooKeeper for a request without an answer. */
+/** ZooKeeper's code for a request that got no response. */
 export const CONNECTION_LOSS = -4;
-/** The code of ZooKeeper for a session that it has ended. */
+/** ZooKeeper's code for an expired session. */
 export const SESSION_EXPIRED = -112;
-/** The code of ZooKeeper for credentials that it refuses. */
+/** ZooKeeper's code for rejected credentials. */
 export const AUTH_FAILED = -115;
 
 const RIGHTS = 'check username and password, and that the user may create, delete, read and write below root';
 
-/** By code: what ZooKeeper calls it, what it is for a store, and what to do. Nothing was written. */
+/** Maps ZooKeeper codes to their name, a store error code and a remedy. All of them mean that nothing was written. */
 const REFUSALS: Readonly<Record<number, readonly [name: string, code: QuorateError['code'], remedy: string]>> = {
   [-6]: ['Unimplemented', 'not-supported', 'use ZooKeeper 3.4 or newer'],
   [-8]: ['BadArguments', 'not-supported', 'check root'],
@@ -33,7 +33,7 @@ const REFUSALS: Readonly<Record<number, readonly [name: string, code: QuorateErr
   [-127]: ['ThrottledOp', 'unavailable', 'try again later'],
 };
 
-/** What a code of ZooKeeper is for a store. @param isOwner - whether locks depend on the session */
+/** Converts a ZooKeeper code to a store error. @param isOwner - whether locks depend on the session */
 export function errorOf(code: number | undefined, isOwner: boolean, cause?: Error): QuorateError {
   const refusal = REFUSALS[code ?? 0];
   if (refusal !== undefined) {
@@ -45,7 +45,7 @@ export function errorOf(code: number | undefined, isOwner: boolean, cause?: Erro
   return unavailableError('ZooKeeper', 'the connection was down until its session expired', { cause });
 }
 
-/** The error for bytes that are not of ZooKeeper. */
+/** The error for a response that did not come from ZooKeeper. */
 export function wrongServerError(servers: string): QuorateError {
   const remedy = 'check the servers: ZooKeeper takes clients at port 2181 by default; its secureClientPort needs tls';
   return new QuorateError('wrong-server', `one of ${servers} is not ZooKeeper; ${remedy}`);

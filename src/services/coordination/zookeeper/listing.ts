@@ -5,17 +5,17 @@ import type { Stat, Watcher } from './load.js';
 import { EMPTY, revisionOf, type Nodes } from './nodes.js';
 import { readName, split, type Paths } from './paths.js';
 
-/** What reads keys. */
+/** The context for reading keys. */
 export interface Reader {
   readonly nodes: Nodes;
   readonly paths: Paths;
-  /** Gets each path that is read, and gives what is told of its next change. */
+  /** Called with each path that is read. Returns the watcher to notify of its next change. */
   readonly watch?: ((path: string) => Watcher) | undefined;
   /** The keys that a listing reads. @defaultValue all */
   readonly only?: ReadonlySet<string> | undefined;
 }
 
-/** A key or a folder that is not read yet. A folder ends with a slash, so that it is sorted as the keys in it. */
+/** A key or folder that has not been read yet. A folder ends with a slash, so that it sorts like the keys inside it. */
 interface Child {
   readonly key: string;
   readonly isFolder: boolean;
@@ -24,7 +24,7 @@ interface Child {
 /** How many requests a listing sends at once: other calls wait behind them. */
 const AT_ONCE = 256;
 
-/** What is stored under a key; `null` for nothing. */
+/** Reads the entry of a key, or `null` if it does not exist. */
 export async function readEntry({ nodes, paths, watch }: Reader, key: string): Promise<Entry | null> {
   const path = paths.value(key);
   const answer = await nodes.read(path, watch?.(path));
@@ -32,10 +32,10 @@ export async function readEntry({ nodes, paths, watch }: Reader, key: string): P
 }
 
 /**
- * The first entries under a prefix. Goes through the tree in the order of keys, so that its requests follow the limit, and tidies
- * the empty folders that it meets.
+ * Lists the first entries under a prefix. Walks the tree in key order, so that the number of requests depends on the
+ * limit, and cleans up empty folders on the way.
  *
- * @param now - a node that was just written
+ * @param now - the stat of a znode that was just written
  */
 export async function listEntries(reader: Reader, prefix: string, limit: number, now: Stat): Promise<Listing> {
   const entries: Entry[] = [];
@@ -50,7 +50,7 @@ export async function listEntries(reader: Reader, prefix: string, limit: number,
   };
   while (stack.length > 0 && entries.length < limit) {
     const needed = limit - entries.length;
-    // Where many folders were empty, more will be.
+    // Read further ahead after empty folders, since more are likely to follow.
     const next = stack.splice(-Math.min(needed + emptied, AT_ONCE)).reverse();
     const firstFolder = next.findIndex(({ isFolder }) => isFolder);
     const keys = next.splice(0, Math.min(firstFolder < 0 ? next.length : firstFolder, needed));
@@ -65,7 +65,7 @@ export async function listEntries(reader: Reader, prefix: string, limit: number,
   return { entries, revision };
 }
 
-/** The keys and folders that begin with a prefix and are in its folder, in order. */
+/** Lists the direct children of a prefix's folder that start with the prefix, in order. */
 async function childrenOf(
   { nodes, paths, watch }: Reader,
   prefix: string,
@@ -74,7 +74,7 @@ async function childrenOf(
   const path = paths.folder(folder);
   const watcher = watch?.(path);
   let answer = await nodes.children(path, watcher);
-  // It is created with its first key, which may happen between the two requests.
+  // The folder is created with its first key, which may happen between the two requests.
   while (answer === null && watcher !== undefined && (await nodes.stat(path, watcher)) !== null) {
     answer = await nodes.children(path, watcher);
   }

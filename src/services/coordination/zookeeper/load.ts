@@ -3,7 +3,7 @@ import type { EventEmitter } from 'node:events';
 import type { Socket } from 'node:net';
 import { notLoaded } from '../../../base/core/optional-package.js';
 
-/** The package `node-zookeeper-client`, as far as it is used: it brings no types. */
+/** Types for the parts of `node-zookeeper-client` that are used. The package ships none. */
 export interface ZooKeeperPackage {
   createClient(servers: string, options: { readonly sessionTimeout: number; readonly spinDelay: number }): Client;
   readonly ACL: { readonly OPEN_ACL_UNSAFE: AccessList; readonly CREATOR_ALL_ACL: AccessList };
@@ -11,35 +11,35 @@ export interface ZooKeeperPackage {
   readonly State: { readonly SYNC_CONNECTED: object; readonly EXPIRED: object; readonly AUTH_FAILED: object };
 }
 
-/** Who may use a node. */
+/** The ACL of a znode. */
 export type AccessList = readonly object[];
 
-/** What ZooKeeper says of a node. Numbers of 64 bits are buffers. */
+/** The metadata of a znode. 64-bit numbers are buffers. */
 export interface Stat {
   readonly mzxid: Buffer;
-  /** When its data was last written, by the clock of the leader. */
+  /** When the data was last written, by the leader's clock. */
   readonly mtime: Buffer;
-  /** The revision of its creation, and of the last change of its children. */
+  /** The zxid of the znode's creation. `pzxid` is that of the last change to its children. */
   readonly czxid: Buffer;
   readonly pzxid: Buffer;
   readonly ctime: Buffer;
   readonly version: number;
   readonly dataLength: number;
   readonly numChildren: number;
-  /** The session that the node lives with; 0 for none. */
+  /** The session that owns an ephemeral znode, or 0. */
   readonly ephemeralOwner: Buffer;
 }
 
-/** An error of the package, with a code of ZooKeeper. */
+/** An error from the package, with a ZooKeeper error code. */
 export type Failure = Error & { readonly code?: number };
 
-/** Gets the answer to a request. */
+/** The callback of a request. */
 export type Done<Results extends unknown[]> = (error: Failure | null | undefined, ...results: Results) => void;
 
-/** Is called once when a node changes. */
+/** Called once when a znode changes. */
 export type Watcher = (event: { readonly path: string }) => void;
 
-/** A session at ZooKeeper: emits `state`. */
+/** A ZooKeeper session. Emits `state`. */
 export interface Client extends EventEmitter {
   readonly connectionManager: ConnectionManager;
   connect(): void;
@@ -57,7 +57,7 @@ export interface Client extends EventEmitter {
   transaction(): Transaction;
 }
 
-/** Several writes, of which all happen or none. Takes version 0 for none given. */
+/** An atomic group of writes. The package does not distinguish version 0 from an omitted version. */
 export interface Transaction {
   check(path: string, version: number): this;
   create(path: string, data: Buffer, access: AccessList, mode: number): this;
@@ -66,30 +66,29 @@ export interface Transaction {
   commit(done: Done<[{ readonly stat?: Stat }[]]>): void;
 }
 
-/** Where a server is. */
 export interface Address {
   readonly host: string;
   readonly port: string | number;
 }
 
-/** A request that waits in the package. */
+/** A request that is queued inside the package. */
 export interface Packet {
   readonly callback: (error: Failure) => void;
 }
 
-/** An inner part of the package, which has no other way to what is needed of it. */
+/** An internal object of the package. The adapter patches it because no public API offers what it needs. */
 export interface ConnectionManager {
   readonly state: number;
   socket?: Socket;
   pendingBuffer: Buffer | null;
-  /** Those that are not sent yet. */
+  /** The requests that have not been sent yet. */
   readonly packetQueue: { shift(): Packet | undefined };
-  /** Those that are not answered yet. */
+  /** The requests that await a response. */
   readonly pendingQueue: readonly Packet[];
   readonly watcherManager: { isEmpty: () => boolean };
   connect: () => void;
   setState(state: number): void;
-  /** Pauses when it has given each server once. */
+  /** Picks the next server, with a delay after each full round. */
   findNextServer(found: (address: Address) => void): void;
   onSocketConnected(): void;
   onSocketClosed(): void;
@@ -100,7 +99,7 @@ export interface ConnectionManager {
 }
 
 /**
- * Loads the package `node-zookeeper-client`, an optional peer: only those who use ZooKeeper install it.
+ * Loads the package `node-zookeeper-client`, an optional peer dependency.
  *
  * @throws QuorateError with code `missing-package`
  */

@@ -64,7 +64,7 @@ export class Nodes {
 
   /**
    * Returns the missing ancestors of a missing znode, followed by the znode itself. Stops at the first ancestor that
-   * exists, since the user may have no rights above it.
+   * exists, since the user may have no permissions above it.
    */
   async missing(path: string): Promise<string[]> {
     const above = path.slice(0, path.lastIndexOf('/'));

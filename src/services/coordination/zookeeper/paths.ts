@@ -1,14 +1,15 @@
 import { unlessThrown } from '../../../base/core/returned.js';
 
 /**
- * Where keys are in the tree of ZooKeeper: `a/b` is the node `+a/=b`. A node that lives with a session cannot have others below it, so a key
- * and those that begin with it are apart. ZooKeeper refuses some characters and the names `.` and `..`.
+ * Maps keys to znode paths: `a/b` becomes `+a/=b`. An ephemeral znode cannot have children, so a key (`=`) and a folder
+ * (`+`) of the same name are separate znodes. Names are escaped because ZooKeeper rejects some characters, `.` and
+ * `..`.
  */
 export class Paths {
-  /** The node above all others. */
+  /** The store's root znode. */
   readonly root: string;
 
-  /** A node that is written to learn the present revision. */
+  /** A znode that is written to learn the current revision. */
   readonly now: string;
 
   constructor(root: string) {
@@ -22,20 +23,20 @@ export class Paths {
     return `${this.folder(folder)}/=${encodeURIComponent(name)}`;
   }
 
-  /** The node above all keys that begin with a text, which is empty or ends with a slash. */
+  /** Returns the znode of the folder that contains a key or prefix. */
   folder(begin: string): string {
     const names = begin.split('/').slice(0, -1);
     return this.root + names.map((name) => `/+${encodeURIComponent(name)}`).join('');
   }
 }
 
-/** A key, or the beginning of keys, as all up to the last slash, and the rest. */
+/** Splits a key or prefix after its last slash. */
 export function split(key: string): { readonly folder: string; readonly name: string } {
   const end = key.lastIndexOf('/') + 1;
   return { folder: key.slice(0, end), name: key.slice(end) };
 }
 
-/** What a node below a folder is: a value, or a folder of others. `null` for what is not of a store. */
+/** Parses a child znode's name as a value or a folder. Returns `null` for a znode that no store created. */
 export function readName(node: string): { readonly isFolder: boolean; readonly name: string } | null {
   const isFolder = node.startsWith('+');
   if (!isFolder && !node.startsWith('=')) return null;

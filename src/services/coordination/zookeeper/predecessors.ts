@@ -4,12 +4,15 @@ import { listEntries, type Reader } from './listing.js';
 import type { Stat } from './load.js';
 import { revisionOf } from './nodes.js';
 
-/** For how many places the earlier keys are remembered. The one that was asked for least recently reads its whole queue again. */
+/**
+ * How many queue tickets have their predecessors cached. Beyond that, the least recently used must re-read its whole
+ * queue.
+ */
 const MOST_PLACES = 256;
 
 /**
- * Finds the entry before a place in a queue. ZooKeeper lists names without revisions, so the first search reads each entry. No entry can
- * get an earlier revision afterwards, so later searches read only those that are left of the earlier ones.
+ * Finds the entry before a ticket in a queue. ZooKeeper lists names without revisions, so the first search reads each
+ * entry. No entry can get an earlier revision afterwards, so later searches read only the remaining earlier entries.
  */
 export class Predecessors {
   readonly #earlier = new Map<bigint, { readonly prefix: string; readonly keys: ReadonlySet<string> }>();
@@ -28,7 +31,7 @@ export class Predecessors {
     return earlier.reduce((last, entry) => (entry.revision > last.revision ? entry : last));
   }
 
-  /** For servers that may have lost data, and give revisions again. */
+  /** Clears the cache, since the servers may have lost data and may reuse revisions. */
   forget(): void {
     this.#earlier.clear();
   }

@@ -1,6 +1,6 @@
 /**
- * A follower tells the leader of its sessions each half tick, and ZooKeeper grants no TTL below two ticks. So this share of the TTL
- * after a request, the follower has passed it on.
+ * A follower reports its sessions to the leader every half tick, and the minimum TTL is two ticks. So a renewal is
+ * reported within this fraction of the TTL.
  */
 const PASSED_ON_SHARE = 1 / 4;
 
@@ -10,27 +10,29 @@ interface Renewal {
 }
 
 /**
- * Which renewal of a session the leader has certainly counted. The leader ends sessions, but it does not count the writes that a
- * follower forwards, only the follower's reports. A write that is answered proves that the reports before it have arrived.
+ * Tracks the latest renewal of a session that the leader has certainly counted. The leader expires sessions based on
+ * followers' reports, not on forwarded writes. An acknowledged write proves that all earlier reports have arrived.
  */
 export class Renewals {
   readonly #passedOnMs: number;
-  /** Those that are answered and perhaps not yet counted, in order: a few, of the last quarter of the TTL. */
+  /**
+   * Acknowledged renewals that the leader may not have counted yet, oldest first. They span about a quarter of the TTL.
+   */
   readonly #unproven: Renewal[] = [];
   #countedAt: number;
 
-  /** @param openedAt - when the session was asked for: the leader opens it */
+  /** @param openedAt - when the session was requested; this counts immediately, since the leader opens sessions */
   constructor(ttlMs: number, openedAt: number) {
     this.#passedOnMs = ttlMs * PASSED_ON_SHARE;
     this.#countedAt = openedAt;
   }
 
-  /** When the last renewal was sent that the leader has counted. */
+  /** The send time of the last renewal that the leader has counted. */
   get countedAt(): number {
     return this.#countedAt;
   }
 
-  /** Takes a renewal that was a write, and was answered. */
+  /** Records an acknowledged renewal, which must have been a write. */
   add(renewal: Renewal): void {
     const unproven = this.#unproven;
     unproven.push(renewal);

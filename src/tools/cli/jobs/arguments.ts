@@ -20,7 +20,7 @@ export const JOBS_OPTIONS = {
   all: { type: 'boolean' },
 } as const;
 
-/** What is done with one queue. */
+/** An operation on a single queue. */
 export type QueueAction =
   | {
       readonly type: 'list';
@@ -35,10 +35,10 @@ export type QueueAction =
   | { readonly type: 'pause' | 'resume' | 'retry-all' }
   | { readonly type: JobChange; readonly ids: readonly string[] };
 
-/** The verbs that look at one queue or at all. */
+/** The read-only subcommands that apply to one queue or to all. */
 type Overview = 'queues' | 'check' | 'schedules';
 
-/** What `quorate jobs` was asked for. */
+/** A parsed `quorate jobs` command. */
 export type JobsCommand = { readonly json: boolean; readonly at: EnginePlace } & (
   | { readonly type: Overview; readonly queue: string | undefined }
   | ({ readonly type: 'move'; readonly queue: string | undefined } & MoveTarget)
@@ -82,7 +82,7 @@ const GRAMMAR: Grammar<Verb> = {
   },
 };
 
-/** Understands what follows `jobs`. `null` for `--help`. @throws UsageError */
+/** Parses the arguments after `jobs`. Returns `null` for `--help`. @throws UsageError */
 export function parseJobsCommand(args: readonly string[], environment: NodeJS.ProcessEnv): JobsCommand | null {
   const parsed = parseOptions(args, JOBS_OPTIONS);
   const { values } = parsed;

@@ -20,7 +20,7 @@ import type { JobsCommand, QueueAction } from './arguments.js';
 import { JOB_ENGINES } from './connect.js';
 import { jobRow, jobsText, jobText, problemsText, queuesText, schedulesText } from './text.js';
 
-/** A list stops saying why jobs wait once it has so many rows, since each key costs a request. */
+/** A listing explains why jobs are waiting only for this many rows, since each key costs a request. */
 const MAX_EXPLAINED = 1000;
 
 /** Runs a command of `quorate jobs`, or prints its help for `null`. Returns the exit code. */
@@ -99,7 +99,7 @@ async function listSchedules(queues: readonly Queue[], tell: Tell): Promise<numb
   return 0;
 }
 
-/** Says whether it stopped at the limit. */
+/** Prints a queue's jobs. Returns whether the limit was reached. */
 async function list(
   queue: Queue,
   { states, limit, key }: QueueAction & { type: 'list' },
@@ -114,7 +114,7 @@ async function list(
         limit: Math.min(limit - rows.length, MAX_BATCH),
       });
       const jobs = rows.length < MAX_EXPLAINED ? await explainJobs(queue, page.jobs) : page.jobs;
-      tell(jobs, ''); // at once, so that large inputs are not kept
+      tell(jobs, ''); // print JSON page by page, so that large inputs are not retained
       rows.push(...jobs.map(jobRow));
       after = page.next;
     }

@@ -4,7 +4,7 @@ import type { ScheduleInfo } from '../../../services/jobs/schedules/record.js';
 import { asText } from '../terminal.js';
 import { cell, table, timeText } from '../text.js';
 
-/** Queues with their counts, for people. */
+/** Formats queues and their counts as a table. */
 export function queuesText(queues: readonly QueueCounts[]): string {
   if (queues.length === 0) return 'there are no queues\n';
   const rows = queues.map(
@@ -18,12 +18,12 @@ export function queuesText(queues: readonly QueueCounts[]): string {
   return table([['queue', 'waiting', 'delayed', 'running', 'done', 'dead', 'oldest', ''], ...rows]);
 }
 
-/** One line for each problem. */
+/** Formats problems, one per line. */
 export function problemsText(problems: readonly QueueProblem[]): string {
   return problems.map(({ reason, message }) => `${reason}: ${asText(message)}\n`).join('');
 }
 
-/** Schedules, for people. */
+/** Formats schedules as a table. */
 export function schedulesText(schedules: readonly (ScheduleInfo & { readonly queue: string })[]): string {
   if (schedules.length === 0) return 'there are no schedules\n';
   const rows = schedules.map((one) => {
@@ -41,13 +41,13 @@ export function jobRow(job: ExplainedJob): string[] {
   return [id, state, key ?? '', String(attempts), timeText(addedAt), ...texts.map(cell)];
 }
 
-/** A list of jobs, for people. */
+/** Formats job rows as a table. */
 export function jobsText(rows: readonly string[][]): string {
   if (rows.length === 0) return 'there are no such jobs\n';
   return table([['id', 'state', 'key', 'attempts', 'added', 'input', 'error', 'waits for', 'progress'], ...rows]);
 }
 
-/** All of a job, for people. */
+/** Formats all details of a job. */
 export function jobText(job: ExplainedJob): string {
   const { queue, id, state, key, priority, attempts, input, progress, result, error } = job;
   const values = Object.entries({ input, progress, result }).map(([name, value]) => [name, JSON.stringify(value)]);

@@ -31,7 +31,7 @@ const LATE = 'changed during the move; stop all producers, and move again';
 const PAUSED = 'was paused, and is paused on the new engine too; start it there with jobs resume';
 const DEFINED = 'the new engine has this schedule already, and keeps its own';
 
-/** In this order, so that the jobs of a key keep theirs. */
+/** Jobs are moved in this order of states, which preserves the order within each key. */
 const STATES = ['running', 'waiting', 'dead'] as const;
 
 /** Makes one call to an engine, with retries. */
@@ -65,7 +65,7 @@ export async function* moveJobs(
     yield await new QueueMove(source, target, to.caps.takesHistory === true, queue, signal).run();
 }
 
-/** Two URLs can name one engine. A move would then take each job for its own copy, and remove it. */
+/** Two URLs can point to the same engine. A move would then mistake each job for its own copy, and remove it. */
 async function requireDistinct(source: Call, target: Call, queue: string): Promise<void> {
   const id = 'quorate-move-probe';
   const probe = { ...newJobOf({ queue, id, key: null, priority: 0, input: '', meta: '' }, 0), delayMs: MAX_MS };
@@ -125,7 +125,10 @@ class QueueMove {
     if (this.#signal.aborted) throw new QuorateError('cancelled', 'the move was stopped; run it again to finish it');
   }
 
-  /** Only a claim tells which leases have expired. Returns the settlements that undo each claim. */
+  /**
+   * Claims the jobs with expired leases, which is the only way to find them. Returns the settlements that undo each
+   * claim.
+   */
   async #claimExpired(): Promise<Settlement[][]> {
     const batches: Settlement[][] = [];
     for (;;) {
@@ -160,7 +163,11 @@ class QueueMove {
     }
   }
 
-  /** Notes the jobs that must stay, and returns the ids of the others. @param expired - `null` if unknown */
+  /**
+   * Records the jobs that must stay, and returns the ids of the rest.
+   *
+   * @param expired - the jobs with expired leases, or `null` if unknown
+   */
   async #findMovable(expired: ReadonlySet<string> | null): Promise<ReadonlySet<string>> {
     const movable = new Set<string>();
     for await (const jobs of this.#pages()) {
@@ -192,7 +199,7 @@ class QueueMove {
     if (key !== null && state !== 'dead') this.#stayingKeys.add(key);
   }
 
-  /** An equal job is the copy that an earlier move made. */
+  /** Whether the target has a different job with this id. An identical job is a copy from an earlier move. */
   async #isIdTaken({ queue, id, key, input }: StoredJob): Promise<boolean> {
     const there = await this.#target((engine, options) => engine.get(queue, id, options));
     return there !== null && (there.input !== input || there.key !== key);
@@ -252,7 +259,7 @@ class QueueMove {
         if (!this.#stayingIds.has(id)) this.#left.add(this.#stayingKeys.has(key) ? SAME_KEY : LATE, id);
   }
 
-  /** Takes the first page until it is empty, so a schedule that advances meanwhile comes again. */
+  /** Re-reads the first page until it is empty, so that a schedule that advances meanwhile is moved again. */
   async #moveSchedules(): Promise<number> {
     const queue = this.#queue;
     const copies = new Map<string, string>();

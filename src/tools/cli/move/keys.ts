@@ -74,7 +74,7 @@ async function prepareTarget(from: Store, to: Store, revision: bigint, unsafe: b
     throw tokensGoBack(`the new store is at revision ${next}, and the old one at ${revision}`);
 }
 
-/** `null` if the target keeps what it has. */
+/** Returns the value to write to the target, or `null` to leave the target unchanged. */
 function valueToWrite(
   entry: Entry,
   there: Entry | undefined,

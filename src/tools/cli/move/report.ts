@@ -20,12 +20,12 @@ export class Remarks {
   }
 }
 
-/** What a copy or a move did. */
+/** The result of a copy or a move. */
 export interface MoveReport {
   readonly counts: Readonly<Record<string, number | string>>;
-  /** The counts in words. */
+  /** The counts as a sentence. */
   readonly summary: string;
-  /** What should have arrived and did not. */
+  /** The items that could not be transferred. */
   readonly left: Remarks;
   readonly notes: Remarks;
 }

@@ -2,7 +2,7 @@ import { numberOf, parseOptions, shown, wrong } from '../shell.js';
 import { MOVE_OPTIONS, moveTargetOf, STORE_OPTIONS, storeChoice, type MoveTarget, type StoreChoice } from './choice.js';
 import { clusterCommand, type OperateCommand, type StartCommand } from './cluster-arguments.js';
 
-/** The options of commands that run another one under a lock. */
+/** The options of `lock` and `elect`. */
 export const LOCK_OPTIONS = {
   ...STORE_OPTIONS,
   ttl: { type: 'string' },
@@ -11,7 +11,7 @@ export const LOCK_OPTIONS = {
   unsafe: { type: 'boolean' },
 } as const;
 
-/** What was asked for. */
+/** A parsed `cluster`, `kv`, `lock` or `elect` command. */
 export type StoreCommand = { readonly json: boolean } & (
   | { readonly type: 'help'; readonly topic: string }
   | StartCommand
@@ -31,19 +31,19 @@ export type StoreCommand = { readonly json: boolean } & (
       readonly ttlMs: number;
       /** How long to wait for the lock; `Infinity` without a limit. */
       readonly waitMs: number;
-      /** How long the command has to end after SIGTERM. */
+      /** How long the command has to exit after SIGTERM. */
       readonly graceMs: number;
-      /** Whether an engine without fencing tokens will do. */
+      /** Whether to accept an engine without fencing tokens. */
       readonly unsafe: boolean;
     }
 );
 
-/** Whether a command line is for a store, and not for a journal. */
+/** Whether the command is one that {@link parseStoreCommand} handles. */
 export function isStoreCommand([noun = '']: readonly string[]): boolean {
   return ['cluster', 'kv', 'lock', 'elect'].includes(noun);
 }
 
-/** Understands the command lines that begin with `cluster`, `kv`, `lock` and `elect`. @throws UsageError */
+/** Parses the command lines that begin with `cluster`, `kv`, `lock` and `elect`. @throws UsageError */
 export function parseStoreCommand(args: readonly string[], environment: NodeJS.ProcessEnv): StoreCommand {
   const [noun, ...others] = args;
   if (noun === 'cluster') return clusterCommand(others, environment) ?? { type: 'help', topic: noun, json: false };
@@ -51,7 +51,7 @@ export function parseStoreCommand(args: readonly string[], environment: NodeJS.P
   return lockCommand(noun as 'lock' | 'elect', others, environment);
 }
 
-/** Stands before a negative number, so that it is not taken for an option. No argument of a process has it. */
+/** Prepended to a negative number, so that it is not parsed as an option. Real arguments cannot contain NUL. */
 const MARK = '\0';
 
 function keyCommand(args: readonly string[], environment: NodeJS.ProcessEnv): StoreCommand {
