@@ -24,7 +24,11 @@ export interface TransactionRecord {
    */
   readonly owner: string | null;
   readonly input: string;
-  /** Present if a full app has dropped the input of this finished transaction. `input` is then empty. @internal */
+  /**
+   * Present if an app at its memory limit has dropped the input of this finished transaction. `input` is then empty.
+   *
+   * @internal
+   */
   readonly inputChecksum?: string;
   /** The transaction's result, or the error that aborted it. */
   readonly output: string | null;
@@ -192,7 +196,7 @@ export interface TransactionStore {
   clean(olderThanMs: number, limit?: number): Promise<number>;
 }
 
-/** The states that may come before each one: a decision does not change. */
+/** The allowed previous states of each state. A decision is never reversed. */
 export const statesBefore: Readonly<Record<TransactionState, readonly TransactionState[]>> = {
   open: ['open'],
   committing: ['open', 'committing'],
@@ -201,7 +205,7 @@ export const statesBefore: Readonly<Record<TransactionState, readonly Transactio
   aborted: ['open', 'aborting', 'aborted'],
 };
 
-/** Whether nothing is left to do. */
+/** Whether a state is final. */
 export function hasEnded(state: TransactionState): boolean {
   return state === 'committed' || state === 'aborted';
 }
@@ -209,7 +213,7 @@ export function hasEnded(state: TransactionState): boolean {
 /** The name and records with which {@link TransactionStore.restart} continues a transaction. */
 export type FreshHistory = Parameters<Required<TransactionStore>['restart']>[2];
 
-/** What {@link TransactionStore.woken} looks for. */
+/** The argument of {@link TransactionStore.woken}. */
 export type AwaitedRecords = Parameters<Required<TransactionStore>['woken']>[0];
 
 /** The fields that {@link TransactionStore.restart} resets. */
@@ -221,19 +225,22 @@ export function checkFreshHistory({ name, steps }: FreshHistory): void {
   for (const step of steps) checkName('step', step.name);
 }
 
-/** @throws InvalidOptionError for what is not a store */
+/** @throws InvalidOptionError if the value is not a transaction store */
 export function checkStore(store: TransactionStore): TransactionStore {
   const { claim } = Object(store) as { readonly claim?: unknown };
   if (typeof claim === 'function') return store;
   throw new InvalidOptionError('store', store, 'a store of transactions, such as new TransactionTable(database)');
 }
 
-/** The id to look up; `null` for what no transaction can have, and what databases would convert to another id. */
+/**
+ * Normalizes an id for a lookup. Returns `null` for an invalid id, which a database might otherwise coerce into a
+ * different id.
+ */
 export function idToFind(id: string): string | null {
   return unlessThrown(() => checkName('id', typeof id === 'number' ? String(id) : id)) ?? null;
 }
 
-/** What a count reads of a transaction that has not ended. */
+/** The fields needed to count an unfinished transaction. */
 type Standing = Pick<TransactionRecord, 'name' | 'state' | 'owner' | 'attempts' | 'problem'>;
 
 /** Counts transactions that have not ended, by their names. */
@@ -261,14 +268,14 @@ function isWaiting({ state, owner, attempts, problem }: Standing, dueInMs: numbe
   return state !== 'aborting' && owner === null && attempts === 0 && problem === null && dueInMs > 0;
 }
 
-/** A store in a database, which can write in a transaction that is under way there. */
+/** A store in an SQL database, which can also write within a caller's open database transaction. */
 export interface LocalStore extends TransactionStore {
   readonly database: Database;
-  /** As `create`. */
+  /** Like `create`, within the caller's database transaction. */
   createIn(query: Query, transaction: NewTransaction): Promise<TransactionRecord | null>;
-  /** As `update`. */
+  /** Like `update`, within the caller's database transaction. */
   updateIn(query: Query, id: string, token: number, change: TransactionChange): Promise<boolean>;
-  /** As `update`, for a change that a crash of the database may take back. */
+  /** Like `update`, for a change that may safely be lost in a database crash. */
   updateUnforced?(id: string, token: number, change: TransactionChange): Promise<boolean>;
 }
 

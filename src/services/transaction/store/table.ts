@@ -48,13 +48,13 @@ export interface TransactionTableOptions {
   readonly table?: string;
 }
 
-/** Where the table of an app gets its connections. */
+/** The databases that an app's table uses for ordinary calls and for lease renewals. */
 interface Routes {
   readonly calls: Database;
   readonly renewals: Database;
 }
 
-/** Makes PostgreSQL not wait for its disk, in the transaction of this statement alone. */
+/** Turns off PostgreSQL's synchronous commit for the current transaction only. */
 const UNFORCED = "set_config('synchronous_commit', 'off', true)";
 
 /**
@@ -72,7 +72,7 @@ export class TransactionTable implements TransactionStore {
   readonly #steps: SqlTable;
   readonly #columns: string;
   readonly #writes: SharedWrites;
-  /** In a queue of their own: PostgreSQL forces all of a transaction, or none of it. */
+  /** A separate batch for unforced writes, because PostgreSQL's synchronous commit applies to a whole transaction. */
   readonly #unforcedWrites: SharedWrites;
   readonly #bulk: BulkWrites;
 
@@ -97,7 +97,8 @@ export class TransactionTable implements TransactionStore {
         'attempts integer NOT NULL',
         `problem ${text}`,
         'began bigint NOT NULL',
-        // One index finds what is due and what is old: when it can be claimed; once it has ended, when it did, below 0.
+        // The due time or, once the transaction has ended, its negated end time. One index thus finds both due and
+        // expired rows.
         'due bigint NOT NULL',
       ],
       'due',
@@ -154,7 +155,7 @@ export class TransactionTable implements TransactionStore {
     },
   };
 
-  /** As {@link create}, in a transaction of the database that is under way. @internal */
+  /** Like {@link create}, but within an open database transaction. @internal */
   async createIn(query: Query, transaction: NewTransaction): Promise<TransactionRecord | null> {
     const id = checkName('id', transaction.id);
     checkName('name', transaction.name);
@@ -231,7 +232,7 @@ export class TransactionTable implements TransactionStore {
 
   async #write(update: Update): Promise<boolean> {
     const { steps = [] } = update.change;
-    for (const { name } of steps) checkName('step', name); // not in the transaction that others share
+    for (const { name } of steps) checkName('step', name); // validate before joining a shared transaction
     if (steps.length > MAX_BULK_STEPS) return this.#writes.transaction((query) => this.#update.one(query, update));
     return this.#writes.add(isSmall(update.change) ? this.#updates : this.#update, update);
   }
@@ -251,7 +252,11 @@ export class TransactionTable implements TransactionStore {
     many: (query, updates) => this.#bulk.update(query, updates),
   };
 
-  /** As {@link update}, for a change that a crash of the database may take back: PostgreSQL then does not wait for its disk. @internal */
+  /**
+   * Like {@link update}, for a change that may be lost in a database crash. PostgreSQL commits it asynchronously.
+   *
+   * @internal
+   */
   updateUnforced(id: string, token: number, change: TransactionChange): Promise<boolean> {
     const isShared = isSmall(change) && !change.steps?.length;
     if (!isShared) return this.update(id, token, change);
@@ -266,7 +271,7 @@ export class TransactionTable implements TransactionStore {
     },
   };
 
-  /** As {@link update}, in a transaction of the database that is under way. @internal */
+  /** Like {@link update}, but within an open database transaction. @internal */
   updateIn(query: Query, id: string, token: number, change: TransactionChange): Promise<boolean> {
     if (hasOnlySteps(change)) return this.#addSteps(query, id, token, change);
     return this.#change(query, { id, token, change });
@@ -280,7 +285,7 @@ export class TransactionTable implements TransactionStore {
       ({ name, value }) => `SELECT ${add(checkName('step', name))} AS new_step, ${add(value)} AS new_value`,
     );
     const from = `${this.#table.name} AS claimed, (${rows.join(' UNION ALL ')}) AS records`;
-    // The lock lets a claim wait: what it reads is all that there will be of the former owner.
+    // The lock holds off a new claim, so that the new owner sees all records of the previous owner.
     const lock = { postgres: 'FOR SHARE OF claimed', mysql: 'LOCK IN SHARE MODE', sqlite: '' }[dialect];
     const source = `SELECT id, new_step, new_value FROM ${from} WHERE id = ${add(id)} AND token = ${add(token)} AND ${allowing(state)} ${lock}`;
     const insert = `${this.#intoSteps} ${source}${dialect === 'mysql' ? ' ON DUPLICATE KEY UPDATE step = step' : ''}`;
@@ -291,7 +296,7 @@ export class TransactionTable implements TransactionStore {
     return `INTO ${this.#steps.name} (transaction_id, step, value)`;
   }
 
-  /** @param returning - what PostgreSQL computes if the row is changed */
+  /** @param returning - an expression that PostgreSQL evaluates if the row is updated */
   async #change(query: Query, { id, token, change }: Update, returning = '1'): Promise<boolean> {
     const { dialect } = this.database;
     const { state, steps = [] } = change;
@@ -309,14 +314,14 @@ export class TransactionTable implements TransactionStore {
     const isChanged =
       dialect === 'postgres'
         ? rows.length > 0
-        : (await changedRows(dialect, query, rows)) > 0 || (await this.#allows(query, id, token, state)); // a row that was as wished does not count
+        : (await changedRows(dialect, query, rows)) > 0 || (await this.#allows(query, id, token, state)); // a row that already had these values does not count as changed
     if (!isChanged) return false;
     for (const { name, value } of steps)
       await this.#insert(query, `${this.#intoSteps} VALUES ($1, $2, $3)`, [id, checkName('step', name), value]);
     return true;
   }
 
-  /** Whether a change is allowed, or was made. */
+  /** Whether the token and state allow a change, which may already have been applied. */
   async #allows(query: Query, id: string, token: number, state: TransactionState | undefined): Promise<boolean> {
     const select = `SELECT 1 AS found FROM ${this.#table.name} WHERE id = $1 AND token = $2 AND ${allowing(state)} ${LATEST[this.database.dialect]}`;
     return (await this.#run(query, select, [id, token])).length > 0;
@@ -409,7 +414,7 @@ export class TransactionTable implements TransactionStore {
     return statement(this.database.dialect, text)(query, ...values);
   }
 
-  /** Inserts a row unless there is one with this key. @returns whether there was none */
+  /** Inserts a row unless its key exists. @returns whether the row was inserted */
   async #insert(query: Query, text: string, values: readonly unknown[]): Promise<boolean> {
     const { dialect } = this.database;
     if (dialect === 'postgres')
@@ -424,17 +429,20 @@ export class TransactionTable implements TransactionStore {
   }
 }
 
-/** Whether a change adds a few records, and nothing else. The state `open` is only a condition: no other leads to it. */
+/**
+ * Whether a change only adds a few step records. The state `open` is only a precondition, because no other state leads
+ * to it.
+ */
 function hasOnlySteps({ steps = [], state = 'open', ...others }: TransactionChange): boolean {
   return state === 'open' && steps.length > 0 && steps.length <= MAX_BULK_STEPS && Object.keys(others).length === 0;
 }
 
-/** Parameters for each item, beginning with this number. */
+/** One placeholder per item, numbered from `first`. */
 function list(items: readonly unknown[], first: number): string {
   return items.map((_, at) => `$${first + at}`).join(', ');
 }
 
-/** Which transactions may change to this state. */
+/** An SQL condition for the transactions that may change to `state`. */
 function allowing(state: TransactionState | undefined): string {
   if (state === undefined) return 'due > 0';
   return `state IN (${statesBefore[state].map((before) => `'${before}'`).join(', ')})`;

@@ -12,43 +12,43 @@ import { knownPoolOf, poolOf } from '../../../io/sql/pools.js';
 import type { BranchContext } from '../branch.js';
 import type { BranchBounds } from './kept-connections.js';
 
-/** How long a branch waits for a row while it has the last connection of the pool. MariaDB and MySQL make it a second. */
+/** The lock timeout of a branch that holds the pool's last connection. MariaDB and MySQL round it up to a second. */
 const BRIEF_MS = 20;
 
-/** How long the pool has to hand out one more connection, before it counts as used up. */
+/** How long a probe waits for another connection before the pool counts as exhausted. */
 const PROBE_MS = 50;
 
-/** The pauses after the pool was used up, and after a brief wait in vain. */
+/** The backoff after a probe finds the pool exhausted, and after a brief lock wait times out. */
 const [PROBES, ATTEMPTS] = [
   { backoffMs: 20, maxBackoffMs: 2000 },
   { backoffMs: 20, maxBackoffMs: 250 },
 ];
 
-/** Of how many transactions the prepared branches are counted: other processes may end them. */
+/** The maximum number of transactions with a rank. Bounded because other processes may end them without notice. */
 const MAX_COUNTED = 10_000;
 
-/** A branch that wants a connection. */
+/** A branch's request for a connection. */
 interface Ticket {
   /** How many branches its transaction has prepared in this pool. */
   readonly rank: number;
-  /** Resolves with whether it may wait for rows. */
+  /** Resolves on admission, with whether the branch may use its full lock timeout. */
   readonly turn: Deferred<boolean>;
 }
 
 const ofPools = new WeakMap<object, Admission>();
 
 /**
- * Keeps branches that wait for rows from taking all connections of a pool. The transaction that has the rows needs one: for its next
- * branch, for its decision, and to end. The application may hold a part of the pool permanently, so this probes how many connections are
- * available, until it has seen the pool's full size.
+ * Stops branches that wait for row locks from taking all connections of a pool. The lock holder needs a connection for
+ * its next branch, for its decision, and to finish. The application may hold a part of the pool permanently, so this
+ * probes how many connections are available, until it has seen the pool's full size.
  */
 export class Admission {
   readonly #database: Database;
-  /** The highest rank first. */
+  /** The waiting branches, highest rank first. */
   readonly #line: Ticket[] = [];
   readonly #atWork = new Set<Ticket>();
   readonly #ranks = new Map<string, number>();
-  /** How many of those at work are known to have a connection. */
+  /** How many admitted branches are known to hold a connection. */
   #holding = 0;
   /** The most connections that the pool was seen to hand out at once. */
   #size = 0;
@@ -59,7 +59,7 @@ export class Admission {
     this.#database = database;
   }
 
-  /** All branches of a pool share it. */
+  /** Returns the instance that all branches of a pool share. */
   static of(database: Database): Admission {
     const pool = poolOf(database);
     if (!ofPools.has(pool)) ofPools.set(pool, new Admission(database));
@@ -67,9 +67,10 @@ export class Admission {
   }
 
   /**
-   * Prepares a branch when its turn has come. On the last connection it waits only briefly for a row, and then queues again.
+   * Prepares a branch once it is admitted. On the last connection it waits only briefly for a lock, and then queues
+   * again.
    *
-   * @param boundsFor - gives the bounds of a transaction that waits so many milliseconds for a row
+   * @param boundsFor - returns the transaction bounds for a given lock timeout
    */
   async run<Result>(
     { transaction, signal }: BranchContext,
@@ -99,7 +100,7 @@ export class Admission {
     }
   }
 
-  /** A transaction is decided, and prepares no more branches. */
+  /** Drops the rank of a decided transaction, which prepares no more branches. */
   forget(transaction: string): void {
     this.#ranks.delete(transaction);
   }
@@ -122,7 +123,10 @@ export class Admission {
     this.#admit();
   }
 
-  /** The last connection goes only to a branch that is further than all at work: they may be waiting for its transaction. */
+  /**
+   * The last connection goes only to a branch that outranks all active branches, since they may be waiting for its
+   * transaction.
+   */
   #admit(): void {
     for (let [first] = this.#line; first !== undefined; [first] = this.#line) {
       const { rank, turn } = first;
@@ -139,7 +143,7 @@ export class Admission {
     const before = this.#size;
     this.#probe = 'running';
     await this.#askForTwo().catch((error: unknown) => {
-      for (const { turn } of this.#line.splice(0)) turn.reject(error); // each would fail in the same way
+      for (const { turn } of this.#line.splice(0)) turn.reject(error); // every queued branch would fail the same way
     });
     this.#futileProbes = this.#size > before ? 0 : this.#futileProbes + 1;
     if (this.#futileProbes > 0 && this.#line.length > 0) {
@@ -151,7 +155,7 @@ export class Admission {
     this.#admit();
   }
 
-  /** Finds out whether the pool has two connections beside those at work. */
+  /** Checks whether the pool has two connections beyond those of the active branches. */
   #askForTwo(): Promise<void> {
     const database = this.#database;
     return database.connection(async () => {
@@ -159,7 +163,7 @@ export class Admission {
       const second = database.connection(async () => {
         this.#size = Math.max(this.#size, this.#holding + held + 1);
       });
-      await waitAtMost({ clock: database.clock, timeoutMs: PROBE_MS }, second).catch(() => {}); // the server has no room
+      await waitAtMost({ clock: database.clock, timeoutMs: PROBE_MS }, second).catch(() => {}); // the server is at its connection limit
       held = 0;
     });
   }

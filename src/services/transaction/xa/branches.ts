@@ -86,7 +86,7 @@ export interface SettledBranch {
   readonly at: number;
 }
 
-/** What marks such a record in the table of the fence. */
+/** The operation name of a manual settlement in the fence table. */
 const BY_HAND = 'by hand';
 
 /**
@@ -101,7 +101,7 @@ export class XaBranches {
   readonly #coordinator: string;
   readonly #lockTimeoutMs: number;
   readonly #maxKept: number;
-  /** `null` in PostgreSQL, where a prepared branch leaves its connection. */
+  /** `null` in PostgreSQL, where a prepared branch is detached from its connection. */
   readonly #kept: KeptConnections | null;
   readonly #admission: Admission;
   readonly #table: string;
@@ -168,19 +168,19 @@ export class XaBranches {
     return { coordinator: this.#coordinator, transaction, branch };
   }
 
-  /** Resolves when it has ended in this way, by this call or by another one. */
+  /** Resolves once the branch has ended with this decision, whether through this call or another. */
   #end(id: BranchId, decision: 'commit' | 'abort', signal = new AbortController().signal): Promise<void> {
     this.#admission.forget(id.transaction);
     return endBranch(this.#fence, { ...id, signal }, decision, () => this.#endPrepared(id, decision));
   }
 
-  /** @returns whether it was there */
+  /** @returns whether the prepared branch was found */
   async #endPrepared(id: BranchId, decision: 'commit' | 'abort'): Promise<boolean> {
     if (await this.#kept?.end(keyOf(id), (query) => this.#engine.end(query, id, decision, true))) return true;
     try {
       return await this.#fence.database.connection((query) => this.#engine.end(query, id, decision, false));
     } catch (error) {
-      if (isQuorateError(error, 'invalid-option')) return false; // it was refused for its name
+      if (isQuorateError(error, 'invalid-option')) return false; // its name is invalid, so it was never prepared
       throw error;
     }
   }

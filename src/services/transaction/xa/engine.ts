@@ -26,7 +26,7 @@ export interface PreparedBranch extends BranchId {
   readonly tables: readonly string[] | null;
 }
 
-/** Prepared transactions in the words of a database. */
+/** The database-specific statements for prepared transactions. */
 export interface XaEngine {
   /**
    * @param lockTimeoutMs - how long its statements wait for locks
@@ -34,29 +34,29 @@ export interface XaEngine {
    */
   bounds(id: BranchId, lockTimeoutMs: number): BranchBounds;
   /**
-   * Commits it or rolls it back.
+   * Commits or rolls back a prepared branch.
    *
-   * @param isOwn - whether this is the connection that prepared it
-   * @returns whether it was there
+   * @param isOwn - whether this connection prepared the branch
+   * @returns whether the branch was found
    */
   end(query: Query, id: BranchId, decision: 'commit' | 'abort', isOwn: boolean): Promise<boolean>;
-  /** Lists those of this package. */
+  /** Lists the prepared branches that this package created. */
   list(query: Query): Promise<PreparedBranch[]>;
 }
 
-/** Readable for operators, without quotes and colons. @throws InvalidOptionError */
+/** Percent-encodes quotes, colons and other unsafe characters, keeping the name readable. @throws InvalidOptionError */
 export function encode(option: string, name: string): string {
   if (/\p{Surrogate}/u.test(name)) throw new InvalidOptionError(option, name, 'a string without lone surrogates');
   return name.replace(/[^ -~]|[%':\\]/gu, (character) => (character === "'" ? '%27' : encodeURIComponent(character)));
 }
 
-/** The name in what {@link encode} made; other text as it is. */
+/** The reverse of {@link encode}. Returns a malformed string unchanged. */
 export function decode(text: string): string {
   return unlessThrown(() => decodeURIComponent(text)) ?? text;
 }
 
-/** The work of a branch was to begin a second time, before the end of the first time. */
+/** The error for a branch that is run again before its first run has ended. */
 export function alreadyPrepared({ transaction, branch }: BranchId): QuorateError {
   const message = `branch ${branch} of transaction ${transaction} is still running, or was prepared by an earlier call; cancel the transaction`;
-  return new QuorateError('branch-prepared', message, { outcome: 'unknown' }); // it must be cancelled
+  return new QuorateError('branch-prepared', message, { outcome: 'unknown' }); // `unknown` makes the coordinator cancel the branch
 }

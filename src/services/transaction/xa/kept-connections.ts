@@ -2,13 +2,19 @@ import { onDeadline, pauseInBackground, whileHeld } from '../../../base/waiting/
 import type { Database, TransactionBounds } from '../../../io/sql/database.js';
 import type { Query } from '../../../io/sql/query.js';
 
-/** How long a connection stays with its prepared branch. Until then no other one can end the branch, and others may wait for the pool. */
+/**
+ * How long a connection stays pinned to its prepared branch. Meanwhile no other connection can end the branch, and
+ * callers may be waiting for the pool.
+ */
 export const KEEP_MS = 100;
 
-/** How long none is kept after one has waited in vain: steps are slow, or the pool is short of connections. */
+/** How long pinning is disabled after a pin has timed out, which suggests slow steps or an exhausted pool. */
 export const REST_MS = 1000;
 
-/** How long a branch is left alone after its connection was closed: MariaDB loses track of one that is ended while it clears that connection away. */
+/**
+ * The delay between closing a branch's connection and ending the branch. MariaDB loses a branch that is ended while it
+ * cleans up the connection.
+ */
 export const CLOSING_MS = 20;
 
 interface Kept {
@@ -20,15 +26,15 @@ interface Kept {
 
 /** Bounds whose connection can be used again once the branch has ended on it. */
 export interface BranchBounds extends TransactionBounds {
-  /** Gives the connection back the settings that it had before `begin`. */
+  /** Restores the connection settings that `begin` changed. */
   readonly restore?: (query: Query) => Promise<unknown>;
 }
 
 const ofDatabases = new WeakMap<Database, KeptConnections>();
 
 /**
- * In MariaDB and MySQL a prepared branch belongs to its connection until that is closed. Most decisions come soon, so a few connections wait for
- * them, and are then used again.
+ * In MariaDB and MySQL a prepared branch belongs to its connection until that is closed. Most decisions come soon, so a
+ * few connections stay pinned until then and can be reused.
  */
 export class KeptConnections {
   readonly #database: Database;
@@ -40,7 +46,7 @@ export class KeptConnections {
     this.#database = database;
   }
 
-  /** All branches of a database share them, as they share its pool. */
+  /** Returns the instance that all branches of a database share. */
   static of(database: Database): KeptConnections {
     if (!ofDatabases.has(database)) ofDatabases.set(database, new KeptConnections(database));
     return ofDatabases.get(database)!;
@@ -49,7 +55,7 @@ export class KeptConnections {
   /**
    * Does the work of a branch, and prepares it.
    *
-   * @param limit - its connection is closed at once if so many are kept
+   * @param limit - the maximum number of pinned connections, beyond which the connection is closed at once
    */
   prepare<Result>(
     key: string,
@@ -111,9 +117,9 @@ export class KeptConnections {
   }
 
   /**
-   * Ends a branch on its own connection, if that is kept.
+   * Ends a branch on its pinned connection, if it has one.
    *
-   * @returns whether it has ended. If not, another connection may try it now
+   * @returns whether the branch has ended. If not, another connection may now try
    */
   async end(key: string, end: (query: Query) => Promise<boolean>): Promise<boolean> {
     const kept = this.#take(key);

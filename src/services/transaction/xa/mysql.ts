@@ -9,13 +9,13 @@ import { limitWaits } from '../finish.js';
 import { alreadyPrepared, decode, encode, type BranchId, type PreparedBranch, type XaEngine } from './engine.js';
 import type { BranchBounds } from './kept-connections.js';
 
-/** The `formatID` that says that an id is of this package. Version 0.1.0 knows no other. */
+/** The `formatID` that marks this package's XA ids. Version 0.1.0 supports only this format. */
 const OWN_FORMAT = 7_697_013;
 
 /** The server's default. The crash recovery of MySQL may roll back prepared branches of any other format. */
 const DEFAULT_FORMAT = 1;
 
-/** Each of both parts of an id has so many bytes. */
+/** The maximum size of each of the two parts of an XA id. */
 const MAX_BYTES = 64;
 
 function nameOf({ coordinator, transaction, branch }: BranchId, format: number): string {
@@ -31,10 +31,10 @@ function nameOf({ coordinator, transaction, branch }: BranchId, format: number):
 }
 
 /**
- * `XA` of MariaDB and MySQL.
+ * The XA engine for MariaDB and MySQL.
  *
- * @param fenceTable - tells by a row of each branch how old it is
- * @param format - of new branches. Those of both formats are listed and ended
+ * @param fenceTable - the table whose rows give the age of each branch
+ * @param format - the `formatID` of new branches. Branches of both formats are listed and ended
  */
 export function mysqlXa(fenceTable: string, format = OWN_FORMAT): XaEngine {
   const otherFormat = format === OWN_FORMAT ? DEFAULT_FORMAT : OWN_FORMAT;
@@ -53,7 +53,7 @@ export function mysqlXa(fenceTable: string, format = OWN_FORMAT): XaEngine {
           await query(`XA PREPARE ${name}`);
         },
         async undo(query) {
-          await query(`XA END ${name}`).catch(() => {}); // after a deadlock it has ended
+          await query(`XA END ${name}`).catch(() => {}); // already ended after a deadlock
           await query(`XA ROLLBACK ${name}`);
         },
         restore: limitWaits.mysql.end,
@@ -64,7 +64,7 @@ export function mysqlXa(fenceTable: string, format = OWN_FORMAT): XaEngine {
       const endAs = async (name: string): Promise<boolean> => {
         try {
           await query(`XA ${decision === 'commit' ? 'COMMIT' : 'ROLLBACK'} ${name}`);
-          // MariaDB says yes and commits nothing if it is just clearing away the connection of the branch.
+          // MariaDB reports success but commits nothing while it is cleaning up the branch's connection.
           return isOwn || decision === 'abort' || (await isCommitted(query, fenceTable, id));
         } catch (error) {
           const fault = preparedFaultOf(error);
@@ -102,7 +102,7 @@ async function list(query: Query, fenceTable: string): Promise<PreparedBranch[]>
   return found;
 }
 
-/** What MySQL answers to XA RECOVER without the privilege. Its words speak of damaged data. */
+/** MySQL's error for XA RECOVER without the privilege. Its message misleadingly suggests data corruption. */
 const XAER_RMERR = 1401;
 
 function explainRecover(cause: unknown): never {
@@ -117,13 +117,13 @@ function explainRecover(cause: unknown): never {
 
 const OF_BRANCH = "transaction_id = ? AND branch = ? AND operation = 'run'";
 
-/** Whether others see the row of a branch in the fence, also where the pool has them read what is not committed. */
+/** Whether the branch's fence row is committed, even if the pool defaults to READ UNCOMMITTED. */
 async function isCommitted(query: Query, table: string, { transaction, branch }: BranchId): Promise<boolean> {
   await query('SET TRANSACTION ISOLATION LEVEL READ COMMITTED'); // for the next statement
   return (await query(`SELECT 1 FROM ${table} WHERE ${OF_BRANCH}`, [transaction, branch])).length > 0;
 }
 
-/** MySQL does not say when a branch was prepared, but its row in the fence does, for those who read what is not committed. */
+/** MySQL does not report a branch's age, so read it from the branch's uncommitted fence row. */
 async function ageOf(query: Query, table: string, { transaction, branch }: BranchId): Promise<number | null> {
   await query('SET TRANSACTION ISOLATION LEVEL READ UNCOMMITTED'); // for the next statement
   const age = '(UNIX_TIMESTAMP(NOW(6)) - UNIX_TIMESTAMP(created)) * 1000';

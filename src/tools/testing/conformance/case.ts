@@ -32,8 +32,8 @@ export class ConformanceError extends QuorateError {
 }
 
 /**
- * Runs a case that ends in any case: a call that never settles would hang the tests, and nobody would know why. The process stays
- * alive meanwhile.
+ * Runs a case with a timeout, because a call that never settles would hang the tests without explanation. Keeps the
+ * process alive meanwhile.
  */
 export async function bounded(timeoutMs: number, run: () => Promise<void>): Promise<void> {
   const ended = run().then(() => true);
@@ -63,18 +63,18 @@ export function skippableCase(name: string, timeoutMs: number, body: () => Promi
   return { name, run };
 }
 
-/** Refuses unless the condition holds. @param expected - what should be, as a sentence */
+/** Asserts a condition. @param expected - describes the expectation, to follow the word "expected" */
 export function holds(condition: boolean, expected: string, seen?: unknown): asserts condition {
   if (!condition) throw new ConformanceError(`expected ${expected}${seen === undefined ? '' : `; saw ${show(seen)}`}`);
 }
 
-/** Refuses unless both values are equal, part by part. @param what - what is compared */
+/** Asserts deep equality. @param label - describes the compared value */
 export function same(what: string, actual: unknown, expected: unknown): void {
   const difference = findDifference(expected, actual);
   if (difference !== null) throw new ConformanceError(`${what}: ${difference}`);
 }
 
-/** Refuses unless the call throws an error of this library with that code. */
+/** Asserts that the call throws a `QuorateError` with this code. */
 export function throws(what: string, code: string, call: () => unknown): void {
   let result: unknown;
   try {
@@ -86,7 +86,7 @@ export function throws(what: string, code: string, call: () => unknown): void {
   throw new ConformanceError(`${what}: expected an error with code ${code}, but it returned ${show(result)}`);
 }
 
-/** Refuses unless the call rejects with an error that fits: a code of this library, or that very error. */
+/** Asserts that the call rejects with the expected `QuorateError` code, or with the exact error object. */
 export async function rejects(what: string, fits: string | Error, call: () => Promise<unknown>): Promise<void> {
   const wanted = typeof fits === 'string' ? `an error with code ${fits}` : `the error "${fits.message}"`;
   let result: unknown;

@@ -139,7 +139,7 @@ function timerCases(test: ClockTest, { earlyMs }: ClockSupports): ConformanceCas
         seen.push('outer');
       });
       await pass(20);
-      // After a stall both timers are overdue together; what they armed needs its own time.
+      // After a stall, the outer timer and the first wait fire together, so the inner timer needs a second wait.
       await pass(20);
       same('the order', seen, ['outer', 'inner']);
     }),

@@ -20,22 +20,24 @@ export interface JobEnginePlace {
   remove?(): void | Promise<void>;
 }
 
-/** Makes a case of a function that gets its bench. */
+/** Creates a conformance case from a function that receives a fresh fixture. */
 export type JobTest = (name: string, run: (bench: JobBench) => Promise<void>) => ConformanceCase;
 
 /** A claimed job, with the id of its claim. */
 export type Held = Claimed['jobs'][number] & { readonly claim: string };
 
-/** A time that passes in no case. */
+/** A duration that never elapses during a case. */
 export const HOUR = 3_600_000;
-/** A time that cases wait for. */
+/** A duration short enough for a case to wait for. */
 export const SHORT_MS = 40;
 
-/** Jobs by their id, or by what differs from a plain one. */
+/** Jobs to add, each given as an id or as overrides of the default job. */
 export type Drafts = readonly (string | (Partial<NewJob> & { readonly id: string }))[];
 type Without<Union, Name extends string> = Union extends unknown ? Omit<Union, Name> : never;
 
-/** Two engines on the same data, and a queue that nobody has used. Short cuts call `engine`, unless they are given another. */
+/**
+ * Two engines on the same storage, and an unused queue. Helper methods call `engine`, unless they are given another.
+ */
 export class JobBench {
   #claims = 0;
 
@@ -46,7 +48,7 @@ export class JobBench {
     private readonly waiting: { readonly clock: Clock; readonly patienceMs: number },
   ) {}
 
-  /** The same engines with another new queue. */
+  /** A fixture with the same engines and another unused queue. */
   beside(suffix: string): JobBench {
     return new JobBench(this.engine, this.other, this.queue + suffix, this.waiting);
   }
@@ -65,7 +67,7 @@ export class JobBench {
     return this.engine.add(this.jobs(...drafts));
   }
 
-  /** One claim. */
+  /** Calls the engine's `claim` once. */
   async claim(given: Partial<Claim> = {}, engine = this.engine): Promise<{ jobs: Held[]; nextInMs: number | null }> {
     const id = `${this.queue}-${this.#claims++}`;
     const claim = { id, isRepeat: false, maxJobs: 100, ttlMs: HOUR, limits: {}, ...given };
@@ -74,7 +76,7 @@ export class JobBench {
     return { jobs: jobs.map((job) => ({ ...job, claim: claim.id })), nextInMs };
   }
 
-  /** Claims until it has so many jobs. */
+  /** Claims repeatedly until it has `count` jobs. */
   async take(count: number, given: Partial<Claim> = {}): Promise<Held[]> {
     const held: Held[] = [];
     await this.until(`claims to give ${count} jobs`, async () => {
@@ -84,14 +86,14 @@ export class JobBench {
     return held;
   }
 
-  /** Claims one job, which must be this one. */
+  /** Claims one job, and asserts its id. */
   async next(id: string, given: Partial<Claim> = {}): Promise<Held> {
     const [job] = await this.take(1, given);
     same('the job that starts next', job!.id, id);
     return job!;
   }
 
-  /** Claims these jobs, and sees that there are no more. */
+  /** Claims these jobs, and asserts that no others can be claimed. */
   async only(ids: readonly string[], limits: JobLimits = {}): Promise<Held[]> {
     const held = await this.take(ids.length, { limits });
     same('the jobs that start', idsOf(held).sort(), [...ids].sort());
@@ -99,7 +101,7 @@ export class JobBench {
     return ids.map((id) => held.find((job) => job.id === id)!);
   }
 
-  /** Sees that no job starts. @param withinMs - by when time lets one start */
+  /** Asserts that no job can be claimed. @param withinMs - the expected upper bound of `nextInMs` */
   async none(limits: JobLimits = {}, withinMs?: number): Promise<void> {
     const { jobs, nextInMs } = await this.claim({ limits }, this.other);
     same('the jobs of a claim when none may start', idsOf(jobs), []);
@@ -117,7 +119,7 @@ export class JobBench {
     same(`the answers to ${type}`, answers, new Array(held.length).fill(true));
   }
 
-  /** Sees that a job has these fields. */
+  /** Asserts that a stored job has these fields. */
   async has(id: string, expected: Partial<StoredJob>): Promise<StoredJob> {
     const job = await this.other.get(this.queue, id);
     holds(job !== null, `the job ${id} to be there`);
@@ -146,7 +148,7 @@ export class JobBench {
     return (await this.engine.schedules(this.queue, null)).now;
   }
 
-  /** Waits until the engine's clock is more than this ahead. */
+  /** Waits until the engine's clock has advanced by more than `ms`. */
   async pass(ms = 1): Promise<void> {
     const from = await this.now();
     await this.until("the engine's clock to go on", async () => (await this.now()) > from + ms);
@@ -162,7 +164,7 @@ export class JobBench {
   }
 }
 
-/** Refuses unless the value has these fields. */
+/** Asserts that the value has these fields. */
 export function fits<Value extends object>(what: string, value: Value, expected: Partial<Value>): void {
   same(what, Object.fromEntries(Object.keys(expected).map((name) => [name, value[name as keyof Value]])), expected);
 }
