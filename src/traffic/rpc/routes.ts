@@ -65,7 +65,7 @@ export function implement<M extends Methods>(service: ServiceDefinition<M>, hand
   return { service, handlers };
 }
 
-/** What answers the calls of a method. */
+/** The handler and codecs that serve one method. */
 export interface Route {
   readonly service: string;
   readonly method: string;
@@ -73,9 +73,9 @@ export interface Route {
   readonly takesInput: boolean;
   /** The input of a request without a body: `undefined` if the service is exact. */
   readonly noInput: null | undefined;
-  /** With all middleware around it. */
+  /** The handler, wrapped in all middleware. */
   readonly handler: Handler<CallContext>;
-  /** What can write its values, by content type. */
+  /** The method's codecs, by content type. */
   readonly codecs: ReadonlyMap<string, MethodCodecs>;
 }
 
@@ -105,7 +105,10 @@ export function routesOf(
   return routes;
 }
 
-/** The codecs of a method as gRPC and Connect mean a content type: JSON is that of Protobuf, if the method has any. */
+/**
+ * A method's codecs for a content type over gRPC and Connect. There, JSON means ProtoJSON if the method has Protobuf
+ * types.
+ */
 export function standardCodecsOf({ codecs }: Route, type: string): MethodCodecs | undefined {
   const own = (type === JSON_TYPE ? codecs.get(PROTOBUF_TYPE)?.json : undefined) ?? codecs.get(type);
   return own?.input === json ? EXACT_JSON : own;
@@ -113,7 +116,7 @@ export function standardCodecsOf({ codecs }: Route, type: string): MethodCodecs 
 
 const EXACT_JSON: MethodCodecs = { input: exactJson, output: exactJson };
 
-/** For a service from a `.proto` file, JSON is always that of Protobuf. */
+/** A service's own codecs. For a service from a `.proto` file, JSON always means ProtoJSON. */
 function ownCodecsOf({ codec }: ServiceDefinition): CallCodec[] {
   return codec === undefined ? [] : [codec, { type: JSON_TYPE, of: (...names) => codec.of(...names)?.json }];
 }
@@ -128,7 +131,9 @@ function codecsOf(codecs: readonly CallCodec[], service: string, method: string)
   return found;
 }
 
-/** The handler of an exact service, with its middleware. Middleware sees outputs stripped, and not yet boxed. */
+/**
+ * Wraps a handler of an exact service in its middleware. Middleware sees outputs after `exactOutput` and before `box`.
+ */
 function exact(
   method: Method,
   handler: Handler<CallContext>,
@@ -136,7 +141,7 @@ function exact(
 ): Handler<CallContext> {
   const strip = (output: unknown, context: CallContext): unknown => {
     if (!streamsOutput(method.stream)) return exactOutput(method.output, output);
-    if (!isSource(output)) return output; // which `streaming` rejects
+    if (!isSource(output)) return output; // `streamingHandler` rejects this
     return mapItems(output, (item) => andThen(exactOutput(method.output, item), (sent) => box(sent, context)));
   };
   const stripping: Handler<CallContext> = (input, context) =>
@@ -148,12 +153,12 @@ function exact(
   };
 }
 
-/** A handler that gets only input which the schema has passed. */
+/** Wraps a handler so that its input is validated first. */
 function checked(method: Method, handler: Handler<CallContext>): Handler<CallContext> {
   const { input: schema, stream } = method;
   if (stream !== 'none') return streaming(method, handler);
   const begin: Handler<CallContext> = (input, context) => {
-    served(context).hasBegun = true; // from now on it may have an effect
+    served(context).hasBegun = true; // from here on, the call may take effect
     return (served(context).returned = handler(input, context));
   };
   if (isUnchecked(schema)) return begin;
@@ -163,7 +168,7 @@ function checked(method: Method, handler: Handler<CallContext>): Handler<CallCon
   };
 }
 
-/** The same for a method with streams: the call ends with them, also for middleware. */
+/** Like {@link withValidation}, for a streaming method. The call lasts until its streams end, for middleware too. */
 function streaming({ input: schema, stream }: Method, handler: Handler<CallContext>): Handler<CallContext> {
   return async (input, context) => {
     const call = served(context);

@@ -74,16 +74,19 @@ export interface RpcServerStatus {
   readonly state: 'open' | 'closing' | 'closed';
 }
 
-/** How long clients may take to learn that a server stops. */
+/** How long to wait for a client to acknowledge the shutdown notice. */
 const NOTICE_MS = 1000;
 
-/** The same for peers that have never called. Many are no clients at all, and do not answer. */
+/** The shorter wait for peers that have never called. Many are not RPC clients, and never respond. */
 const STRANGER_NOTICE_MS = 250;
 
-/** How often those are told who have connected or called meanwhile: an end, also when they keep coming. */
+/**
+ * The number of extra notice rounds for peers that connect or call during shutdown. It is bounded so that `close`
+ * always finishes.
+ */
 const NOTICE_ROUNDS = 3;
 
-/** How it ended when a peer was told that the server stops. */
+/** The result of sending a shutdown notice to a peer. */
 interface Notice {
   readonly endpoint: Endpoint;
   readonly id: NodeId;
@@ -91,13 +94,13 @@ interface Notice {
   readonly mayRepeat: boolean;
 }
 
-/** Above this many callers those that are gone are forgotten. */
+/** The number of tracked callers at which disconnected callers are pruned. */
 const MANY_CALLERS = 256;
 
 /** All unknown methods are recorded under one name, so that callers cannot add labels to metrics. */
 const UNKNOWN = { service: 'unknown', method: 'unknown', stream: 'none' } as const;
 
-/** Refusals whose remedy may be an option of the server. */
+/** Rejections that cause a warning, because a server option may fix them. */
 const WARNED_CODES = ['malformed', 'too-large', 'overloaded'];
 
 const asItIs: Deliver = (output) => output;
@@ -113,12 +116,12 @@ export class RpcServer implements AsyncDisposable {
   /** @internal */
   readonly warnOnce: WarnOnce;
   readonly #report: Report<[CallContext]>;
-  /** Whether errors become warnings of the process. */
+  /** Whether errors are emitted as process warnings, because neither `onError` nor `log` is set. */
   readonly #warns: boolean;
   readonly #signals: Signals;
-  /** Who has called, on each transport: a server that stops waits longer for them. */
+  /** The peers that have called, per transport. Shutdown waits longer for their acknowledgement. */
   readonly #callers = new Map<Endpoint, Set<NodeId>>();
-  /** Who was told that the server stops, and has not called since. Empty while it is open. */
+  /** The peers that were sent a shutdown notice and have not called since. Empty while the server is open. */
   readonly #told = new Map<Endpoint, Set<NodeId>>();
   readonly #stopping = new AbortController();
   #idle: Deferred | null = null;
@@ -282,16 +285,16 @@ export class RpcServer implements AsyncDisposable {
 
   #deliver(deliver: Deliver, output: unknown, call: ArrivedCall, context: ServedCall): unknown {
     if (output === undefined && this.middleware.length > 0) context.warnIfOutputLost();
-    context.returned = undefined; // a slow reader must not keep it in memory
+    context.returned = undefined; // release the output, so that a slow reader does not retain it
     let delivered: unknown;
     try {
       if (context.hasExpired) throw context.givenUp();
-      delivered = warningTo(this.warnOnce, deliver.bind(null, output, call, context)); // a closure would keep it too
+      delivered = warningTo(this.warnOnce, deliver.bind(null, output, call, context)); // `bind`, because a closure would retain the output too
     } catch (error) {
       return this.#fail(context, error, error as QuorateError);
     }
     if (isPromise(delivered)) {
-      if (call.writing !== undefined) this.#stopCounting(context); // it may be read only after `close`, or never
+      if (call.writing !== undefined) this.#stopCounting(context); // the client may read the response after `close`, or never
       return delivered.then(
         () => this.#end(context, 'ok', undefined),
         (error: unknown) => this.#handlerFailed(context, error),
@@ -306,7 +309,7 @@ export class RpcServer implements AsyncDisposable {
     return this.#fail(context, error, errorForCaller(cause, context.hasBegun));
   }
 
-  /** @param told - what the caller gets for the error */
+  /** @param told - the error to send to the caller */
   #fail(context: ServedCall, error: unknown, told: QuorateError): never {
     this.#end(context, (context.isGivenUp ? context.givenUp() : told).code, error ?? null);
     if (told.code === 'internal' && !(this.#warns && context.isLogged)) this.#report(error, context);
@@ -339,7 +342,7 @@ export class RpcServer implements AsyncDisposable {
   async #close(timeoutMs: number): Promise<void> {
     this.#state = 'closing';
     for (const endpoint of this.#callers.keys()) this.#told.set(endpoint, new Set());
-    const first = await Promise.all(this.#tellOthers()); // until then they are served
+    const first = await Promise.all(this.#tellOthers()); // calls are still served during this round
     this.#state = 'closed';
     this.#idle = deferred();
     this.#stopping.abort(new ClosedError('the RPC server', { outcome: 'unknown' }));
@@ -353,9 +356,10 @@ export class RpcServer implements AsyncDisposable {
   }
 
   /**
-   * Tells peers that the server stops: also those that have not called, whose first call may be on its way. Messages keep their order,
-   * so the answer to a notice shows that their earlier calls are here, and that the earlier answers of the server are there. Callers are
-   * therefore told again after their last answer, which a transport that closes might lose.
+   * Sends the shutdown notice to all peers, including any whose first call may still be in transit. Messages are
+   * ordered, so an acknowledgement proves that the peer's earlier calls and this server's earlier responses have
+   * arrived. Callers are therefore notified again after their last response, which a closing transport could otherwise
+   * lose.
    */
   #tellOthers(): Promise<Notice>[] {
     return [...this.#told].flatMap(([endpoint, told]) => {

@@ -25,23 +25,28 @@ export type RpcServers =
   | Readonly<Record<NodeId, string>>
   | AsyncIterable<readonly Endpoint[] | readonly string[]>;
 
-/** Knows where the servers of a client are. */
+/** Validates and tracks the addresses of a client's servers. */
 export interface Addresses {
-  /** Returns a name to which calls can be sent. @throws InvalidOptionError */
+  /** Validates a server name and returns it. @throws InvalidOptionError */
   check(option: string, name: unknown): NodeId;
-  /** The program has given the address of a server. */
+  /** Sets a server's address, as given in the options. */
   set?(id: NodeId, address: string): void;
-  /** A source lists these now, and no others. If it throws, the list is not used. */
+  /** Replaces all servers with a list from discovery. If this throws, the list is ignored. */
   replace(ids: readonly NodeId[]): void;
 }
 
-/** How long a server that said that it stops gets no calls, if there are others: longer than the rest of its life. */
+/**
+ * How long a server is avoided after its shutdown notice, if there are other servers. Longer than its shutdown takes.
+ */
 const LEAVING_MS = 15_000;
 
 /** How many failures in a row eject a server, as in Envoy. */
 const MAX_FAILURES = 5;
 
-/** Keeps the servers of a balancer, and tells its {@link Addresses} of them. */
+/**
+ * Keeps a client's balancer and {@link ServerAddresses} in sync with its server list, and avoids servers that are
+ * stopping or failing.
+ */
 export class Servers {
   readonly #balancer: AnyBalancer;
   readonly #addresses: Addresses;
@@ -50,9 +55,9 @@ export class Servers {
   readonly #leaving = new Map<NodeId, Cancel>();
   /** Failures since each server's last success; `undefined` with a user's balancer, which is left alone. */
   readonly #failures: Map<NodeId, number> | undefined;
-  /** Whether there is a source, and its last list may have left no server with a weight. */
+  /** Whether servers come from a source whose last list may have no server with a positive weight. */
   #mayHaveNone = false;
-  /** Whether all servers of the last list have weight 0, as those of a registry that drain. */
+  /** Whether all servers in the last list have weight 0, as draining servers in a registry do. */
   #areDraining = false;
   /** Why the source last failed, or what was wrong with its list. */
   #sourceError: unknown;
@@ -83,7 +88,7 @@ export class Servers {
       for (const [id, address] of Object.entries(servers as Record<NodeId, string>)) addresses.set?.(id, address);
   }
 
-  /** The last good list stays when the source fails. */
+  /** Applies each list from a discovery source. If the source fails, the last good list stays in use. */
   #follow(source: AsyncIterable<readonly Endpoint[] | readonly string[]>, report: Report): void {
     const onEndpoints = (endpoints: readonly Endpoint[]): void => {
       const ids = endpoints.map(({ node }) => node);
@@ -101,7 +106,10 @@ export class Servers {
     followEndpoints(balancer, source, { signal: this.#stop.signal, onEndpoints, onError }).catch(onError);
   }
 
-  /** The same `send`, whose errors say why a source has no server for a call. Other calls get no further promise. */
+  /**
+   * Wraps `send` so that a "no servers" error explains why the source has none. Adds no promise while servers are
+   * available.
+   */
   explaining(send: ClientSettings['send']): ClientSettings['send'] {
     if (!this.#mayHaveNone) return send; // there is no source
     return (input, call) => {
@@ -129,8 +137,8 @@ export class Servers {
   }
 
   /**
-   * A server that fails fast looks idle, and would get most calls. So it is avoided like one that leaves, as long as
-   * half of the servers remain. After it returns, one more failure is enough.
+   * Counts a failure. A server that fails fast looks idle and would attract most calls, so it is ejected as long as
+   * half of the servers remain. Once it is restored, one more failure ejects it again.
    */
   failed(id: NodeId): void {
     if (this.#failures === undefined || this.#stop.signal.aborted || this.#leaving.has(id)) return;
@@ -142,7 +150,7 @@ export class Servers {
     if (used - 1 >= nodes.length / 2) this.leaves(id);
   }
 
-  /** A server stops soon: others get the calls. */
+  /** Stops sending calls to a server for {@link LEAVING_MS}. */
   leaves(id: NodeId): void {
     if (!this.#balancer.nodes.includes(id)) return;
     this.#leaving.get(id)?.();
@@ -151,7 +159,7 @@ export class Servers {
     this.#leaving.set(id, cancel);
   }
 
-  /** There is no other server: one that has left may have been started again. */
+  /** Restores all avoided servers when no other is available, since they may have restarted. */
   readonly takeAll = (): void => {
     for (const id of this.#leaving.keys()) this.#returns(id);
   };
@@ -168,7 +176,7 @@ export class Servers {
   }
 }
 
-/** The balancer, refusing names to which no call can be sent. */
+/** Wraps a balancer so that `add` rejects invalid server names. */
 function onlyValid(balancer: AnyBalancer, addresses: Addresses): Omit<AnyBalancer, 'pick' | 'pickNode'> {
   return {
     get nodes() {

@@ -51,7 +51,7 @@ export interface ClientSettings {
   readonly codecs?: readonly CallCodec[];
 }
 
-/** The functions by which a service is called. */
+/** Creates the client object of a service, with one function per method. */
 export function serviceClient<M extends Methods>(
   service: ServiceDefinition<M>,
   settings: ClientSettings,
@@ -102,7 +102,7 @@ function callOf(service: string, name: string, method: Method, settings: ClientS
         throw new InvalidOptionError('input', input, 'an async iterable or a list, since the method takes a stream');
       call.reader = reader;
       const result = handler(input, call);
-      return result instanceof Promise ? result : Promise.resolve(result); // middleware may have answered
+      return result instanceof Promise ? result : Promise.resolve(result); // middleware may have returned a plain value
     } catch (error) {
       return Promise.reject(error);
     }
@@ -121,13 +121,13 @@ function callOf(service: string, name: string, method: Method, settings: ClientS
 
 type Begin = (input: unknown, options?: CallOptions, reader?: ItemReader) => Promise<unknown>;
 
-/** A call that has a signal of its own, and belongs to another one, ends with the first of them. */
+/** Starts a call that aborts when either its own signal or its parent's does. */
 async function withBothSignals(begin: Begin, input: unknown, options: CallOptions): Promise<unknown> {
   const signals = [checkSignal(options.signal), checkSignal(options.within?.signal)];
   return withAnySignal(signals, (signal) => begin(input, { ...options, signal }));
 }
 
-/** What a server streams, from when it is first read. */
+/** Yields the items of a server stream. The call starts on the first read. */
 async function* itemsOf(
   begin: Begin,
   schema: AnySchema,
@@ -149,7 +149,7 @@ async function* itemsOf(
     await ended!;
   } catch (error) {
     noteCallError(error);
-    read.promise.catch(() => {}); // nobody waits for it if the call has failed first
+    read.promise.catch(() => {}); // avoid an unhandled rejection if the call failed first
     read.reject(error);
     left.abort(error);
     throw error;
@@ -159,7 +159,10 @@ async function* itemsOf(
   }
 }
 
-/** For middleware, a stream ends when its reader has all items: one of them may yet be refused. */
+/**
+ * Keeps a streaming call open for middleware until the consumer has read all items, since an item may still fail
+ * validation.
+ */
 function untilRead(send: ClientSettings['send']): Handler<OutgoingCall> {
   return async (input, call) => {
     await send(input, call);
@@ -167,7 +170,7 @@ function untilRead(send: ClientSettings['send']): Handler<OutgoingCall> {
   };
 }
 
-/** Gives callers only output that the schema has passed. */
+/** Wraps `send` so that the output is validated. */
 function checked({ output: schema }: Method, send: ClientSettings['send']): Handler<OutgoingCall> {
   if (isUnchecked(schema)) return send;
   return async (input, call) => {

@@ -17,15 +17,15 @@ export interface StatusDetail {
   readonly value: Uint8Array;
 }
 
-/** How a call of gRPC or Connect has ended. */
+/** The final status of a gRPC or Connect call. */
 export interface Status {
-  /** 0 to 16. */
+  /** The gRPC status code, from 0 to 16. */
   readonly code: number;
   readonly message: string;
   readonly details: readonly StatusDetail[];
 }
 
-/** The statuses by their numbers: the name that Connect writes, and the code of an error that carries none of ours. */
+/** Indexed by gRPC status code: the Connect name, and the error code to use if the status carries no quorate code. */
 export const STATUSES: readonly (readonly [name: string, code: string])[] = [
   ['ok', 'ok'],
   ['canceled', 'cancelled'],
@@ -48,7 +48,7 @@ export const STATUSES: readonly (readonly [name: string, code: string])[] = [
 
 const [UNKNOWN, FAILED_PRECONDITION] = [2, 9];
 
-/** Where servers of gRPC all agree on another status than the table of errors has. */
+/** Error codes for which gRPC servers conventionally use a different status than this library's error table. */
 const CUSTOMARY = /* @__PURE__ */ new Map([
   ['too-large', 8],
   ['unsupported-type', 12],
@@ -58,7 +58,7 @@ const CUSTOMARY = /* @__PURE__ */ new Map([
 
 const [ERROR_INFO, RETRY_INFO, DOMAIN] = ['google.rpc.ErrorInfo', 'google.rpc.RetryInfo', 'quorate'];
 
-/** Longer ones are made up. Node.js ends a connection on which it cannot send a status. */
+/** Longer paths are bogus, and are truncated: Node.js closes the connection if a status is too large to send. */
 const MAX_PATH_LENGTH = 256;
 
 interface ErrorInfo {
@@ -82,14 +82,14 @@ const retryInfo = /* @__PURE__ */ messageCodec<RetryInfo>({
 });
 
 /**
- * The status for an error. Its code, outcome and details travel in an `ErrorInfo`, and its `retryAfterMs` in a `RetryInfo`. Details of the
- * form `{ protobuf: StatusDetail[] }` are sent as the messages that they are.
+ * The status for an error. Its code, outcome and details travel in an `ErrorInfo`, and its `retryAfterMs` in a
+ * `RetryInfo`. Details of the form `{ protobuf: StatusDetail[] }` are sent as Protobuf messages.
  *
  * @param path - `service/method` as the caller named it
  * @param maxDetailBytes - larger details are left out, and the message says so
  */
 export function statusOf(error: QuorateError, path: string, maxDetailBytes = Infinity): Status {
-  const [code, message, { outcome }] = [String(error.code), String(error.message), error]; // handlers without types give anything
+  const [code, message, { outcome }] = [String(error.code), String(error.message), error]; // untyped handlers may set any value
   const { text, messages, isLeftOut } = writeDetails((error as RequestError).details, maxDetailBytes);
   const fields = {
     code,
@@ -109,7 +109,10 @@ export function statusOf(error: QuorateError, path: string, maxDetailBytes = Inf
   return { code: numberOf(error), message: note + wellFormed(message), details };
 }
 
-/** A code of the user's own that says `failed` is a refusal, as it is 422 over HTTP. */
+/**
+ * The gRPC status code for an error. A custom code with outcome `failed` maps to FAILED_PRECONDITION, like 422 over
+ * HTTP.
+ */
 function numberOf(error: QuorateError): number {
   const number = CUSTOMARY.get(error.code) ?? meaningOf(error).grpc;
   return number === UNKNOWN && error.outcome === 'failed' ? FAILED_PRECONDITION : number;
@@ -139,8 +142,8 @@ function isDetail(detail: unknown): detail is StatusDetail {
 }
 
 /**
- * The error for a status that is not OK. Only a server of this library can say that a call had no effect, and only of its own method:
- * servers in other languages often return the status of a call that they made, with all its details.
+ * Converts a non-OK status to an error. The outcome is `failed` only if a quorate server says so for this same method,
+ * because other servers often forward a nested call's status with all its details.
  */
 export function errorOfStatus({ code: number, message, details: all }: Status, path: string): RequestError {
   const own = all.map(ownFields).findLast((fields) => fields !== undefined);

@@ -15,7 +15,7 @@ export interface TraceContext {
 const FORM = /^([0-9a-f]{2})-([0-9a-f]{32})-([0-9a-f]{16})-([0-9a-f]{2})(-.*)?$/;
 const ZEROS = /^0+$/;
 
-/** What a `traceparent` says; `null` when it is invalid, so that a new trace begins. */
+/** Parses a `traceparent` header. Returns `null` if it is invalid, so that a new trace starts. */
 export function parseTraceparent(text: string | undefined): TraceContext | null {
   const [, version, traceId = '', spanId = '', flags = '', more] = FORM.exec(text ?? '') ?? [];
   if (version === undefined || version === 'ff' || (version === '00' && more !== undefined)) return null;
@@ -24,12 +24,12 @@ export function parseTraceparent(text: string | undefined): TraceContext | null 
   return { traceId, spanId, sampled: (bits & 1) === 1, random: (bits & 2) === 2 };
 }
 
-/** The text form of a place in a trace. */
+/** Formats a `traceparent` header. */
 export function formatTraceparent({ traceId, spanId, sampled, random }: TraceContext): string {
   return `00-${traceId}-${spanId}-0${Number(sampled) + 2 * Number(random)}`;
 }
 
-/** So many random hexadecimal digits, a multiple of 8; never only zeros. */
+/** Returns a random hexadecimal id that is not all zeros. `digits` must be a multiple of 8. */
 export function randomId(digits: number, random: () => number): string {
   for (;;) {
     let id = '';
@@ -45,10 +45,13 @@ export function randomId(digits: number, random: () => number): string {
 const MEMBER = /^[ \t]*([a-z0-9][a-z0-9_*/@-]{0,255}=[ -<>-~]{0,255}[!-<>-~][ \t]*)?$/;
 const MAX_MEMBERS = 32;
 
-/** Half of what metadata may have. The standard asks for 512 characters. */
+/** Half of the metadata size limit. The standard requires at least 512 characters. */
 const MAX_STATE_LENGTH = 4096;
 
-/** A `tracestate` as it may be passed on; `undefined` when it is empty or invalid. A long one loses its last members. */
+/**
+ * Normalises a `tracestate` for propagation, dropping trailing members if it is too long. Returns `undefined` if it is
+ * empty or invalid.
+ */
 export function validTracestate(text: string | undefined): string | undefined {
   const all = text?.split(',') ?? [];
   if (!all.every((member) => MEMBER.test(member))) return undefined;
@@ -58,7 +61,7 @@ export function validTracestate(text: string | undefined): string | undefined {
   return members.join(',');
 }
 
-/** The place of a caller in its trace. Removes a `tracestate` that is invalid, or belongs to what cannot be read. */
+/** Returns the caller's trace context. Deletes `tracestate` from the metadata if it or the `traceparent` is invalid. */
 export function takeParent(metadata: Metadata): TraceContext | null {
   const parent = parseTraceparent(metadata.traceparent);
   if (metadata.tracestate === undefined) return parent;

@@ -19,7 +19,7 @@ export class TransportSender implements Sender {
   readonly #endpoint: Endpoint;
   readonly #clock: Clock;
   readonly #warnOnce: WarnOnce;
-  /** Finds how values are written; `undefined` when all go as MessagePack. */
+  /** Chooses each call's codec; `undefined` if all calls use MessagePack. */
   readonly #negotiation: Negotiation | undefined;
 
   constructor(
@@ -47,7 +47,7 @@ export class TransportSender implements Sender {
     return warningTo(this.#warnOnce, () => this.#request(attempt));
   }
 
-  /** Sends the call in the best way that its server is known to take. */
+  /** Sends the call with the preferred codec, and falls back to the next if the server rejects it. */
   #request(attempt: Attempt): Promise<unknown> {
     const { to, input, call, leftMs, signal } = attempt;
     const [endpoint, negotiation] = [this.#endpoint, this.#negotiation];
@@ -74,7 +74,7 @@ export class TransportSender implements Sender {
   }
 }
 
-/** Tells a transport where servers are. */
+/** Registers server addresses with a transport. */
 export class TransportAddresses implements Addresses {
   readonly check = checkNodeId;
   readonly #transport: Transport;

@@ -8,7 +8,7 @@ import { messagePack } from './whole-texts.js';
 /** Why a response was not sent, or `null` if it was. */
 export type Unsent = DropReason | 'cancelled' | null;
 
-/** A transport does not say when its queue has space, so the oldest response of each peer polls with backoff. */
+/** A transport has no drain event, so the oldest response for each peer retries with backoff, up to this delay. */
 const MAX_BACKOFF_MS = 100;
 
 /** The responses that wait for space in the send queues of a transport. */

@@ -4,18 +4,16 @@ import { losesSurrogate } from '../../base/codec/utf8.js';
 import type { Codec } from '../../base/core/codec.js';
 import { warnOnce } from '../../base/core/report.js';
 
-/** What is wrong with a text that UTF-8 cannot hold. */
+/** The message for a string that cannot be encoded as UTF-8. */
 export const LONE_SURROGATE = 'has a lone surrogate; cut strings between characters, or use toWellFormed()';
 
-/** As deep as MessagePack goes by default. */
+/** MessagePack's default nesting limit. */
 const MAX_DEPTH = 64;
 
-/**
- * Warns of a text that MessagePack changes, and returns the value.
- */
+/** Warns if a value contains a lone surrogate that MessagePack would replace, and returns the value. */
 export function checkTexts(value: unknown): unknown {
   const keys = search(value, MAX_DEPTH);
-  if (keys === undefined || keys.length === MAX_DEPTH) return value; // the codec judges what is too deep
+  if (keys === undefined || keys.length === MAX_DEPTH) return value; // leave excessive nesting for the codec to reject
   warnOnce(
     LONE_SURROGATE,
     'not-encodable',
@@ -24,7 +22,10 @@ export function checkTexts(value: unknown): unknown {
   return value;
 }
 
-/** The keys that lead to the first such text, or to the limit of depth. Allocates nothing for a good value. */
+/**
+ * Returns the key path to the first string with a lone surrogate, or to the depth limit. Allocates nothing for a valid
+ * value.
+ */
 function search(value: unknown, depthLeft: number): (string | number)[] | undefined {
   if (typeof value === 'string') return losesSurrogate(value) ? [] : undefined;
   if (typeof value !== 'object' || value === null) return undefined;

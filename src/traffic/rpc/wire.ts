@@ -4,30 +4,30 @@ import type { RequestContext } from '../../io/requests/serve.js';
 import { formatMetadata, type Metadata } from './metadata.js';
 
 /**
- * A call as the body of a request. The head is `service/method`, and behind it a line `name:value` for each metadata. Then come the input,
- * how much time is left in milliseconds, and the stream if there is one. Further elements are ignored.
+ * The wire format of a call. The head is `service/method`, followed by one `name:value` line per metadata entry. Then
+ * come the input, the remaining time in milliseconds, and any stream parameters. Further elements are ignored.
  *
- * When another codec than that of the transport wrote input and output, its content type stands behind a space after the method: servers
- * that do not know it find no such method, and refuse the call. The two are then bytes, or null.
+ * With a codec other than the transport's, the method is followed by a space and the content type, and input and output
+ * are bytes or null. A server without codec support rejects such a call as an unknown method.
  *
- * A list, and one text for all names, take half of the time that an object with names took.
+ * An array with a single head string is twice as fast as an object with named fields.
  */
 export type CallBody = readonly [head: string, input: unknown, timeoutMs: number, stream?: StreamStart];
 
-/** What a client says of the streams of a call. */
+/** The stream parameters that a client sends with a call. */
 export interface StreamStart {
-  /** Tells those of one client apart. */
+  /** Identifies the stream among this client's streams. */
   readonly id: number;
-  /** How many bytes the server may send before the client says more. */
+  /** The initial flow control window: how many bytes the server may send before it needs more credit. */
   readonly window: number;
 }
 
-/** A call as it came from outside. */
+/** A call received from a peer. */
 export interface ParsedCall {
   readonly from: NodeId;
   readonly caller: RequestContext;
   readonly path: string;
-  /** Which codec wrote the input; `undefined` for that of the transport. */
+  /** The input's content type; `undefined` if the transport's codec encoded it. */
   readonly type: string | undefined;
   readonly metadata: string;
   readonly input: unknown;
@@ -46,13 +46,13 @@ export function parseCall(body: readonly unknown[], caller: RequestContext): Par
   return { from: caller.from, caller, path, type, metadata, input, timeoutMs, stream };
 }
 
-/** What {@link Head} has written. */
+/** The parsed form of a string from {@link CallHead}. */
 type ParsedHead = Pick<ParsedCall, 'path' | 'type' | 'metadata'> & { readonly text: string };
 
-/** What was read last: to compare costs less than to take apart, and most calls have the head of the one before. */
+/** The last parsed head. Consecutive calls usually share a head, and comparing is cheaper than parsing. */
 let lastHead = parseHead('');
 
-/** Takes the head of a call apart. */
+/** Splits a call's head into path, content type and metadata. */
 export function parseHead(text: string): ParsedHead {
   const end = text.indexOf('\n');
   const metadata = end === -1 ? '' : text.slice(end + 1);
@@ -62,7 +62,10 @@ export function parseHead(text: string): ParsedHead {
   return { text, path: name.slice(0, space), type: name.slice(space + 1), metadata };
 }
 
-/** Makes the heads of the calls of a method. Most have the same metadata as the one before, and a new text costs more than to compare it. */
+/**
+ * Builds the head strings for one method's calls. Caches the last string, because consecutive calls usually have the
+ * same metadata.
+ */
 export class Head {
   readonly #path: string;
   #metadata = '';

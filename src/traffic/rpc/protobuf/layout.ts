@@ -11,16 +11,16 @@ import {
 } from './reflected.js';
 import { enumScalar, scalarOf, type Scalar } from './scalars.js';
 
-/** What reading and writing need to know of a field. `protobufjs` computes much of it at each access. */
+/** Precomputed field information for encoding and decoding. `protobufjs` would recompute much of it on each access. */
 export interface Slot extends Pick<Field, 'name' | 'repeated' | 'required'> {
   readonly field: Field;
   readonly jsonName: string;
-  /** The type of its values: either this or `scalar` is set. */
+  /** The field's message type. Exactly one of `message` and `scalar` is set. */
   readonly message: MessageType | undefined;
   readonly scalar: Scalar | undefined;
-  /** The default of a scalar. */
+  /** The default value of a scalar field. */
   readonly initial: unknown;
-  /** The type of the keys, if it is a map. */
+  /** The key type, for a map field. */
   readonly key: Scalar | undefined;
   /** Whether `protobufjs` would round its keys beyond 2^53. */
   readonly roundsKeys: boolean;
@@ -35,14 +35,14 @@ export interface Layout {
   readonly slots: readonly Slot[];
   readonly required: readonly Slot[];
   readonly byId: Readonly<Record<number, Slot | undefined>>;
-  /** By both names that ProtoJSON allows. */
+  /** The fields by JSON name and by `.proto` name, both of which ProtoJSON accepts. */
   readonly byJsonKey: ReadonlyMap<string, Slot>;
   readonly names: ReadonlySet<string>;
   /** The name of a well-known type that has its own form in JSON. All wrappers are `Wrapper`. */
   readonly special: string | undefined;
 }
 
-/** By the list of fields, which `protobufjs` replaces when a later file extends the type. */
+/** Cached layouts, keyed by `fieldsArray`, which `protobufjs` replaces when a later file extends the type. */
 const layouts = /* @__PURE__ */ new WeakMap<readonly Field[], Layout>();
 
 export function layoutOf(type: MessageType): Layout {

@@ -6,13 +6,13 @@ import { DELIMITED, malformed, VARINT, WireReader } from './wire-reader.js';
 /** The types that the library's own messages need. An enum is an `int32`. */
 type Scalar = 'bool' | 'int32' | 'int64' | 'uint64' | 'string' | 'bytes';
 
-/** The number of a field and its type. A message that contains itself is given by a function. */
+/** A field's number and type. A recursive message type is given as a function. */
 type Field = readonly [number: number, type: Scalar | Fields | (() => Fields), repeated?: 'repeated'];
 
-/** The fields of a message, by the names that its values have. */
+/** A message's fields, keyed by property name. */
 export type Fields = { readonly [name: string]: Field };
 
-/** Writes and reads one type of messages. */
+/** Encodes and decodes one message type. */
 export interface MessageCodec<Value> extends Codec {
   encode(value: Value): Uint8Array;
   /** @throws MalformedError */
@@ -20,14 +20,14 @@ export interface MessageCodec<Value> extends Codec {
 }
 
 /**
- * The codec of a Protobuf message that a protocol fixes, such as a status of gRPC. It needs no package: the messages of users go through
- * `protobufjs`.
+ * A dependency-free codec for Protobuf messages that a protocol defines, such as a gRPC status. User messages use
+ * `protobufjs` instead.
  *
- * A field is written unless it is `undefined`, and a field that did not arrive is `undefined`, also a list. 64-bit integers are read as
- * `bigint`, and may be written as numbers or decimal texts. Bytes may be written as a text with one character for each; those that are read
- * share their memory with the input. Unknown fields are skipped.
+ * `undefined` fields are omitted, and absent fields decode as `undefined`, even if repeated. 64-bit integers decode as
+ * `bigint`, and may be passed as numbers or decimal strings. Bytes may be passed as a binary string (one character per
+ * byte); decoded bytes share memory with the input. Unknown fields are skipped.
  *
- * @param toBytes - may turn such a text into bytes, where the platform does that faster
+ * @param toBytes - an optional, faster platform function that converts a binary string to bytes
  */
 export function messageCodec<Value extends object>(
   fields: Fields,
@@ -80,7 +80,7 @@ class Writer {
     else this.#nested(typeof type === 'function' ? type() : type, value as object);
   }
 
-  /** The length comes first, and is known last: the message is moved to make room for it. */
+  /** Writes a nested message, then shifts it to insert its length prefix, which is only known afterwards. */
   #nested(fields: Fields, value: object): void {
     const start = this.#length;
     this.message(fields, value);

@@ -1,4 +1,4 @@
-/** A value does not fit its field. `writeMessage` adds the path. */
+/** Thrown when a value does not match its field's type. `writeMessage` adds the field's path. */
 export class Misfit extends Error {}
 
 export function refuse(problem: string): never {

@@ -6,7 +6,7 @@ import type { Values } from './read.js';
 import { nameOf, type MessageType } from './reflected.js';
 import { isWide } from './scalars.js';
 
-/** Whether a well-known type is given as the value that it stands for, such as a `Date`, and not by its fields. */
+/** Whether a well-known type is given as a native value, such as a `Date`, rather than as its fields. */
 export function isPlainValue(type: MessageType, value: unknown): boolean {
   const { special, slots } = layoutOf(type);
   if (special === 'Wrapper') return /^(number|boolean)$/.test(typeof value) || isWide(value) || isBytes(value);
@@ -30,7 +30,10 @@ function hasKind(type: MessageType, value: unknown): boolean {
   return isObject(value) && layoutOf(type).slots.some(({ name }) => (value[name] ?? null) !== null);
 }
 
-/** Other libraries add the name of the type to a message, and to a `Value` the name of the field that is set. */
+/**
+ * Whether an object has keys that are not fields. Ignores the markers that other libraries add: the type name, and
+ * `kind` on a `Value`.
+ */
 function hasOtherKeys(type: MessageType, value: Values): boolean {
   const { names, special } = layoutOf(type);
   return Object.keys(value).some((key) => {
@@ -46,7 +49,7 @@ export function isExtra(message: Values, key: string): boolean {
   return Object.hasOwn(message, key) && message[key] !== undefined && typeof message[key] !== 'function';
 }
 
-/** Also an instance of a class, but not a `Date` or a `Map`. */
+/** True for plain objects and class instances, but not for built-ins such as `Date` or `Map`. */
 export function isObject(value: unknown): value is Values {
   if (typeof value !== 'object' || value === null) return false;
   return value.constructor === Object || isPlain(value) || typeOf(value) === 'Object';

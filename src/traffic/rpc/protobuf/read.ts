@@ -7,10 +7,10 @@ import { DELIMITED, GROUP, malformed, WireReader } from './wire-reader.js';
 /** The key of the encoded fields that the `.proto` file lacks. A spread copies a symbol, and JSON cannot forge one. */
 export const UNKNOWN_FIELDS = /* @__PURE__ */ Symbol.for('quorate.unknownFields');
 
-/** A message, as handlers and callers get it. */
+/** A decoded message. */
 export type Values = Record<string, unknown> & { [UNKNOWN_FIELDS]?: Uint8Array[] };
 
-/** What the values are like. */
+/** Options for the representation of decoded values. */
 export interface ValueForm {
   readonly int64: 'number' | 'bigint';
   /** Whether an optional field of proto2 or of an edition has its default when it is not set. */
@@ -18,16 +18,20 @@ export interface ValueForm {
   readonly keepUnknownFields?: boolean;
 }
 
-/** The form that neither rounds nor adds a value. */
+/** Decodes without rounding integers or filling in optional fields. */
 export const EXACT: ValueForm = { int64: 'bigint' };
 
-/** Reads a message into plain values. Decision 15 says why `protobufjs` does not. @throws MalformedError */
+/**
+ * Reads a message into plain values. Decision 15 explains why this does not use `protobufjs`.
+ *
+ * @throws MalformedError
+ */
 export function readMessage(type: MessageType, bytes: Uint8Array, form: ValueForm): Values {
-  const wire = new WireReader(new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length)); // and no Buffer
+  const wire = new WireReader(new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length)); // so that decoded bytes are not Buffers
   return readFields(type, wire, form);
 }
 
-/** @param before - a message that comes twice is merged */
+/** @param before - an earlier occurrence of the same field, to merge into */
 function readFields(type: MessageType, wire: WireReader, form: ValueForm, before?: unknown, groupTag?: number): Values {
   const layout = layoutOf(type);
   const values = (before as Values | undefined) ?? defaultsOf(layout, form);
@@ -38,12 +42,12 @@ function readFields(type: MessageType, wire: WireReader, form: ValueForm, before
   return values;
 }
 
-/** A function of its own, since a closure in `readFields` would cost every message an allocation. */
+/** A separate function, since a closure in `readFields` would cost every message an allocation. */
 function readGroup(layout: Layout, wire: WireReader, opening: number, values: Values, form: ValueForm): void {
   wire.group(opening, (tag) => readField(layout, wire, tag, values, form));
 }
 
-/** Zeros and empty texts are not sent. */
+/** Creates a message with default values, because Protobuf omits zeros and empty strings on the wire. */
 function defaultsOf({ slots }: Layout, form: ValueForm): Values {
   const values: Values = {};
   for (const slot of slots) {
@@ -132,7 +136,7 @@ function readEntry(slot: Slot, wire: WireReader, map: Values, form: ValueForm): 
   setOwn(map, String(key), value ?? defaultOf(slot, form));
 }
 
-/** An assignment to `__proto__` would set the prototype. */
+/** Sets an own property, even for `__proto__`, where plain assignment would set the prototype. */
 export function setOwn(object: Values, key: string, value: unknown): void {
   if (key !== '__proto__') object[key] = value;
   else Object.defineProperty(object, key, { value, enumerable: true, writable: true, configurable: true });

@@ -1,13 +1,13 @@
-/** What `protobufjs` makes of a declaration in a `.proto` file, as far as it is used here. */
+/** The parts of a `protobufjs` reflection object that this library uses. */
 export interface Declared {
   readonly name: string;
-  /** With a leading dot, such as `.shop.Stock`. */
+  /** The full name with a leading dot, such as `.shop.Stock`. */
   readonly fullName: string;
   readonly parent: Declared | null;
   readonly nestedArray?: readonly Declared[];
   readonly comment: string | null;
   readonly options?: Readonly<Record<string, unknown>>;
-  /** At the top of a file, `edition` is `proto2` or a year. It is missing for proto3. */
+  /** For a top-level declaration, `edition` is `proto2` or a year. It is missing for proto3. */
   toJSON(): { readonly edition?: string };
 }
 
@@ -16,42 +16,42 @@ export interface MessageType extends Declared {
   readonly fieldsArray: readonly Field[];
   readonly fieldsById: Readonly<Record<number, Field | undefined>>;
   readonly oneofsArray: readonly OneOf[];
-  /** The ranges of numbers that extensions may have, with both ends. */
+  /** The inclusive ranges of field numbers reserved for extensions. */
   readonly extensions?: readonly (readonly [number, number])[];
-  /** Whether a group of proto2 declares it. */
+  /** Whether the type is declared by a proto2 group. */
   readonly group?: boolean;
   lookup(name: string): Declared | null;
-  /** Until then, no field knows its features. */
+  /** Resolves the fields' features, which are unavailable until this is called. */
   setup(): MessageType;
   encode(message: object): { finish(): Uint8Array };
 }
 
 export interface Field extends Declared {
   readonly id: number;
-  /** As the file spells it. `name` is in camel case, unless the file was read with `keepCase`. */
+  /** The name as written in the `.proto` file. `name` is in camel case, unless the file was read with `keepCase`. */
   readonly protoName?: string;
-  /** Both names are missing in `protobufjs` 7. */
+  /** The ProtoJSON name. Like `protoName`, it is missing in `protobufjs` 7. */
   readonly jsonName?: string;
-  /** Such as `int32`, if `resolvedType` is null. */
+  /** The scalar type, such as `int32`, if `resolvedType` is null. */
   readonly type: string;
   readonly resolvedType: MessageType | Enum | null;
   readonly typeDefault: unknown;
-  /** Of a map. */
+  /** The key type, for a map field. */
   readonly keyType?: string;
   /** Whether its values are of the class `Long`. */
   readonly long: boolean;
   readonly repeated: boolean;
   readonly required: boolean;
   readonly packed: boolean;
-  /** Truthy or falsy. It can be false for a message, which always has presence. */
+  /** Truthy if the field tracks presence. May be false for a message field, although those always do. */
   readonly hasPresence: unknown;
   /** Whether it is written as a group. */
   readonly delimited: boolean;
-  /** Its `oneof`. An `optional` field of proto3 has one of its own. */
+  /** The field's `oneof`. A proto3 `optional` field has a synthetic one. */
   readonly partOf: OneOf | null;
-  /** Of an extension, as a field of the message that it extends: where it is declared. */
+  /** On a field that an extension added to a message: the extension's declaration. */
   readonly declaringField: Field | null;
-  /** The other way round. */
+  /** On an extension's declaration: the field that it added to the extended message. */
   readonly extensionField: Field | null;
   resolve(): unknown;
 }
@@ -84,17 +84,17 @@ export function isService(declared: Declared | null): declared is Service {
   return declared !== null && 'methods' in declared;
 }
 
-/** The full name, as all but `protobufjs` write it. */
+/** The full name, without the leading dot that `protobufjs` adds. */
 export function nameOf({ fullName }: Declared): string {
   return fullName.slice(1);
 }
 
-/** All that is declared inside, at any depth. */
+/** All nested declarations, at any depth. */
 export function declaredIn({ nestedArray = [] }: Pick<Declared, 'nestedArray'>): Declared[] {
   return nestedArray.flatMap((declared) => [declared, ...declaredIn(declared)]);
 }
 
-/** The declaration at the top of the file that has this one. */
+/** The top-level declaration that contains this one. */
 export function topOf(declared: Declared): Declared {
   return isMessage(declared.parent) ? topOf(declared.parent) : declared;
 }
@@ -103,7 +103,7 @@ export function editionOf(declared: Declared): string {
   return topOf(declared).toJSON().edition ?? 'proto3';
 }
 
-/** A feature of editions, if the declaration, a message around it or its file sets it. */
+/** The value of an editions feature, if it is set on the declaration, an enclosing message or the file. */
 export function featureOf({ options, parent }: Declared, name: string): unknown {
   const own = (options?.['features'] as Declared['options'])?.[name];
   return own ?? (isMessage(parent) ? featureOf(parent, name) : undefined);
@@ -122,7 +122,11 @@ export function hasLong({ parent }: Field): boolean {
 
 const prepared = /* @__PURE__ */ new WeakSet<MessageType>();
 
-/** Has the fields of a type, and of all types in it, find their types and features. @throws Error if a type is not declared */
+/**
+ * Resolves the field types and features of a message and of all messages that it uses.
+ *
+ * @throws Error if a type is not declared
+ */
 export function prepare(type: MessageType): MessageType {
   if (prepared.has(type)) return type;
   const found = new Set([type.setup()]);
@@ -140,13 +144,13 @@ export function prepare(type: MessageType): MessageType {
 export function packedType(any: MessageType, url: string): MessageType | undefined {
   let found: Declared | undefined = any;
   while (found.parent !== null) found = found.parent;
-  // Not by lookup, which remembers each name that it is asked for.
+  // Avoid `lookup`, which caches every name that it is given.
   for (const part of url.slice(url.lastIndexOf('/') + 1).split('.'))
     found = found?.nestedArray?.find(({ name }) => name === part);
   return found !== undefined && isMessage(found) ? prepare(found) : undefined;
 }
 
-/** The name of a field in its file. That of a group is the name of its type, in lower case. */
+/** A field's name in the `.proto` file. For a group, this is the type's name in lower case. */
 export function protoNameOf({ name, protoName = name, resolvedType }: Field): string {
   return isMessage(resolvedType) && resolvedType.group === true ? protoName.toLowerCase() : protoName;
 }
@@ -163,7 +167,7 @@ function extensionNameOf(field: Field): string {
   return `${field.parent!.fullName}.${protoNameOf(field)}`.slice(1);
 }
 
-/** Such as `Timestamp` for a type of the package `google.protobuf`; else the empty text. */
+/** The name of a type in `google.protobuf`, such as `Timestamp`; an empty string for any other type. */
 export function wellKnownName({ name, parent }: Declared): string {
   return parent?.name === 'protobuf' && parent.fullName === '.google.protobuf' ? name : '';
 }

@@ -4,15 +4,15 @@ import { LONE_SURROGATE } from '../whole-texts.js';
 import { isClosed, type Enum } from './reflected.js';
 import { DELIMITED, FIXED_32, FIXED_64, VARINT, type WireReader } from './wire-reader.js';
 
-/** A type of values that are not messages. */
+/** How to decode and validate one scalar or enum type. */
 export interface Scalar {
   readonly wireType: number;
   /** Whether it is a 64-bit integer, which `read` returns as a number or a bigint. */
   readonly isLong?: boolean;
   read(wire: WireReader): unknown;
-  /** The value in the form that `protobufjs` writes, or `undefined` if it is not of this type. */
+  /** Converts a value to the form that `protobufjs` encodes. Returns `undefined` if the value is not of this type. */
   fit(value: unknown): unknown;
-  /** Why a value does not fit. It never shows the value, which may be a secret. */
+  /** Explains why a value is invalid, without including the value, which may be secret. */
   problem(value: unknown): string;
 }
 
@@ -90,7 +90,10 @@ function integerScalar(type: string): Scalar {
   };
 }
 
-/** A number that a newer `.proto` file has added is read as that number. It may be sent on, unless the enum is closed. */
+/**
+ * The scalar for an enum. An unknown number, as from a newer `.proto` file, decodes as that number, and can be
+ * re-encoded unless the enum is closed.
+ */
 export function enumScalar(type: Enum): Scalar {
   const { values, valuesById } = type;
   const isOpen = !isClosed(type);
@@ -126,12 +129,12 @@ function unzigzag(integer: bigint): bigint {
   return (integer >> 1n) ^ -(integer & 1n);
 }
 
-/** Whether it has a form that can hold all 64 bits: a text, a bigint or a `Long`. */
+/** Whether a value's type can hold all 64 bits: a string, a bigint or a `Long`. */
 export function isWide(value: unknown): value is { toString(): string } {
   return typeof value === 'string' || typeof value === 'bigint' || '__isLong__' in Object(value);
 }
 
-/** Base64 with its padding, or a list of bytes. */
+/** Whether a value is padded base64 or an array of bytes. */
 function standsForBytes(value: unknown): boolean {
   if (typeof value === 'string') return value.length % 4 === 0 && /^[a-z\d+/]*={0,2}$/i.test(value);
   return Array.isArray(value) && value.findIndex((byte) => typeof byte !== 'number' || byte !== (byte & 255)) === -1;

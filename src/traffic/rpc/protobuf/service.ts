@@ -71,7 +71,7 @@ export function protobufService<M extends Methods = Readonly<Record<string, Meth
     const own = methodCodecs(found, form, (values) => read.add(values));
     const stream = streamOf(found);
     if (options.methods !== undefined) checkMethod(`methods.${key}`, given, stream);
-    // What a caller sends is checked, and not converted.
+    // Input from a remote caller is validated strictly, without type conversion.
     const exactInput = { ...own.input, encode: (value: unknown) => writeMessage(types.input, value, 'peer') };
     const input = schemaOf(types.input, exactInput, read, given?.input);
     const output = schemaOf(types.output, own.output, read, given?.output);
@@ -95,7 +95,10 @@ function oneOf(names: readonly string[]): string {
   return names.length === 0 ? 'in the .proto file, which has none' : `one of ${names.join(', ')}`;
 }
 
-/** By their names in lower camel case. One keeps its own if objects or promises have that name, or another method. */
+/**
+ * A service's methods by lowerCamelCase name. A method keeps its original name if the converted one is reserved or
+ * taken.
+ */
 function methodsOf({ methods }: Service): Map<string, ServiceMethod> {
   const found = new Map<string, ServiceMethod>();
   for (const [name, declared] of Object.entries(methods)) {
@@ -129,10 +132,10 @@ function checkMethod(name: string, given: Method | undefined, stream: StreamKind
 }
 
 /**
- * Gives a value that came in another way, such as MessagePack, the form of one that came as Protobuf. The user's schema checks it after that.
- * It also follows Standard JSON Schema, and describes the message in ProtoJSON.
+ * A schema that normalises a value from another codec, such as MessagePack, to the form of a decoded Protobuf message,
+ * and then applies the user's schema. It also implements Standard JSON Schema, describing the message's ProtoJSON.
  *
- * @param read - the values that have this form already
+ * @param read - the values that are already normalised
  */
 function schemaOf(type: MessageType, codec: Codec, read: WeakSet<object>, given: AnySchema | undefined): AnySchema {
   const validate: AnySchema['~standard']['validate'] = (arrived) => {

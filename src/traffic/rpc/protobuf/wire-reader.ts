@@ -7,15 +7,15 @@ import { createDecoder } from '../../../base/core/utf8.js';
 export const [VARINT, FIXED_64, DELIMITED, GROUP, FIXED_32] = [0, 1, 2, 3, 5];
 const END_OF_GROUP = 4;
 
-/** As deep as the parsers of Google go. */
+/** The nesting limit, the same as in Google's parsers. */
 export const MAX_DEPTH = 100;
 
 const decoder = /* @__PURE__ */ createDecoder({ fatal: true, ignoreBOM: true });
 
-/** Reads the parts of a Protobuf message, one after another. Each method throws a `MalformedError` if its part is not there. */
+/** Reads the Protobuf wire format sequentially. Each method throws a `MalformedError` on truncated or invalid input. */
 export class WireReader {
   readonly #bytes: Uint8Array;
-  /** In how many messages this one is. */
+  /** The nesting depth of this message. */
   #depth: number;
   #at: number;
   #lastTagAt = 0;
@@ -32,7 +32,7 @@ export class WireReader {
     return this.#at < this.#end;
   }
 
-  /** The number of a field times 8, plus its wire type. */
+  /** Reads a tag: the field number times 8, plus the wire type. */
   tag(): number {
     this.#lastTagAt = this.#at;
     const tag = this.varint();
@@ -40,17 +40,17 @@ export class WireReader {
     return tag;
   }
 
-  /** The message in a field. */
+  /** Returns a reader for a nested message. */
   nested(): WireReader {
     return new WireReader(this.#bytes, this.#depth + 1, this.#pass(this.varint()), this.#at);
   }
 
-  /** The items of a packed list, or key and value of an entry of a map. */
+  /** Returns a reader for a packed list or a map entry. */
   items(): WireReader {
     return new WireReader(this.#bytes, this.#depth, this.#pass(this.varint()), this.#at);
   }
 
-  /** Gives `read` the tag of each field of the group that has begun with `opening`. */
+  /** Calls `read` with the tag of each field in the group that the tag `opening` started. */
   group(opening: number, read: (tag: number) => void): void {
     checkDepth(++this.#depth);
     for (let tag; (tag = this.tag()) !== opening - GROUP + END_OF_GROUP;) read(tag);
@@ -66,14 +66,14 @@ export class WireReader {
     else throw malformed(`has a field with the invalid wire type ${form}`);
   }
 
-  /** The whole field whose tag was just read, with that tag. */
+  /** Returns the raw bytes of the field whose tag was just read, including the tag. */
   field(tag: number): Uint8Array {
     const start = this.#lastTagAt;
     this.skip(tag);
     return this.#since(start);
   }
 
-  /** They share their memory with the input. */
+  /** Reads a bytes field. The result shares memory with the input. */
   bytes(): Uint8Array {
     return this.#since(this.#pass(this.varint()));
   }
@@ -88,7 +88,7 @@ export class WireReader {
     }
   }
 
-  /** The result is valid until the next call. */
+  /** Reads a fixed-width value. The view is valid only until the next call. */
   fixed(count: 4 | 8): DataView {
     return numberView(this.#bytes, this.#pass(count), count);
   }
@@ -103,7 +103,7 @@ export class WireReader {
     return typeof integer === 'number' ? integer : BigInt.asIntN(64, integer);
   }
 
-  /** A bigint only if a number cannot hold it. */
+  /** Returns a number, or a bigint if the value is beyond the safe range. */
   uint64(): number | bigint {
     const start = this.#at;
     const rounded = this.varint();
@@ -111,7 +111,7 @@ export class WireReader {
     return this.#since(start).reduceRight((sum, byte) => (sum << 7n) | BigInt(byte & 127), 0n);
   }
 
-  /** Exact up to 2^53. */
+  /** Reads a varint as a number, which is exact up to 2^53. */
   varint(): number {
     const first = this.#bytes[this.#pass(1)]!;
     if (first < 128) return first;

@@ -21,10 +21,13 @@ import { isMessage, type MessageType } from './reflected.js';
 import { isKey } from './scalars.js';
 import { MAX_DEPTH } from './wire-reader.js';
 
-/** Values of this `program` are converted to the types of their fields. Those of a `peer` must have them. `json` is ProtoJSON. */
+/**
+ * Where a value comes from. Values from this `program` are converted to their fields' types, values from a `peer` must
+ * match exactly, and `json` is ProtoJSON.
+ */
 type Source = 'program' | 'peer' | 'json';
 
-/** Checks a message, and has `protobufjs` write it. @throws QuorateError with code `not-encodable` */
+/** Validates a message, and encodes it with `protobufjs`. @throws QuorateError with code `not-encodable` */
 export function writeMessage(type: MessageType, given: unknown, source: Source): Uint8Array {
   const fitter = new Fitter();
   try {
@@ -42,14 +45,17 @@ export function writeMessage(type: MessageType, given: unknown, source: Source):
   }
 }
 
-/** Copies one message into the exact form that the encoder of `protobufjs` needs, which checks nothing itself. */
+/**
+ * Validates a message and copies it into the exact form that the `protobufjs` encoder needs, since that encoder
+ * validates nothing.
+ */
 class Fitter {
   /** The first value that had to be converted. */
   converted: { readonly path: string; readonly problem: string } | undefined;
   readonly #keys: (string | number)[] = [];
   #depth = 0;
 
-  /** Of the current value. After a {@link Misfit}, that is the refused one. */
+  /** The path of the current value. After a {@link FieldTypeError}, it is the path of the invalid value. */
   get path(): string {
     return this.#keys.reduce<string>(pathTo, '');
   }
@@ -59,7 +65,7 @@ class Fitter {
     return type.encode(message).finish();
   }
 
-  /** Notes a conversion, or refuses the value if it must not be converted. */
+  /** Records a conversion, or refuses the value if it must not be converted. */
   #convert(problem: string, source: Source, isPossible = true): void {
     if (source !== 'program' || !isPossible) refuse(problem);
     this.converted ??= { path: this.path, problem };
@@ -76,7 +82,7 @@ class Fitter {
     if (!isObject(value)) this.#convert('must be a plain object', source, standsForMessage(type, value));
     const given = isObject(value) || !isEmptyCollection(value) ? (value as Values) : {};
     if (special === 'Any' && '@type' in given) return this.#any(type, given, source);
-    const isInstance = given['$type'] === type; // of protobufjs: it inherits defaults, which are not set
+    const isInstance = given['$type'] === type; // a protobufjs instance inherits defaults for its unset fields
     const fields = isInstance ? { ...given } : given;
     for (const name in fields)
       if (!layout.names.has(name) && isExtra(fields, name)) this.#extra(type, fields, name, source);
@@ -87,7 +93,7 @@ class Fitter {
     return message;
   }
 
-  /** `null` and `{}` are JSON values too, so the program may have meant to send them. */
+  /** Warns about an unset `Value`, because the application may have meant to send the JSON value `null` or `{}`. */
   #noValue(source: Source): void {
     if (source === 'program')
       this.#convert('is sent as not set; write { nullValue: 0 } or { structValue: {} }', source);
@@ -111,7 +117,10 @@ class Fitter {
     return { [any.fieldsById[1]!.name]: url.includes('/') ? url : `/${url}`, value: this.encode(type, fields, source) };
   }
 
-  /** Rows and entities often have more than their message. But a well-known type must not arrive empty. */
+  /**
+   * Warns about a key that is not a field, which is common for database rows. Throws if that would leave a well-known
+   * type empty.
+   */
   #extra(type: MessageType, fields: Values, name: string, source: Source): void {
     const { special, slots } = layoutOf(type);
     const missing = slots.filter((slot) => fields[slot.name] === undefined);
@@ -220,7 +229,7 @@ class Fitter {
   }
 }
 
-/** The same for `user_id` and `userId`. */
+/** Normalises a name, so that `user_id` and `userId` compare equal. */
 function lettersOf(name: string): string {
   return name.replaceAll('_', '').toLowerCase();
 }

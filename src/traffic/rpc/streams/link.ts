@@ -11,24 +11,24 @@ import { afterEffect } from '../errors.js';
 import { sendEach } from './send-each.js';
 
 /**
- * How much of a stream may be under way, in bytes: little enough that the buffers of transports and the caches of processors hold it. With
- * 4 MiB a piece of 64 kB took twice as much processor time.
+ * The flow control window in bytes, small enough to fit transport buffers and CPU caches. With 4 MiB, a 64 kB chunk
+ * took twice the CPU time.
  */
 export const WINDOW = 3 << 18;
 
-/** What each item counts besides its bytes, so that many small ones are limited, too. */
+/** The overhead charged per item, so that the number of small items is limited too. */
 const ITEM_BYTES = 64;
 
-/** How long a sender waits when the transport has no room. */
+/** The retry delay when the transport's send queue is full. */
 export const FULL_MS = 2;
 
-/** What a link sends, and what came of it on the other side. */
+/** The messages that the two ends of a stream exchange. */
 export type LinkMessage =
-  /** The item with this number, from 0; `raw` when it is bytes itself. */
+  /** Item number `n`, counted from 0. `raw` means that the item is plain bytes and was not encoded. */
   | { readonly id: number; readonly n: number; readonly item: Uint8Array; readonly raw: boolean }
-  /** The other side may send so many further bytes. */
+  /** Allows the other end to send `credit` more bytes. */
   | { readonly id: number; readonly credit: number }
-  /** There were so many items, and no more come. */
+  /** Ends the stream, which had `end` items. */
   | { readonly id: number; readonly end: number };
 
 /** The channel, clock and codec that the links of a transport use. */
@@ -51,13 +51,13 @@ export class Link implements ServedStreams {
   readonly #options: LinkOptions;
   readonly #queue: { readonly item: unknown; readonly bytes: number }[] = [];
   #received = 0;
-  /** How many items come; known at the end. */
+  /** The total number of incoming items; `Infinity` until the stream ends. */
   #total = Infinity;
   #failure: { readonly reason: unknown } | null = null;
-  /** How many bytes may be sent, and how many may still arrive. One item may exceed it. */
+  /** How many more bytes this end may send. `#peerCredit` is the same for the other end. One item may overshoot. */
   #credit: number;
   #allowed: number;
-  /** Bytes that were read, and not granted again yet. */
+  /** Bytes that were consumed but not yet returned to the sender as credit. */
   #read = 0;
   readonly #sending = new Interruptible();
   #wakeSender: () => void = () => {};
@@ -119,13 +119,13 @@ export class Link implements ServedStreams {
     this.#grant(WINDOW);
   }
 
-  /** Lets the other end send. */
+  /** Grants the other end credit to send more bytes. */
   #grant(bytes: number): void {
     this.#allowed += bytes;
     this.#tell({ id: this.id, credit: bytes });
   }
 
-  /** Sends what must not be lost, when the transport has room. */
+  /** Sends a control message, and retries while the send queue is full. */
   #tell(message: LinkMessage): void {
     if (this.#failure !== null) return;
     const { channel, clock } = this.#options;
@@ -170,7 +170,7 @@ export class Link implements ServedStreams {
   /** Ends the incoming stream, which had `total` items. Fails the link if a different number arrived. */
   endAfter(total: number): void {
     if (total === this.#received) this.#total = total;
-    else this.fail(lost(this.peer)); // what was sent before arrives before
+    else this.fail(lost(this.peer)); // delivery is ordered, so the missing items were lost
     this.#wakeReader();
   }
 
@@ -183,7 +183,7 @@ export class Link implements ServedStreams {
     this.#wakeReader();
   }
 
-  /** The items that arrive; can be read once. */
+  /** Yields the incoming items. Can be iterated only once. */
   async *[Symbol.asyncIterator](): AsyncGenerator<unknown, void, undefined> {
     for (let given = 0; given < this.#total;) {
       const next = this.#queue.shift();

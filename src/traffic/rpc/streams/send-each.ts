@@ -7,9 +7,9 @@ export function isSource(value: unknown): value is AsyncIterable<unknown> | Iter
 }
 
 /**
- * Sends all items of a source, one after another; stops to wait for the next one when `sending` ends.
+ * Sends a source's items in order. Stops waiting for the next item as soon as `sending` ends.
  *
- * @param report - gets what the source throws when it is ended early; default a warning of the process
+ * @param report - called if the source throws while it is closed early; defaults to a process warning
  */
 export async function sendEach(
   items: AsyncIterable<unknown> | Iterable<unknown>,
@@ -25,7 +25,7 @@ export async function sendEach(
       await send(value);
     }
   } catch (error) {
-    // Not waited for: a generator that is stuck ends when it goes on.
+    // Not awaited, because a blocked generator only finishes once it resumes.
     new Promise((resolve) => resolve(iterator.return?.())).catch(
       report ?? reporter({}, 'the source of a stream threw an error while closing'),
     );

@@ -14,13 +14,16 @@ import { messagePack } from '../whole-texts.js';
 import type { CallBody } from '../wire.js';
 import { FULL_MS, Link, WINDOW, type LinkOptions } from './link.js';
 
-/** The channel on which the items of streams travel; the calls that they belong to are requests as all others. */
+/** The channel for stream items. The streaming calls themselves are ordinary requests. */
 const CHANNEL = 'rpc/streams';
 
 /** Items wait while this much is queued for their peer. The rest of the queue is for calls and other protocols. */
 const QUEUED_BYTES = 4 << 20;
 
-/** Keeps items to their part of the send queues. `status()` lists all peers, so it is not read for every item. */
+/**
+ * Limits stream items to their share of each send queue. `status()` lists all peers, so it is sampled rather than read
+ * per item.
+ */
 function itemLimit(
   transport: Transport,
   clock: Clock,
@@ -31,7 +34,7 @@ function itemLimit(
   let addedBytes = 0;
   const isFull = (peer: NodeId): boolean => full.some(({ id }) => id === peer);
   return (peer, bytes) => {
-    if (links.size * (WINDOW + bytes) <= QUEUED_BYTES) return true; // flow control already limits so few streams
+    if (links.size * (WINDOW + bytes) <= QUEUED_BYTES) return true; // with this few streams, flow control is enough
     if (isFull(peer) ? clock.now() >= readAt + FULL_MS : (addedBytes += bytes) > QUEUED_BYTES / 4) {
       full = transport.status().peers.filter(({ queuedBytes }) => queuedBytes >= QUEUED_BYTES);
       [readAt, addedBytes] = [clock.now(), 0];
@@ -45,7 +48,7 @@ export class Streams {
   readonly #options: LinkOptions;
   readonly #links = new Map<number, Link>();
   readonly stop: () => void;
-  #nextId = Math.floor(systemRandom() * 2 ** 52); // so that those of several clients differ
+  #nextId = Math.floor(systemRandom() * 2 ** 52); // random, so that the ids of different clients do not collide
 
   /** @throws QuorateError with code `not-supported` when the transport does not keep messages in order */
   constructor(transport: Transport, clock: Clock) {

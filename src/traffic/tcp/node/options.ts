@@ -127,7 +127,7 @@ export function settingsOf(options: TcpProxyOptions): Settings {
   };
 }
 
-/** Starts the checks, and follows the source of servers. @throws InvalidOptionError */
+/** Creates the server pool, which starts health checks and discovery. @throws InvalidOptionError */
 export function poolOf(options: TcpProxyOptions): ServerPool<Socket> {
   const strategy = options.sticky ? byClientAddress : (clock: Clock) => new DefaultTcpBalancer(clock);
   return new ServerPool<Socket>(

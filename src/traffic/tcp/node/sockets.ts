@@ -11,7 +11,7 @@ export function prepare(socket: Socket): void {
   socket.setNoDelay(true).setKeepAlive(true, KEEP_ALIVE_MS);
 }
 
-/** Closes a socket so that its peer sees an error, and cannot take a truncated stream for a complete one. */
+/** Closes a socket so that its peer sees an error, and cannot mistake a truncated stream for a complete one. */
 export function reset(socket: Socket): void {
   // Node.js delays a reset until the socket has connected, and fails to reset one that is sending its FIN.
   const hasSentAll = socket.writableEnded && socket.writableLength === 0;
@@ -23,12 +23,14 @@ export function reset(socket: Socket): void {
   }
 }
 
-/** Whether a client was gone before it was accepted. Its data may still be readable, but its address is lost. */
+/** Whether a client disconnected before it was accepted. Its data may still be readable, but its address is lost. */
 export function isGone(client: Socket): boolean {
   return client.destroyed || (client.remoteAddress === undefined && client.localAddress !== undefined);
 }
 
-/** An address of a socket without its zone, and as IPv4 if it is mapped. Undefined for a UNIX socket. */
+/**
+ * Normalises a socket address: removes the IPv6 zone, and unwraps mapped IPv4. Returns `undefined` for a UNIX socket.
+ */
 export function plainIp(address = ''): string | undefined {
   return canonicalIp(address.split('%', 1)[0]!) ?? undefined;
 }

@@ -17,13 +17,13 @@ import { headerFor, prepare, reset } from './sockets.js';
 const target = /* @__PURE__ */ targetOf(undefined);
 const targets = /* @__PURE__ */ new WeakMap<Server, ReturnType<typeof target>>();
 
-/** Parses the address of a server only once. */
+/** Connects to a server, caching its parsed address. */
 function connectTo(server: Server): Socket {
   if (!targets.has(server)) targets.set(server, target(server.url));
   return connect(targets.get(server)!);
 }
 
-/** What all tunnels of a proxy share. */
+/** The state that all tunnels of a proxy share. */
 interface TunnelHost {
   readonly pool: ServerPool<Socket>;
   readonly settings: Settings;
@@ -43,7 +43,7 @@ export class Tunnel {
   /** Cancels the connect timeout, or later the idle timeout. */
   #cancelTimer: Cancel | undefined;
   #leaveQueue: AbortController | undefined;
-  /** What the balancer learns when an open connection ends. */
+  /** The result to report to the balancer when an open connection ends. */
   #result = ANSWERED;
   #idleLimitMs = Infinity;
   #activeAt = 0;
@@ -154,7 +154,10 @@ export class Tunnel {
     if (client.readableEnded) halfClosed();
   }
 
-  /** This does not count towards ejection, since any client can make a healthy server hang up. */
+  /**
+   * Handles a broken server connection. It does not count towards ejection, since any client can make a healthy server
+   * hang up.
+   */
   #lost(server: Server, cause: Error): void {
     server.lastError = cause;
     this.#result = CLOSED_BY_SERVER;
@@ -169,7 +172,10 @@ export class Tunnel {
     other!.destroySoon();
   }
 
-  /** Lowers the limit. Until there is one, forwarding does not read the clock. */
+  /**
+   * Lowers the idle timeout. Activity is tracked only once there is a timeout, to avoid reading the clock for every
+   * chunk.
+   */
   #limitIdleTime(limitMs: number): void {
     if (this.#state === 'over' || limitMs >= this.#idleLimitMs) return;
     const noteActivity = (): void => void (this.#activeAt = this.#host.pool.clock.now());

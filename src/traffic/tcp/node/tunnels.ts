@@ -33,7 +33,7 @@ export class Tunnels {
   accept(client: Socket): void {
     if (typeof (client as Partial<Socket> | undefined)?.setKeepAlive !== 'function')
       throw new InvalidOptionError('client', client, 'a socket; pass the proxy to createServer of node:net');
-    client.on('error', () => {}); // clients may leave as they like; the tunnel acts on 'close'
+    client.on('error', () => {}); // client errors are routine; the tunnel cleans up on 'close'
     const { maxConnections } = this.settings;
     if (isGone(client)) return void client.destroy();
     if (this.#closed !== undefined) return this.#refuse(client, new ClosedError(NAME));

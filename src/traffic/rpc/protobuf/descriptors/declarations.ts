@@ -13,10 +13,10 @@ import {
 } from '../reflected.js';
 import { mapEntry, OPTIONAL, REPEATED, REQUIRED, typeNumber, type Descriptor } from './format.js';
 
-/** Every edition is described as that of 2023, with the features that differ from it. */
+/** A file's syntax. Every edition is described as edition 2023, plus the features that differ. */
 export type Syntax = 'proto2' | 'proto3' | 'editions';
 
-/** The messages, enums and extensions among declarations. */
+/** Builds descriptors for the messages, enums and extensions in a list of declarations. */
 export function describeAll(
   all: readonly Declared[],
   syntax: Syntax,
@@ -32,7 +32,7 @@ export function isExtension(declared: Declared): declared is Field {
   return 'extensionField' in declared && declared.extensionField !== null;
 }
 
-/** Without the extensions, which `protobufjs` adds to them. */
+/** A message's fields, without the extensions that `protobufjs` mixes in. */
 export function ownFields(type: MessageType): Field[] {
   return prepare(type).fieldsArray.filter(({ declaringField }) => declaringField === null);
 }
@@ -40,7 +40,7 @@ export function ownFields(type: MessageType): Field[] {
 function describeMessage(type: MessageType, syntax: Syntax): Descriptor {
   const fields = ownFields(type);
   const inner = describeAll(type.nestedArray ?? [], syntax);
-  // Those that stand for `optional` must come last.
+  // The synthetic oneofs of `optional` fields must come last.
   const oneofs = [...new Set(fields.flatMap(({ partOf }) => partOf ?? []))].sort(
     (a, b) => Number(a.isProto3Optional) - Number(b.isProto3Optional),
   );

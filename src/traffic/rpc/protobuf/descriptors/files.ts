@@ -15,19 +15,19 @@ import { symbolsOf, type Descriptor } from './format.js';
 
 const EDITION_2023 = 1000;
 
-/** A declaration at the top of a file. */
+/** A top-level declaration in the dependency graph. */
 interface Node {
   readonly declared: Declared;
-  /** The full names of the others that it refers to. */
+  /** The full names of the declarations that this one references. */
   readonly uses: readonly string[];
 }
 
 type Graph = ReadonlyMap<string, ReadonlySet<string>>;
 
 /**
- * The files that describe methods and all that they use, and nothing else. Each comes after those that it imports.
+ * Builds the file descriptors for exactly these methods and the types that they use. Each file follows its imports.
  *
- * @param fixed - files that are given: they are among the result, and what they declare is imported from them
+ * @param fixed - predefined files, which are included in the result and imported for the symbols that they declare
  */
 export function describeFiles(methods: readonly ServiceMethod[], fixed: readonly Descriptor[]): Descriptor[] {
   const homes = new Map(fixed.flatMap((file) => symbolsOf(file).map(({ symbol }) => [symbol, file.name])));
@@ -54,8 +54,9 @@ export function describeFiles(methods: readonly ServiceMethod[], fixed: readonly
 }
 
 /**
- * The file of each declaration. `protobufjs` does not always know the real one, and if it does, then by a path of this machine. So a package is
- * one file, such as `shop.proto`. Imports must have no cycle: packages that use each other get a file for each declaration.
+ * Assigns each declaration to a synthetic file, because `protobufjs` knows at most a local path for the real one. Each
+ * package becomes one file, such as `shop.proto`. Imports must be acyclic, so mutually dependent packages get one file
+ * per declaration.
  */
 function homesOf(nodes: ReadonlyMap<string, Node>): Map<string, string> {
   const homes = new Map(
@@ -70,7 +71,7 @@ function homesOf(nodes: ReadonlyMap<string, Node>): Map<string, string> {
   return homes;
 }
 
-/** The other files that each uses. */
+/** Maps each file to the files that it imports. */
 function importsOf(nodes: ReadonlyMap<string, Node>, homeOf: (name: string) => string | undefined): Graph {
   const imports = new Map<string, Set<string>>();
   for (const [name, { uses }] of nodes) {
@@ -82,7 +83,7 @@ function importsOf(nodes: ReadonlyMap<string, Node>, homeOf: (name: string) => s
   return imports;
 }
 
-/** Of two roots that declare one name, the first counts. */
+/** Collects the declarations that the methods depend on. If two roots declare the same name, the first wins. */
 function nodesOf(methods: readonly ServiceMethod[], given: ReadonlyMap<string, unknown>): Map<string, Node> {
   const nodes = new Map<string, Node>();
   const found = new Set(methods.map(({ parent }) => parent!));
@@ -118,10 +119,10 @@ function usedBy(declared: Declared): Declared[] {
   return [declared.extensionField!.parent!, declared.resolvedType ?? []].flat();
 }
 
-/** The strongly connected components, each after those that it reaches, by Tarjan's algorithm. */
+/** Finds the strongly connected components with Tarjan's algorithm, dependencies first. */
 function componentsOf(nodes: Graph): string[][] {
   const [components, stack] = [[] as string[][], [] as string[]];
-  /** The lowest place on the stack that each reaches; `Infinity` once it has left the stack. */
+  /** The lowest stack index that each node can reach; `Infinity` once the node has left the stack. */
   const lowest = new Map<string, number>();
   const visit = (name: string): number => {
     if (lowest.has(name) || !nodes.has(name)) return lowest.get(name) ?? Infinity;
@@ -138,13 +139,13 @@ function componentsOf(nodes: Graph): string[][] {
   return components;
 }
 
-/** A file has one syntax. */
+/** The file name for a declaration's package. It includes the syntax, because a file can have only one. */
 function packageFile(declared: Declared): string {
   const [path, syntax] = [nameOf(declared.parent!).replaceAll('.', '/') || 'no-package', syntaxOf(declared)];
   return syntax === 'proto3' ? `${path}.proto` : `${path}-${syntax}.proto`;
 }
 
-/** Clients have these built in, and know them by their names. */
+/** The standard file of a well-known type. Clients have these files built in, and identify them by name. */
 function wellKnownFile(declared: Declared): string | undefined {
   const name = wellKnownName(declared);
   if (isWrapper(name)) return 'google/protobuf/wrappers.proto';

@@ -1,6 +1,6 @@
 import { messageCodec, type Fields } from '../messages.js';
 
-/** The lists in which a descriptor has what it declares. */
+/** The descriptor fields that list nested declarations. */
 const LISTS = ['extension', 'messageType', 'nestedType', 'field', 'oneofDecl', 'enumType', 'service', 'method'];
 
 /** A `google.protobuf.FileDescriptorProto`, or a declaration in one. The tables below name all members. */
@@ -16,17 +16,17 @@ export const [OPTIONAL, REQUIRED, REPEATED] = [1, 2, 3];
 const TYPES =
   'double float int64 uint64 int32 fixed64 fixed32 bool string group message bytes uint32 enum sfixed32 sfixed64 sint32 sint64';
 
-/** The number that stands for the type of a field; 0 if there is no such type. */
+/** The descriptor's number for a field type; 0 if the type is unknown. */
 export function typeNumber(type: string): number {
   return TYPES.split(' ').indexOf(type) + 1;
 }
 
-/** `user_id` as `userId`. */
+/** Converts `user_id` to `userId`. */
 export function camelCase(name: string): string {
   return name.replace(/_+(.?)/g, (_, letter: string) => letter.toUpperCase());
 }
 
-/** The message that stands for an entry of the map with this name. */
+/** Builds the synthetic entry message for a map field. */
 export function mapEntry(name: string, key: object, value: object): Descriptor {
   const field = [key, value].map((type, i) => {
     const part = i === 0 ? 'key' : 'value';
@@ -98,7 +98,7 @@ export const fileDescriptorCodec = /* @__PURE__ */ messageCodec<Descriptor>({
   edition: [14, 'int32'],
 });
 
-/** All that is declared inside, at any depth, with the full names. The values of an enum are named as its siblings. */
+/** Lists all nested declarations with their full names. Enum values are scoped as siblings of their enum. */
 export function symbolsOf(parent: Descriptor, scope = parent.package): { symbol: string; part: Descriptor }[] {
   const listOf = (owner: Descriptor, key: string) => (owner[key] ?? []) as readonly Descriptor[];
   const parts = LISTS.flatMap((key) => listOf(parent, key));

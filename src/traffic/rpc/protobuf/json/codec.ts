@@ -9,7 +9,7 @@ import type { MessageType } from '../reflected.js';
 import { writeMessage } from '../write.js';
 import { toJson } from './to-json.js';
 
-/** ProtoJSON. Each value passes through the binary form, so that both take the same values, and give the same. */
+/** The ProtoJSON codec. Values pass through the binary codec, so that both codecs accept and return the same values. */
 export function protoJsonCodec(type: MessageType, binary: Codec): Codec & JsonMapping {
   const mapping: JsonMapping = {
     toJson(value) {

@@ -10,7 +10,7 @@ import { nameOf, packedType, wellKnownName, type Field, type MessageType } from 
 import { isInt32 } from '../scalars.js';
 import { parseDuration, parseInteger, parseMask, parseTimestamp, type Time } from './texts.js';
 
-/** The fields of a message in ProtoJSON, by their names. Their values are still JSON. Unknown keys are skipped. */
+/** Maps a ProtoJSON message to its fields by name, leaving the values as JSON. Unknown keys are skipped. */
 export function fieldsFromJson(layout: Layout, json: unknown): Values {
   const { special, byId, byJsonKey } = layout;
   const text = typeof json === 'string' ? json : '_';
@@ -29,7 +29,7 @@ export function fieldsFromJson(layout: Layout, json: unknown): Values {
   return values;
 }
 
-/** The number of the field of `google.protobuf.Value` that holds it. */
+/** The number of the `google.protobuf.Value` field for this kind of JSON value. */
 function kindOf(json: unknown): number {
   if (json === null) return 1;
   return Array.isArray(json) ? 6 : 2 + ['number', 'string', 'boolean', 'object'].indexOf(typeof json);
@@ -39,7 +39,7 @@ function timeOf({ seconds, nanos }: Time): Values {
   return { seconds: Number(seconds), nanos };
 }
 
-/** For all other fields, `null` says that they are not set. */
+/** Whether `null` is a real value for this field. For all other fields it means "not set". */
 function holdsNull({ repeated, keyType, resolvedType }: Field): boolean {
   return (
     !repeated && keyType === undefined && resolvedType !== null && /^(Null)?Value$/.test(wellKnownName(resolvedType))
@@ -54,7 +54,7 @@ export function isNewEnumValue({ resolvedType }: Field, json: unknown): boolean 
   return true;
 }
 
-/** The caller checks the type and range of the result. */
+/** Converts a ProtoJSON scalar. The caller checks the result's type and range. */
 export function scalarFromJson({ type, resolvedType }: Field, json: unknown): unknown {
   if (resolvedType !== null) return json === null && wellKnownName(resolvedType) === 'NullValue' ? 0 : json;
   if (type === 'bool' || type === 'string') return json;
@@ -68,7 +68,7 @@ export function scalarFromJson({ type, resolvedType }: Field, json: unknown): un
   return type.endsWith('64') ? digits : Number(digits);
 }
 
-/** In either alphabet, with or without padding. */
+/** Decodes standard or URL-safe base64, with or without padding. */
 function bytesOf(json: unknown): Uint8Array | undefined {
   if (typeof json !== 'string' || !/^[\w+/-]*={0,2}$/.test(json)) return undefined;
   return unlessThrown(() => fromBase64(json.replaceAll('-', '+').replaceAll('_', '/')));

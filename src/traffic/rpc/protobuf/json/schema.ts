@@ -12,7 +12,7 @@ import {
 
 type Schema = Record<string, unknown>;
 
-/** Where each version of JSON Schema keeps what others refer to. */
+/** The keyword for shared definitions in each version of JSON Schema. */
 const DEFINITIONS: ReadonlyMap<string, string> = /* @__PURE__ */ new Map([
   ['draft-2020-12', '$defs'],
   ['draft-07', 'definitions'],
@@ -32,7 +32,7 @@ const WELL_KNOWN: ReadonlyMap<string, Schema> = /* @__PURE__ */ new Map(
 );
 
 /**
- * The JSON Schema of a message in ProtoJSON, as that is written: readers take more, such as the other name of a field.
+ * The JSON Schema of a message's canonical ProtoJSON. Parsers accept more, such as a field's `.proto` name.
  *
  * @throws InvalidOptionError
  */
@@ -47,7 +47,7 @@ export function jsonSchemaOf(top: MessageType, target: string): Schema {
   };
   const schema = wellKnownSchema(top) ?? messageSchema(top, refer);
   const definitions: Schema = {};
-  for (const type of used) definitions[nameOf(type)] = messageSchema(type, refer); // which adds to them
+  for (const type of used) definitions[nameOf(type)] = messageSchema(type, refer); // may add to `used` during iteration
   return used.size === 0 ? schema : { ...schema, [home]: definitions };
 }
 

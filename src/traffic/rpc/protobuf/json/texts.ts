@@ -6,13 +6,13 @@ export interface Time {
   readonly nanos: number;
 }
 
-/** The years 1 to 9999. */
+/** The range of a `Timestamp`: the years 1 to 9999. */
 const [FIRST_SECOND, LAST_SECOND] = [-62_135_596_800, 253_402_300_799];
 
-/** 10,000 years. */
+/** The longest `Duration`: 10,000 years. */
 const LONGEST = 315_576_000_000;
 
-/** By RFC 3339; `undefined` if it is out of range. */
+/** Formats a timestamp as RFC 3339. Returns `undefined` if it is out of range. */
 export function formatTimestamp({ seconds, nanos }: Time): string | undefined {
   if (seconds < FIRST_SECOND || seconds > LAST_SECOND || nanos < 0 || nanos >= 1e9) return undefined;
   const text = dateAt(1000 * Number(seconds)).toISOString();
@@ -33,12 +33,12 @@ export function parseTimestamp(text: string): Time | undefined {
   return exists ? { seconds: BigInt(seconds), nanos: nanosOf(fraction) } : undefined;
 }
 
-/** Of `12:30` or `12:30:59`. */
+/** Converts `12:30` or `12:30:59` to seconds. */
 function secondsOf(time: string): number {
   return time.split(':').reduce((sum, part, i) => sum + Number(part) * 60 ** (2 - i), 0);
 }
 
-/** Such as `-1.500s`; `undefined` if it is out of range, or its parts have different signs. */
+/** Formats a duration, such as `-1.500s`. Returns `undefined` if it is out of range or its parts differ in sign. */
 export function formatDuration({ seconds, nanos }: Time): string | undefined {
   const whole = Number(seconds);
   if (Math.abs(whole) > LONGEST || Math.abs(nanos) >= 1e9 || whole * nanos < 0) return undefined;
@@ -51,7 +51,7 @@ export function parseDuration(text: string): Time | undefined {
   return { seconds: BigInt(`${minus}${whole}`), nanos: minus === '' ? nanosOf(fraction) : 0 - nanosOf(fraction) };
 }
 
-/** With 0, 3, 6 or 9 digits. */
+/** Formats fractional seconds with 0, 3, 6 or 9 digits. */
 function fractionOf(nanos: number): string {
   return `.${String(nanos).padStart(9, '0')}`.replace(/\.?(000)+$/, '');
 }
@@ -60,7 +60,7 @@ function nanosOf(fraction = ''): number {
   return Number(fraction.padEnd(9, '0'));
 }
 
-/** The paths of a `FieldMask` in camel case; `undefined` if one would not come back as it is. */
+/** Formats a `FieldMask`'s paths in camel case. Returns `undefined` if a path would not survive a round trip. */
 export function formatMask(paths: readonly string[]): string | undefined {
   if (!paths.every((path) => /^(_?[a-z]|[\d.])+$/.test(path))) return undefined;
   return paths.join(',').replace(/_(.)/g, (_, letter: string) => letter.toUpperCase());
@@ -71,7 +71,7 @@ export function parseMask(text: string): { paths: string[] } | undefined {
   return { paths: text === '' ? [] : text.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`).split(',') };
 }
 
-/** The digits of a whole number that is written as JSON writes numbers, such as `1.5e3`. */
+/** Converts an integer in JSON number syntax, such as `1.5e3`, to plain decimal digits. */
 export function parseInteger(text: string): string | undefined {
   if (/^[1-9]\d{0,19}$/.test(text)) return text;
   const [, minus, whole, fraction = '', exponent = 0] =

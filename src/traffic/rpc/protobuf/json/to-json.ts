@@ -6,7 +6,7 @@ import { EXACT, readMessage, setOwn, type Values } from '../read.js';
 import { isMessage, packedType, wellKnownName, type Field, type MessageType } from '../reflected.js';
 import { formatDuration, formatMask, formatTimestamp, type Time } from './texts.js';
 
-/** A message in the form {@link EXACT} as ProtoJSON. @throws NotEncodableError */
+/** Converts a message that was decoded with {@link EXACT} to ProtoJSON. @throws NotEncodableError */
 export function toJson(type: MessageType, values: Values, path = ''): unknown {
   const { special, slots } = layoutOf(type);
   switch (special) {
@@ -57,7 +57,7 @@ function fieldToJson(field: Field, value: unknown, path: string): unknown {
 function valueToJson({ resolvedType }: Field, value: unknown, path: string): unknown {
   if (isMessage(resolvedType)) return toJson(resolvedType, value as Values, path);
   if (resolvedType !== null) return wellKnownName(resolvedType) === 'NullValue' ? null : value;
-  if (Object.is(value, -0)) return '-0'; // which JSON.stringify would write as 0
+  if (Object.is(value, -0)) return '-0'; // JSON.stringify would write -0 as 0
   if (typeof value === 'bigint' || (typeof value === 'number' && !Number.isFinite(value))) return String(value);
   return isBytes(value) ? toBase64(value) : value;
 }
