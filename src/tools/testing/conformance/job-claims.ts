@@ -1,7 +1,7 @@
 import { holds, same, type ConformanceCase } from './case.js';
 import { fits, HOUR, idsOf, numbers, SHORT_MS, type JobTest } from './job-bench.js';
 
-/** Which jobs start, and what workers say of them. */
+/** Cases for claiming and settling jobs: order, keys, limits and leases. */
 export function claimCases(test: JobTest): ConformanceCase[] {
   return [order, keys, limits, leases, settling].flatMap((cases) => cases(test));
 }

@@ -2,7 +2,7 @@ import { MAX_BATCH, MAX_TEXT_BYTES, type ChildOutcome, type NewJob } from '../..
 import { holds, rejects, same, type ConformanceCase } from './case.js';
 import { fits, HOUR, idsOf, numbers, type Drafts, type JobBench, type JobTest } from './job-bench.js';
 
-/** What is added, and how it comes back. */
+/** Cases for adding jobs and reading them back. */
 export function dataCases(test: JobTest): ConformanceCase[] {
   return [...adding(test), ...texts(test), ...children(test), ...formerChildren(test)];
 }
@@ -174,7 +174,7 @@ function texts(test: JobTest): ConformanceCase[] {
   ];
 }
 
-/** A job with children, in a group that is named by the first. */
+/** A parent job with these children. The group's name includes the first child's id. */
 export function parent(b: JobBench, id: string, ...drafts: Drafts): Pick<NewJob, 'id' | 'children'> {
   const jobs = b.jobs(...drafts);
   return { id, children: { group: `${b.queue}-${id}-${jobs[0]!.id}`, jobs } };

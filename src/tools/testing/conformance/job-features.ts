@@ -1,4 +1,4 @@
-/** Cases for the optional methods of an engine. Those whose method it lacks are skipped. */
+/** Creates a case for an optional engine method. The case is skipped if the engine lacks the method. */
 import { CANCELLED_OUTCOME, type JobEngine, type UpsertedJob } from '../../../services/jobs/engine.js';
 import { holds, rejects, same, skipUnless, type ConformanceCase } from './case.js';
 import {

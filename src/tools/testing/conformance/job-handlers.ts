@@ -6,10 +6,10 @@ import type { Job } from '../../../services/jobs/run.js';
 import { same, type ConformanceCase } from './case.js';
 import { HOUR, SHORT_MS, type JobTest } from './job-bench.js';
 
-/** Handlers that outlast their time limit. Each has its own key. */
+/** Handlers that exceed their timeout. Each has its own key. */
 const MISBEHAVIOURS: Readonly<Record<string, (clock: Clock, signal: AbortSignal) => unknown>> = {
   hangs: (clock, signal) => pause(clock, HOUR, signal),
-  // For longer than the second that a worker gives an aborted handler.
+  // Runs longer than the one second that a worker waits for an aborted handler.
   'ignores its signal': (clock) => pause(clock, 1200),
   blocks() {
     const until = systemClock.now() + 2 * SHORT_MS;

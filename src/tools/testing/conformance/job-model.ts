@@ -1,4 +1,7 @@
-/** Checks an engine against the rules of a queue, over random calls. Delays and leases end at once or never. */
+/**
+ * Model-based cases: compares an engine with a model of a queue over random calls. Delays and leases expire either at
+ * once or never.
+ */
 import { seededRandom } from '../../../base/core/random.js';
 import type { CancelMode, ChildOutcome, JobLimits, JobState, NewJob } from '../../../services/jobs/engine.js';
 import { holds, same, type ConformanceCase } from './case.js';
@@ -13,7 +16,7 @@ const LIMITS: Readonly<Record<string, JobLimits>> = {
   rates: { rate: { limit: 25, windowMs: WINDOW_MS }, keyRate: { limit: 5, windowMs: WINDOW_MS } },
 };
 
-/** What the model knows of a job. */
+/** The model's state of a job. */
 interface Expected {
   readonly id: string;
   readonly key: string | null;
@@ -22,7 +25,7 @@ interface Expected {
   state: JobState;
   attempts: number;
   isDelayed: boolean;
-  /** Its last claim, once it has started. */
+  /** The job's latest claim, once it has started. */
   held?: Held | undefined;
   isLost?: boolean;
   mark?: CancelMode | undefined;
@@ -41,9 +44,9 @@ class Model {
   readonly #b: JobBench;
   readonly #limits: JobLimits;
   readonly #random: () => number;
-  /** Every start so far. */
+  /** All claimed jobs so far, one entry per attempt. */
   readonly #starts: Held[] = [];
-  /** In the order in which they joined their keys. */
+  /** The jobs in enqueue order, which is also their order within a key. */
   #jobs: Expected[] = [];
   #ids = 0;
 
@@ -137,7 +140,7 @@ class Model {
     return unstarted[0] === job && open.length - unstarted.length < keyConcurrency;
   }
 
-  /** Claims one job after another: each must be allowed, and none that is allowed may be left. */
+  /** Claims jobs one by one, asserting that the engine starts exactly the jobs that the model allows. */
   async #claim(): Promise<void> {
     const b = this.#b;
     while (this.#jobs.some((job) => this.#mayStart(job))) {
@@ -166,7 +169,7 @@ class Model {
     await b.none(this.#limits);
   }
 
-  /** A renewal for 1 ms stands for a handler that blocks past its lease. */
+  /** Settles a random running job. A renewal of 1 ms simulates a handler that blocks past its lease. */
   async #settle(): Promise<void> {
     const job = this.#pick(this.#in('running'));
     if (job === undefined) return;

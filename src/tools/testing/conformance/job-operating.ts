@@ -3,7 +3,7 @@ import { holds, rejects, same, type ConformanceCase } from './case.js';
 import { fits, HOUR, idsOf, numbers, SHORT_MS, type JobBench, type JobTest } from './job-bench.js';
 import { parent } from './job-data.js';
 
-/** What operators see and change, schedules, watches and closing. */
+/** Cases for operator queries and actions, schedules, watches and closing. */
 export function operatingCases(test: JobTest): ConformanceCase[] {
   return [seeing, changing, schedules, watching].flatMap((cases) => cases(test));
 }
@@ -172,7 +172,7 @@ function schedules(test: JobTest): ConformanceCase[] {
   ];
 }
 
-/** Sees that a change by `engine` wakes its own watch, and that of the other engine if it promises so. */
+/** Asserts that a change wakes the same engine's watcher, and the other engine's too if `caps.wakes` is set. */
 async function wakes(
   b: JobBench,
   topic: 'ready' | 'finished',

@@ -4,12 +4,12 @@ import { holds, same, type ConformanceCase } from './case.js';
 import { fits, HOUR, idsOf, numbers, type Held, type JobBench, type JobTest } from './job-bench.js';
 import { parent } from './job-data.js';
 
-/** Calls of two engines at the same time. */
+/** Cases for concurrent calls from two engines. */
 export function raceCases(test: JobTest): ConformanceCase[] {
   return [...exactness(test), ...handovers(test)];
 }
 
-/** Makes six calls at once, by turns on each engine. */
+/** Makes six concurrent calls, alternating between the engines. */
 function together<Value>(b: JobBench, call: (engine: JobEngine, at: number) => Promise<Value>): Promise<Value[]> {
   return Promise.all(numbers(6).map((_, at) => call(at % 2 === 0 ? b.engine : b.other, at)));
 }

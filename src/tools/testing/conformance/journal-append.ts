@@ -3,7 +3,7 @@ import { encoder } from '../../../base/core/utf8.js';
 import { holds, rejects, same, type ConformanceCase } from './case.js';
 import { entries, entry, loose, replayed, shown, source, text, type JournalTest } from './journal-bench.js';
 
-/** What is appended, replaced and refused. */
+/** Cases for appending, overwriting and rejecting records. */
 export function appendCases(test: JournalTest): ConformanceCase[] {
   return [...storing(test), ...content(test), ...truncating(test), ...refusing(test)];
 }

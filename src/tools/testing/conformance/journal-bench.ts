@@ -33,7 +33,7 @@ export interface JournalSupports {
   readonly crashes: boolean;
 }
 
-/** The journal of one case. */
+/** Manages the journal of one case. */
 export class JournalBench {
   readonly place: JournalPlace;
   readonly #supports: JournalSupports;
@@ -50,22 +50,22 @@ export class JournalBench {
     return this.#journal;
   }
 
-  /** Closes the journal and opens it again, if it is one that finds everything again. */
+  /** Closes and reopens the journal. Does nothing if the journal is not persistent. */
   async reopen(): Promise<Journal> {
     if (!this.#supports.persistent) return this.#journal;
     await this.#journal.close();
     return this.open();
   }
 
-  /** Takes the power away and opens what has survived. */
+  /** Simulates a power cut, and reopens the journal. */
   async crash(): Promise<Journal> {
     holds(this.place.crash !== undefined, 'the place of a journal that supports crashes to have crash()');
     await this.place.crash();
-    await this.#journal.close().catch(() => {}); // of no use, but it may hold something
+    await this.#journal.close().catch(() => {}); // unusable now, but it may still hold resources
     return this.open();
   }
 
-  /** Opens the journal anew; the former one is closed or dead. */
+  /** Opens the journal again, after the previous instance was closed or has crashed. */
   async open(): Promise<Journal> {
     return (this.#journal = await this.place.open());
   }
@@ -77,23 +77,23 @@ export class JournalBench {
   }
 }
 
-/** Makes a case of a function that gets an open journal, and its bench. */
+/** Creates a conformance case from a function that receives an open journal and its fixture. */
 export type JournalTest = (
   name: string,
   run: (journal: Journal, bench: JournalBench) => Promise<void>,
 ) => ConformanceCase;
 
-/** An entry; its data says what it is unless given. */
+/** A log entry. Its data defaults to its group and index. */
 export function entry(group: string, index: number, data = `${group}${index}`): JournalRecord {
   return { group, index, data: encoder.encode(data) };
 }
 
-/** Entries with these indexes. */
+/** Log entries with indexes `from` to `to`, inclusive. */
 export function entries(group: string, from: number, to: number, data?: string): JournalRecord[] {
   return Array.from({ length: to - from + 1 }, (_, i) => entry(group, from + i, data));
 }
 
-/** A record that is no entry. */
+/** A record with index 0, which is not a log entry. */
 export function loose(group: string, data: string): JournalRecord {
   return { group, index: 0, data: encoder.encode(data) };
 }
@@ -103,7 +103,7 @@ export async function* source(...chunks: readonly string[]): AsyncIterable<Uint8
   for (const chunk of chunks) yield encoder.encode(chunk);
 }
 
-/** A source that gives some chunks and then throws. */
+/** A source that yields some chunks and then throws. */
 export async function* failing(error: Error, ...chunks: readonly string[]): AsyncIterable<Uint8Array> {
   yield* source(...chunks);
   throw error;
@@ -120,14 +120,14 @@ export function gated(...chunks: readonly string[]): { chunks: AsyncIterable<Uin
   return { chunks: held(), open: () => open() };
 }
 
-/** Everything that a journal replays, as short texts. */
+/** Replays a journal, and formats each item as a short string. */
 export async function replayed(journal: Journal): Promise<string[]> {
   const items: string[] = [];
   for await (const item of journal.replay()) items.push(await shownItem(item));
   return items;
 }
 
-/** What a replay yields as a short text. */
+/** Formats a replay item as a short string. */
 export async function shownItem(item: ReplayItem): Promise<string> {
   if (item.type === 'record') return shown([item.record]).join();
   let state = '';
@@ -135,12 +135,12 @@ export async function shownItem(item: ReplayItem): Promise<string> {
   return `${item.group}=${state}`;
 }
 
-/** Records as short texts. */
+/** Formats records as short strings. */
 export function shown(records: readonly JournalRecord[]): string[] {
   return records.map(({ group, index, data }) => `${group}${index}:${text(data)}`);
 }
 
-/** Bytes as a text. */
+/** Decodes UTF-8 bytes. */
 export function text(data: Uint8Array = new Uint8Array()): string {
   return decoder.decode(data);
 }

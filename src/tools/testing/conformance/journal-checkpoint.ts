@@ -14,7 +14,7 @@ import {
   type JournalTest,
 } from './journal-bench.js';
 
-/** What checkpoints replace, keep and refuse. */
+/** Cases for writing and reading checkpoints, and for the records that they replace. */
 export function checkpointCases(test: JournalTest): ConformanceCase[] {
   return [...replacing(test), ...underWay(test), ...pieces(test), ...failures(test)];
 }

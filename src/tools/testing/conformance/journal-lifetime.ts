@@ -14,7 +14,7 @@ import {
   type JournalTest,
 } from './journal-bench.js';
 
-/** What happens when a journal is closed, opened again, opened twice, or loses its power. */
+/** Cases for closing, reopening, opening twice and power loss. */
 export function lifetimeCases(test: JournalTest, supports: JournalSupports): ConformanceCase[] {
   return [
     ...closing(test, supports),

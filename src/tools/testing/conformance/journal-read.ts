@@ -12,7 +12,7 @@ import {
   type JournalTest,
 } from './journal-bench.js';
 
-/** What is read and replayed. */
+/** Cases for `read` and `replay`. */
 export function readCases(test: JournalTest): ConformanceCase[] {
   return [...reading(test), ...readingBeside(test), ...replaying(test)];
 }
@@ -158,7 +158,7 @@ async function replaysAsOfItsBegin(journal: Journal, options: ReplayOptions): Pr
   same('the replayed records', items, ['g=old', 'g0:carried', 'g2:g2', 'g3:g3']);
 }
 
-/** Items of other groups may come as well: a journal may ignore the option. */
+/** The replay may include other groups, because a journal may ignore the `group` option. */
 async function replaysOneGroup(journal: Journal, bench: JournalBench): Promise<void> {
   await journal.append([...entries('a', 1, 4), loose('a', 'vote'), entry('b', 1), loose('c', 'only')]);
   await journal.append([loose('a', 'second vote'), entry('b', 2), loose('b', 'old vote'), entry('a', 3, 'new')]);

@@ -4,10 +4,10 @@ import { holds, same, type ConformanceCase } from './case.js';
 import { record, type MachineSetup } from './machine-run.js';
 import { FOREIGN_VALUES, messageValues } from './values.js';
 
-/** No more messages of a run are looked at: each leads to dozens of damaged ones. */
+/** The maximum messages checked per run, because each yields dozens of corrupted variants. */
 const MOST_MESSAGES = 50;
 
-/** What fields of damaged messages may be. */
+/** Values that replace a field in a corrupted message. */
 const DAMAGE: readonly unknown[] = [
   undefined,
   null,
@@ -25,7 +25,7 @@ const DAMAGE: readonly unknown[] = [
 
 type Parse = (value: unknown) => unknown;
 
-/** What a protocol's `parseMessage` must do, with the messages of random runs and with damaged ones. */
+/** Cases for a protocol's `parseMessage`, using messages from random runs and corrupted variants of them. */
 export function parsingCases<Message, Command, Output, Write, State>(
   setup: MachineSetup<Message, Command, Output, Write, State>,
   runs: number,
@@ -73,7 +73,7 @@ export function parsingCases<Message, Command, Output, Write, State>(
   ];
 }
 
-/** The value with one field after the other replaced by what does not belong there. */
+/** Yields copies of the value, each with one field replaced by a bad value. */
 function* damages(value: unknown): Iterable<unknown> {
   if (typeof value !== 'object' || value === null || isBytes(value)) return;
   for (const key of Object.keys(value)) {

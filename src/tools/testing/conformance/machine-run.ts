@@ -32,14 +32,14 @@ export interface MachineInputs<Message, Command, Output, Write, State> {
   did(effects: Effects<Message, Output, Write>): void;
 }
 
-/** One step of a recorded run: copies of everything, so that whoever changes something later gives himself away. */
+/** One step of a recorded run. It holds deep copies, so that later mutations can be detected. */
 export interface RecordedStep<Message, Command, Output, Write, State> {
   readonly input: Input<Message, Command>;
   readonly now: number;
   readonly effects: readonly Effects<Message, Output, Write>[];
-  /** The very effects that the machine returned. */
+  /** The original effect objects that the machine returned, not copies. */
   readonly live: readonly Effects<Message, Output, Write>[];
-  /** After the step. */
+  /** The state after the step. */
   readonly state: State;
   readonly wakeAt: number;
 }
@@ -50,10 +50,10 @@ export interface RecordedRun<Message, Command, Output, Write, State> {
   readonly steps: readonly RecordedStep<Message, Command, Output, Write, State>[];
 }
 
-/** A machine that never comes to rest would hang its host. */
+/** Limits calls of `take()`, because a machine that never stops producing effects would hang its host. */
 const MOST_TAKES = 1000;
 
-/** Takes until nothing is left. */
+/** Calls `take()` until it returns `NOTHING`. */
 export function takeAll<Message, Output, Write>(
   machine: Pick<Machine<Message, never, Output, Write, never>, 'take'>,
 ): Effects<Message, Output, Write>[] {
@@ -68,7 +68,7 @@ export function takeAll<Message, Output, Write>(
   return all;
 }
 
-/** Runs a machine on random inputs, its own wakes among them. */
+/** Records a run of a machine on random inputs, including the wakes that it requests. */
 export function record<Message, Command, Output, Write, State>(
   setup: MachineSetup<Message, Command, Output, Write, State>,
   seed: number,

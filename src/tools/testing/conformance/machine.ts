@@ -13,7 +13,7 @@ export interface MachineSupports {
   readonly earlyWakesIdle: boolean;
 }
 
-/** How many wakes in a row, at one time, may lead to another one at the same time. */
+/** The maximum consecutive wakes that a machine may request for the same time. */
 const MOST_WAKES = 100;
 
 /**
@@ -103,7 +103,7 @@ function frozenInputs<M, C, O, W, S>({ seed, steps }: AnyRun<M, C, O, W, S>, set
   }
 }
 
-/** Writing to what is frozen throws. */
+/** Runs `call`, and reports a `TypeError` as a write to a frozen input. */
 function untouched<T>(call: () => T): T {
   try {
     return call();

@@ -3,14 +3,14 @@ import { isPlain } from '../../../base/core/is-plain.js';
 import { ConformanceError } from './case.js';
 
 /**
- * Refuses unless the value is plain data.
+ * Asserts that the value is plain data.
  *
- * @param kind - messages hold what may cross a process boundary; states also what is infinite or undefined
+ * @param kind - a `message` must be serializable; a `state` may also contain non-finite numbers and `undefined`
  */
 export function checkPlain(what: string, value: unknown, kind: 'message' | 'state', path = ''): void {
   if (value === null || typeof value === 'boolean' || typeof value === 'string') return;
   if (typeof value === 'number' && (kind === 'state' || Number.isFinite(value))) return;
-  if (value === undefined && (kind === 'state' || path.includes('.'))) return; // a field that is left out
+  if (value === undefined && (kind === 'state' || path.includes('.'))) return; // an omitted field
   if (isBytes(value)) return;
   if (Array.isArray(value)) {
     return value.forEach((part, i) => checkPlain(what, part, kind, `${path}[${i}]`));
@@ -22,7 +22,7 @@ export function checkPlain(what: string, value: unknown, kind: 'message' | 'stat
   for (const [key, part] of Object.entries(value)) checkPlain(what, part, kind, `${path}.${key}`);
 }
 
-/** Freezes a value and all in it, bytes excepted: they cannot be frozen. Returns it. */
+/** Deeply freezes and returns a value. Byte arrays are skipped, because they cannot be frozen. */
 export function freezeDeep<T>(value: T): T {
   if (typeof value !== 'object' || value === null || isBytes(value)) return value;
   for (const part of Object.values(value)) freezeDeep(part);

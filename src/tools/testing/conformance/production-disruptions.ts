@@ -23,7 +23,10 @@ export interface DisruptedPlace extends StorePlace {
   heal?(): void | Promise<void>;
 }
 
-/** An exposed process holds a lock, takes ids and follows keys through a disruption, while another process waits for the lock. */
+/**
+ * Checks locks, ids and watches across a failure. The affected client holds a lock, allocates ids and watches keys,
+ * while another client waits for the lock.
+ */
 export async function survives(
   bench: StoreBench,
   place: DisruptedPlace,
@@ -37,7 +40,7 @@ export async function survives(
   const { last } = await ids.take();
   const owner = await mutexOf(exposed, bench.ttlMs).lock();
   const next = waitBehind(owner, other, bench.ttlMs);
-  next.catch(() => {}); // it is awaited below, unless the case fails before
+  next.catch(() => {}); // awaited below, unless the case fails first
   await untilQueued(bench, other);
 
   await place.disrupt();
@@ -76,7 +79,7 @@ function checkTokens(owner: Grant, next: Grant, losesData: boolean): void {
   else holds(!isOther && next.token > owner.token, 'a higher token of the same cluster', seen);
 }
 
-/** Processes that ran all the time and new ones agree again. */
+/** Checks that old and new clients can each take the lock, with tokens that a fence accepts. */
 async function lockInTurn(stores: readonly CoordinationStore[], ttlMs: number): Promise<void> {
   const fence = new Fence();
   for (const store of stores) await mutexOf(store, ttlMs).run((grant) => fence.check(grant));

@@ -7,19 +7,22 @@ import type { StoreBench, StorePlace } from './store-bench.js';
 
 /** Storage that counts the requests of its clients. */
 export interface CountedPlace extends StorePlace {
-  /** How many requests the clients of this place have sent to the engine so far. */
+  /** How many requests the clients of this storage have sent to the engine so far. */
   requests(): number | Promise<number>;
 }
 
-/** Long enough that a busy machine does not lose a lock, in milliseconds. */
+/** A TTL long enough that a busy machine does not lose a lock. */
 const PATIENT_TTL_MS = 15_000;
 
-/** How many calls at once fill a place. */
+/** The number of concurrent calls used to create the load. */
 const AT_ONCE = 32;
 
 const DAY_MS = 86_400_000;
 
-/** Two processes share the waiters for one lock. */
+/**
+ * Checks that a lock handover costs about as many requests with ten times the waiters, which are spread over two
+ * clients.
+ */
 export async function handsOverAtOneCost(bench: StoreBench, place: CountedPlace, waiters: number): Promise<void> {
   const locks = [await bench.open(), await bench.open()].map((store) => mutexOf(store, PATIENT_TTL_MS));
   let owners = 0;
@@ -33,14 +36,17 @@ export async function handsOverAtOneCost(bench: StoreBench, place: CountedPlace,
   sameCost('a hand-over', await cost(Math.ceil(waiters / 10)), await cost(waiters));
 }
 
-/** One process holds many locks. Another one waits for all of them, and has a lock of its own. */
+/**
+ * Checks that a client can still renew and release its own lock while it waits for many locks that another client
+ * holds.
+ */
 export async function renewsBesideWaiters(bench: StoreBench, waiters: number): Promise<void> {
   const [holder, waiter] = [await bench.open(), await bench.open()];
   const own = await mutexOf(waiter, PATIENT_TTL_MS).lock();
   const held: Grant[] = [];
   await inTurns(0, waiters, async (n) => void held.push(await mutexOf(holder, PATIENT_TTL_MS, `job-${n}`).lock()));
   const all = Promise.all(held.map((_, n) => mutexOf(waiter, PATIENT_TTL_MS, `job-${n}`).run(() => {})));
-  all.catch(QUIET); // it is awaited below, unless the case fails before
+  all.catch(QUIET); // awaited below, unless the case fails first
   const countPlaces = async (): Promise<number> => (await holder.list('locks/job-')).entries.length;
   while ((await countPlaces()) < 2 * waiters) await pause(systemClock, 1000);
   for (const before = own.validUntil; own.validUntil === before; own.requireHeld()) await pause(systemClock, 100);
@@ -70,7 +76,10 @@ async function requestsOfEach(place: CountedPlace, count: number, action: () => 
   return ((await place.requests()) - before) / count;
 }
 
-/** Renewals, polls and races add a few requests; a cost that follows the load is ten times as high. */
+/**
+ * Allows a factor of two, because renewals, polls and races add requests. A cost proportional to the load would be ten
+ * times higher.
+ */
 function sameCost(what: string, atTenth: number, atFull: number): void {
   holds(atTenth > 0, 'requests to be counted');
   holds(atFull <= 2 * atTenth, `${what} to take about ${atTenth} requests, as at a tenth of the load`, atFull);

@@ -6,20 +6,20 @@ import type { CoordinationStore } from '../../../services/coordination/store.js'
 import { holds, same } from './case.js';
 import type { StoreBench } from './store-bench.js';
 
-/** As `onError` or `log`: the cases cause failures on purpose, and judge by what follows. */
+/** A no-op for `onError` or `log`, because the cases cause failures on purpose. */
 export const QUIET = (): void => {};
 
-/** The lock of a case, on any engine. */
+/** Creates the mutex for a case, with options that any engine accepts. */
 export function mutexOf(store: CoordinationStore, ttlMs: number, name = 'job'): Mutex {
   return new Mutex(store, name, { ttlMs, unsafe: true, onError: QUIET });
 }
 
-/** The tasks of a case, on any engine. */
+/** Creates the task queue for a case, with options that any engine accepts. */
 export function tasksOf(store: CoordinationStore, ttlMs: number): Tasks {
   return new Tasks(store, 'work', { ttlMs, unsafe: true, maxTasks: 10_000_000, onError: QUIET });
 }
 
-/** Adds tasks, and works until their handlers have been called. */
+/** Adds tasks, and runs a worker until it has handled all of them. */
 export async function runTasks(tasks: Tasks, ids: readonly string[]): Promise<void> {
   for (const id of ids) await tasks.add(id, null);
   const [left, all, stop] = [new Set(ids), deferred(), new AbortController()];
@@ -31,14 +31,14 @@ export async function runTasks(tasks: Tasks, ids: readonly string[]): Promise<vo
   await working;
 }
 
-/** Uses each kind of request that recipes make. */
+/** Exercises every kind of store request that locks, watches, ids and tasks make. */
 export async function runsRecipes(bench: StoreBench): Promise<void> {
   const { ttlMs } = bench;
   const [store, other] = [await bench.open(), await bench.open()];
   const places = await bench.follow(other, mutexOf(other, ttlMs).prefix);
   const owner = await mutexOf(store, ttlMs).lock();
   const waiting = mutexOf(other, ttlMs).run(({ token }) => token);
-  waiting.catch(QUIET); // it is awaited below, unless the case fails before
+  waiting.catch(QUIET); // awaited below, unless the case fails first
   await places.until(() => places.state.size === 2, 'a watch to show the owner and the waiter');
   if (store.caps.guards) await store.put('guarded', '1', { guard: owner });
   await owner.release();

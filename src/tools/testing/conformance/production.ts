@@ -21,7 +21,7 @@ export interface ProductionSetup {
   readonly leavingAgent?: () => DisruptedPlace | Promise<DisruptedPlace>;
   /** `disrupt` replaces the server by an empty one at the same address. */
   readonly lostData?: () => DisruptedPlace | Promise<DisruptedPlace>;
-  /** A primary with a synchronous standby. `disrupt` takes the standby away. */
+  /** A primary with a synchronous standby. `disrupt` makes the standby unavailable. */
   readonly absentStandby?: () => DisruptedPlace | Promise<DisruptedPlace>;
   /** A primary with a standby. `disrupt` kills the primary, and promotes the standby. */
   readonly promotedStandby?: () => DisruptedPlace | Promise<DisruptedPlace>;

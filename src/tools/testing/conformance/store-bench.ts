@@ -33,7 +33,7 @@ export interface StorePlace {
   remove?(): void | Promise<void>;
 }
 
-/** A clock that stands still: no session that is opened with it is ever renewed. */
+/** A stopped clock. Sessions that use it are never renewed. */
 const stopped: Clock = { now: () => 0, wall: () => 0, after: () => () => {} };
 
 /** The stores of one case. */
@@ -55,7 +55,7 @@ export class StoreBench {
     return this.keep(await this.#place.open(clock));
   }
 
-  /** Closes a client at the end. */
+  /** Registers a client to be closed when the case ends. */
   keep(store: CoordinationStore): CoordinationStore {
     this.#stores.push(store);
     return store;
@@ -66,7 +66,7 @@ export class StoreBench {
     return this.open(stopped);
   }
 
-  /** Begins to follow a prefix, and resolves once the first listing is there. */
+  /** Starts watching a prefix, and resolves after the initial listing. */
   async follow(store: CoordinationStore, prefix: string): Promise<Follower> {
     const follower = new Follower(store.watch(prefix, { signal: this.#over.signal }));
     await follower.until(() => follower.events.length > 0, 'a watch to begin');
@@ -81,12 +81,12 @@ export class StoreBench {
   }
 }
 
-/** What a watch has told so far. */
+/** Records the events of a watch. */
 export class Follower {
   readonly events: WatchEvent[] = [];
-  /** What must be there by what was told: texts by key. */
+  /** The value of each key, according to the events so far. */
   readonly state = new Map<string, string>();
-  /** What the watch threw. */
+  /** The error that ended the watch, or `null`. */
   error: unknown = null;
   #wake: () => void = () => {};
 
@@ -116,7 +116,7 @@ export class Follower {
     }
   }
 
-  /** Waits until it is so. */
+  /** Waits until the condition holds. Fails if the watch throws first. */
   async until(isSo: () => boolean, expected: string): Promise<void> {
     while (!isSo()) {
       holds(this.error === null, expected, this.error);
@@ -125,13 +125,13 @@ export class Follower {
   }
 }
 
-/** Makes a case of a function that gets an open store, and its bench. */
+/** Creates a conformance case from a function that receives an open store and its fixture. */
 export type StoreTest = (
   name: string,
   run: (store: CoordinationStore, bench: StoreBench) => Promise<void>,
 ) => ConformanceCase;
 
-/** Entries as texts. */
+/** Formats entries as `key=value` strings. */
 export function texts(entries: readonly Entry[]): string[] {
   return entries.map(({ key, text }) => `${key}=${text}`);
 }

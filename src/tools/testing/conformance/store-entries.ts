@@ -3,10 +3,10 @@ import type { CoordinationStore } from '../../../services/coordination/store.js'
 import { holds, rejects, same, skipUnless, type ConformanceCase } from './case.js';
 import { texts, type StoreTest } from './store-bench.js';
 
-/** Keys that engines may take for paths, patterns or escapes, in their order. */
+/** Keys that an engine might mistake for paths, patterns or escapes, in sorted order. */
 const ODD_KEYS = [' ', '%2F', '*', '..', '/', '//', 'a', 'a b', 'a/', 'a/b', 'a>', 'é', '日本', '🐑'];
 
-/** What happens to single keys, and to many. */
+/** Cases for reading, writing and listing keys. */
 export function entryCases(test: StoreTest): ConformanceCase[] {
   return [...values(test), ...conditions(test), ...listings(test), ...limits(test)];
 }
@@ -96,7 +96,7 @@ function conditions(test: StoreTest): ConformanceCase[] {
   ];
 }
 
-/** Adds 1 to a sum, again and again. */
+/** Increments the key `sum` by compare-and-set, `times` times. */
 async function increment(store: CoordinationStore, times: number): Promise<void> {
   for (let done = 0; done < times;) {
     const { text, revision } = (await store.get('sum'))!;

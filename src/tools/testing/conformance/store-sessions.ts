@@ -2,7 +2,7 @@ import { systemClock } from '../../../base/core/system.js';
 import { holds, rejects, same, type ConformanceCase } from './case.js';
 import type { StoreTest } from './store-bench.js';
 
-/** What lives as long as its owner. */
+/** Cases for sessions and the keys attached to them. */
 export function sessionCases(test: StoreTest): ConformanceCase[] {
   return [...endings(test), ...lifetimes(test)];
 }
@@ -59,7 +59,8 @@ function lifetimes(test: StoreTest): ConformanceCase[] {
       const session = await store.openSession({ ttlMs });
       await store.put('alive', '1', { session });
       const follower = await bench.follow(store, 'clock/');
-      // The sessions of two silent owners, one after the other, outlast what a session without renewals can live.
+      // Wait for two unrenewed sessions to expire in sequence, which takes longer than the live session could last
+      // without renewals.
       for (const key of ['clock/1', 'clock/2']) {
         await silent.put(key, '1', { session: await silent.openSession({ ttlMs: ttlMs + maxExpiryDelayMs / 2 }) });
         await follower.until(() => follower.state.has(key), 'a watch to report a key');

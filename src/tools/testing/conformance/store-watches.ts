@@ -3,7 +3,7 @@ import type { WatchEvent } from '../../../services/coordination/store.js';
 import { holds, rejects, same, type ConformanceCase } from './case.js';
 import type { StoreTest } from './store-bench.js';
 
-/** What watches tell. */
+/** Cases for watches. */
 export function watchCases(test: StoreTest): ConformanceCase[] {
   return [...changes(test), ...ends(test)];
 }

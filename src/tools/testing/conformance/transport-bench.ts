@@ -65,7 +65,7 @@ export interface TransportSupports {
 /** The channel on which the kit itself waits for connections. */
 const OWN_CHANNEL = 'conformance';
 
-/** How soon something is sent again where messages may get lost. */
+/** The resend interval for a message that was refused or may have been lost. */
 const REPEAT_MS = 5;
 
 interface Opened {
@@ -73,7 +73,7 @@ interface Opened {
   readonly watch: Watch;
 }
 
-/** The transports of one case, and what the cases have in common. */
+/** The transports of one case, with helpers that the cases share. */
 export class TransportBench {
   readonly supports: TransportSupports;
   readonly #network: TransportNetwork;
@@ -92,7 +92,7 @@ export class TransportBench {
     return !this.supports.loss && !this.supports.duplicates;
   }
 
-  /** Opens a transport and resolves when it is connected with all others that are open. */
+  /** Opens a transport, and waits until it is connected to all other open transports. */
   async open(id: NodeId): Promise<Transport> {
     const transport = await this.openAlone(id);
     for (const { transport: other } of this.#opened.values()) {
@@ -129,7 +129,7 @@ export class TransportBench {
     await transport.close();
   }
 
-  /** Resolves when all that are open are connected with each other. */
+  /** Resolves when all open transports are connected to each other. */
   async settle(): Promise<void> {
     const ids = [...this.#opened.keys()];
     await Promise.all(
@@ -144,7 +144,10 @@ export class TransportBench {
     return new Watch(transport.channel(channel), this.#patience, onMessage);
   }
 
-  /** Calls `send` until it takes the message, and again and again where messages may get lost, until the condition holds. */
+  /**
+   * Waits for the condition. Retries `send` until it returns `true` or, on a lossy transport, until the condition
+   * holds.
+   */
   async until(watch: Watch, expected: string, condition: () => boolean, send: () => boolean): Promise<void> {
     let over = false;
     const again = (): void => {
@@ -156,13 +159,16 @@ export class TransportBench {
     await watch.until(expected, condition).finally(() => (over = true));
   }
 
-  /** Sends a message until it has arrived, and takes care that nothing else does. */
+  /** Sends a message, resending as needed, and waits until it has arrived. */
   async deliver(from: Transport, channel: string, watch: Watch, to: NodeId, message: unknown): Promise<void> {
     const arrived = (): boolean => watch.contents.some((content) => findDifference(message, content) === null);
     await this.until(watch, `the message ${show(message)}`, arrived, () => from.channel(channel).send(to, message));
   }
 
-  /** Refuses unless these messages were seen and no others, each once where the transport promises that. */
+  /**
+   * Asserts that only these messages arrived: each exactly once if the transport guarantees that, otherwise at least
+   * once.
+   */
   sameMessages(what: string, watch: Watch, sent: readonly unknown[]): void {
     const left = [...watch.contents];
     for (const message of sent) {
@@ -175,7 +181,7 @@ export class TransportBench {
     throw new ConformanceError(`${what}: expected only what was sent, ${show(sent)}; saw ${show(strange)} besides`);
   }
 
-  /** Gives what must not happen the time to happen: `first` and `second` exchange messages. */
+  /** Runs a few round trips between two transports, to give unwanted events time to occur. */
   async meanwhile(first: Transport, second: Transport): Promise<void> {
     const atFirst = this.watch(first, 'meanwhile');
     const atSecond = this.watch(second, 'meanwhile', (from, message) =>
@@ -201,11 +207,11 @@ export class TransportBench {
     const heard = (): boolean => theirs.messages.some(({ from }) => from === transport.id);
     const ask = (): boolean => {
       transport.channel(OWN_CHANNEL).send(id, 'are you there?');
-      return false; // taken or not: asked again until it was heard
+      return false; // keep resending until the peer has received it
     };
     return this.until(theirs, `a message of ${transport.id} at ${id}`, heard, ask);
   }
 }
 
-/** Makes a case of a function that gets a bench of its own. */
+/** Creates a conformance case from a function that receives a fresh fixture. */
 export type TransportTest = (name: string, run: (bench: TransportBench) => Promise<void>) => ConformanceCase;

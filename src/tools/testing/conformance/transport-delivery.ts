@@ -5,11 +5,11 @@ import type { TransportBench, TransportSupports, TransportTest } from './transpo
 import { FOREIGN_VALUES, messageValues } from './values.js';
 import type { Watch } from './watch.js';
 
-/** How many messages the order is looked at over, and how many are sent at a time. */
+/** The total number of messages in the ordering case, and the size of each burst. */
 const MANY = 5000;
 const AT_A_TIME = 100;
 
-/** What happens to messages. */
+/** Cases for message delivery. */
 export function deliveryCases(test: TransportTest, supports: TransportSupports): ConformanceCase[] {
   return [
     test('carries messages both ways and names the sender', bothWays),
@@ -106,7 +106,7 @@ async function channelsApart(bench: TransportBench): Promise<void> {
   bench.sameMessages('channel "two"', two, [2]);
 }
 
-/** A receiver that decodes views of a buffer that it fills again gives itself away here. */
+/** Detects a receiver that returns views of a buffer that it later reuses. */
 async function bytesStay(bench: TransportBench): Promise<void> {
   const [a, b] = await bench.openAll('a', 'b');
   const atB = bench.watch(b, 'c');
@@ -137,7 +137,7 @@ async function keepsOrder(bench: TransportBench): Promise<void> {
     await bench.until(atB, `message ${taken}`, arrived, () => {
       if (taken >= 0 && bench.exact) return true;
       const again = a.channel('c').send('b', sent);
-      if (again && taken < 0) taken = sent; // any later one will do for it, and the newest may always be under way
+      if (again && taken < 0) taken = sent; // any later message counts as its arrival; the newest may always be in flight
       sent++;
       return again;
     });

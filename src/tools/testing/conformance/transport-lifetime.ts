@@ -1,7 +1,7 @@
 import { holds, same, type ConformanceCase } from './case.js';
 import type { TransportBench, TransportSupports, TransportTest } from './transport-bench.js';
 
-/** What happens when peers come and go, and when a transport is closed. */
+/** Cases for peers that connect and disconnect, and for closing a transport. */
 export function lifetimeCases(test: TransportTest, supports: TransportSupports): ConformanceCase[] {
   return [
     test('closes more than once, and by await using', closesTwice),
@@ -57,7 +57,7 @@ async function forgetsAddresses(bench: TransportBench): Promise<void> {
   a.setAddress('nobody', null);
   a.setAddress('b', null);
   a.setAddress('b', null);
-  a.setAddress('a', a.status().address); // its own, which changes nothing
+  a.setAddress('a', a.status().address); // setting its own address has no effect
   bench.introduce(a, b);
   await bench.settle();
   const atB = bench.watch(b, 'c');

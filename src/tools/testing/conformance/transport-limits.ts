@@ -4,13 +4,13 @@ import type { TransportBench, TransportSupports, TransportTest } from './transpo
 
 const QUEUED_BYTES = 64 * 1024;
 
-/** Messages that are larger cost more memory than a test should take. */
+/** The largest message tested. Larger messages would use too much memory. */
 const LARGEST_TRIED = 64 * 1024 * 1024;
 
-/** What a message needs besides its bytes, at most. */
+/** The maximum encoding overhead of a message, in bytes. */
 const ENVELOPE = 64;
 
-/** What is dropped, refused and counted. */
+/** Cases for limits, dropped messages and counters. */
 export function limitCases(test: TransportTest, supports: TransportSupports): ConformanceCase[] {
   return [
     test('has one listener a channel, and another one when that has stopped', oneListener),
@@ -33,10 +33,10 @@ async function oneListener(bench: TransportBench): Promise<void> {
   await bench.deliver(a, 'c', first, 'b', 1);
   first.stop();
   const second = bench.watch(b, 'c');
-  first.stop(); // stops nothing that is not its own
+  first.stop(); // must not stop the second listener
   await bench.deliver(a, 'c', second, 'b', 2);
   bench.sameMessages('what the first listener got', first, [1]);
-  const isLate = !bench.exact && second.contents.includes(1); // a repeat may have been under way
+  const isLate = !bench.exact && second.contents.includes(1); // a duplicate may have been in flight
   bench.sameMessages('what the second listener got', second, isLate ? [1, 2] : [2]);
 }
 

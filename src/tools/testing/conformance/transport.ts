@@ -6,7 +6,7 @@ import { deliveryCases } from './transport-delivery.js';
 import { lifetimeCases } from './transport-lifetime.js';
 import { limitCases } from './transport-limits.js';
 
-/** More things than a case waits for, each as long as it may take. */
+/** An upper bound on the number of waits in a case, which sets the case's overall timeout. */
 const MOST_WAITS = 10;
 
 /**

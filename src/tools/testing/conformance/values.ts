@@ -1,9 +1,9 @@
-/** Beyond 65,535, where encodings that save bytes change. */
+/** A length above 65,535, where compact encodings switch to a wider length field. */
 const LARGE = 70_000;
 
 /**
- * One of each kind of value that messages may hold, and of those that implementations get wrong. The large ones are
- * smaller where fewer bytes fit into a message; all fit where 512 do.
+ * Samples of every kind of value that a message may hold, including common edge cases. The large samples shrink to fit
+ * `maxBytes`; all fit if it is at least 512.
  */
 export function messageValues(maxBytes: number): readonly unknown[] {
   const large = Math.min(LARGE, maxBytes - 64);
@@ -40,7 +40,7 @@ const SMALL_VALUES: readonly unknown[] = [
   nested(30),
 ];
 
-/** What messages must not hold, each in a place of its own. */
+/** Values that a message must not hold, each with a single violation. */
 export const FOREIGN_VALUES: readonly unknown[] = [
   undefined,
   NaN,

@@ -5,24 +5,24 @@ import { onDeadline } from '../../../base/waiting/index.js';
 import { show } from '../compare.js';
 import { ConformanceError } from './case.js';
 
-/** How long a case waits for what must happen. */
+/** How long a case waits for an expected event. */
 export interface Patience {
   readonly clock: Clock;
   readonly timeoutMs: number;
 }
 
-/** What a channel handed to its listener, in order, and a way to wait for it. */
+/** Records a channel's messages and peer events in order, and lets a case wait for them. */
 export class Watch {
   /** The messages, with their senders. */
   readonly messages: { readonly from: NodeId; readonly message: unknown }[] = [];
-  /** What was told of peers, as `b up` and `b down`. */
+  /** Peer events, such as `b up` and `b down`. */
   readonly notices: string[] = [];
   /** Stops listening. */
   readonly stop: () => void;
   readonly #patience: Patience;
   readonly #waiters = new Set<() => void>();
 
-  /** Begins to listen. @param onMessage - called for each message before anybody who waits */
+  /** Starts listening. @param onMessage - called for each message, before any waiter resolves */
   constructor(channel: Channel, patience: Patience, onMessage: (from: NodeId, message: unknown) => void = () => {}) {
     this.#patience = patience;
     this.stop = channel.listen({
@@ -43,17 +43,17 @@ export class Watch {
     return this.messages.map(({ message }) => message);
   }
 
-  /** Resolves once so many messages have come. */
+  /** Resolves once this many messages have arrived. */
   async count(messages: number): Promise<void> {
     await this.until(`${messages} messages`, () => this.messages.length >= messages);
   }
 
-  /** Resolves once the listener was told that. */
+  /** Resolves once this peer event has been received. */
   async noticed(notice: string): Promise<void> {
     await this.until(`the notice "${notice}"`, () => this.notices.includes(notice));
   }
 
-  /** Resolves when the condition holds, which is looked at after each event. */
+  /** Resolves when the condition holds. It is checked after each event. */
   until(expected: string, condition: () => boolean): Promise<void> {
     return new Promise((resolve, reject) => {
       const { clock, timeoutMs } = this.#patience;

@@ -3,14 +3,17 @@ import { pause } from '../../../../base/waiting/index.js';
 import type * as Seam from '../../../../services/stream/engine.js';
 import { holds, same, type ConformanceCase } from '../case.js';
 
-/** Makes a case of a function that gets its bench. With `needs`, an engine that lacks this passes. */
+/**
+ * Creates a conformance case from a function that receives a fixture. The case is skipped if the engine lacks the
+ * capability `needs`.
+ */
 export type StreamTest = (
   name: string,
   run: (bench: StreamBench) => Promise<void>,
   needs?: keyof Seam.StreamCapabilities,
 ) => ConformanceCase;
 
-/** Records by their id, or by what differs from a plain one. */
+/** Records to append, each given as an id or as overrides of the default record. */
 type Drafts = readonly (string | (Partial<Seam.NewRecord> & { readonly id: string }))[];
 
 type Accepted = Exclude<Seam.Appended, { readonly refused: unknown }>;
@@ -32,12 +35,12 @@ export function numbered(count: number, prefix = 'r'): string[] {
   return Array.from({ length: count }, (_, at) => `${prefix}${at}`);
 }
 
-/** JSON of so many bytes. */
+/** A JSON string of exactly `bytes` bytes. */
 export function dataOf(bytes: number): string {
   return `"${'x'.repeat(bytes - 2)}"`;
 }
 
-/** Two engines on the same data, and a name that no stream has. `engine` writes, and `other` reads. */
+/** Two engines on the same data, and an unused stream name. `engine` writes, and `other` reads. */
 export class StreamBench {
   #ids = 0;
 
@@ -61,7 +64,7 @@ export class StreamBench {
     return engine.open({ name, id: `${name}-${this.#ids++}`, partitions, hash: 'murmur3', versioned: false, ...given });
   }
 
-  /** One append, which may be refused. */
+  /** Appends once, and returns the result even if it is a refusal. */
   async offer(
     stream: Seam.StreamInfo,
     drafts: Drafts,
@@ -92,7 +95,7 @@ export class StreamBench {
     return all[partition]!;
   }
 
-  /** The pages up to the end, each checked. */
+  /** Reads all pages of a partition, and validates their offsets. */
   async pages(stream: Seam.StreamInfo, partition = 0, first?: number): Promise<(readonly Seam.StoredRecord[])[]> {
     const pages = [];
     for (let from = first ?? (await this.bounds(stream, partition)).start; ;) {

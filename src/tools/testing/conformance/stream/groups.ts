@@ -5,9 +5,9 @@ import type { StreamBench, StreamTest } from './bench.js';
 
 /** The members of a group, each of which holds its partitions and does nothing else. */
 class Members {
-  /** By partition. */
+  /** The current assignment of each partition. */
   readonly held = new Map<number, Assignment & { readonly id: string }>();
-  /** What must never happen. */
+  /** Invariant violations observed so far. */
   readonly faults: string[] = [];
   readonly #joined = new Map<string, { close(): Promise<void> }>();
   readonly #tokens = new Map<number, { readonly id: string; readonly token: bigint }>();
@@ -27,7 +27,7 @@ class Members {
       this.#tokens.set(partition, { id, token });
       this.held.set(partition, Object.assign(Object.create(assignment) as Assignment, { id }));
       await pauseInBackground(this.bench.clock, Infinity, releasing);
-      await this.bench.pause(30); // the next owner must wait for it
+      await this.bench.pause(30); // release slowly: the next owner must wait
       this.held.delete(partition);
     };
     const member = { id, run, ttlMs: 10_000, drainMs: 5000, report: () => {} };
@@ -38,7 +38,7 @@ class Members {
     return this.#joined.get(id)!.close();
   }
 
-  /** Waits until all partitions are held, and by these members. */
+  /** Waits until exactly these members hold all partitions. */
   async until(...ids: string[]): Promise<void> {
     await this.bench.until(`all partitions to be held by ${ids.join(' and ')}`, () => {
       const held = [...this.held.values()].filter(({ releasing }) => !releasing.aborted);
@@ -147,7 +147,7 @@ function operatorCases(test: GroupTest): ConformanceCase[] {
       await members.until('one');
       const before = held.get(0)!;
       await bench.engine.groups.seek(stream, 'g', new Map([[0, offsets[1]!]]));
-      await before.commit(offsets[2]!).catch(() => null); // it may be refused
+      await before.commit(offsets[2]!).catch(() => null); // the commit may be refused
       await bench.until('a new assignment', () => (held.get(0) ?? before) !== before);
       same('the offset after the seek', held.get(0)!.offset, offsets[1]);
       if (!bench.engine.caps.administers) return;

@@ -1,7 +1,7 @@
 import { same, type ConformanceCase } from '../case.js';
 import { idsOf, type StreamTest } from './bench.js';
 
-/** Cases that read other partitions than the first. */
+/** Cases that read partitions other than the first. */
 export function partitionCases(test: StreamTest): ConformanceCase[] {
   return [
     test('a time leads to a record of its own partition', async (bench) => {
@@ -34,7 +34,7 @@ export function partitionCases(test: StreamTest): ConformanceCase[] {
   ];
 }
 
-/** Cases that remove records from other partitions than the first. */
+/** Cases that remove records from partitions other than the first. */
 export function removalCases(given: StreamTest): ConformanceCase[] {
   const test: StreamTest = (name, run) => given(name, run, 'administers');
   const partitions = [0, 1, 2];
