@@ -118,7 +118,7 @@ export const clockMutants: readonly Mutant[] = [
     name: 'a broadcast waits for a member that was removed',
     suite: 'test/replication/broadcast/machine.test.ts',
     file: 'replication/broadcast/machine.ts',
-    find: '    this.#deliver(); // what waited for those that are gone\n',
+    find: '    this.#deliver(); // values that were waiting for the removed members\n',
     replace: '',
   },
   {

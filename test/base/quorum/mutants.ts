@@ -90,7 +90,7 @@ export const quorumMutants: readonly Mutant[] = [
     name: 'leaves an error of mayAsk to whoever runs the timers',
     suite: 'test/base/quorum/gather.test.ts',
     file: 'base/quorum/gather.ts',
-    find: 'this.#giveUp(error); // nobody would catch it in the callback of a timer\n      return false;',
+    find: 'this.#giveUp(error); // rethrowing would be an uncaught exception in the hedge timer\n      return false;',
     replace: 'throw error;',
   },
   {
