@@ -5,7 +5,7 @@ import { asText } from './terminal.js';
 
 export const UNVERIFIED = 'but the records of streams are not verified, since no manifest lists their files';
 
-/** What is in a journal, for people. */
+/** Formats a journal report as text. */
 export function reportText(report: JournalReport): string {
   const { directory, cluster, node, takenAt, groups, bytes, unfinished } = report;
   const facts = [
@@ -32,7 +32,7 @@ function groupRow({ group, firstIndex, lastIndex, checkpoint, otherRecords }: Jo
   return [group, entries, stored, String(otherRecords)];
 }
 
-/** What was restored, for people. */
+/** Formats the result of a restore as text. */
 export function restoreText(
   { cluster, members }: RestoreCommand,
   directories: readonly string[],
@@ -55,7 +55,7 @@ export function restoreText(
   );
 }
 
-/** Rows whose columns stand below each other. Each takes one line, whatever its cells hold. */
+/** Formats rows with aligned columns. Cells are escaped, so each row takes exactly one line. */
 export function table(cells: readonly (readonly string[])[]): string {
   const rows = cells.map((row) => row.map(asText));
   const widths = (rows[0] ?? []).map((_, i) => rows.reduce((width, row) => Math.max(width, row[i]?.length ?? 0), 0));
@@ -63,15 +63,15 @@ export function table(cells: readonly (readonly string[])[]): string {
   return rows.map((row) => `${line(row).trimEnd()}\n`).join('');
 }
 
-/** How many characters of a user's text a list shows. */
+/** The maximum length of user data in a table cell. */
 const CELL = 60;
 
-/** As much of a text as fits into a list. */
+/** Truncates a string to fit a table cell. */
 export function cell(text = ''): string {
   return text.length > CELL ? `${text.slice(0, CELL - 1)}…` : text;
 }
 
-/** A time as in ISO 8601. */
+/** Formats a timestamp in ISO 8601. */
 export function timeText(at: number | null): string {
   return at === null ? '' : new Date(at).toISOString();
 }

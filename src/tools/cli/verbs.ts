@@ -1,15 +1,15 @@
 import { shown, wrong } from './shell.js';
 
-/** The verbs of a command, such as those of `jobs`. */
+/** The subcommands (verbs) of a command such as `jobs`. */
 export interface Grammar<Verb extends string> {
   readonly command: string;
-  /** What follows each verb: in words, and how many arguments that is. The first verb may be left out. */
+  /** The operands of each verb: a description, and their minimum and maximum count. The first verb is the default. */
   readonly verbs: Readonly<Record<Verb, readonly [takes: string, least: number, most: number]>>;
-  /** Which verbs take an option, unless all do. */
+  /** The verbs that accept each option. Unlisted options are accepted by all verbs. */
   readonly takenBy: Readonly<Record<string, readonly NoInfer<Verb>[] | undefined>>;
 }
 
-/** The verb of a call, and what follows it. @throws UsageError */
+/** Extracts and validates the verb and its operands. @throws UsageError */
 export function verbOf<Verb extends string>(
   grammar: Grammar<Verb>,
   { values, positionals }: { readonly values: object; readonly positionals: readonly string[] },
@@ -26,7 +26,7 @@ export function verbOf<Verb extends string>(
   return [verb, operands];
 }
 
-/** Says what a verb takes. */
+/** Creates the usage error that describes a verb's operands. */
 export function wrongOperands<Verb extends string>(
   { command, verbs }: Grammar<Verb>,
   verb: Verb,

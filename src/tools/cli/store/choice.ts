@@ -2,7 +2,7 @@ import { checkNodeId } from '../../../base/core/node-id.js';
 import { warn } from '../../../base/core/report.js';
 import { shown, wrong, type parseOptions } from '../shell.js';
 
-/** What all commands that use a store take. */
+/** The options shared by all commands that use a store. */
 export const STORE_OPTIONS = {
   store: { type: 'string' },
   member: { type: 'string', multiple: true },
@@ -13,23 +13,23 @@ export const STORE_OPTIONS = {
   help: { type: 'boolean', short: 'h' },
 } as const;
 
-/** A URL as `openApp` takes it, and where it was given. */
+/** An `openApp` URL, with the variable or option that it came from. */
 export interface AppUrl {
   readonly name: 'QUORATE_URL' | '--to';
   readonly url: string;
 }
 
-/** Where the store is, as the call or the environment says. */
+/** The store selected by the command line or the environment. */
 export interface StoreChoice {
-  /** Stands in place of `url` and `members`. */
+  /** If set, it is used instead of `url` and `members`. */
   readonly app?: AppUrl;
   /** An address such as `etcd://127.0.0.1:2379`; `null` for members of an embedded store. */
   readonly url: string | null;
   /** The members of an embedded store with their addresses. */
   readonly members: Readonly<Record<string, string>>;
-  /** The name of their cluster, where it is not the usual one. */
+  /** The members' cluster name, if it is not the default. */
   readonly cluster?: string | undefined;
-  /** Their group, if the call names one. */
+  /** The replication group, if `--group` was passed. */
   readonly group?: string | undefined;
   readonly secretFile: SecretFile;
 }
@@ -39,7 +39,7 @@ export type SecretFile = string | readonly string[] | null;
 
 export type StoreValues = ReturnType<typeof parseOptions<typeof STORE_OPTIONS>>['values'];
 
-/** Where the store is. Options come before the environment. @throws UsageError */
+/** Determines the store to use. Options take precedence over the environment. @throws UsageError */
 export function storeChoice(values: StoreValues, environment: NodeJS.ProcessEnv): StoreChoice {
   const { store, member = [] } = values;
   const secretFile = secretFileOf(values);
@@ -72,7 +72,7 @@ export function appUrlOf({ QUORATE_URL: url }: NodeJS.ProcessEnv): AppUrl | unde
   return url ? { name: 'QUORATE_URL', url } : undefined;
 }
 
-/** The variables of single parts come before `QUORATE_URL`. */
+/** Warns that a more specific environment variable overrides `QUORATE_URL`. */
 export function warnOfIgnoredUrl(variable: string, environment: NodeJS.ProcessEnv): void {
   if (appUrlOf(environment) === undefined) return;
   warn({}, 'invalid-option', `QUORATE_URL is ignored, because ${variable} is set; unset one of them`);
@@ -81,7 +81,7 @@ export function warnOfIgnoredUrl(variable: string, environment: NodeJS.ProcessEn
 /** The options of `kv copy` and `jobs move`. */
 export const MOVE_OPTIONS = { to: { type: 'string' }, unsafe: { type: 'boolean' } } as const;
 
-/** Where data is moved to, and whether tokens may go back. */
+/** The destination of a move, and whether its fencing tokens may be lower. */
 export interface MoveTarget {
   readonly to: StoreChoice;
   readonly unsafe: boolean;
@@ -93,7 +93,7 @@ export function moveTargetOf({ to, unsafe = false }: { readonly to?: string; rea
   return { to: { app: { name: '--to', url: to }, url: null, members: {}, secretFile: null }, unsafe };
 }
 
-/** The name of the cluster that a call or the environment gives, if one does. @throws InvalidOptionError */
+/** Returns the cluster name from `--cluster` or the environment, if any. @throws InvalidOptionError */
 export function clusterOf(
   values: { readonly cluster?: string | undefined },
   { QUORATE_CLUSTER: name = '' }: NodeJS.ProcessEnv,
@@ -102,7 +102,7 @@ export function clusterOf(
   return name === '' ? undefined : checkNodeId('QUORATE_CLUSTER', name);
 }
 
-/** A member with its address, as `--member` gives it. @throws UsageError */
+/** Parses `ID=HOST:PORT`. @throws UsageError */
 export function memberOf(text: string, option = '--member'): [id: string, address: string] {
   const at = text.indexOf('=');
   if (at > 0 && text.length > at + 1) return [text.slice(0, at), text.slice(at + 1)];

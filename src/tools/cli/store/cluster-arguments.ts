@@ -36,16 +36,16 @@ export const CLUSTER_OPTIONS = {
   force: { type: 'boolean' },
 } as const;
 
-/** What a member can keep in place of a store, by the names of their groups. */
+/** The groups that a member can host instead of a store. */
 const KEPT = [JOBS, STREAMS] as const;
 
-/** What `cluster start` was asked for. */
+/** The parsed arguments of `cluster start`. */
 export interface StartCommand {
   readonly type: 'start';
   readonly json: boolean;
   readonly store: StoreChoice;
   readonly keeps: 'store' | typeof APP | (typeof KEPT)[number];
-  /** In a pod, this and the members of `store` are empty until `asPod` has found them. */
+  /** The member's id. In a pod, the id and `store.members` are empty until `resolvePod` fills them in. */
   readonly id: string;
   readonly statefulSet?: StatefulSetOptions;
   readonly directory: string;
@@ -60,14 +60,14 @@ export interface StartCommand {
   readonly maxKeys: number | null;
   readonly etcdPort: number | null;
   readonly etcd: EtcdAccess;
-  /** Where the page, the probes and the metrics are served. */
+  /** The address for the status page, health probes and metrics. */
   readonly http: { readonly port: number; readonly host: string } | null;
-  /** The names by which the page and the gateway are asked. */
+  /** The host names that clients may use for the status page and the etcd gateway. */
   readonly hosts: readonly string[];
   readonly tokenFile: string | null;
 }
 
-/** What is done with a cluster that runs. */
+/** An operation on a running cluster. */
 export type Operation =
   | { readonly type: 'status' }
   | {
@@ -95,14 +95,17 @@ type Values = ReturnType<typeof parseOptions<typeof CLUSTER_OPTIONS>>['values'];
 const VERBS = ['start', 'status', 'add', 'remove', 'transfer', 'promote', 'backup'] as const;
 type Verb = (typeof VERBS)[number];
 
-/** Which commands take an option. Scripts of version 0.1 may give those of `start` to `status` too. */
+/**
+ * The subcommands that accept each option. `status` also accepts the options of `start`, because scripts for version
+ * 0.1 may pass them.
+ */
 const TAKEN_BY: Readonly<Record<string, readonly Verb[] | undefined>> = {
   ...Object.fromEntries(Object.keys(START_OPTIONS).map((name) => [name, ['start', 'status']])),
   learner: ['add'],
   force: ['add', 'remove', 'promote'],
 };
 
-/** Understands what follows `cluster`. `null` for `--help`. @throws UsageError */
+/** Parses the arguments after `cluster`. Returns `null` for `--help`. @throws UsageError */
 export function clusterCommand(
   args: readonly string[],
   environment: NodeJS.ProcessEnv,

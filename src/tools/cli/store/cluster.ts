@@ -21,21 +21,21 @@ import { connectionOf } from './connect.js';
 import { findGroup } from './groups.js';
 import { promote, requireMember } from './promote.js';
 
-/** How long the search for the leader takes at most, in milliseconds: several elections. */
+/** How long to search for the leader, in milliseconds: enough for several elections. */
 const LEADER_WITHIN_MS = 10_000;
 
-/** How often long work says how far it is, in milliseconds. */
+/** The interval of progress messages, in milliseconds. */
 const PROGRESS_MS = 2000;
 
-/** What an operation works with. */
+/** The connection and output functions of an operation. */
 interface Operator {
   readonly cluster: ConnectedStore;
-  /** Prints the result: as data, or for people. */
+  /** Prints the result as JSON or as text. */
   readonly tell: (data: object, text: string) => void;
   readonly progress: (text: string) => void;
 }
 
-/** Runs a command of `quorate cluster` on a cluster that runs. Returns the exit code: 1 when its status has a problem. */
+/** Runs a `quorate cluster` command on a running cluster. Returns the exit code: 1 if the status shows a problem. */
 export async function operate(command: OperateCommand, streams: Streams): Promise<number> {
   const given = await connectionOf(command.store);
   const { group, part } = await findGroup(given, null, command.store);
@@ -81,17 +81,17 @@ async function operateOn(
 
 async function statusOfStore(store: ConnectedStore): Promise<Status> {
   const cluster = await store.clusterStatus().catch((error: unknown) => {
-    if (!isQuorateError(error, 'malformed')) throw error; // it says why no leader answers; members of version 0.1 do not know it
+    if (!isQuorateError(error, 'malformed')) throw error; // version 0.1 lacks this request; other errors explain why no leader answers
   });
   return { ...(await storeStatus(store)), ...(cluster?.capacity && { capacity: cluster.capacity }) };
 }
 
-/** What the status of a state and of a store have in common. */
+/** The status of any cluster, plus the store's fields if it hosts a store. */
 type Status = Pick<StoreStatus, 'leader' | 'members' | 'problems'> &
   Partial<StoreStatus> &
   Pick<ClusterStatus, 'capacity'>;
 
-/** Each resource once, on the member where it is fullest. */
+/** Returns the usage of each resource on the member where it is highest. */
 function fullest({ capacity = [] }: Status): Capacity[] {
   const sorted = [...capacity].sort((a, b) => +b.isNearlyFull - +a.isNearlyFull || b.used / b.limit - a.used / a.limit);
   return sorted.filter((one) => one === sorted.find(({ resource }) => resource === one.resource));
@@ -106,7 +106,7 @@ function inWords({ problems, ...status }: ClusterStatus): Status {
   return { ...status, problems: problems.map(({ member, message, remedy }) => `${member}: ${message}; ${remedy}`) };
 }
 
-/** How a cluster is, for people. */
+/** Formats a cluster's status as text. */
 function statusText({ leader, members, problems, revision, keys, leases, bytes, maxBytes }: Status): string {
   const rows = members.map(({ id, address, voter, lag, silentMs }) => {
     const role = id === leader ? 'leads' : voter ? 'follows' : 'learns';
@@ -123,7 +123,10 @@ function capacityText(status: Status): string {
   return usage.length === 0 ? '' : `capacity used: ${usage.join(', ')}\n`;
 }
 
-/** Where the given members differ from the cluster's. No problem for certain: a list may be old, or lead through a tunnel. */
+/**
+ * Lists the differences between the configured and the actual members. They are only notes, since the list may be
+ * outdated or use a tunnel.
+ */
 function differences(given: Readonly<Record<string, string>>, members: readonly MemberStatus[]): string {
   const notes = Object.entries(given).flatMap(([id, address]) => {
     const stored = members.find((member) => member.id === id)?.address;
@@ -139,7 +142,7 @@ async function add({ cluster, tell, progress }: Operator, operation: Operation &
   const role = operation.learner ? 'learner' : 'voter';
   const end = new AbortController();
   const stopTelling = every(systemClock, PROGRESS_MS, async () => {
-    const status = await cluster.clusterStatus({ signal: end.signal }).catch(() => null); // the change says what is wrong
+    const status = await cluster.clusterStatus({ signal: end.signal }).catch(() => null); // changeMembers reports any failure
     const lag = status?.members.find((member) => member.id === id)?.lag;
     const problem = status?.problems.find(({ member }) => member === id)?.message;
     if (lag !== undefined) progress(problem ?? `${id} is ${lag} entries behind`);

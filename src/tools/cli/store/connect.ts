@@ -16,9 +16,9 @@ import { numberOf, wrong } from '../shell.js';
 import type { StoreChoice } from './choice.js';
 
 interface Engine {
-  /** Its parameters, beside `prefix` and those for TLS and the password. */
+  /** The engine's URL parameters, in addition to `prefix` and the TLS and password parameters. */
   readonly takes?: readonly string[];
-  /** Whether its driver reads further parameters. @defaultValue `false` */
+  /** Whether unknown parameters are passed on to the driver. @defaultValue `false` */
   readonly hasOthers?: boolean;
   readonly connect: (url: StoreUrl) => Promise<CoordinationStore>;
 }
@@ -35,7 +35,7 @@ const redis: Engine = {
     connectRedis({ url: driverUrl(url), ...given({ tls: url.tls, keyPrefix: url.parameters['prefix'] }) }),
 };
 
-/** How to connect to an engine, by the first part of its address. */
+/** The engines, by URL scheme. */
 const engines: Readonly<Record<string, Engine>> = {
   etcd: {
     connect: ({ username, password, tls, parameters: { prefix }, ...url }) =>
@@ -68,7 +68,7 @@ const engines: Readonly<Record<string, Engine>> = {
   ),
 };
 
-/** Connects to the store that a call names. Close it with `await using`. @throws UsageError */
+/** Connects to the selected store. Close it with `await using`. @throws UsageError */
 export async function connectTo(choice: StoreChoice): Promise<CoordinationStore> {
   if (choice.url === null)
     return (
@@ -82,7 +82,7 @@ export async function connectTo(choice: StoreChoice): Promise<CoordinationStore>
   return engines[scheme]!.connect(await urlOf(scheme, choice.url));
 }
 
-/** Reads an address with the parameters of its engine. @throws UsageError */
+/** Parses a store URL, and checks that the engine supports its parameters. @throws UsageError */
 export async function urlOf(scheme: string, address: string): Promise<StoreUrl> {
   const { takes = [], hasOthers = false } = engines[scheme]!;
   const url = await readStoreUrl(address, ['prefix', ...takes], { name: '--store', error: wrong });
@@ -92,7 +92,7 @@ export async function urlOf(scheme: string, address: string): Promise<StoreUrl> 
   throw wrong(`--store for ${scheme} takes ${known.join(', ')}, each once; found ${unknown.split('=')[0]}`);
 }
 
-/** How NATS is reached. @throws UsageError */
+/** Converts a store URL to NATS connection options. @throws UsageError */
 export function natsOptions(url: StoreUrl): Pick<NatsOptions, 'servers' | 'replicas'> {
   const { hosts, username, password, tls } = url;
   const { token, credentials, nkey, replicas } = url.parameters;
@@ -114,7 +114,7 @@ function endpointsOf({ hosts, path }: Pick<StoreUrl, 'hosts' | 'path'>, tls: Sto
   return hosts.map((host) => `${tls === undefined ? 'http' : 'https'}://${host}${path}`);
 }
 
-/** Leaves out the options that the address does not have. */
+/** Drops the properties whose value is `undefined`. */
 export function given<Options extends object>(
   options: Options,
 ): { [Name in keyof Options]?: NonNullable<Options[Name]> } {
@@ -132,8 +132,8 @@ export async function secretOf({
 }
 
 /**
- * The file may hold random bytes, and all members must get the same secret of
- * them: so only a file with the byte-order mark of UTF-16 is read as a text that a person saved.
+ * Reads a secret. The file may hold random bytes, from which all members must derive the same secret. So its encoding
+ * is detected only if it has a UTF-16 byte order mark.
  */
 async function readSecret(path: string): Promise<string> {
   const bytes = await readFile(path);

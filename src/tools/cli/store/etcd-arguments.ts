@@ -1,6 +1,6 @@
 import { wrong, type parseOptions } from '../shell.js';
 
-/** The options of `cluster start` that say who may use `--etcd-port`. */
+/** The options of `cluster start` that control access to `--etcd-port`. */
 export const ETCD_OPTIONS = {
   'etcd-host': { type: 'string' },
   'etcd-url': { type: 'string' },
@@ -9,7 +9,7 @@ export const ETCD_OPTIONS = {
   'etcd-ca-file': { type: 'string' },
 } as const;
 
-/** Where clients of etcd are answered, and the files for TLS. */
+/** The address and TLS files of the etcd server. */
 export interface EtcdAccess {
   readonly host: string;
   readonly advertiseUrl: string | undefined;

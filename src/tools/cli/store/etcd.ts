@@ -6,8 +6,8 @@ import { openEtcdServer, type EtcdServer } from '../../../services/coordination/
 import type { StartCommand } from './cluster-arguments.js';
 
 /**
- * Answers clients of etcd, for no other host name than those given. A certificate stands in for the token: the API server of Kubernetes
- * cannot send one, and the page may still need it.
+ * Serves etcd clients, only for the allowed host names. With a CA, client certificates replace the token: the
+ * Kubernetes API server cannot send a token, though the status page may still need one.
  */
 export async function serveEtcd(
   member: StoreMember,

@@ -12,7 +12,7 @@ import type { ConnectStoreOptions } from '../../../services/coordination/node/me
 import { wrong } from '../shell.js';
 import type { StoreChoice } from './choice.js';
 
-/** How long members have to name their groups, in milliseconds. */
+/** How long to wait for members to list their groups, in milliseconds. */
 const ANSWER_WITHIN_MS = 3000;
 
 const POLL_MS = 5;
@@ -21,12 +21,13 @@ const POLL_MS = 5;
 const USUAL_GROUPS: Partial<Record<Part, string>> = { state: 'raft', app: APP };
 
 /**
- * Finds the group for a command: the one of `--group`; else the part's default group, if the members run it; else their
- * only group of that part, or their app. If no member answers, the command goes on with the default, and reports why that fails.
+ * Chooses the replication group for a command. In order of preference: `--group`, the part's default group if the
+ * members run it, or their only group of that part or app. If no member answers, returns the default, so that the
+ * command itself reports the failure.
  *
- * @param part - `null` for a command that works on every part; it prefers the store
- * @param choice - with the URL of an app, the default group is that of an app
- * @throws QuorateError with code `not-found` if the members run no such group; UsageError if several fit
+ * @param part - `null` for a command that works on any part, which prefers the store
+ * @param choice - with an app URL, the default group is the app's
+ * @throws QuorateError with code `not-found` if the members run no such group; UsageError if several match
  */
 export async function findGroup(
   connection: ConnectStoreOptions,
@@ -57,7 +58,7 @@ async function groupsInsteadOf(expected: string, transport: Transport, members: 
     for (const { group, part } of list.filter(isPartGroup)) parts.set(group, part);
     answered.add(id);
   };
-  // Members of version 0.2 have no list, but they answer in their group.
+  // Version 0.2 members cannot list their groups, so also probe the expected group directly.
   const tryExpected = (id: string) => calls.request(id, 'members').then(() => parts.set(expected, ''));
   lists.onPeerUp.add((id) => void Promise.allSettled([tryExpected(id), askForList(id)]));
   const isSettled = (id: string): boolean =>

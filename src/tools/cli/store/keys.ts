@@ -6,7 +6,7 @@ import type { StoreCommand } from './arguments.js';
 
 type KeyCommand = Extract<StoreCommand, { readonly type: 'get' | 'put' | 'delete' | 'list' | 'watch' }>;
 
-/** How a key or a value is written in a row. */
+/** Formats a key or value for output. */
 type Show = (value: string) => string;
 
 /** Runs a command of `quorate kv`. Returns the exit code: 1 when there is no such key. */

@@ -15,15 +15,15 @@ import type { StoreCommand } from './arguments.js';
 
 type LockCommand = Extract<StoreCommand, { readonly type: 'lock' | 'elect' }>;
 
-/** As `flock` and `timeout` have them. */
+/** Exit codes, following the conventions of `flock` and `timeout`. */
 const EXIT = { busy: 1, lost: 75, notFound: 127, signal: 128 } as const;
 
-/** How long the store may take to say who holds a lock, after the wait for it is over. In milliseconds. */
+/** The timeout for looking up a lock's holder after the wait has timed out, in milliseconds. */
 const HOLDER_WITHIN_MS = 5000;
 
 /**
- * Runs a command while a lock is held, with the token in its environment, and ends it when the lock is lost. `elect` does so again and
- * again, until the command ends by itself.
+ * Runs a command while a lock is held, with the token in its environment, and stops it if the lock is lost. `elect`
+ * repeats this until the command exits on its own.
  *
  * @returns the exit code of the command; 75 when the lock was lost
  */
@@ -39,7 +39,7 @@ export async function runLocked(
   const owner = `process ${process.pid} on ${hostname()}`;
   const name = call.type === 'elect' ? `election/${call.name}` : call.name;
   const onError = (error: unknown): void => {
-    if (meaningOf(error).kind !== 'outdated') tell(`WARNING: ${reasonOf(error)}`); // a loss is told below
+    if (meaningOf(error).kind !== 'outdated') tell(`WARNING: ${reasonOf(error)}`); // a lost lock is reported below
   };
   const mutex = new Mutex(store, name, { ttlMs: call.ttlMs, owner, onError, unsafe: call.unsafe });
   for (;;) {
@@ -48,7 +48,7 @@ export async function runLocked(
       grant = await mutex.lock({ timeoutMs: call.waitMs, signal: stopped });
     } catch (error) {
       if (stopped.aborted) return EXIT.signal + constants.signals[stopped.reason as NodeJS.Signals];
-      if (!isQuorateError(error, 'timeout') || error.cause !== undefined) throw error; // with a cause, the store is to blame
+      if (!isQuorateError(error, 'timeout') || error.cause !== undefined) throw error; // a timeout with a cause means that the store failed
       tell(await whyBusy(mutex, call.name, stopped));
       return EXIT.busy;
     }
@@ -60,7 +60,7 @@ export async function runLocked(
   }
 }
 
-/** Why a wait was in vain, for people. */
+/** Returns a message that explains why the lock was not acquired. */
 async function whyBusy(mutex: Mutex, name: string, stopped: AbortSignal): Promise<string> {
   const limit = { clock: systemClock, timeoutMs: HOLDER_WITHIN_MS, signal: stopped, what: 'holder' };
   try {
@@ -80,7 +80,7 @@ async function runUnder(
   tell: (message: string) => void,
 ): Promise<number | null> {
   const env = { ...process.env, QUORATE_LOCK: name, QUORATE_TOKEN: String(grant.token) };
-  // With a process group of its own all that it started ends with it; a terminal, though, talks to one group only.
+  // A separate process group lets us kill the command's descendants too. But a terminal serves only one group.
   const ownGroup = process.stdin.isTTY !== true;
   // A lock is renewed after a third of its TTL, so it outlives this process by more than half of that.
   const watchdog = startWatchdog(Math.min(graceMs, ttlMs / 2), ({ message }) =>
@@ -122,27 +122,30 @@ async function endChild(
       if (ownGroup && child.pid !== undefined) process.kill(-child.pid, signal);
       else child.kill(signal);
     } catch {
-      // It has ended.
+      // The process has already exited.
     }
   };
   send('SIGTERM');
   await waitAtMost({ clock: systemClock, timeoutMs: graceMs }, ended);
-  send('SIGKILL'); // also what it has left behind
+  send('SIGKILL'); // also kills any remaining descendants
 }
 
-/** Ends a command when this process dies without a chance to do so, as by SIGKILL. */
+/** Kills the command if this process dies without cleaning up, for example from SIGKILL. */
 interface Watchdog {
-  /** @param target - as `kill` takes it: a process, or a group if below 0 */
+  /** @param target - a process id, or a negated process group id, as for `kill` */
   watch(target: number): void;
-  /** Lets it end, and leave the command alone. */
+  /** Makes the watchdog exit without killing the command. */
   dismiss(): void;
 }
 
-/** Reads its target, and then a line that dismisses it. The system closes the pipe when this process dies: then that line is missing. */
+/**
+ * Reads the target, then waits for a second line that dismisses it. If this process dies, the pipe closes first, and
+ * the script kills the target.
+ */
 const SCRIPT = `read target && [ -n "$target" ] && ! read _ && kill -s TERM -- "$target" && { sleep "$1"; kill -s KILL -- "$target"; }`;
 
 /**
- * Starts a shell as a watchdog, in a process group of its own: what kills the group of this process does not reach it.
+ * Starts a shell as a watchdog, in a separate process group, so that it survives a signal to this process's group.
  *
  * @param graceMs - the time between SIGTERM and SIGKILL
  */
@@ -150,7 +153,7 @@ function startWatchdog(graceMs: number, onError: (error: Error) => void): Watchd
   const args = ['-c', SCRIPT, 'quorate-watchdog', (graceMs / 1000).toFixed(3)];
   const shell = spawn('/bin/sh', args, { stdio: ['pipe', 'ignore', 'ignore'], detached: true });
   shell.on('error', onError);
-  shell.stdin.on('error', () => {}); // it has not started, or was killed
+  shell.stdin.on('error', () => {}); // the shell failed to start, or was killed
   return {
     watch: (target) => void shell.stdin.write(`${target}\n`),
     dismiss: () => void shell.stdin.end('\n'),

@@ -28,7 +28,7 @@ import type { StartCommand } from './cluster-arguments.js';
 import { connectionOf } from './connect.js';
 import { serveEtcd } from './etcd.js';
 
-/** Prints what happens: as data, or for people. */
+/** Prints an event as JSON or as text. */
 type Tell = (data: object, text: string) => void;
 
 type MemberApp = App & Pick<MemberJobs, 'member'> & { readonly store: StoreMember };
@@ -37,17 +37,24 @@ type Member = StoreMember | MemberJobs['member'];
 
 const memberOf = (kept: Kept): Member => ('member' in kept ? kept.member : kept);
 
-/** A problem is printed when two looks in a row find it, so an election is none. In milliseconds. */
+/**
+ * The interval of problem checks, in milliseconds. A problem must appear in two consecutive checks, which filters out
+ * elections.
+ */
 const LOOK_MS = 3000;
 
-/** Runs a member until a signal ends it. @throws what it cannot start for, or fails of */
+/**
+ * Runs a member until the process gets a shutdown signal.
+ *
+ * @throws the error if the member cannot start, or fails later
+ */
 export async function runMember(call: StartCommand, { out, error }: Streams): Promise<void> {
   const tell: Tell = (data, text) => out(`${call.json ? JSON.stringify({ id, ...data }) : asText(text)}\n`);
   const { id, rejoin, listen, store, tokenFile } = call;
   const token = tokenFile === null ? {} : { token: (await readTextFile(tokenFile)).trim() };
   const guards = { hosts: call.hosts, ...token };
   if (rejoin) error(`quorate: ${id} will ask to rejoin the cluster if its directory is empty\n`);
-  const early = rejoin ? null : untilSignal(); // asking the others may take long, and a signal then ends the process at once
+  const early = rejoin ? null : untilSignal(); // a rejoin may take long, so let signals kill the process until it is done
   const address = store.members[id] ?? (await connectionOf(store)).members[id];
   const kept = await open(call);
   const member = memberOf(kept);
@@ -103,7 +110,7 @@ function openPage(kept: Kept, options: OpenInspectionOptions, tell: Tell): Promi
   if ('store' in kept) return openInspection(kept, { ...options, onCommand });
   const metrics = new Metrics();
   metrics.add(raftMetrics(memberOf(kept)));
-  const quiet = { onError: () => {} }; // its problems are printed
+  const quiet = { onError: () => {} }; // problems are printed separately
   if (!('member' in kept)) metrics.add(storeMetrics(kept));
   else if ('queue' in kept) metrics.add(jobMetrics(kept, quiet));
   else metrics.add(streamMetrics(kept, quiet));
@@ -113,7 +120,7 @@ function openPage(kept: Kept, options: OpenInspectionOptions, tell: Tell): Promi
   return openInspection({ [name]: kept }, { ...options, metrics, onCommand });
 }
 
-/** Prints who leads, and what this member is after a change of members. */
+/** Prints leader changes, and changes of this member's role. */
 function tellChanges({ node }: Member, tell: Tell): void {
   const roleOf = (): string => {
     const { id, members, learners } = node.status();
@@ -130,7 +137,10 @@ function tellChanges({ node }: Member, tell: Tell): void {
   node.on('leader', look).on('members', look);
 }
 
-/** A member at another address than the log has works as long as it dials the others, and is missed at the next election. */
+/**
+ * Detects a member whose address differs from the one in the log. It works while it dials out, but is unreachable at
+ * the next election.
+ */
 function addressProblems({ node }: Member, given: string | undefined): MemberProblem[] {
   const { id, addresses } = node.status();
   const stored = addresses[id];
@@ -140,7 +150,9 @@ function addressProblems({ node }: Member, given: string | undefined): MemberPro
   return [{ member: id, reason: 'invalid-address', message, remedy }];
 }
 
-/** Prints each lasting problem once, and when all are over. Returns what ends that. */
+/**
+ * Prints each persistent problem once, and a message when all are resolved. Returns a function that stops the checks.
+ */
 function tellProblems(member: Member, address: string | undefined, print: Streams['error']): () => void {
   const keyOf = ({ member: id, reason }: MemberProblem): string => `${id} ${reason}`;
   let [seen, told] = [new Set<string>(), new Set<string>()];

@@ -16,7 +16,9 @@ const PRIMARY_WITHIN_MS = 3000;
 /** How long a backup may take to become the primary, in milliseconds. */
 const PROMOTED_WITHIN_MS = 15_000;
 
-/** The answers of a member whose protocol elects its leader, and of a follower or leader of version 0.2. */
+/**
+ * The error codes from a member that cannot be promoted directly: its protocol elects leaders, or it runs version 0.2.
+ */
 const CANNOT_TAKE_OVER = ['not-supported', 'not-leader', 'malformed'];
 
 /**
@@ -30,7 +32,7 @@ export async function promote(
 ): Promise<void> {
   const limit = { clock: systemClock, timeoutMs: PRIMARY_WITHIN_MS, what: 'the leader' };
   const status = await withLimit(limit, (signal) => cluster.clusterStatus({ signal })).catch(() => null);
-  // A primary with too few backups needs force to go on alone.
+  // A primary with too few backups needs force to continue alone.
   const needsTakeOver = status === null || (force && status.leader === id);
   if (needsTakeOver && (await takeOver(connection, id, force))) return;
   const { members } = status ?? (await cluster.clusterStatus());

@@ -11,7 +11,11 @@ type Values = Readonly<Partial<Record<keyof typeof POD_OPTIONS, string>>> &
 
 const REPLACED = ['id', 'member', 'store', 'join', 'rejoin', 'moved'];
 
-/** What `--stateful-set SERVICE[:PORT]` stands for; `null` without it. A name with dots is the whole domain. @throws UsageError */
+/**
+ * Parses `--stateful-set SERVICE[:PORT]`, or returns `null` if it is absent. A name with dots is a full domain name.
+ *
+ * @throws UsageError
+ */
 export function podOf(
   values: Values,
   environment: NodeJS.ProcessEnv,
@@ -40,7 +44,7 @@ export function podOf(
   };
 }
 
-/** The command with the id and the addresses of this pod, if it runs in one. @throws InvalidOptionError */
+/** Fills in the id and the member addresses, if the command runs in a pod. @throws InvalidOptionError */
 export async function asPod(call: StartCommand): Promise<StartCommand> {
   if (call.statefulSet === undefined) return call;
   const { id, members } = await findPod(call.statefulSet);

@@ -20,13 +20,13 @@ export const STREAM_OPTIONS = {
 export interface TailAction {
   readonly type: 'tail';
   readonly stream: string;
-  /** A place, or how many of the last records. */
+  /** The start position, or the number of most recent records. */
   readonly from: From | number;
   readonly follow: boolean;
   readonly partition: number | undefined;
 }
 
-/** What is done with one group. */
+/** An operation on one consumer group. */
 export type GroupAction = { readonly stream: string; readonly group: string; readonly mayBeNew: boolean } & (
   | { readonly type: 'show' | 'pause' | 'resume' | 'drop' }
   | { readonly type: 'seek'; readonly to: From }
@@ -40,7 +40,7 @@ type Action =
   | { readonly type: 'trim'; readonly stream: string; readonly before: From }
   | GroupAction;
 
-/** What `quorate stream` was asked for. */
+/** A parsed `quorate stream` command. */
 export interface StreamCommand {
   readonly json: boolean;
   readonly at: EnginePlace;
@@ -68,7 +68,7 @@ const GRAMMAR: Grammar<Verb> = {
   },
 };
 
-/** Understands what follows `stream`. `null` for `--help`. @throws UsageError, InvalidOptionError */
+/** Parses the arguments after `stream`. Returns `null` for `--help`. @throws UsageError, InvalidOptionError */
 export function parseStreamCommand(args: readonly string[], environment: NodeJS.ProcessEnv): StreamCommand | null {
   const parsed = parseOptions(args, STREAM_OPTIONS);
   const { values } = parsed;

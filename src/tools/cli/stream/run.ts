@@ -14,7 +14,7 @@ import { STREAM_ENGINES } from './connect.js';
 import { tail } from './tail.js';
 import { boundsText, deadText, groupsText, groupText, recordText, streamsText } from './text.js';
 
-/** How long counting may take, with thousands of groups, in milliseconds. */
+/** The timeout for collecting stream counts, in milliseconds. It allows for thousands of groups. */
 const COUNT_WITHIN_MS = 60_000;
 
 /** Runs a command of `quorate stream`, or prints its help for `null`. Returns the exit code. */
@@ -39,7 +39,7 @@ async function overview(
   only: string | undefined,
   tell: Tell,
 ): Promise<void> {
-  await (only === undefined ? streams.streams() : knownStream(streams, only)); // gives up sooner on an engine that is away
+  await (only === undefined ? streams.streams() : knownStream(streams, only)); // fails sooner if the engine is unavailable
   const { engine } = streams;
   const all = await withLimit({ clock: systemClock, what: engine.name, timeoutMs: COUNT_WITHIN_MS }, (signal) =>
     retryTemporary({ ...BACK_OFF, clock: systemClock, signal }, () => countStreams(engine, signal, only), isTemporary),
@@ -53,7 +53,7 @@ async function overview(
   );
 }
 
-/** Ends without an error when nobody reads on, and when a signal ends the following. */
+/** Prints records. Ends without an error if the output is closed, or if a signal stops `--follow`. */
 async function print(streams: Streams, action: TailAction, tell: Tell, { closed }: Shell): Promise<void> {
   const signal = action.follow ? untilSignal(closed) : closed;
   try {

@@ -21,7 +21,7 @@ export async function* tail(
   let last: StreamRecord[] = [];
   for (const one of from === 0 ? [] : ends.keys())
     last = [...last, ...(await lastOf(stream, status, one, from, signal))].sort((a, b) => a.time - b.time).slice(-from);
-  // Each gets the position from which exactly the later ones are read.
+  // Give each record the position from which a reader resumes right after it.
   const offsets = new Map(ends);
   const placed = last.reverse().map((record) => {
     const position: Position = toPosition(status, offsets);
@@ -32,7 +32,7 @@ export async function* tail(
   if (follow) yield* stream.readBatches({ ...options, from: toPosition(status, ends) });
 }
 
-/** The last records that a partition had. Offsets may have gaps, so it looks further back until it has enough. */
+/** Reads the last `count` records of a partition. Offsets may have gaps, so it widens the range until it has enough. */
 async function lastOf(
   stream: Stream,
   status: StreamStatus,

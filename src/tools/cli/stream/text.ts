@@ -7,7 +7,7 @@ import { cell, table, timeText } from '../text.js';
 
 const textOf = (value: string | number | null): string => String(value ?? '');
 
-/** Streams with their sizes, for people. */
+/** Formats streams and their sizes as a table. */
 export function streamsText(streams: readonly StreamCounts[]): string {
   if (streams.length === 0) return 'there are no streams\n';
   const rows = streams.map(({ name, partitions, records, bytes, groups, maxBytes, maxAgeMs, versioned }) => [
@@ -18,13 +18,13 @@ export function streamsText(streams: readonly StreamCounts[]): string {
   return table([['stream', 'partitions', 'records', 'bytes', 'groups', 'max bytes', 'max age', ''], ...rows]);
 }
 
-/** The partitions of a stream, for people. */
+/** Formats a stream's partitions as a table. */
 export function boundsText({ bounds }: StreamCounts): string {
   const rows = bounds.map(({ start, end, bytes }, partition) => [partition, start, end, bytes].map(textOf));
   return table([['partition', 'start', 'end', 'bytes'], ...rows]);
 }
 
-/** Groups with their lag, for people. */
+/** Formats consumer groups and their lag as a table. */
 export function groupsText(groups: readonly GroupStatus[]): string {
   if (groups.length === 0) return 'there are no groups\n';
   const rows = groups.map((one) => [
@@ -34,7 +34,7 @@ export function groupsText(groups: readonly GroupStatus[]): string {
   return table([['stream', 'group', 'consumers', 'lag', 'dead', ''], ...rows]);
 }
 
-/** A group with its partitions, for people. */
+/** Formats a consumer group and its partitions. */
 export function groupText(status: GroupStatus): string {
   const rows = status.partitions.map((one) =>
     [one.partition, one.offset, one.end, one.lag, one.owner, one.isTrimmed ? 'trimmed' : ''].map(textOf),
@@ -42,12 +42,12 @@ export function groupText(status: GroupStatus): string {
   return `${groupsText([status])}\n${table([['partition', 'offset', 'end', 'lag', 'owner', ''], ...rows])}`;
 }
 
-/** A record as a line with tabs: more may follow, so columns cannot be measured. */
+/** Formats a record as a tab-separated line. Columns cannot be aligned, since more records may follow. */
 export function recordText({ time, partition, offset, key, data, json }: StreamRecord): string {
   return `${[timeText(time), `${partition}.${offset}`, key ?? '', json ?? JSON.stringify(data)].map(asText).join('\t')}\n`;
 }
 
-/** Dead letters, for people. */
+/** Formats dead letters as a table. */
 export function deadText(letters: readonly DeadLetter[]): string {
   if (letters.length === 0) return 'there are no dead letters\n';
   const rows = letters.map(({ id, key, partition, offset, attempts, deadAt, data, json, error }) =>

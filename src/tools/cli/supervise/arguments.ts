@@ -10,7 +10,7 @@ export const SUPERVISE_OPTIONS = {
   help: { type: 'boolean', short: 'h' },
 } as const;
 
-/** What was asked for. */
+/** A parsed `supervise` or `deploy` command. */
 export type SuperviseCommand = { readonly json: boolean } & (
   | { readonly type: 'help' }
   | { readonly type: 'supervise'; readonly config: string }
@@ -21,12 +21,11 @@ export type SuperviseCommand = { readonly json: boolean } & (
 
 const DEFAULT_CONFIG = 'supervisor.json';
 
-/** Whether a command line is for an agent of programs. */
 export function isSuperviseCommand([noun = '']: readonly string[]): boolean {
   return noun === 'supervise' || noun === 'deploy';
 }
 
-/** Understands the command lines that begin with `supervise` and `deploy`. @throws UsageError */
+/** Parses the command lines that begin with `supervise` and `deploy`. @throws UsageError */
 export function parseSuperviseCommand(args: readonly string[]): SuperviseCommand {
   const { values, positionals } = parseOptions(args, SUPERVISE_OPTIONS);
   const command = commandOf(values, positionals);

@@ -22,7 +22,10 @@ import { ROLLOUT_KEYS } from '../../supervisor/rollout/rollout.js';
 import { checkFleet, type FleetChoice } from './fleet.js';
 import { commandGate } from './gate.js';
 
-/** The file that `quorate supervise` reads: options of `openAgent`, with paths from the folder of the file, a command as gate, and a fleet. */
+/**
+ * The configuration file of `quorate supervise`: the options of `openAgent`, a gate command and a fleet. Paths are
+ * relative to the file.
+ */
 interface ConfigFile extends Omit<AgentOptions, 'gate'> {
   readonly gate?: readonly string[];
   readonly fleet?: FleetChoice;
@@ -44,7 +47,7 @@ const PARTS = {
   fleet: 'name host store members cluster secretFile',
 };
 
-/** Where an option belongs that stands elsewhere. */
+/** The section that each key belongs in, for warnings about misplaced options. */
 const PLACES = [
   [TOP_KEYS, 'beside programs'],
   [PROGRAM_KEYS, 'in a program'],
@@ -58,7 +61,7 @@ type Warn = (text: string) => void;
 /**
  * Reads a configuration.
  *
- * @param warn - gets each key that no agent reads
+ * @param warn - receives a warning for each unknown key
  * @throws InvalidOptionError
  */
 export async function readConfig(path: string, warn: Warn): Promise<Configuration> {
@@ -80,7 +83,7 @@ export async function readConfig(path: string, warn: Warn): Promise<Configuratio
   return { options, fleet: fleet === null ? null : checkFleet(fleet) };
 }
 
-/** Resolves each `cwd` from the folder of the configuration, unless only versions have it. */
+/** Resolves each `cwd` against the configuration's folder, unless it exists only inside version directories. */
 function programsIn(
   programs: Readonly<Record<string, ProgramOptions>>,
   folder: string,
@@ -103,7 +106,7 @@ function programsIn(
   return Object.fromEntries(placed);
 }
 
-/** Reads JSON as a person saved it. @throws InvalidOptionError, which names the line of a mistake */
+/** Reads a hand-written JSON file. @throws InvalidOptionError, with the line number of a syntax error */
 export async function readJsonFile(option: string, path: string, warn: Warn): Promise<unknown> {
   let text = '';
   try {
@@ -111,14 +114,14 @@ export async function readJsonFile(option: string, path: string, warn: Warn): Pr
     return parseJson(text).values;
   } catch (error) {
     const reason = `${error instanceof LineError ? `line ${error.line}: ` : ''}${reasonOf(error)}`;
-    const value = tryParseJson(text); // valid JSON works, also with a name that is there twice
+    const value = tryParseJson(text); // valid JSON with a duplicate key gets only a warning
     if (value === undefined) throw new InvalidOptionError(option, path, `a file with JSON (${reason})`);
     warn(`${path}, ${reason}`);
     return value;
   }
 }
 
-/** Leaves out what no agent reads, so that `openAgent` does not warn a second time. */
+/** Warns of unknown keys and removes them, so that `openAgent` does not warn again. */
 function withKnownKeys(file: object, warn: Warn): ConfigFile {
   const known = (path: string, part: unknown, keys: string): unknown => {
     if (!isObject(part)) return part;

@@ -9,26 +9,26 @@ import { connectionOf, connectTo } from '../store/connect.js';
 import { asText } from '../terminal.js';
 import { table } from '../text.js';
 
-/** Which fleet an agent belongs to, as its configuration says it. */
+/** The `fleet` section of an agent's configuration. */
 export interface FleetChoice {
   readonly name: string;
-  /** What the plan calls this machine. */
+  /** This machine's name in the fleet's plan. */
   readonly host: string;
-  /** The store: its address as for `--store`, or the members of an embedded one. */
+  /** The store's URL, as for `--store`. For an embedded store, use `members` instead. */
   readonly store?: string;
   readonly members?: Readonly<Record<string, string>>;
-  /** The name of the cluster of these members, where it is not the usual one. */
+  /** The members' cluster name, if it is not the default. */
   readonly cluster?: string;
   readonly secretFile?: string | readonly string[];
 }
 
-/** A fleet with its store, which is to be closed. */
+/** A fleet and its store. The caller must close the store. */
 export interface OpenFleet {
   readonly fleet: Fleet;
   readonly store: CoordinationStore;
 }
 
-/** Checks what says where the store is. An address may have a password, so errors do not show it. @throws InvalidOptionError */
+/** Validates the store settings. Errors omit the URL, which may contain a password. @throws InvalidOptionError */
 export function checkFleet(choice: FleetChoice): FleetChoice {
   const allowed = 'an object with name, host, and store or members';
   const { store = null, members = {}, cluster } = withoutValue(choice, () => checkOptions('fleet', choice, allowed));
@@ -50,7 +50,7 @@ export function checkFleet(choice: FleetChoice): FleetChoice {
 export async function openFleet(choice: FleetChoice, options: AgentOptions): Promise<OpenFleet> {
   const { name, store: url = null, members = {}, cluster, secretFile = null } = choice;
   const place = { url, members, cluster, secretFile };
-  // All agents must use one group, so they do not ask members, which may still be opening it.
+  // Skip group discovery: all agents must use the same group, and the members may still be opening it.
   const store = url === null ? await connectStore(await connectionOf(place)) : await connectTo(place);
   const { rollout, gate, gateMs } = options;
   const rules = { ...(rollout && { rollout }), ...(gate && { gate }), ...(gateMs !== undefined && { gateMs }) };
@@ -62,7 +62,7 @@ export async function openFleet(choice: FleetChoice, options: AgentOptions): Pro
   }
 }
 
-/** How a fleet is, for people. */
+/** Formats a fleet's status as text. */
 export function fleetText({ hosts, missing, controller }: FleetStatus): string {
   const rows = hosts.flatMap(({ host, programs }) =>
     programs.map(({ name, state, version }) => [host, name, state, version ?? '']),

@@ -8,16 +8,19 @@ import type { Gate } from '../../supervisor/rollout/upgrades.js';
 import { afterwards } from '../../supervisor/run/afterwards.js';
 import { findProgram } from '../../supervisor/run/launch.js';
 
-/** As `EX_TEMPFAIL`. */
+/** The exit code for an unknown verdict: `EX_TEMPFAIL`. */
 const UNKNOWN_CODE = 75;
 
-/** What a shell means by these codes. */
+/** Explanations of the shell's special exit codes. */
 const SHELL_CODES: Readonly<Record<number, string | undefined>> = {
   126: ' (a command in it is not executable)',
   127: ' (a command in it was not found)',
 };
 
-/** Ends the process group `$1`, and what has left it with the variable `$2`: with SIGTERM, and a second later with SIGKILL. */
+/**
+ * Kills the process group `$1`, and any process that left it but has `$2` in its environment. Sends SIGTERM, then
+ * SIGKILL a second later.
+ */
 const END_ALL = `
   end() {
     found=1
@@ -31,8 +34,8 @@ const END_ALL = `
   end "$1" "$2" TERM && sleep 1 && end "$1" "$2" KILL`;
 
 /**
- * A command that says with its exit code how a version is: 0 good, 1 bad, 75 unknown; anything else is a failure of the command. All that it has
- * started ends with it, when its time is over, or with this process.
+ * Creates a gate from a command whose exit code rates a version: 0 good, 1 bad, 75 unknown. Any other code is an error.
+ * The command's descendants are killed when it exits, when it times out, or when this process dies.
  *
  * @throws InvalidOptionError
  */
@@ -44,7 +47,7 @@ export function commandGate(command: readonly string[], cwd: string): Gate {
   return async (version, signal) => {
     const id = randomUUID();
     const env = { ...process.env, QUORATE_VERSION: version, QUORATE_GATE: id };
-    findProgram(file, cwd, process.env.PATH); // says more than the error of `spawn`
+    findProgram(file, cwd, process.env.PATH); // throws a clearer error than `spawn`
     const child = spawn(file, args, { cwd, env, detached: true, stdio: ['ignore', 'ignore', 'inherit'] });
     const end = child.pid === undefined ? null : afterwards(END_ALL, [String(child.pid), `QUORATE_GATE=${id}`]);
     try {
@@ -55,7 +58,7 @@ export function commandGate(command: readonly string[], cwd: string): Gate {
       throw new Error(`${file} ended with ${how}; a gate must exit with 0, 1 or ${UNKNOWN_CODE}`);
     } catch (error) {
       if (child.pid !== undefined) throw error;
-      // Without the error itself, which has the arguments.
+      // Omit the original error, which contains the arguments.
       const { code } = error as NodeJS.ErrnoException;
       throw new Error(`${file} cannot be started (${code})${code === 'ENOENT' ? ': check its #! line' : ''}`);
     } finally {

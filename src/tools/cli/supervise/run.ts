@@ -20,17 +20,17 @@ import type { SuperviseCommand } from './arguments.js';
 import { readConfig, readJsonFile, type Configuration } from './config.js';
 import { fleetText, openFleet } from './fleet.js';
 
-/** How often to look how an upgrade is, in milliseconds. */
+/** How often to poll an upgrade's status, in milliseconds. */
 const LOOK_MS = 200;
 
 type Say = (data: object, text: string) => void;
 type DeployCommand = Exclude<SuperviseCommand, { readonly type: 'help' | 'supervise' }>;
 
-/** What upgrades programs: an agent or a fleet. */
+/** The deploy operations shared by an agent and a fleet. */
 interface Deployer {
   deploy(version: string, source?: VersionSource): Promise<void>;
   abort(): Promise<void>;
-  /** What is known of it, and whether anything goes on. */
+  /** Reads the current status. `running` is whether an agent is there to carry out upgrades. */
   look(): Promise<{
     readonly status: object;
     readonly text: string;
@@ -40,7 +40,7 @@ interface Deployer {
   }>;
 }
 
-/** Runs a command of an agent. Returns the exit code. */
+/** Runs a `supervise` or `deploy` command. Returns the exit code. */
 export async function runSuperviseCommand(command: SuperviseCommand, { out, error }: Streams): Promise<number> {
   if (command.type === 'help') {
     out(helpOf('supervise'));
@@ -102,7 +102,10 @@ async function deploy(command: DeployCommand, deployer: Deployer, say: Say): Pro
   }
 }
 
-/** Runs an agent until a signal ends it. SIGHUP reads the programs again, SIGUSR2 ends the agent without them. */
+/**
+ * Runs an agent until a signal stops it. SIGHUP reloads the program list. SIGUSR2 stops the agent but leaves its
+ * programs running.
+ */
 async function supervise(path: string, config: Configuration, say: Say, error: Streams['error']): Promise<number> {
   const agent = await openAgent(config.options);
   agent.events((event) => say({ event: event.name, message: event.message }, asText(event.message)));
@@ -115,19 +118,20 @@ async function supervise(path: string, config: Configuration, say: Say, error: S
   try {
     keepsPrograms = (await untilSignal(agent, config, systemd.signal)) === 'SIGUSR2';
   } catch (cause) {
-    // Programs outlive a store that is away, and an agent that fails to replace another. A wrong first start leaves nothing.
+    // Keep the programs running if the store is unavailable, or if they were adopted from an earlier agent. A
+    // misconfigured first start stops them.
     keepsPrograms = hasAdopted || isTemporary(cause);
     throw cause;
   } finally {
     await (keepsPrograms ? agent.leave() : agent.close()).finally(() => systemd.abort());
-    process.off('SIGHUP', reload); // only now: without a handler it would kill the agent
+    process.off('SIGHUP', reload); // remove it last: an unhandled SIGHUP would kill the agent
   }
   const message = keepsPrograms ? 'the agent has stopped, and its programs keep running' : 'all programs have stopped';
   say({ event: 'agent-ended', message }, message);
   return 0;
 }
 
-/** Follows the fleet, if there is one, until a signal comes that ends the agent. */
+/** Joins the fleet, if there is one, and waits for a signal that stops the agent. */
 async function untilSignal(agent: Agent, config: Configuration, watchdog: AbortSignal): Promise<NodeJS.Signals> {
   const opened = config.fleet && (await openFleet(config.fleet, config.options));
   try {
@@ -154,13 +158,13 @@ async function reloadPrograms(agent: Agent, path: string, error: Streams['error'
 
 function nextSignal(...names: readonly NodeJS.Signals[]): Promise<NodeJS.Signals> {
   return new Promise((resolve) => {
-    for (const name of names) process.on(name, () => resolve(name)); // a second one must not kill the agent
+    for (const name of names) process.on(name, () => resolve(name)); // stay subscribed: a second signal must not kill the agent
   });
 }
 
 /**
- * Tells systemd how this process is, if it was started by it. By a command, since Node.js has no datagrams on Unix
- * sockets: the unit needs `NotifyAccess=all`.
+ * Sends a status notification if running under systemd. Uses `systemd-notify`, since Node.js lacks Unix datagram
+ * sockets, so the unit needs `NotifyAccess=all`.
  */
 function notifySystemd(assignment: string): void {
   if (process.env.NOTIFY_SOCKET === undefined) return;
@@ -169,7 +173,7 @@ function notifySystemd(assignment: string): void {
   });
 }
 
-/** Tells systemd that this process is alive, in half the time that it may take, until the signal aborts. */
+/** Pings systemd's watchdog at half its timeout, until the signal aborts. */
 async function keepWatchdog(signal: AbortSignal): Promise<void> {
   const everyMs = Number(process.env.WATCHDOG_USEC) / 1000 / 2;
   while (everyMs >= 1) {
@@ -179,7 +183,10 @@ async function keepWatchdog(signal: AbortSignal): Promise<void> {
   }
 }
 
-/** Shows how an upgrade or a change goes until it is over. Ending this does not end that. */
+/**
+ * Prints the progress of an upgrade or options change until it finishes. Interrupting the command does not stop the
+ * rollout.
+ */
 async function follow(
   deployer: Deployer,
   what: 'rollout' | 'change',
@@ -207,7 +214,7 @@ async function follow(
   }
 }
 
-/** How an upgrade is, in a line. */
+/** Formats an upgrade's status as one line. */
 function rolloutText(rollout: RolloutStatus, running: boolean): string {
   const { to, phase, reason } = rollout;
   const texts = {
@@ -219,7 +226,7 @@ function rolloutText(rollout: RolloutStatus, running: boolean): string {
   return asText(texts[phase] + progressText(rollout, running));
 }
 
-/** How a change of options is, in a line. */
+/** Formats the status of an options change as one line. */
 function changeLine(change: RolloutStatus, running: boolean): string {
   return asText(changeText(change) + progressText(change, running));
 }
@@ -231,7 +238,7 @@ function progressText(rollout: RolloutStatus, running: boolean): string {
   return waitsFor === null ? '' : `; ${stuck ? 'STUCK, ' : ''}waits for ${waitsFor}`;
 }
 
-/** How an agent and its programs are. */
+/** Formats the status of an agent and its programs. */
 function agentText({ running, pid, programs, problem }: FoundStatus): string {
   const rows = programs.map((program) => [
     program.name,

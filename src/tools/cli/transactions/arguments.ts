@@ -25,38 +25,38 @@ export const TRANSACTION_OPTIONS = {
   help: { type: 'boolean', short: 'h' },
 } as const;
 
-/** Where transactions are kept. */
+/** The transaction store selected by the command line or the environment. */
 export interface PlaceChoice {
-  /** Stands in place of `database` and `members`. */
+  /** If set, it is used instead of `database` and `members`. */
   readonly app?: AppUrl;
   /** An address such as `postgres://HOST/DATABASE` or `sqlite:FILE`; `null` for members of a replicated store. */
   readonly database: string | null;
   readonly table: string;
   /** The members of a replicated store with their addresses. */
   readonly members: Readonly<Record<string, string>>;
-  /** The name of their cluster, where it is not the usual one. */
+  /** The members' cluster name, if it is not the default. */
   readonly cluster?: string | undefined;
-  /** Their group, if the call names one. */
+  /** The replication group, if `--group` was passed. */
   readonly group?: string | undefined;
   readonly secretFile: SecretFile;
 }
 
-/** Nodes of atomic commitment. */
+/** The atomic commit nodes selected with `--node`. */
 export interface NodeChoice {
-  /** With their addresses. */
+  /** The nodes' addresses, by id. */
   readonly nodes: Readonly<Record<string, string>>;
   readonly cluster: string;
   readonly group: string;
   readonly secretFile: SecretFile;
 }
 
-/** What is asked of nodes of atomic commitment. */
+/** A parsed command for atomic commit nodes. */
 export type NodeCommand = { readonly json: boolean; readonly at: NodeChoice } & (
   | { readonly type: 'waiting' }
   | { readonly type: 'end'; readonly id: string; readonly decision: CommitDecision; readonly reason: string }
 );
 
-/** What was asked for. */
+/** A parsed `quorate transactions` command. */
 export type TransactionCommand = { readonly json: boolean } & (
   | { readonly type: 'help' }
   | { readonly type: 'list'; readonly at: PlaceChoice; readonly stuck: boolean; readonly limit: number }
@@ -75,7 +75,7 @@ export interface ChangeCommand {
   readonly reason: string | undefined;
 }
 
-/** Understands the command lines that begin with `transactions`. @throws UsageError */
+/** Parses the command lines that begin with `transactions`. @throws UsageError */
 export function parseTransactionCommand(args: readonly string[], environment: NodeJS.ProcessEnv): TransactionCommand {
   const { values, positionals } = parseOptions(args.slice(1), TRANSACTION_OPTIONS);
   const { json = false, stuck, limit, reason } = values;
@@ -118,7 +118,7 @@ function nodeCommand(verb: string, ids: readonly string[], values: Values, nodes
   return { type: 'end', json, at, id: idOf(verb, ids), decision: verb === 'commit' ? 'committed' : 'aborted', reason };
 }
 
-/** Options come before the environment. */
+/** Determines the store to use. Options take precedence over the environment. */
 function placeChoice(values: Values, environment: NodeJS.ProcessEnv): PlaceChoice {
   const { database, table, group, member = [] } = values;
   const secretFile = secretFileOf(values);

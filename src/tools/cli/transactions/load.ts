@@ -7,7 +7,7 @@ import type { Query } from '../../../io/sql/query.js';
 import { openPool, type OpenedDatabase, type PoolSettings } from '../../../services/app/node/databases.js';
 import { wrong } from '../shell.js';
 
-/** Several elections, and less than the patience of a person. */
+/** The timeout of a command: long enough for several elections, and short enough for interactive use. */
 export const LIMIT = { timeoutMs: 10_000 };
 
 export const FOR_ONE_COMMAND: PoolSettings = {
@@ -21,7 +21,11 @@ export function openDatabase(address: string): Promise<OpenedDatabase> {
   return openPool(address, FOR_ONE_COMMAND);
 }
 
-/** An engine would create the table, also for a misspelt prefix. @throws QuorateError with code `missing-table` */
+/**
+ * Checks that a table exists. The engine would otherwise create it, even for a misspelt prefix.
+ *
+ * @throws QuorateError with code `missing-table`
+ */
 export async function requireTable(
   database: Database,
   table: string,

@@ -8,13 +8,13 @@ import { table } from '../text.js';
 import type { NodeCommand } from './arguments.js';
 import { oneLine } from './text.js';
 
-/** What the nodes said that answered, and why the others did not. */
+/** The reports of the nodes that answered, and the errors of the rest. */
 interface Reports {
   readonly found: ReadonlyMap<string, CommitNodeReport>;
   readonly silent: ReadonlyMap<string, string>;
 }
 
-/** Shows or ends transactions at nodes of atomic commitment. Returns the exit code. */
+/** Lists or settles transactions on atomic commit nodes. Returns the exit code. */
 export async function runNodeCommand(command: NodeCommand, print: (text: string) => void): Promise<number> {
   const { nodes: addresses, cluster, group } = command.at;
   const id = `operator-${crypto.randomUUID()}`;
@@ -56,7 +56,7 @@ async function end(
     try {
       await operator.settle(node, id, decision, `${userInfo().username}@${hostname()}: ${reason}`);
     } catch (error) {
-      // If it was listed, the real decision has arrived since, and may differ: settle no further node.
+      // If the transaction was listed as in doubt, the real decision has since arrived and may differ. Stop settling.
       if (isQuorateError(error, 'not-in-doubt') && !inDoubt.includes(id)) continue;
       throw error;
     }

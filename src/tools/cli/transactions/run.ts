@@ -66,7 +66,7 @@ async function list(
   for (const line of lines) print(`${JSON.stringify(line)}\n`);
 }
 
-/** Changes a transaction. Says before what that means, and afterwards what came of it. */
+/** Retries, aborts or settles a transaction. Prints the consequences first, and the outcome afterwards. */
 async function change(
   operator: TransactionOperator,
   { type, id, reason, json }: ChangeCommand,
@@ -93,7 +93,7 @@ async function connectAlone(connection: ConnectStoreOptions): Promise<Transactio
   return Object.assign(replicatedTransactions(client.state), { [Symbol.asyncDispose]: () => client.close() });
 }
 
-/** Opens the store that a call names. @throws UsageError */
+/** Opens the selected transaction store. @throws UsageError */
 async function openTransactions(choice: PlaceChoice): Promise<{ store: TransactionStore; close: () => unknown }> {
   const { database: address, table } = choice;
   if (address === null) {

@@ -7,7 +7,7 @@ import type {
 import { table } from '../text.js';
 import type { ChangeCommand } from './arguments.js';
 
-/** Open transactions and how many there are of each name, for people. */
+/** Formats open transactions and their counts by name. */
 export function listText(
   records: readonly TransactionRecord[],
   counts: readonly TransactionCount[],
@@ -38,7 +38,7 @@ export function listText(
   ].join('');
 }
 
-/** A transaction with the results of its steps, for people. */
+/** Formats a transaction and the results of its steps. */
 export function historyText(history: TransactionHistory): string {
   const { id, name, state, ageMs, attempts, problem, owner, dueInMs, input, output, steps, waits = [] } = history;
   const isAsleep = waits.length > 0 && owner === null && attempts === 0 && (dueInMs ?? 0) > 0;
@@ -68,7 +68,7 @@ function nextText(owner: string | null, dueInMs: number): string {
   return owner === null ? `next attempt in ${duration(dueInMs)}` : `coordinator ${owner} is running it`;
 }
 
-/** What a change means, before it is made. */
+/** Describes the consequences of a change that is about to be made. */
 export function meaningText(type: ChangeCommand['type'], { id, name, state, ageMs }: TransactionRecord): string {
   const meaning = {
     retry: 'it is retried now, and its count of attempts is reset to 0',
@@ -78,7 +78,7 @@ export function meaningText(type: ChangeCommand['type'], { id, name, state, ageM
   return `${type} ${oneLine(name)} ${oneLine(id)}, ${state}, ${duration(ageMs)} old: ${meaning}\n`;
 }
 
-/** What came of a change. */
+/** Describes the outcome of a change. */
 export function outcomeText(type: ChangeCommand['type'], state: TransactionState, changed: boolean): string {
   if (type === 'retry') {
     return changed
@@ -102,7 +102,7 @@ function duration(ms: number): string {
   return `${Math.floor(ms / size)} ${unit}`;
 }
 
-/** A text from a database, which must neither break a table nor steer a terminal. */
+/** Collapses whitespace and control characters, so that stored text cannot break a table or control a terminal. */
 export function oneLine(text: string): string {
   return text.replace(/[\s\p{C}]+/gu, ' ');
 }

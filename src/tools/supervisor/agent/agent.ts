@@ -34,16 +34,16 @@ import { Mailbox, PRIVATE, readJson, writeJson } from './state-files.js';
 import { hasFinished, STATUS_FILE, type AgentStatus, type ProgramStatus, type PublishedStatus } from './status.js';
 import { SupervisedProgram } from './supervised-program.js';
 
-/** How often an agent looks at its programs, in milliseconds. */
+/** How often an agent checks its programs, in milliseconds. */
 const LOOK_MS = 100;
 
 /**
- * The file that is there from the first start of an agent until it stops its programs, with the start of the machine: an agent that finds it does not
- * run again what has ended for good.
+ * Holds the machine's boot id, from an agent's first start until it stops its programs. An agent that finds it resumes,
+ * and does not restart programs that have ended permanently.
  */
 const SESSION_FILE = 'session.json';
 
-/** The file with the programs that a fleet gave the agent: it goes on with them when the store is away. */
+/** Holds the programs that a fleet assigned to the agent, so that it can run them while the store is unavailable. */
 const GIVEN_FILE = 'programs.json';
 
 /**
@@ -111,10 +111,10 @@ export class Agent implements AsyncDisposable {
   readonly #listeners = new Set<(event: AgentEvent) => void>();
   #cancel: Cancel = () => {};
   #isLeaving = false;
-  /** Set before `#closing`, which the first look of `close` would not see yet. */
+  /** Needed because `close` runs its first tick before `#closing` is assigned. */
   #isClosing = false;
   #problem: string | null = null;
-  /** The problem that was reported last, while it lasts. */
+  /** The last reported problem, kept while it persists so that it is reported only once. */
   #reported: string | null = null;
   #published = '';
   #lastStates: ReadonlyMap<string, string> = new Map();
@@ -135,7 +135,7 @@ export class Agent implements AsyncDisposable {
     this.commands = agentCommands(this, settings.versions);
   }
 
-  /** @internal Takes over what runs already, also programs that were taken off the list: those are stopped. */
+  /** @internal Takes over the programs that are already running, and stops any that are no longer listed. */
   async adopt(): Promise<void> {
     const { wanted } = this.#assignments;
     const listed = new Set(wanted.map(({ name }) => name));
@@ -159,11 +159,11 @@ export class Agent implements AsyncDisposable {
       const isOver = found === 'ended' && this.#isResumed && supervised.version === assigned.version;
       if (isOver && lastEnd?.stopped === false) this.#supervision.endedBefore(name, lastEnd);
     }
-    for (const name of outdated) this.#supervision.restart(name, now); // once it is known which others run
+    for (const name of outdated) this.#supervision.restart(name, now); // only after all running programs are known
     writeJson(join(this.#directory, SESSION_FILE), this.#id.boot);
     this.#setWanted(wanted);
     for (const [name, { run }] of this.#programs) if (run !== null) void this.#follow(name);
-    this.#cancel = this.#clock.after(0, () => this.#look()); // who opened it can listen to the first events
+    this.#cancel = this.#clock.after(0, () => this.#look()); // deferred, so that the caller can subscribe to the first events
   }
 
   #setWanted(programs: readonly Program[]): void {
@@ -178,7 +178,7 @@ export class Agent implements AsyncDisposable {
     return supervised;
   }
 
-  /** Does all that is to be done now, and comes back later. */
+  /** Runs one iteration of the supervision loop, and schedules the next. */
   #look(): void {
     this.#cancel();
     if (this.#isLeaving) return;
@@ -190,7 +190,7 @@ export class Agent implements AsyncDisposable {
       ...errorsOf(() => this.#act()),
     ];
     this.#problem = problem === undefined ? null : reasonOf(problem);
-    // On a full disk the programs go on, and others see an old status.
+    // On a full disk the programs keep running, and other processes see a stale status.
     const [unpublished] = errorsOf(() => this.#publish());
     const error = problem ?? unpublished;
     const reason = error === undefined ? null : reasonOf(error);
@@ -214,13 +214,14 @@ export class Agent implements AsyncDisposable {
   }
 
   #change(): void {
-    // A program that seems not to be ready would be restarted without regard to the majority.
+    // Wait for the first readiness checks. A program that wrongly appears unready would be restarted without regard to
+    // quorum.
     if (this.#isClosing || [...this.#programs.values()].some(({ isUnasked }) => isUnasked)) return;
     this.#assignments.change(this.#members());
     this.#assign();
   }
 
-  /** Gives each program what it should run as now, and restarts it if that needs it. */
+  /** Applies each program's current assignment, and restarts the program if necessary. */
   #assign(): void {
     for (const program of this.#assignments.wanted) {
       const assignment = this.#assignments.of(program);
@@ -377,7 +378,10 @@ export class Agent implements AsyncDisposable {
     }
   }
 
-  /** Whether a program has ended and is not meant to run again. A temporary one may have been stopped with another. */
+  /**
+   * Whether a program has ended and is not meant to run again. That includes a `temporary` program that was stopped
+   * because another exited.
+   */
   #isOver({ name, state }: ProgramStatus): boolean {
     if (state !== 'stopped') return state === 'exited';
     return this.#assignments.wanted.some((program) => program.name === name && program.restart === 'temporary');
@@ -456,7 +460,7 @@ export class Agent implements AsyncDisposable {
     this.#look();
     while (this.#supervision.names.length > 0) {
       await pause(this.#clock, LOOK_MS / 4);
-      if (this.#isLeaving) return; // nobody follows the programs now, and the folder belongs to the next agent
+      if (this.#isLeaving) return; // the programs are no longer tracked, and the folder belongs to the next agent
     }
     rmSync(join(this.#directory, SESSION_FILE), { force: true });
     this.#assignments.forget();
@@ -487,7 +491,10 @@ export class Agent implements AsyncDisposable {
   }
 }
 
-/** Does something that may fail, such as a write to a full disk, and must not keep the agent from the rest. */
+/**
+ * Runs an action and returns its error, if any, so that a failure such as a full disk does not block the agent's other
+ * work.
+ */
 function errorsOf(action: () => void): unknown[] {
   try {
     action();

@@ -6,10 +6,10 @@ import { promisify } from 'node:util';
 import type { VersionSource } from './source.js';
 
 const MAX_ARCHIVE_BYTES = 4 * 2 ** 30;
-/** Room for the names of about a million files. */
+/** The size limit of tar's file listing: enough for about a million names. */
 const MAX_LIST_BYTES = 2 ** 27;
 
-/** Writes an archive to a file. Throws unless it is complete and has the digest. */
+/** Downloads an archive to a file. Throws if it is incomplete or its digest does not match. */
 export async function download(
   { url, sha256 }: VersionSource,
   file: string,

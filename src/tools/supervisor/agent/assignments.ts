@@ -30,8 +30,8 @@ export interface Assignment {
 }
 
 /**
- * The version and the options that each program of an agent should have now, and the upgrade and the change that lead to others. Both are on
- * disk before a program follows them.
+ * Tracks the version and options that each of an agent's programs should have now, including any upgrade or options
+ * change in progress. Both are persisted before a program acts on them.
  */
 export class Assignments {
   readonly #path: string;
@@ -41,16 +41,16 @@ export class Assignments {
   readonly #changes: Changes;
   #wanted: readonly Program[];
   #record: ChangeRecord;
-  /** What is on disk. */
+  /** The record as last written to disk. */
   #saved = '';
-  /** Whether the record has not yet taken over what is wanted. */
+  /** Whether `#wanted` has changed since the record was updated. */
   #isBehind = true;
 
   /**
-   * Goes on with what another agent has begun.
+   * Resumes any rollout that a previous agent started.
    *
-   * @param isResumed - whether programs of that agent may still run
-   * @param report - gets the failures of the gate
+   * @param isResumed - whether that agent's programs may still be running
+   * @param report - receives gate failures
    */
   constructor(directory: string, settings: AgentSettings, isResumed: boolean, clock: Clock, report: Report) {
     this.#path = join(directory, 'changes.json');
@@ -62,7 +62,7 @@ export class Assignments {
     this.#record = (isResumed ? (readJson(this.#path) as ChangeRecord | null) : null) ?? firstRecord(this.#starts());
   }
 
-  /** The programs that should run, with the options that they should have in the end. */
+  /** The programs that should run, with their target options. */
   get wanted(): readonly Program[] {
     return this.#wanted;
   }
@@ -75,7 +75,7 @@ export class Assignments {
     return startIn(this.#record, program.name, program.name) ?? startOf(program, this.#firstVersion);
   }
 
-  /** What a wanted program should run as now. */
+  /** Returns a program's current assignment. */
   of(program: Program): Assignment {
     const start = this.#startOf(program);
     const { command, cwd, env, ready } = start;
@@ -84,8 +84,8 @@ export class Assignments {
   }
 
   /**
-   * Takes note of a program that runs with other options or in another version than it should. Returns whether it must start again now, because
-   * the agent before has ended in the middle of that step. Otherwise a change begins for it.
+   * Records an adopted program whose options or version are outdated. Returns `true` if it must restart now, because
+   * the previous agent exited in the middle of that step. Otherwise an options change will restart it.
    */
   foundOutdated(program: Program, version: string | null): boolean {
     const { name } = program;
@@ -96,13 +96,13 @@ export class Assignments {
     return false;
   }
 
-  /** Takes over other programs. Those that must restart for it do so one after the other. */
+  /** Sets a new program list. Programs that need a restart are restarted one at a time. */
   set(programs: readonly Program[]): void {
     this.#wanted = programs;
     this.#isBehind = true;
   }
 
-  /** Takes over programs and versions that others have decided on: they hold at once. */
+  /** Sets programs and versions that were decided externally, such as by a fleet. They take effect immediately. */
   give(programs: readonly Program[], versions: Readonly<Record<string, string>>): void {
     this.#versions.set(versions);
     const starts = programs.map((program): [string, Start] => {
@@ -114,12 +114,12 @@ export class Assignments {
     this.#isBehind = false;
   }
 
-  /** Goes on with the upgrade, by how the programs are. */
+  /** Advances the upgrade, based on the programs' states. */
   upgrade(members: readonly ChangeMember[]): void {
     this.#versions.next(members);
   }
 
-  /** Goes on with the change, by how the programs are. */
+  /** Advances the options change, based on the programs' states. */
   change(members: readonly ChangeMember[]): void {
     if (this.#isBehind) {
       const { rollout } = this.#record;
@@ -139,7 +139,7 @@ export class Assignments {
     this.#save(confirmed(this.#record, members));
   }
 
-  /** Undoes the upgrade that is under way, or else the change. @throws QuorateError with code `no-rollout` */
+  /** Rolls back the upgrade in progress, or else the options change. @throws QuorateError with code `no-rollout` */
   abort(): void {
     if (isUnderWay(this.#versions.status)) this.#versions.abort();
     else this.#save(withAbort(this.#record));
@@ -156,12 +156,12 @@ export class Assignments {
     return { rollout: this.#versions.status, change: this.#changes.statusOf(this.#record) };
   }
 
-  /** Removes the options from the disk: when no program runs, there is nothing to go back to. */
+  /** Deletes the stored options. Once no program runs, there is nothing to roll back to. */
   forget(): void {
     rmSync(this.#path, { force: true });
   }
 
-  /** Ends the questions to the gate. */
+  /** Stops polling the gate. */
   close(): void {
     this.#versions.close();
     this.#changes.close();

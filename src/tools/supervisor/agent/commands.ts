@@ -2,7 +2,7 @@ import { readdirSync } from 'node:fs';
 import type { PartCommand } from '../../inspect/part.js';
 import type { Agent } from './agent.js';
 
-/** What operators can have an agent do on the page of `quorate/inspect`. */
+/** The agent's operator commands on the `quorate/inspect` status page. */
 export function agentCommands(agent: Agent, versions: string | null): Readonly<Record<string, PartCommand>> {
   const programs = (): readonly string[] => agent.status().programs.map(({ name }) => name);
   const restart: PartCommand = {

@@ -18,7 +18,7 @@ const DIGEST_FILE = '.quorate-sha256.json';
 const FETCH_WITHIN_MS = 30 * 60_000;
 const ATTEMPTS = 3;
 const BACK_OFF = { clock: systemClock, backoffMs: 1000, maxBackoffMs: 2000 };
-/** How much of a failure's reason is kept, in characters: tar may complain of every file. */
+/** How much of a failure's reason is kept, in characters: tar may complain about every file. */
 const MAX_REASON = 500;
 
 /** Fetches versions for an agent, one at a time. A version's folder appears whole or not at all, and is never replaced. */

@@ -12,14 +12,14 @@ export interface AgentEvent {
   readonly message: string;
 }
 
-/** How a run ended, in a few words. */
+/** Briefly describes how a run ended. */
 export function exitText({ code, signal, error }: Exit): string {
   if (error !== undefined) return error;
   if (signal !== null) return `was ended by ${signal}`;
   return code === null ? 'has ended' : `ended with code ${code}`;
 }
 
-/** An upgrade in a few words. */
+/** Briefly describes an upgrade's status. */
 export function rolloutText({ phase, to, reason }: RolloutRecord): string {
   switch (phase) {
     case 'forward':
@@ -33,7 +33,7 @@ export function rolloutText({ phase, to, reason }: RolloutRecord): string {
   }
 }
 
-/** A change of the programs' options in a few words. */
+/** Briefly describes the status of an options change. */
 export function changeText({ phase, to, reason }: RolloutRecord): string {
   switch (phase) {
     case 'forward':

@@ -101,14 +101,14 @@ export const AGENT_KEYS = `directory programs strategy waits resetMs giveUp vers
 /** The keys of {@link ProgramOptions}. */
 export const PROGRAM_KEYS = 'command cwd env restart ready stopMs stateless';
 
-/** A {@link ProgramOptions} that is checked and whole. */
+/** Validated {@link ProgramOptions}, with defaults filled in. */
 export interface Program
   extends Required<Omit<ProgramOptions, 'cwd' | 'stateless'>>, Pick<ProgramOptions, 'stateless'> {
   readonly name: string;
   readonly cwd: string | null;
 }
 
-/** What an agent goes by. */
+/** The validated options of an agent. */
 export interface AgentSettings extends UpgradeRules {
   readonly programs: readonly Program[];
   readonly rules: SupervisionRules;
@@ -116,17 +116,17 @@ export interface AgentSettings extends UpgradeRules {
   readonly version: string | null;
   readonly outputBytes: number;
   readonly keepRuns: number;
-  /** To `onError` or `log`, if one was given. These get failures also while the events have a listener. */
+  /** Reports to `onError` or `log`, if either was given. They receive failures even if there is an event listener. */
   readonly report?: Report;
 }
 
-/** The event in logs and warnings. */
+/** The log message for an agent's failures. */
 export const AGENT_PROBLEM = 'the agent has a problem';
 
 const NAME = /^[a-z\d][\w.-]{0,63}$/i;
 
 /**
- * @param given - the programs that a fleet gave the agent last
+ * @param assigned - the programs that a fleet last assigned to the agent
  * @throws InvalidOptionError
  */
 export function checkAgent(options: AgentOptions, given: Readonly<Record<string, ProgramOptions>>): AgentSettings {
@@ -170,7 +170,11 @@ export function checkPrograms(programs: Readonly<Record<string, ProgramOptions>>
   return programsOf(programs).map(([name, program]) => checkProgram(name, `programs.${name}`, program));
 }
 
-/** The programs of a list, each of which has a valid name and is an object. @throws InvalidOptionError */
+/**
+ * Returns the entries of `programs`, after checking that each is an object with a valid name.
+ *
+ * @throws InvalidOptionError
+ */
 export function programsOf<Options extends object>(programs: Readonly<Record<string, Options>>): [string, Options][] {
   const allowed = 'an object with a program for each name';
   return withoutValue(programs, () => checkRecord('programs', programs, allowed)).map(([name, program]) => {
@@ -184,7 +188,7 @@ export function programsOf<Options extends object>(programs: Readonly<Record<str
   });
 }
 
-/** The error for a value that may have a secret: it names only the type of a text or a number. */
+/** Creates the error for a value that may contain a secret. For a string or a number, it shows only the type. */
 export function invalidSecret(option: string, value: unknown, allowed: string): InvalidOptionError {
   const type =
     typeof value === 'string' ? 'a text' : typeof value === 'number' || typeof value === 'bigint' ? 'a number' : null;
@@ -195,7 +199,7 @@ export function invalidSecret(option: string, value: unknown, allowed: string): 
   return error;
 }
 
-/** Runs the check of a value that may have a secret. @throws InvalidOptionError as {@link invalidSecret} makes it */
+/** Runs a check, and redacts the value in its error. @throws InvalidOptionError from {@link invalidSecret} */
 export function withoutValue<Checked>(value: unknown, check: () => Checked): Checked {
   try {
     return check();
@@ -238,7 +242,9 @@ function checkProgram(name: string, option: string, program: ProgramOptions): Pr
   };
 }
 
-/** Whether a process can be given it. Node.js would refuse the others, and show them in its error. */
+/**
+ * Whether a value can be passed to a child process. Node.js would reject other values, and reveal them in its error.
+ */
 function isPassable(text: unknown): boolean {
   return typeof text === 'string' && !text.includes('\0');
 }
@@ -248,7 +254,7 @@ function checkText(option: string, value: string, allowed: string): string {
   throw new InvalidOptionError(option, value, allowed);
 }
 
-/** The name of a version, which is one folder and leads nowhere else. @throws InvalidOptionError */
+/** Checks that a version is a single folder name, with no path traversal. @throws InvalidOptionError */
 export function checkVersion(version: string): string {
   if (typeof version === 'string' && NAME.test(version) && !isAbsolute(version)) return version;
   throw new InvalidOptionError(

@@ -4,13 +4,16 @@ import { reasonOf } from '../../../base/core/reason.js';
 import type { Agent } from './agent.js';
 import type { VersionSource } from './source.js';
 
-/** What another process asks of an agent. It repeats a `fetch` with the same `id` while the answer is `pending`. */
+/**
+ * A request from another process to an agent. The sender repeats a `fetch` with the same `id` while the answer is
+ * `pending`.
+ */
 export type AgentRequest =
   | { readonly type: 'abort' }
   | { readonly type: 'deploy'; readonly version: string }
   | { readonly type: 'fetch'; readonly id: string; readonly version: string; readonly source: VersionSource };
 
-/** What the agent answers. */
+/** The agent's response to an {@link AgentRequest}. */
 export type AgentAnswer =
   | { readonly ok: true; readonly pending?: true }
   | { readonly ok: false; readonly code: string; readonly message: string };
@@ -24,7 +27,7 @@ export class AgentRequests {
   readonly #publish: () => void;
   readonly #fetches = new Map<string, { answer: AgentAnswer }>();
 
-  /** @param publish - writes the status, so that the asking process finds the effect there */
+  /** @param publish - writes the status, so that the requester sees the effect */
   constructor(agent: Agent, publish: () => void) {
     this.#agent = agent;
     this.#publish = publish;

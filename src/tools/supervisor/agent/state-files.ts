@@ -13,10 +13,10 @@ import {
 import { join } from 'node:path';
 import { QuorateError } from '../../../base/core/errors.js';
 
-/** The mode of a file with the options of programs, which may have secrets. */
+/** The mode of files that hold program options, which may contain secrets. */
 export const PRIVATE = 0o600;
 
-/** Replaces a file as a whole, so that a reader and a crash find the old or the new one. */
+/** Replaces a file atomically, so that neither a reader nor a crash exposes a partial write. */
 export function writeJson(path: string, value: unknown, mode = 0o640): void {
   const file = openSync(`${path}.new`, 'w', mode);
   try {
@@ -28,7 +28,11 @@ export function writeJson(path: string, value: unknown, mode = 0o640): void {
   renameSync(`${path}.new`, path);
 }
 
-/** Reads what {@link writeJson} has written; `null` when there is nothing. @throws QuorateError with code `state-damaged` */
+/**
+ * Reads a file written by {@link writeJson}. Returns `null` if it does not exist.
+ *
+ * @throws QuorateError with code `state-damaged`
+ */
 export function readJson(path: string): unknown {
   let text: string;
   try {
@@ -40,7 +44,7 @@ export function readJson(path: string): unknown {
   try {
     return JSON.parse(text);
   } catch {
-    // Without the error of the parser, which quotes the file.
+    // Omit the parser's error, which quotes the file's contents.
     throw new QuorateError(
       'state-damaged',
       `${path} is damaged (not JSON); delete it to start without that saved state`,
@@ -48,7 +52,7 @@ export function readJson(path: string): unknown {
   }
 }
 
-/** What operators ask an agent for, as files in a folder, so that it needs no port. */
+/** Passes requests to an agent as files in a folder, so that the agent needs no port. */
 export class Mailbox {
   readonly #directory: string;
 
@@ -57,7 +61,7 @@ export class Mailbox {
     mkdirSync(this.#directory, { recursive: true, mode: 0o750 });
   }
 
-  /** Leaves a request. Returns a function that looks for the answer, which is `null` as long as there is none. */
+  /** Submits a request. Returns a function that polls for the answer, and returns `null` until there is one. */
   ask(id: string, request: unknown): () => unknown {
     writeJson(join(this.#directory, `${id}.request`), request);
     const answer = join(this.#directory, `${id}.answer`);
@@ -68,16 +72,16 @@ export class Mailbox {
     };
   }
 
-  /** Takes back a request. Returns whether that was in time: no agent has begun with it, and none will. */
+  /** Cancels a request. Returns `true` if no agent had started it, in which case none ever will. */
   withdraw(id: string): boolean {
     const wasWaiting = remove(join(this.#directory, `${id}.request`));
-    if (!wasWaiting) remove(join(this.#directory, `${id}.taken`)); // or the next agent would do it, however late
+    if (!wasWaiting) remove(join(this.#directory, `${id}.taken`)); // otherwise the next agent would run it, however late
     return wasWaiting;
   }
 
   /**
-   * Answers all requests. One is renamed first, so that it is either taken or withdrawn, never both. It is removed after its answer is written: when
-   * an agent dies meanwhile, the next one answers it again.
+   * Answers all requests. Each is renamed first, so that it is either taken or withdrawn, never both. It is deleted
+   * only after its answer is written, so if the agent dies in between, the next agent handles it again.
    */
   answer(handle: (request: unknown) => unknown): void {
     for (const name of readdirSync(this.#directory)) {
@@ -91,7 +95,10 @@ export class Mailbox {
   }
 }
 
-/** Returns whether this call has removed the file, which `rmSync` does not tell when another process renames it meanwhile. */
+/**
+ * Returns whether this call removed the file. `rmSync` does not reveal that if another process renames the file
+ * concurrently.
+ */
 function remove(path: string): boolean {
   try {
     unlinkSync(path);
@@ -101,7 +108,7 @@ function remove(path: string): boolean {
   }
 }
 
-/** Returns whether the file was there. */
+/** Renames a file. Returns `false` if it does not exist. */
 function move(from: string, to: string): boolean {
   try {
     renameSync(from, to);

@@ -25,7 +25,7 @@ export interface ProgramStatus {
   readonly run: string | null;
 }
 
-/** Whether a program is a job that has done its work. */
+/** Whether a program is a one-off job that has exited successfully. */
 export function hasFinished(state: ProgramState, lastEnd: EndedRun | null): boolean {
   return state === 'exited' && lastEnd?.code === 0;
 }
@@ -45,7 +45,7 @@ export interface AgentStatus {
   readonly problem: string | null;
 }
 
-/** What an agent writes for those that ask from outside. */
+/** The contents of the status file, which other processes read. */
 export interface PublishedStatus {
   readonly agent: ProcessId;
   readonly status: AgentStatus;
@@ -53,5 +53,5 @@ export interface PublishedStatus {
   readonly hasLeft?: true;
 }
 
-/** The file in the folder of an agent that says how it is. */
+/** The name of the status file in an agent's folder. */
 export const STATUS_FILE = 'status.json';

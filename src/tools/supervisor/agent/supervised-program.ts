@@ -22,16 +22,16 @@ export interface EndedRun extends Exit {
   readonly stopped: boolean;
 }
 
-/** How often an HTTP address is asked whether a program is ready, in milliseconds. */
+/** The interval of HTTP readiness probes, in milliseconds. */
 const ASK_MS = 500;
 const ANSWER_MS = 5000;
 const MAX_NOTICE_BYTES = 1024;
 const UNREADY: Required<Notice> = { ready: false, leader: false, status: '' };
 
-/** Files of a run. */
+/** The names of the files in a run's folder. */
 const FILES = { spec: 'started-as', notice: 'notice', ended: 'ended' } as const;
 
-/** One program of an agent: its folders, the run that it has now, and what that says. */
+/** One of an agent's programs: its run folders, its current run, and the status that the run reports. */
 export class SupervisedProgram {
   readonly #folders: RunFolders;
   readonly #clock: Clock;
@@ -40,7 +40,7 @@ export class SupervisedProgram {
   #run: Run | null = null;
   #version: string | null = null;
   #notice = UNREADY;
-  /** What its HTTP address answered last, and for which run. */
+  /** The result of the last readiness probe, and the run that it applies to. */
   #answer: { readonly run: Run; readonly problem: string | null } | null = null;
   #askAt = 0;
   #isAdopted = false;
@@ -56,12 +56,12 @@ export class SupervisedProgram {
     return this.#program.name;
   }
 
-  /** The run that it has now. */
+  /** The current run, or `null` if the program is not running. */
   get run(): Run | null {
     return this.#run;
   }
 
-  /** What runs now, or ran last. */
+  /** The version of the current or most recent run. */
   get version(): string | null {
     return this.#version;
   }
@@ -74,24 +74,24 @@ export class SupervisedProgram {
     return this.#ended;
   }
 
-  /** What it says of itself, or else why its address does not count as ready. */
+  /** The status text that the program reported, or else why its readiness probe fails. */
   get says(): string {
     const problem = this.#run !== null && this.#answer?.run === this.#run ? this.#answer.problem : null;
     return this.#notice.status || (problem === null ? '' : `its ready URL ${problem}`);
   }
 
-  /** Whether an agent before has started it, and its HTTP address has not yet said how it is. */
+  /** Whether the program was adopted from a previous agent, and its first readiness probe has not finished. */
   get isUnasked(): boolean {
     const { ready } = this.#program;
     return this.#isAdopted && this.#run !== null && ready !== 'started' && ready !== 'message' && this.#answer === null;
   }
 
-  /** The version of its next start. */
+  /** The version for the next start. */
   get assignedVersion(): string | null {
     return this.#assigned?.version ?? null;
   }
 
-  /** Takes over other options, for the next stop and start. Returns whether it must start again for them. */
+  /** Sets the options for the next stop and start. Returns whether they require a restart. */
   assign(assignment: Assignment): boolean {
     const isOther = this.#assigned !== null && this.#assigned.key !== assignment.key;
     this.#assigned = assignment;
@@ -101,8 +101,8 @@ export class SupervisedProgram {
   }
 
   /**
-   * Finds what an agent before has started: `running` as it should, `outdated` when it should start again with other options, `ended`, or
-   * `none`.
+   * Adopts the run that a previous agent started. Returns `running` if it is up to date, `outdated` if it must restart
+   * with new options, `ended`, or `none`.
    */
   async adopt(version: string | null): Promise<'running' | 'outdated' | 'ended' | 'none'> {
     const [last] = this.#folders.list();
@@ -122,7 +122,7 @@ export class SupervisedProgram {
     return spec === this.#specOf(version) ? 'running' : 'outdated';
   }
 
-  /** Starts it. @throws whatever keeps it from starting */
+  /** Starts a new run. @throws any error that prevents the start */
   start(version: string | null, versions: string | null, keepRuns: number): void {
     const { command, env, stopMs, name } = this.#program;
     const directory = this.#folders.add(this.#clock.wall(), keepRuns);
@@ -150,7 +150,10 @@ export class SupervisedProgram {
     return cwd !== null && existsSync(cwd) ? cwd : resolve(home, cwd ?? '');
   }
 
-  /** The error to report if the program is about to change its version, but its paths lead into the former one. */
+  /**
+   * Returns an error to report if the program is changing version, but its `cwd` or command still points into the old
+   * version.
+   */
   stalePath(version: string | null, versions: string | null): QuorateError | null {
     if (versions === null || version === null || this.#version === null || version === this.#version) return null;
     const former = join(versions, this.#version);
@@ -172,11 +175,11 @@ export class SupervisedProgram {
 
   #end(exit: Omit<EndedRun, 'at'>, directory: string): void {
     this.#ended = { ...exit, at: new Date(this.#clock.wall()).toISOString() };
-    // If the disk is full or the folder was removed, the next agent finds out by itself that it has ended.
+    // Best effort: if the disk is full or the folder is gone, the next agent detects the exit by itself.
     unlessThrown(() => writeJson(join(directory, FILES.ended), this.#ended));
   }
 
-  /** Looks at what the run says, and whether it has written too much. Returns whether it is ready. */
+  /** Reads the run's notice, and rotates its output if necessary. Returns whether the program is ready. */
   look(outputBytes: number): boolean {
     const run = this.#run;
     if (run === null || run.id === null) return false;
@@ -196,7 +199,7 @@ export class SupervisedProgram {
     this.#askAt = this.#clock.now() + ASK_MS;
   }
 
-  /** Tells whether a run was started with the same options. A hash, since they may contain secrets. */
+  /** Returns a fingerprint of the start options, to detect changes. It is a hash because they may contain secrets. */
   #specOf(version: string | null): string {
     const { command, cwd, env } = this.#program;
     return createHash('sha256')
@@ -205,7 +208,10 @@ export class SupervisedProgram {
   }
 }
 
-/** Why an address does not count as ready; `null` when it does. Never tells the address, which may have a password. */
+/**
+ * Probes a readiness URL. Returns the problem, or `null` if it is ready. Never includes the URL, which may contain a
+ * password.
+ */
 async function problemAt(url: string, clock: Clock): Promise<string | null> {
   const limit = { clock, timeoutMs: ANSWER_MS, what: 'the program', letsProcessEnd: true };
   try {
@@ -220,13 +226,13 @@ async function problemAt(url: string, clock: Clock): Promise<string | null> {
   }
 }
 
-/** What a program gets from the agent's environment: not what is between the agent and systemd. */
+/** Returns the agent's environment without the variables that systemd meant for the agent. */
 function inherited(): NodeJS.ProcessEnv {
   const { NOTIFY_SOCKET: _socket, WATCHDOG_USEC: _time, WATCHDOG_PID: _pid, ...others } = process.env;
   return others;
 }
 
-/** The beginning of a file; nothing where there is none. */
+/** Reads the start of a file. Returns `''` if the file cannot be opened. */
 function readText(path: string): string {
   let file: number;
   try {

@@ -15,22 +15,22 @@ import {
 import { checkVersion, type AgentSettings } from './options.js';
 import { readJson, writeJson } from './state-files.js';
 
-/** The version that each program of an agent should run, on disk, and the upgrade that changes it. */
+/** Persists the version that each of an agent's programs should run, and drives upgrades. */
 export class Versions {
   readonly #path: string;
   readonly #settings: AgentSettings;
   readonly #clock: Clock;
   readonly #report: Report;
-  /** What is on disk. */
+  /** The record as stored on disk. */
   #record: VersionRecord;
   #upgrades: Upgrades;
-  /** Whether others say what runs, and this agent does not upgrade by itself. */
+  /** Whether versions are set externally, such as by a fleet, so that this agent runs no upgrades itself. */
   #isGiven = false;
 
   /**
-   * Goes on with what another agent has begun.
+   * Resumes any upgrade that a previous agent started.
    *
-   * @param report - gets the failures of the gate
+   * @param report - receives gate failures
    */
   constructor(directory: string, settings: AgentSettings, clock: Clock, report: Report) {
     this.#report = report;
@@ -41,19 +41,26 @@ export class Versions {
     this.#upgrades = new Upgrades(this.#record, settings, clock, report);
   }
 
-  /** The version that a deploy or a fleet has given a program; `null` when it has the first one, or none. */
+  /**
+   * Returns the version that a deploy or a fleet assigned to a program, or `null` if it runs the initial version or has
+   * none.
+   */
   of(program: string): string | null {
     if (this.#settings.versions === null) return null;
     const { versions, deployed = null } = this.#record;
     return Object.hasOwn(versions, program) ? versions[program]! : deployed;
   }
 
-  /** Whether an upgrade was done. */
+  /** Whether any upgrade has completed. */
   get isDeployed(): boolean {
     return this.#record.deployed !== undefined;
   }
 
-  /** Begins to upgrade programs from the versions that they have. @throws QuorateError with code `in-fleet`, `no-versions`, `no-such-version` or `rollout-running` */
+  /**
+   * Starts an upgrade from the programs' current versions.
+   *
+   * @throws QuorateError with code `in-fleet`, `no-versions`, `no-such-version` or `rollout-running`
+   */
   deploy(version: string, members: readonly RolloutMember[]): void {
     if (this.#isGiven)
       throw new QuorateError('in-fleet', 'the agent is part of a fleet; deploy through the fleet instead');
@@ -74,12 +81,12 @@ export class Versions {
     );
   }
 
-  /** Undoes the upgrade that is under way. @throws QuorateError with code `no-rollout` */
+  /** Rolls back the upgrade in progress. @throws QuorateError with code `no-rollout` */
   abort(): void {
     this.#begin(withAbort(this.#record));
   }
 
-  /** Takes over versions that others have decided on. */
+  /** Sets versions that were decided externally. */
   set(versions: Readonly<Record<string, string>>): void {
     this.#isGiven = true;
     if (JSON.stringify(versions) !== JSON.stringify(this.#record.versions) || this.#record.rollout !== null)
@@ -93,7 +100,7 @@ export class Versions {
     this.#upgrades = new Upgrades(record, this.#settings, this.#clock, this.#report);
   }
 
-  /** Goes on with the upgrade, by how the programs are. */
+  /** Advances the upgrade, based on the programs' states. */
   next(members: readonly RolloutMember[]): void {
     this.#save(this.#upgrades.next(members));
   }

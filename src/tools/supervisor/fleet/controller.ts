@@ -6,7 +6,7 @@ import { Changes } from '../rollout/changes.js';
 import { Upgrades, type RolloutStatus, type UpgradeRules } from '../rollout/upgrades.js';
 import { membersOf, withPlan, type FleetRecord, type FleetView } from './view.js';
 
-/** What a {@link Controller} works with. */
+/** The dependencies of a {@link Controller}. */
 interface Parts {
   readonly store: CoordinationStore;
   readonly prefix: string;
@@ -16,17 +16,17 @@ interface Parts {
 
 type Progress = Pick<RolloutStatus, 'waitsFor' | 'stuck'>;
 
-/** Goes on with the upgrade and the change of the plan that are stored. */
+/** Drives the upgrade and the plan change that are stored for a fleet. */
 export class Controller {
   readonly #parts: Parts;
   readonly #doesUpgrades: boolean;
   readonly #changes: Changes;
   #upgrades: Upgrades | null = null;
-  /** The record that it goes by, and its revision: a view that lacks its last write is not acted on. */
+  /** The current record. A view older than `#revision` lacks this controller's last write, and is ignored. */
   #record: FleetRecord | null = null;
   #revision = -1n;
 
-  /** @param doesUpgrades - `false` beside an older controller, which does those */
+  /** @param doesUpgrades - `false` when running alongside an older controller, which handles upgrades */
   constructor(parts: Parts, doesUpgrades: boolean) {
     this.#parts = parts;
     this.#doesUpgrades = doesUpgrades;
@@ -47,7 +47,7 @@ export class Controller {
     };
   }
 
-  /** One step at a time, so that the next one sees which members this one stops. */
+  /** Computes a single step, so that the next step sees which members this one stops. */
   #step(view: FleetView): FleetRecord {
     const { record } = view;
     const planned = withPlan(view);
@@ -62,7 +62,7 @@ export class Controller {
     const { rules, store, report } = this.#parts;
     const { change: _, sources: _sources, ...versions } = view.record;
     if (this.#upgrades?.goesBy(versions) !== true) {
-      this.#upgrades?.close(); // an operator has changed the record, or another controller
+      this.#upgrades?.close(); // an operator or another controller has changed the record
       this.#upgrades = new Upgrades(versions, rules, store.clock, report);
     }
     const before = this.#upgrades.record;
@@ -79,7 +79,7 @@ export class Controller {
       if (change?.phase === 'reverted' && before.record.change?.rollout?.phase !== 'reverted')
         report(new QuorateError('change-undone', changeText(change)));
     } catch (error) {
-      if (!isQuorateError(error, 'conflict')) throw error; // it goes on with what is stored
+      if (!isQuorateError(error, 'conflict')) throw error; // on a conflict, continue from the stored record
     }
   }
 

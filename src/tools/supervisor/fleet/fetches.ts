@@ -3,7 +3,7 @@ import { reasonOf } from '../../../base/core/reason.js';
 import type { Agent } from '../agent/agent.js';
 import { versionIn, type Download, type FleetRecord, type FleetView } from './view.js';
 
-/** How many earlier versions a host that came later can still download, when an operator goes back to one. */
+/** How many earlier versions' sources are kept, so that a new host can download one if an operator redeploys it. */
 const KEPT_SOURCES = 10;
 
 /** The names of the programs that the plan gives a host. */
@@ -26,7 +26,7 @@ export function isFetched(view: FleetView, id: string): boolean {
   return hosts.every(([, { fetched }]) => fetched?.[id] === null);
 }
 
-/** A record with the source of the version that it rolls out. Keeps the sources that a rollback needs. */
+/** Adds the source of the version being rolled out to a record. Keeps the sources that a rollback needs. */
 export function withSource(record: FleetRecord, download: Download): FleetRecord {
   const former = Object.values(record.rollout!.from);
   const others = (record.sources ?? []).filter(({ version }) => version !== download.version);
@@ -45,7 +45,7 @@ export class HostFetches {
     this.#host = host;
   }
 
-  /** Starts the downloads that deploys wait for, and ends those of deploys that have ended. */
+  /** Starts the downloads of pending deploys, and cancels the downloads of deploys that have ended. */
   follow(view: FleetView): void {
     for (const id of this.#asked.keys()) if (view.fetches?.has(id) !== true) this.#drop(id);
     for (const [id, download] of view.fetches ?? [])

@@ -26,7 +26,7 @@ import {
   type HostRecord,
 } from './view.js';
 
-/** What a {@link FleetMember} is made of. */
+/** Options of {@link FleetMember}. */
 interface Joined {
   readonly agent: Agent;
   readonly host: string;
@@ -38,11 +38,11 @@ interface Joined {
   readonly report?: Report;
 }
 
-/** How often an agent looks whether it has something new to tell, in milliseconds. */
+/** The interval of status reports and controller steps, in milliseconds. */
 const LOOK_MS = 200;
-/** How long the store may take to end sessions when it is closed, in milliseconds. */
+/** How long `close` waits for the store to end the sessions, in milliseconds. */
 const CLOSE_MS = 2000;
-/** How long it waits before it begins again, as after the store did not answer. */
+/** The backoff before a loop restarts, for example after a store outage. */
 const BACK_OFF = { backoffMs: 250, maxBackoffMs: 2000 };
 
 /**
@@ -62,9 +62,9 @@ export class FleetMember implements AsyncDisposable {
   /** The download that must end before the agent gets its programs. */
   #missing: Download | undefined;
   #view: FleetView | null = null;
-  /** What the agent was given last. */
+  /** The programs and versions last passed to the agent, as JSON. */
   #applied = '';
-  /** The number of the change that each of those programs has. */
+  /** The change number of each applied program. */
   #given: ReadonlyMap<string, string> = new Map();
   #controls: HostRecord['controls'] = null;
   #changes: HostRecord['controls'] = null;
@@ -94,7 +94,7 @@ export class FleetMember implements AsyncDisposable {
     return this.#view && { ...statusOf(this.#view), problem: this.#problem };
   }
 
-  /** Does something again and again until it is closed, with a pause after each end. */
+  /** Repeats an action with backoff until the member is closed. */
   async #repeat(action: () => Promise<void>): Promise<void> {
     const { signal } = this.#closed;
     const { clock } = this.#joined.store;
@@ -112,7 +112,7 @@ export class FleetMember implements AsyncDisposable {
     }
   }
 
-  /** Follows what is stored. */
+  /** Watches the fleet's keys in the store, and applies each change. */
   #follow(): Promise<void> {
     const { store, prefix } = this.#joined;
     return this.#repeat(async () => {
@@ -129,7 +129,7 @@ export class FleetMember implements AsyncDisposable {
     });
   }
 
-  /** Downloads a version that was deployed while this host was away. */
+  /** Downloads a version that was deployed while this host was offline. */
   #catchUp(): Promise<void> {
     const { agent } = this.#joined;
     const { signal } = this.#closed;
@@ -141,11 +141,11 @@ export class FleetMember implements AsyncDisposable {
     });
   }
 
-  /** Lets the agent run what it should. Without a plan it keeps what it has. */
+  /** Passes this host's programs to the agent. Without a plan, the agent keeps its current programs. */
   #apply(): void {
     const { agent, host, prefix } = this.#joined;
     if (!this.#entries.has(`${prefix}plan`)) return;
-    // The store may still have what an older agent of this host has told.
+    // Ignore host reports: the store may still hold one from an older agent on this host.
     const view: FleetView = { ...this.#view!, hosts: new Map() };
     this.#missing = this.#fetches.missing(view);
     if (this.#missing !== undefined) return;
@@ -156,13 +156,13 @@ export class FleetMember implements AsyncDisposable {
     });
     const programs = Object.fromEntries(own.map(([name]) => [name, optionsIn(view, host, name)]));
     const text = JSON.stringify([programs, versions]);
-    if (text !== this.#applied) agent.setPrograms(programs, Object.fromEntries(versions)); // or another host has told something
+    if (text !== this.#applied) agent.setPrograms(programs, Object.fromEntries(versions)); // unchanged if only a host report has changed
     this.#applied = text;
     const { change } = view.record;
     this.#given = new Map(own.map(([name]) => [name, change ? changeOf(change, memberName(host, name)) : '0']));
   }
 
-  /** Tells how the programs are, for as long as this agent lives. */
+  /** Publishes the programs' status for as long as this agent lives. */
   #tell(): Promise<void> {
     const { store, prefix, host, ttlMs, report: onError } = this.#joined;
     const { signal } = this.#closed;
@@ -195,7 +195,7 @@ export class FleetMember implements AsyncDisposable {
     };
   }
 
-  /** Carries out upgrades and changes while the agents have chosen this one for it. */
+  /** Campaigns for the controller role, and drives upgrades and plan changes while elected. */
   #lead(): Promise<void> {
     const { store, name, host, ttlMs, report: onError } = this.#joined;
     const { signal } = this.#closed;
@@ -206,7 +206,7 @@ export class FleetMember implements AsyncDisposable {
     });
   }
 
-  /** Carries out changes while the agents have chosen one that is too old for them. */
+  /** Drives plan changes if the elected controller is too old to support them. */
   #standIn(): Promise<void> {
     const { host } = this.#joined;
     const isDue = (): boolean => this.#view !== null && this.#controls === null && standInOf(this.#view) === host;

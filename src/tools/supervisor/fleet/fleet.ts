@@ -101,13 +101,16 @@ export class Fleet {
     );
   }
 
-  /** Records the plan that is about to be replaced, if the controller has not yet: it is what agents run, and the way back. */
+  /**
+   * Records the outgoing plan if the controller has not yet done so. Agents are running it, and a rollback returns to
+   * it.
+   */
   async #keepPlan(options: CallOptions | undefined): Promise<void> {
     const keep = (view: FleetView): FleetRecord => {
       try {
         return [...view.hosts.values()].some(({ changes }) => changes !== undefined) ? withPlan(view) : view.record;
       } catch {
-        return view.record; // written by hand, and wrong: the new plan repairs it
+        return view.record; // an invalid hand-written plan, which the new plan replaces
       }
     };
     await unlessRefused('state-damaged', this.#change(keep, options));
@@ -126,13 +129,13 @@ export class Fleet {
     checkVersion(version);
     const { call, source } = checkDeploy(options);
     if (source === null) return this.#change((view) => withDeploy(view, version), call);
-    withDeploy(await this.#view(call), version); // refuses before the download what it would refuse after it
+    withDeploy(await this.#view(call), version); // validate early, to avoid a pointless download
     const download = { version, ...source };
     await this.#fetch(download, call);
     await this.#change((view) => withSource(withDeploy(view, version), download), call);
   }
 
-  /** Waits until the agents have a version. The request ends with this call, or with its process. */
+  /** Waits until the agents have downloaded a version. The request is withdrawn when this call or process ends. */
   async #fetch(download: Download, call: CallOptions): Promise<void> {
     const store = this.#store;
     await using session = await store.openSession({ ...call, ttlMs: this.#ttlMs, onError: this.#report });
@@ -157,7 +160,7 @@ export class Fleet {
     }, options);
   }
 
-  /** The controller may write at the same time: then its record is changed. */
+  /** Updates the record, and retries if the controller writes it concurrently. */
   async #change(change: (view: FleetView) => FleetRecord, options: CallOptions | undefined): Promise<void> {
     const call = checkCall(options, this.#warnOnce);
     const attempt = async (): Promise<void> => {
@@ -199,7 +202,7 @@ export class Fleet {
   }
 }
 
-/** The record with an upgrade that begins. @throws QuorateError with code `rollout-running` or `no-versions` */
+/** Returns the record with a new upgrade started. @throws QuorateError with code `rollout-running` or `no-versions` */
 function withDeploy(view: FleetView, version: string): FleetRecord {
   const members = membersOf(view);
   const without = members.find((member) => member.version === '');

@@ -63,11 +63,15 @@ export interface HostRecord {
   readonly downloading?: string;
 }
 
-/** What the controller decides, as one value: so a step of an upgrade and a step of a change never pass each other. */
+/**
+ * The controller's state. It is stored as one value, so that upgrade steps and plan change steps cannot be reordered.
+ */
 export interface FleetRecord extends VersionRecord {
-  /** With the revision of the plan that it has taken over. Older agents keep it, and do not read it. */
+  /**
+   * The plan change, with the revision of the plan that it reflects. Older agents preserve this field but ignore it.
+   */
   readonly change?: ChangeRecord & { readonly plan: string };
-  /** Where to download recent versions, for hosts that were away during their deploy. */
+  /** Where to download recent versions, for hosts that were offline during their deploy. */
   readonly sources?: readonly Download[];
 }
 
@@ -78,7 +82,7 @@ export interface Download extends VersionSource {
 
 const EMPTY: VersionRecord = { versions: {}, rollout: null };
 
-/** All that a fleet has stored, as of one moment. */
+/** A snapshot of a fleet's data in the store. */
 export interface FleetView {
   readonly plan: FleetPlan;
   /** The revision of the plan; missing when there is none. */
@@ -91,17 +95,20 @@ export interface FleetView {
   readonly fetches?: ReadonlyMap<string, Download>;
 }
 
-/** A program on a host: what is upgraded, and restarted, alone. */
+/** Returns the name of a member: one program on one host, the unit of upgrades and restarts. */
 export function memberName(host: string, program: string): string {
   return `${host}/${program}`;
 }
 
-/** Whether the agent of a host is there, and too old to wait for its turn in a change. */
+/** Whether a host has a running agent that is too old to wait for its turn in a plan change. */
 function isOld({ hosts }: FleetView, host: string): boolean {
   return hosts.has(host) && hosts.get(host)!.changes === undefined;
 }
 
-/** Whether a host still downloads a version that runs elsewhere. Its delay says nothing about that version. */
+/**
+ * Whether a host is still downloading a version that already runs elsewhere. Its delay is no evidence against that
+ * version.
+ */
 function isCatchingUp({ hosts }: FleetView, host: string): boolean {
   const wanted = hosts.get(host)?.downloading;
   return (
@@ -110,13 +117,13 @@ function isCatchingUp({ hosts }: FleetView, host: string): boolean {
   );
 }
 
-/** What a member should be started with now; `undefined` when the plan says that. */
+/** Returns a member's current start options, or `undefined` if they come directly from the plan. */
 function startAt(view: FleetView, host: string, program: string): Start | undefined {
   const { change } = view.record;
   return change === undefined || isOld(view, host) ? undefined : startIn(change, memberName(host, program), program);
 }
 
-/** The version that a member should run; `null` when that is for its agent to say. */
+/** The version that a member should run, or `null` if its agent decides. */
 export function versionIn(view: FleetView, host: string, program: string): string | null {
   const { plan, record } = view;
   const first = (startAt(view, host, program) ?? plan).version;
@@ -164,7 +171,7 @@ export function membersOf(view: FleetView): readonly ChangeMember[] {
   );
 }
 
-/** The record that has taken over the plan: with a change that begins, if the plan restarts programs. */
+/** Returns the record updated to the current plan. Starts a change if the plan requires restarts. */
 export function withPlan(view: FleetView): FleetRecord {
   const { plan, planRevision, record } = view;
   if (planRevision === undefined || record.change?.plan === String(planRevision)) return record;
@@ -175,7 +182,7 @@ export function withPlan(view: FleetView): FleetRecord {
   return { ...record, change: { ...change, plan: String(planRevision) } };
 }
 
-/** The host that carries out changes in the place of a controller that is too old for them; otherwise `undefined`. */
+/** The host that drives plan changes if the controller is too old to support them, otherwise `undefined`. */
 export function standInOf(view: FleetView): string | undefined {
   const hosts = [...view.hosts.keys()].sort();
   const isNeeded = hosts.some((host) => isOld(view, host) && view.hosts.get(host)!.controls !== null);
@@ -198,7 +205,7 @@ export interface FleetStatus {
   readonly change?: RolloutStatus | null;
 }
 
-/** What entries of the store say. */
+/** Builds a view from a fleet's store entries. */
 export function viewOf(prefix: string, entries: Iterable<Entry>): FleetView {
   let plan: FleetPlan = { programs: {} };
   let record = EMPTY;
@@ -219,7 +226,7 @@ export function viewOf(prefix: string, entries: Iterable<Entry>): FleetView {
   return { plan, record, revision, hosts, fetches, ...(planRevision !== undefined && { planRevision }) };
 }
 
-/** @throws QuorateError with code `state-damaged`, without the error of the parser: that quotes the options of programs */
+/** @throws QuorateError with code `state-damaged`. It omits the parser's error, which would quote program options */
 function parsed({ key, text }: Entry): unknown {
   try {
     return JSON.parse(text);
@@ -231,13 +238,13 @@ function parsed({ key, text }: Entry): unknown {
   }
 }
 
-/** What an agent has told; `null` for what none of ours writes, so that one bad host does not stop the others. */
+/** Parses an agent's report. Returns `null` if it is invalid, so that one bad host does not block the others. */
 function parseHost(text: string): HostRecord | null {
   const record = tryParseJson(text) as HostRecord | null | undefined;
   return Array.isArray(record?.programs) ? record : null;
 }
 
-/** What people see of it. */
+/** Builds the public status from a view. */
 export function statusOf(view: FleetView): FleetStatus {
   const hosts = Array.from(view.hosts, ([host, record]) => ({ host, ...record }));
   const controller = hosts.find(({ controls }) => controls !== null);

@@ -28,8 +28,8 @@ export interface GrowingWaitsOptions {
 export const WAITS_KEYS = 'atOnce firstMs factor maxMs';
 
 /**
- * How long to wait before a program is started again, by how often it has ended in a row: 1 for the first time. Costs O(waits) up to the
- * longest one.
+ * Returns a function that maps the number of consecutive exits (from 1) to a restart delay. Its cost is linear until
+ * the delay reaches the maximum.
  *
  * @throws InvalidOptionError
  */

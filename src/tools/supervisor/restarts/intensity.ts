@@ -12,20 +12,20 @@ export interface IntensityOptions {
 export const GIVE_UP_KEYS = 'restarts withinMs';
 
 /**
- * Counts restarts as supervisors of Erlang do: more than `restarts` within `withinMs` are too many, and a restart exactly `withinMs` ago still
- * counts.
+ * Limits restart intensity like an Erlang supervisor: more than `restarts` within `withinMs` are too many, and a
+ * restart exactly `withinMs` ago still counts.
  */
 export class Intensity {
   readonly #limit: IntensityOptions | undefined;
-  /** The latest restarts: one more than allowed at most. */
+  /** The times of the most recent restarts, up to one more than the limit. */
   #times: readonly number[] = [];
 
-  /** @param limit - `undefined` for none */
+  /** @param limit - `undefined` for no limit */
   constructor(limit: IntensityOptions | undefined) {
     this.#limit = limit;
   }
 
-  /** Counts one more, and says whether it is one too many. */
+  /** Records a restart, and returns whether it exceeds the limit. */
   isExceededAt(now: number): boolean {
     if (this.#limit === undefined) return false;
     const { restarts, withinMs } = this.#limit;
@@ -33,7 +33,7 @@ export class Intensity {
     return this.#times.length > restarts;
   }
 
-  /** Forgets what it has counted, when an operator starts the program. */
+  /** Clears the count. Called when an operator starts the program. */
   reset(): void {
     this.#times = [];
   }

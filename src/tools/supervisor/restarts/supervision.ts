@@ -21,17 +21,17 @@ export interface Exit {
   readonly error?: string;
 }
 
-/** What a {@link Supervision} wants to be done. */
+/** An action that a {@link Supervision} asks its caller to perform. */
 export interface SupervisionAction {
   readonly type: 'start' | 'stop';
   readonly name: string;
 }
 
-/** What is the same for all programs. */
+/** The restart rules shared by all programs. */
 export interface SupervisionRules {
   readonly strategy: RestartStrategy;
   readonly waits: (ends: number) => number;
-  /** How long a program must run until its waits begin again from the first, in milliseconds. */
+  /** How long a program must run before its backoff resets, in milliseconds. */
   readonly resetMs: number;
   readonly giveUp: IntensityOptions | undefined;
 }
@@ -46,25 +46,28 @@ interface Program {
   readonly name: string;
   restart: RestartKind;
   readonly intensity: Intensity;
-  /** Whether it should run. */
+  /** Whether the program should run. */
   isWanted: boolean;
-  /** Whether it is forgotten as soon as it has stopped. */
+  /** Whether the program is removed as soon as it has stopped. */
   isLeaving: boolean;
-  /** Whether it was wanted until the supervision gave up. */
+  /** Whether the program was stopped because the restart limit was exceeded. */
   isGivenUp: boolean;
   process: 'none' | 'running' | 'stopping';
   isReady: boolean;
-  /** Whether it must stop before it may go on. */
+  /** Whether the program must stop in order to restart. */
   mustStop: boolean;
   startedAt: number;
-  /** When it may start. */
+  /** The earliest time of the next start. */
   startAt: number;
-  /** How often it has ended in a row. */
+  /** The number of consecutive exits. */
   ends: number;
   outcome: 'stopped' | 'exited' | 'failed';
 }
 
-/** Decides what to start and to stop, and when. Without clock, timers or processes: it is told what happens, and asked what to do. */
+/**
+ * A pure state machine that decides when to start and stop programs. It has no clock, timers or processes: the caller
+ * reports events and asks for the next actions.
+ */
 export class Supervision {
   readonly #rules: SupervisionRules;
   readonly #intensity: Intensity;
@@ -75,7 +78,7 @@ export class Supervision {
     this.#intensity = new Intensity(rules.giveUp);
   }
 
-  /** Takes over a list of programs. Those that it lacks are stopped and forgotten, and new ones started. */
+  /** Replaces the list of programs. Unlisted programs are stopped and removed, and new programs are started. */
   set(programs: readonly { readonly name: string; readonly restart: RestartKind }[], now: number): void {
     const kept = new Map(this.#programs.map((program) => [program.name, program]));
     const listed = programs.map(({ name, restart }) => {
@@ -90,23 +93,23 @@ export class Supervision {
     this.#programs = [...listed, ...leaving];
   }
 
-  /** A process runs already, for example since before this supervisor. */
+  /** Records a process that is already running, such as one that a previous supervisor started. */
   adopted(name: string, startedAt: number): void {
     Object.assign(this.#find(name), { process: 'running', startedAt });
   }
 
-  /** It ended by itself before this supervisor began: one that is not to start again then does not. */
+  /** Records an exit from before this supervisor started. The program stays down if its restart policy says so. */
   endedBefore(name: string, exit: Exit): void {
     const program = this.#find(name);
     if (!mayRestart(program.restart, exit)) Object.assign(program, { isWanted: false, outcome: 'exited' });
   }
 
-  /** It says that it is ready, or that it is not. */
+  /** Records whether a program is ready. */
   ready(name: string, isReady: boolean): void {
     this.#find(name).isReady = isReady;
   }
 
-  /** Lets a program run, or not. */
+  /** Sets whether a program should run. */
   want(name: string, isWanted: boolean, now: number): void {
     const program = this.#find(name);
     if (isWanted && !program.isWanted) {
@@ -118,7 +121,7 @@ export class Supervision {
     program.outcome = 'stopped';
   }
 
-  /** Restarts a program on purpose, which counts as no failure. Those that need it start again, too. */
+  /** Restarts a program and its dependents. This does not count as a failure. */
   restart(name: string, now: number): void {
     const program = this.#find(name);
     if (program.outcome === 'failed' && this.#rules.strategy !== 'one') this.#resume(now);
@@ -128,7 +131,7 @@ export class Supervision {
     this.#takeAlong(this.#after(program).filter(({ process }) => process === 'running'));
   }
 
-  /** Starts the programs that were given up together, with a new count of restarts. */
+  /** Restarts the programs that were stopped by the shared restart limit, and resets its count. */
   #resume(now: number): void {
     this.#intensity.reset();
     for (const program of this.#programs) {
@@ -138,7 +141,7 @@ export class Supervision {
     }
   }
 
-  /** A process has ended, and nothing is left of it. */
+  /** Records that a program's process and all its descendants have exited. */
   exited(name: string, exit: Exit, now: number): void {
     const program = this.#find(name);
     const wasMeant = program.process === 'stopping' || program.mustStop || !program.isWanted;
@@ -167,7 +170,7 @@ export class Supervision {
     if (!isAlone) this.#takeAlong(this.#programs.slice(from));
   }
 
-  /** Stops programs with one that they need, and starts them again unless they are to run only once. */
+  /** Stops dependent programs, and restarts them unless they are `temporary`. */
   #takeAlong(programs: readonly Program[]): void {
     for (const other of programs) {
       if (other.restart === 'temporary') other.isWanted = false;
@@ -175,7 +178,7 @@ export class Supervision {
     }
   }
 
-  /** What to do now. Each action is given once. */
+  /** Returns the actions that are due. Each action is returned only once. */
   next(now: number): readonly SupervisionAction[] {
     const actions: SupervisionAction[] = [];
     for (const program of this.#programs) {
@@ -191,7 +194,7 @@ export class Supervision {
     return actions;
   }
 
-  /** When a wait ends next: `Infinity` for never. */
+  /** Returns when the next restart delay ends, or `Infinity` if there is none. */
   wakeAfter(now: number): number {
     const waiting = this.#programs.filter(
       ({ process, isWanted, startAt }) => process === 'none' && isWanted && startAt > now,
@@ -199,12 +202,12 @@ export class Supervision {
     return Math.min(Infinity, ...waiting.map(({ startAt }) => startAt));
   }
 
-  /** Those that need it stop first. */
+  /** A program may stop only after its dependents have stopped. */
   #mayStop(program: Program): boolean {
     return this.#rules.strategy === 'one' || this.#after(program).every(({ process }) => process === 'none');
   }
 
-  /** Those that it needs are ready, and of those that need it none still runs that must start again. */
+  /** A program may start once its dependencies are ready, and its dependents that must restart have stopped. */
   #mayStart(program: Program): boolean {
     if (this.#rules.strategy === 'one') return true;
     const before = this.#programs.slice(0, this.#programs.indexOf(program));
@@ -218,7 +221,6 @@ export class Supervision {
     return this.#programs.slice(this.#programs.indexOf(program) + 1);
   }
 
-  /** How a program is. */
   stateOf(name: string): ProgramState {
     const { process, isWanted, isReady, mustStop, outcome } = this.#find(name);
     if (process === 'stopping' || mustStop) return 'stopping';
@@ -226,12 +228,12 @@ export class Supervision {
     return isWanted ? 'waiting' : outcome;
   }
 
-  /** How often a program has ended in a row. */
+  /** Returns a program's number of consecutive exits. */
   endsOf(name: string): number {
     return this.#find(name).ends;
   }
 
-  /** The names of all programs, also of those that are about to go. */
+  /** The names of all programs, including any that are being removed. */
   get names(): readonly string[] {
     return this.#programs.map(({ name }) => name);
   }

@@ -4,48 +4,51 @@ import type { ProgramOptions } from '../agent/options.js';
 import type { RolloutMember } from './rollout.js';
 import { isUnderWay, Upgrades, type RolloutStatus, type UpgradeRules, type VersionRecord } from './upgrades.js';
 
-/** What a program is started with: a change of it needs a restart. */
+/** The options that a program is started with. Changing them requires a restart. */
 export interface Start {
   readonly command: readonly string[];
   readonly cwd: string | null;
   readonly env: Readonly<Record<string, string>>;
-  /** Needs no restart, but belongs to the rest: another port has another address. */
+  /**
+   * The readiness check. It needs no restart, but rolls out with the other fields, since a new port means a new URL.
+   */
   readonly ready: string;
   /** The version that runs until the first deploy. */
   readonly version: string | null;
-  /** There when the program runs with other options than these, which nobody knows any longer. */
+  /** Set if the program is actually running with other options, which are no longer known. */
   readonly isLost?: true;
 }
 
-/** By the name of the program. */
+/** Start options by program name. */
 export type Starts = Readonly<Record<string, Start>>;
 
 /**
- * What each member is started with, and the last change of that. Changes are counted, and each is rolled out as if its number were a version.
+ * Each member's start options, and the latest change to them. Changes are numbered, and each is rolled out as if its
+ * number were a version.
  */
 export interface ChangeRecord extends VersionRecord {
   readonly deployed: string;
-  /** By the number of the change; only those that a member has, or may go back to. */
+  /** Start options by change number. Holds only the changes that a member runs or may roll back to. */
   readonly starts: Readonly<Record<string, Starts>>;
 }
 
 /** A member as a change sees it. Its `version` is that of its program. */
 export interface ChangeMember extends RolloutMember {
   readonly program: string;
-  /** Whether it has ended and is not to run again. Unless it is changed, nobody waits for it. */
+  /** Whether the member has exited and will not restart. The rollout waits for it only if its options change. */
   readonly hasEnded: boolean;
-  /** Whether its agent is too old to wait for its turn, and has the new options already. */
+  /** Whether the member's agent is too old to wait for its turn, and has already applied the new options. */
   readonly cannotWait?: boolean;
 }
 
-/** What the programs should be started with. */
+/** The target start options of all programs. */
 export interface Wanted {
   readonly starts: Starts;
-  /** Whether a version was deployed, so that the first one does not matter any longer. */
+  /** Whether a version has been deployed, so that the initial version no longer matters. */
   readonly isDeployed: boolean;
 }
 
-/** What of the options of a program is its {@link Start}. */
+/** Extracts the {@link StartSpec} from a program's options. */
 export function startOf(
   program: Pick<ProgramOptions, 'command' | 'env' | 'ready'> & { readonly cwd?: string | null },
   version: string | null,
@@ -54,7 +57,7 @@ export function startOf(
   return { command, cwd, env, ready, version };
 }
 
-/** Equal for two starts when a process of the one is a process of the other. */
+/** Returns a key that is equal for two specs if they start the same process. */
 export function keyOf({ command, cwd, env, version, isLost }: Start): string {
   const variables = Object.entries(env).sort(([a], [b]) => (a < b ? -1 : 1));
   return JSON.stringify([command, cwd, variables, version, isLost]);
@@ -70,7 +73,7 @@ export function changeOf({ versions, deployed }: ChangeRecord, member: string): 
   return Object.hasOwn(versions, member) ? versions[member]! : deployed;
 }
 
-/** What a member should be started with now; `undefined` for a program that the record does not know. */
+/** Returns a member's current start options, or `undefined` if the record lacks its program. */
 export function startIn(record: ChangeRecord, member: string, program: string): Start | undefined {
   return startAt(record, changeOf(record, member), program);
 }
@@ -80,14 +83,14 @@ function startAt({ starts }: ChangeRecord, change: string, program: string): Sta
   return Object.hasOwn(found, program) ? found[program] : undefined;
 }
 
-/** Whether a member is a part of the change that is under way. */
+/** Whether a member is part of the change in progress. */
 export function isChanging({ rollout }: ChangeRecord, member: string): boolean {
   return isUnderWay(rollout) && Object.hasOwn(rollout!.from, member);
 }
 
 /**
- * A record that leads to what is wanted. What needs no restart holds at once. For the rest a change begins, which takes the place of one that is
- * under way. A change that was undone is tried again.
+ * Returns a record that moves towards the target options. Differences that need no restart apply immediately. The rest
+ * start a new change, which replaces any change in progress. A rolled-back change is retried.
  */
 export function withWanted(before: ChangeRecord, wanted: Wanted, members: readonly ChangeMember[]): ChangeRecord {
   const record = withoutRestart(before, wanted);
@@ -100,7 +103,7 @@ export function withWanted(before: ChangeRecord, wanted: Wanted, members: readon
   const to = String(Number(rollout?.to ?? deployed) + 1);
   const base = confirmed(record, members).deployed;
   const changed = members.filter(({ name, program }) => !has(changeOf(record, name), program) || !has(base, program));
-  // One that does not work has nothing to lose, and may need the others to get ready.
+  // Switch unready members immediately: they have nothing to lose, and may need each other to become ready.
   const versions = changed.map(({ name, program, isReady, isAway, cannotWait }): [string, string] => {
     const now = changeOf(record, name);
     return [name, has(now, program) || (!isReady && !isAway && cannotWait !== true) ? to : now];
@@ -115,7 +118,7 @@ export function withWanted(before: ChangeRecord, wanted: Wanted, members: readon
   });
 }
 
-/** Takes over programs that come and go, and what changes without a restart. */
+/** Applies added and removed programs, and the changes that need no restart. */
 function withoutRestart(record: ChangeRecord, { starts, isDeployed }: Wanted): ChangeRecord {
   const update = (change: string): Starts =>
     Object.fromEntries(
@@ -131,7 +134,10 @@ function withoutRestart(record: ChangeRecord, { starts, isDeployed }: Wanted): C
   };
 }
 
-/** Ends a change that all its members run well, and that is only watched: what comes next goes back to it, and not beyond it. */
+/**
+ * Completes a change that is in its final watch period with all members ready, so that the next rollout rolls back no
+ * further.
+ */
 export function confirmed(record: ChangeRecord, members: readonly ChangeMember[]): ChangeRecord {
   const { rollout } = record;
   if (rollout?.phase !== 'forward') return record;
@@ -143,28 +149,33 @@ export function confirmed(record: ChangeRecord, members: readonly ChangeMember[]
   return pruned({ ...record, versions: {}, rollout: { ...rollout, phase: 'done' }, deployed: rollout.to });
 }
 
-/** Forgets the options that nobody needs, with their secrets. */
+/** Drops unused options, which may contain secrets. */
 function pruned(record: ChangeRecord): ChangeRecord {
   const { versions, deployed, rollout, starts } = record;
   const used = [deployed, ...Object.values(versions), ...(isUnderWay(rollout) ? [rollout!.to] : [])];
   return { ...record, starts: Object.fromEntries(Object.entries(starts).filter(([change]) => used.includes(change))) };
 }
 
-/** Carries out the change of a {@link ChangeRecord}, by the rules of upgrades. Its owner stores each new record before members follow it. */
+/**
+ * Rolls out the change in a {@link ChangeRecord} like an upgrade. The caller must persist each new record before
+ * members act on it.
+ */
 export class Changes {
   readonly #begin: (record: VersionRecord) => Upgrades;
   #upgrades: Upgrades | null = null;
-  /** What the gate is asked about: the version of a member that is changed. */
+  /** The version to pass to the gate: that of an already changed member. */
   #version = '';
 
-  /** @param report - gets the failures of the gate */
+  /** @param report - receives gate failures */
   constructor(rules: UpgradeRules, clock: Clock, report: Report) {
     const { gate } = rules;
     const own: UpgradeRules = { ...rules, gate: gate && ((_, signal) => gate(this.#version, signal)) };
     this.#begin = (record) => new Upgrades(record, own, clock, report, 'change');
   }
 
-  /** Goes on, by how members are now. Returns the record that is right from now on: the same as before if nothing changes. */
+  /**
+   * Advances the change, based on the members' states. Returns the new record, or the same object if nothing changed.
+   */
   next(record: ChangeRecord, members: readonly ChangeMember[]): ChangeRecord {
     const { versions, rollout, deployed } = record;
     if (this.#upgrades?.goesBy(record) !== true) {
@@ -186,13 +197,13 @@ export class Changes {
     return after === before ? record : pruned({ ...record, ...after });
   }
 
-  /** How the change of a record is; `null` when there was none. */
+  /** Returns the status of a record's change, or `null` if it has none. */
   statusOf(record: ChangeRecord): RolloutStatus | null {
     if (this.#upgrades?.goesBy(record) === true) return this.#upgrades.status;
     return record.rollout && { ...record.rollout, waitsFor: null, stuck: false };
   }
 
-  /** Ends a question to the gate. */
+  /** Aborts any pending gate call. */
   close(): void {
     this.#upgrades?.close();
   }

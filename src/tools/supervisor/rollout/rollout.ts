@@ -61,62 +61,69 @@ export interface RolloutRecord {
 /** A member as an upgrade sees it. */
 export interface RolloutMember {
   readonly name: string;
-  /** The version that it runs, or starts. */
+  /** The version that the member is running or starting. */
   readonly version: string;
   readonly isReady: boolean;
-  /** Whether it is a job that has ended well. It counts as ready, but is not a canary, and does not stand in for others. */
+  /**
+   * Whether the member is a one-off job that exited successfully. It counts as ready, but not as a canary or towards a
+   * majority.
+   */
   readonly isFinished: boolean;
-  /** Whether it leads a group: leaders come last. */
+  /** Whether the member leads a group. Leaders are upgraded last. */
   readonly isLeader: boolean;
-  /** How often it has ended by itself in a row. */
+  /** The number of consecutive unplanned exits. */
   readonly ends: number;
-  /** Members of a group stand in for each other: a majority of them should stay ready. */
+  /** The member's replica group. A majority of each group should stay ready. */
   readonly group: string;
-  /** Whether nobody can change it now, because its machine is away. It is not waited for, and gets its version when it comes back. */
+  /**
+   * Whether the member's host is offline. The upgrade does not wait for it, and it gets its version when it returns.
+   */
   readonly isAway: boolean;
-  /** Whether it is left as it is. It still counts for the majority. */
+  /** Whether the rollout skips the member. It still counts towards the majority. */
   readonly stays?: boolean;
-  /** Whether it needs no majority, and counts for none. */
+  /** Whether the member is exempt from the majority rule, and does not count towards it. */
   readonly stateless?: boolean | undefined;
 }
 
-/** What an upgrade wants next: that a member runs a version. */
+/** An instruction to switch a member to a version. */
 export interface RolloutAction {
   readonly name: string;
   readonly version: string;
 }
 
-/** An upgrade without progress for so long is reported as stuck, in milliseconds: as in Kubernetes. */
+/**
+ * How long an upgrade may make no progress before it is reported as stuck, in milliseconds. The same as in Kubernetes.
+ */
 const STUCK_MS = 600_000;
 
-/** How `waitsFor` begins until the gate approves. Agents of all releases report this text. */
+/** The prefix of `waitsFor` while waiting for the gate. Agents of all releases report this exact text. */
 export const FOR_GATE = 'the gate, which';
 
-/** An end may have come from outside; two in a row come from the version. */
+/** One exit may have an external cause. Two in a row are blamed on the version. */
 const MAX_ENDS = 1;
 
 /**
- * Upgrades members step by step, and goes back by itself when the new version is bad. It is asked again and again what to do next, and goes
- * by what members run now: so it can go on from its record after any interruption.
+ * A rolling upgrade that rolls back automatically if the new version is bad. The caller polls `next`, which decides
+ * from the members' current versions, so it can resume from its record after any interruption.
  */
 export class Rollout {
   readonly #rules: Required<RolloutOptions>;
   readonly #hasGate: boolean;
   #record: RolloutRecord;
   #measures: readonly Measure[] = [];
-  /** Since when all upgraded members are ready and the gate says nothing else than good. */
+  /** Since when all upgraded members have been ready, with only `good` verdicts from the gate. */
   #wellSince: number | null = null;
   #unreadySince: number | null = null;
   #progressAt: number;
-  /** How long the pause of this step is, once it has begun. */
+  /** The observation period of the current step, once it has started. */
   #pauseMs = 0;
-  /** Whether the way back has waited for a member for longer than one may take. */
+  /** Whether the rollback has waited longer than `readyMs` for a member. */
   #isBlocked = false;
   #waitsFor: string | null = null;
   /** Why the gate failed last. */
   #gateFailure: string | undefined;
 
-  /** @param hasGate - whether {@link Rollout.measured} will be called */
+  /** @param hasGate - whether {@link Rollout.recordVerdict} will be called */
   constructor(record: RolloutRecord, rules: Required<RolloutOptions>, hasGate: boolean, now: number) {
     this.#record = record;
     this.#rules = rules;
@@ -128,23 +135,23 @@ export class Rollout {
     return this.#record;
   }
 
-  /** Whether it has come to one of its ends. */
+  /** Whether the rollout is in a final phase. */
   get isOver(): boolean {
     return this.#record.phase === 'done' || this.#record.phase === 'reverted';
   }
 
-  /** What it waits for, in words; `null` when it is over. */
+  /** Describes what the rollout is waiting for, or `null` if it is over. */
   get waitsFor(): string | null {
     return this.#waitsFor;
   }
 
-  /** Whether people should look at it: a step is ten minutes late, or the way back cannot go on. */
+  /** Whether an operator should step in: a step is ten minutes late, or the rollback cannot continue. */
   isStuckAt(now: number): boolean {
     return !this.isOver && (this.#isBlocked || now - this.#progressAt >= STUCK_MS + this.#pauseMs);
   }
 
   /**
-   * Takes what the gate says of the members that run the new version.
+   * Records the gate's verdict on the members that run the new version.
    *
    * @param failure - the reason of an `error`
    */
@@ -154,7 +161,7 @@ export class Rollout {
     if (measure !== 'good') this.#wellSince = null;
   }
 
-  /** Undoes it. */
+  /** Starts rolling back, unless the rollout is over or already rolling back. */
   goBack(reason: string, now: number): void {
     if (this.isOver || this.#record.phase === 'back') return;
     this.#record = { ...this.#record, phase: 'back', reason };
@@ -162,7 +169,7 @@ export class Rollout {
     this.#pauseMs = 0;
   }
 
-  /** What to do next, by how the members are now. Nothing: to wait. */
+  /** Returns the next actions, based on the members' states. An empty list means to wait. */
   next(members: readonly RolloutMember[], now: number): readonly RolloutAction[] {
     const upgraded = members.filter(({ version, isAway }) => version === this.#record.to && !isAway);
     if (this.#record.phase === 'forward') {
@@ -184,7 +191,7 @@ export class Rollout {
     return actions;
   }
 
-  /** Whether those that were changed last have had their time to get ready. */
+  /** Whether the most recently changed members have had `readyMs` to become ready. */
   #isLate(now: number): boolean {
     return now - this.#progressAt >= this.#rules.readyMs;
   }
@@ -216,13 +223,13 @@ export class Rollout {
       return [];
     }
     const chosen = this.#choose(members, left, now).slice(0, running.length === 0 ? 1 : undefined);
-    // Members that came after the beginning need a way back, too.
+    // Members that joined after the start also need a version to roll back to.
     for (const { name, version } of chosen.filter(({ name }) => !Object.hasOwn(from, name)))
       this.#record = { ...this.#record, from: { ...this.#record.from, [name]: version } };
     return chosen.map(({ name }) => ({ name, version: to }));
   }
 
-  /** Whether the members that are upgraded have run well for long enough. */
+  /** Whether the upgraded members have been healthy for long enough. */
   #isWell(upgraded: readonly RolloutMember[], isLast: boolean, now: number): boolean {
     const { canaryMs, settleMs, watchMs } = this.#rules;
     const unready = upgraded.find(({ isReady }) => !isReady);
@@ -247,13 +254,13 @@ export class Rollout {
     const left = members.filter(({ name, version }) => Object.hasOwn(from, name) && version !== from[name]);
     if (left.length > 0) return this.#choose(members, left, now).map(({ name }) => ({ name, version: from[name]! }));
     const unready = members.find(({ isReady, isAway }) => !isReady && !isAway);
-    // The old version may be broken, too: then the next upgrade must be able to begin.
+    // Do not wait forever: the old version may be broken too, and the next upgrade must be able to start.
     if (unready !== undefined && !this.#isLate(now)) this.#waits(`${unready.name} to be ready`);
     else this.#record = { ...this.#record, phase: 'reverted' };
     return [];
   }
 
-  /** The members of the next step: those that do not work come first, and leaders last, in a step without others. */
+  /** Chooses the members for the next step. Unready members go first, and leaders go last, in a separate step. */
   #choose(members: readonly RolloutMember[], left: readonly RolloutMember[], now: number): readonly RolloutMember[] {
     const most = howManyAtOnce(this.#rules.maxUnavailable, members.length);
     const rank = ({ isReady, isLeader }: RolloutMember): number => (!isReady ? 0 : isLeader ? 2 : 1);
@@ -274,9 +281,10 @@ export class Rollout {
   }
 
   /**
-   * The member that must be ready before this one may stop. All others should be ready; when one of them has had its time, a majority is enough.
+   * Returns the member that must become ready before `next` may stop. Normally all others must be ready, but after
+   * `readyMs` a majority is enough.
    *
-   * @param chosen - those that stop in the same step
+   * @param chosen - the members that stop in the same step
    */
   #inTheWayOf(
     next: RolloutMember,
@@ -309,7 +317,7 @@ export function moreMayFail(members: readonly Pick<RolloutMember, 'isReady'>[]):
   return members.length < 3 && ready === members.length ? 1 : Math.max(0, spare);
 }
 
-/** How many of so many members are upgraded at a time. A share is rounded down, as in Kubernetes. */
+/** Returns how many members are upgraded at a time. A percentage is rounded down, as in Kubernetes. */
 export function howManyAtOnce(most: Required<RolloutOptions>['maxUnavailable'], members: number): number {
   return typeof most === 'number' ? most : Math.max(1, Math.floor((Number.parseInt(most, 10) * members) / 100));
 }
@@ -344,10 +352,13 @@ export function checkRollout(options: RolloutOptions = {}): Required<RolloutOpti
  */
 export type Measure = 'good' | 'bad' | 'unknown' | 'error';
 
-/** How many failures of a gate in a row are taken for a failure of the version. */
+/** How many consecutive gate errors count as a bad version. */
 const TOO_MANY_ERRORS = 5;
 
-/** What follows from measures, in their order: go `on`, go `back`, or `wait` for the next one. */
+/**
+ * Decides from the gate's verdicts, oldest first, whether to continue (`on`), roll `back`, or `wait` for the next
+ * verdict.
+ */
 export function judge(measures: readonly Measure[]): 'on' | 'back' | 'wait' {
   const lastErrors = measures.length - 1 - measures.findLastIndex((measure) => measure !== 'error');
   if (measures.includes('bad') || lastErrors >= TOO_MANY_ERRORS) return 'back';

@@ -18,11 +18,13 @@ import {
  */
 export type Gate = (version: string, signal: AbortSignal) => Measure | Promise<Measure>;
 
-/** Which version each member should run, and the last upgrade. Stored as one value, so that both are always of the same moment. */
+/**
+ * Which version each member should run, and the last upgrade. Stored as one value, so that both are always consistent.
+ */
 export interface VersionRecord {
   readonly versions: Readonly<Record<string, string>>;
   readonly rollout: RolloutRecord | null;
-  /** The version of the last upgrade that is done: members that come later run it. */
+  /** The version of the last completed upgrade. Members that are added later run it. */
   readonly deployed?: string;
 }
 
@@ -34,7 +36,7 @@ export interface RolloutStatus extends RolloutRecord {
   readonly stuck: boolean;
 }
 
-/** How upgrades are made. */
+/** The validated settings for upgrades. */
 export interface UpgradeRules {
   readonly rollout: Required<RolloutOptions>;
   readonly gate: Gate | null;
@@ -47,10 +49,11 @@ const GATE_DEADLINE_MS = 30_000;
 const MAX_REASON = 500;
 
 /**
- * A record with an upgrade that begins.
+ * Returns the record with a new upgrade started.
  *
  * @param members - the version that each member should run now
- * @param isStuck - whether the last upgrade is: a way back that is stuck gives way, since only another version may help
+ * @param isStuck - whether the last upgrade is stuck; a stuck rollback can be replaced, since only another version may
+ *   help
  * @throws QuorateError with code `rollout-running`
  */
 export function withRollout(
@@ -63,7 +66,7 @@ export function withRollout(
   if (rollout?.phase === 'back' && isStuck)
     return { ...record, rollout: { to, from: { ...members, ...rollout.from }, phase: 'forward', reason: null } };
   if (rollout !== null && isUnderWay(rollout)) {
-    if (rollout.to === to && rollout.phase === 'forward') return record; // it was asked for twice
+    if (rollout.to === to && rollout.phase === 'forward') return record; // a duplicate request
     const message = `the upgrade to ${rollout.to} is still running; wait until it ends, or abort it first`;
     throw new QuorateError('rollout-running', message);
   }
@@ -84,13 +87,13 @@ export function withoutWatch(
   return completed(record, rollout);
 }
 
-/** Also gives the version to members that were taken off the list: they may come again. */
+/** Marks an upgrade as done. Also updates members that were removed from the list, since they may return. */
 function completed(record: VersionRecord, rollout: RolloutRecord): VersionRecord {
   const versions = Object.fromEntries(Object.keys(record.versions).map((name) => [name, rollout.to]));
   return { ...record, versions, rollout: { ...rollout, phase: 'done' }, deployed: rollout.to };
 }
 
-/** A record whose upgrade goes back. @throws QuorateError with code `no-rollout` */
+/** Returns the record with its upgrade set to roll back. @throws QuorateError with code `no-rollout` */
 export function withAbort<Kept extends VersionRecord>(record: Kept): Kept {
   const { rollout } = record;
   if (rollout === null || !isUnderWay(rollout))
@@ -99,12 +102,12 @@ export function withAbort<Kept extends VersionRecord>(record: Kept): Kept {
   return { ...record, rollout: { ...rollout, phase: 'back', reason: 'an operator aborted it' } };
 }
 
-/** Whether it has begun, and has not come to one of its ends. */
+/** Whether a rollout is moving forward or rolling back. */
 export function isUnderWay(rollout: RolloutRecord | null | undefined): boolean {
   return rollout?.phase === 'forward' || rollout?.phase === 'back';
 }
 
-/** Carries out the upgrade of a {@link VersionRecord}. Whoever owns it stores each new record before members follow it. */
+/** Drives the upgrade in a {@link VersionRecord}. The caller must persist each new record before members act on it. */
 export class Upgrades {
   readonly #rules: UpgradeRules;
   readonly #clock: Clock;
@@ -116,8 +119,8 @@ export class Upgrades {
   #askAt = 0;
 
   /**
-   * @param report - gets the failures of the gate
-   * @param subject - what these call that which is rolled out
+   * @param report - receives gate failures
+   * @param subject - the noun that error messages use for the rollout's target
    */
   constructor(record: VersionRecord, rules: UpgradeRules, clock: Clock, report: Report, subject = 'version') {
     this.#subject = subject;
@@ -129,7 +132,9 @@ export class Upgrades {
     this.#rollout = rollout && new Rollout(rollout, rules.rollout, rules.gate !== null, clock.now());
   }
 
-  /** Goes on, by how members are now. Returns the record that is right from now on: the same as before if nothing changes. */
+  /**
+   * Advances the upgrade, based on the members' states. Returns the new record, or the same object if nothing changed.
+   */
   next(members: readonly RolloutMember[]): VersionRecord {
     const rollout = this.#rollout;
     if (rollout === null || rollout.isOver) return this.#record;
@@ -143,12 +148,12 @@ export class Upgrades {
     return this.#record;
   }
 
-  /** What {@link Upgrades.next} has returned last. */
+  /** The record that {@link Upgrades.next} last returned. */
   get record(): VersionRecord {
     return this.#record;
   }
 
-  /** Whether a record that was stored or read says the same as its own. */
+  /** Whether another record has the same versions and rollout as the current record. */
   goesBy({ versions, rollout }: VersionRecord): boolean {
     return JSON.stringify([versions, rollout]) === JSON.stringify([this.#record.versions, this.#record.rollout]);
   }
@@ -158,12 +163,12 @@ export class Upgrades {
     return rollout && { ...rollout.record, waitsFor: rollout.waitsFor, stuck: rollout.isStuckAt(this.#clock.now()) };
   }
 
-  /** Ends a question to the gate. */
+  /** Aborts any pending gate call. */
   close(): void {
     this.#closed.abort();
   }
 
-  /** Asks the gate when it is time, as soon as a member runs the new version. */
+  /** Calls the gate if a call is due and a ready member runs the new version. */
   #ask(rollout: Rollout, members: readonly RolloutMember[]): void {
     const { gate, gateMs } = this.#rules;
     const { phase, to } = rollout.record;
@@ -173,7 +178,7 @@ export class Upgrades {
     this.#askAt = Infinity;
     const askedOf = upgraded.every(({ isReady }) => isReady) ? this.#record : null;
     void this.#measure(gate, to).then(([measure, failure]) => {
-      // `good` says nothing of members that got ready after the question.
+      // A `good` verdict does not cover members that became ready after the gate was called.
       rollout.measured(measure === 'good' && askedOf !== this.#record ? 'unknown' : measure, failure);
       this.#askAt = this.#clock.now() + gateMs;
     });

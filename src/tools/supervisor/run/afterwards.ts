@@ -1,17 +1,18 @@
 import { spawn } from 'node:child_process';
 
-/** A script that waits for its turn. */
+/** A shell script that is waiting to run. */
 export interface Afterwards {
-  /** Runs it now. This process does not end before the script has. */
+  /** Runs the script now. This process stays alive until the script has finished. */
   run(): void;
-  /** Makes sure that it never runs. */
+  /** Prevents the script from ever running. */
   cancel(): void;
 }
 
 /**
- * Prepares a script of the shell that runs at the latest when this process ends, even by SIGKILL: it waits for the end of a pipe.
+ * Starts a shell that runs a script when this process exits, even from SIGKILL, or earlier on request. The shell waits
+ * for a pipe to close.
  *
- * @param args - its `$1` and following
+ * @param args - the script's positional parameters
  */
 export function afterwards(script: string, args: readonly string[]): Afterwards {
   const child = spawn('/bin/sh', ['-c', `read -r _; ${script}`, 'quorate', ...args], {
@@ -19,7 +20,8 @@ export function afterwards(script: string, args: readonly string[]): Afterwards 
     detached: true,
     stdio: ['pipe', 'ignore', 'ignore'],
   });
-  // Without a process or a file to spare there is no script, and no pipe. What it guards goes on all the same.
+  // Spawning fails if the system is out of processes or file descriptors. The caller then continues without the hook or
+  // its pipe.
   child.on('error', () => {});
   return {
     run: () => void (child.stdin as typeof child.stdin | undefined)?.destroy(),

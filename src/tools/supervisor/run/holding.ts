@@ -7,10 +7,10 @@ import { parseStat, readOrNothing, type ProcessFacts } from './processes.js';
 const MAX_WAIT_MS = 50;
 
 /**
- * Runs an action while processes stand still by SIGSTOP. They go on after it, also when this process is killed during it. Those that an
- * operator or a debugger has stopped stay so.
+ * Runs an action while processes are suspended with SIGSTOP. They resume afterwards, even if this process is killed
+ * meanwhile. Processes that an operator or a debugger has stopped stay stopped.
  *
- * @param group - their process group, which also has the children that they start meanwhile
+ * @param group - their process group, which also covers any children that they start meanwhile
  */
 export function whileHolding(processes: readonly ProcessFacts[], group: number, action: () => void): void {
   const moving = processes.filter(({ state }) => !isStopped(state));
@@ -39,7 +39,7 @@ function mayWrite(pid: number): boolean {
       ['R', 'D'].includes(parseStat(readOrNothing(`/proc/${pid}/task/${thread}/stat`))?.state ?? ''),
     );
   } catch {
-    return false; // it has ended
+    return false; // the process has exited
   }
 }
 

@@ -4,7 +4,7 @@ import { delimiter, join, resolve } from 'node:path';
 import { QuorateError } from '../../../base/core/errors.js';
 import { isArgumentOfAny, parseStat, readOrNothing, type ProcessId } from './processes.js';
 
-/** What a process needs to start. */
+/** The parameters for starting a process. */
 export interface Launch {
   /** The folder of the run. */
   readonly directory: string;
@@ -13,21 +13,21 @@ export interface Launch {
   readonly env: NodeJS.ProcessEnv;
 }
 
-/** The exit code of a launcher that could not write who it is. A program may end with it, too. */
+/** The launcher's exit code if it cannot write the claim file. A program may also exit with this code. */
 export const NOT_CLAIMED = 125;
 
 /**
- * Writes who it is to a file that must not exist yet, and becomes the program. An agent that wants to be sure that a run never starts creates
- * the file itself: only one of both can.
+ * A shell script that writes its process identity to a new claim file, then execs the program. An agent can prevent a
+ * run from ever starting by creating that file first: only one of them succeeds.
  */
 const LAUNCHER =
   'read -r quorate_boot </proc/sys/kernel/random/boot_id; read -r quorate_stat </proc/$$/stat; ' +
   `set -C; echo "$quorate_boot $quorate_stat" >"$0" || exit ${NOT_CLAIMED}; set +C; exec "$@"`;
 
-/** The file of a run that says which process it is. */
+/** The claim file, which identifies a run's process. */
 const CLAIM = 'process';
 
-/** The file that takes what a run writes to its standard output and error. */
+/** The file that receives a run's standard output and standard error. */
 export const OUTPUT = 'output';
 
 /**
@@ -51,7 +51,7 @@ export function launch({ directory, command, cwd, env }: Launch): ChildProcess {
   }
 }
 
-/** Where a program is, found as a shell does it. @throws QuorateError with code `cannot-start` */
+/** Resolves a program's path as a shell would. @throws QuorateError with code `cannot-start` */
 export function findProgram(name: string, cwd: string, path = '/usr/bin:/bin'): string {
   if (!isDirectory(cwd)) throw cannotStart(name, `its directory ${cwd} does not exist (ENOENT)`);
   const places = name.includes('/') ? [''] : path.split(delimiter);
@@ -66,7 +66,7 @@ export function findProgram(name: string, cwd: string, path = '/usr/bin:/bin'): 
       denied ||= (error as NodeJS.ErrnoException).code === 'EACCES';
     }
   }
-  // A whole command line in the place of the name may have a secret.
+  // The name looks like a whole command line, which may contain a secret, so do not repeat it.
   if (!denied && /[\s=]/.test(name))
     throw cannotStart(
       name,
@@ -87,7 +87,8 @@ function cannotStart(name: string, reason: string): QuorateError {
 }
 
 /**
- * Which process a run is. `null`: it has none, and never will. `'undecided'`: it starts at this moment, so ask again.
+ * Returns a run's process, or claims the run so that it can never start, and returns `null`. `'undecided'` means that
+ * it is starting right now, so try again.
  */
 export function claimOf(directory: string): ProcessId | null | 'undecided' {
   const path = join(directory, CLAIM);
@@ -97,12 +98,13 @@ export function claimOf(directory: string): ProcessId | null | 'undecided' {
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw error;
   }
-  // Between the two it may write it; and nobody writes it when no launcher runs.
+  // An empty file is still being written only if its launcher is running. Otherwise read it again, since the launcher
+  // may just have finished.
   if (readFileSync(path, 'utf8') === '' && isArgumentOfAny(path)) return 'undecided';
   return startedAs(directory);
 }
 
-/** Which process has made the file of a run; `null` as long as none has. */
+/** Returns the process in a run's claim file, or `null` if none has been written. */
 export function startedAs(directory: string): ProcessId | null {
   const text = readOrNothing(join(directory, CLAIM));
   const space = text.indexOf(' ');
@@ -113,12 +115,13 @@ export function startedAs(directory: string): ProcessId | null {
 const ENV = '/usr/bin/env';
 const SHELL_NAME = /^[a-z_]\w*$/i;
 
-/** Whether `env` knows `-S`, as that of GNU does. */
+/** Whether `env` supports `-S`, as GNU `env` does. */
 let canSplit: boolean | undefined;
 
 /**
- * What a shell must run so that a program gets all its variables. Some shells, such as dash, drop those with names like `db.url`. They pass the
- * shell under other names, and `env` gives them their own again. Values stay out of the arguments, which all users can read.
+ * Wraps a program so that all its environment variables survive the shell. Some shells, such as dash, drop names like
+ * `db.url`, so those are passed under temporary names, which `env` maps back. Values never appear in arguments, which
+ * all users can read.
  */
 function throughShell(
   program: string,
@@ -133,7 +136,7 @@ function throughShell(
     '--',
     ...names.map((name, i) => `'${name.replace(/['\\]/g, '\\$&')}'=\${${carrier(i)}}`),
   ];
-  // `env` would take a path with = for one more variable.
+  // `env` would treat a path that contains `=` as another variable.
   const start = program.includes('=') ? ['/usr/bin/nice', '-n', '0', program] : [program];
   return {
     command: [ENV, '-S', words.join(' '), ...start],

@@ -1,19 +1,21 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { unlessThrown } from '../../../base/core/returned.js';
 
-/** Names one process for ever: pids are used again, and start times are counted from the start of the machine. */
+/**
+ * Identifies a process uniquely. A pid is not enough because pids are reused, and start times are relative to a boot.
+ */
 export interface ProcessId {
   readonly pid: number;
-  /** When it started, in ticks since the machine did. */
+  /** The start time, in clock ticks since boot. */
   readonly startTicks: string;
-  /** Which start of the machine. */
+  /** The machine's boot id. */
   readonly boot: string;
 }
 
-/** What Linux says of a process. */
+/** The fields of `/proc/PID/stat` that the agent uses. */
 export interface ProcessFacts {
   readonly pid: number;
-  /** `Z` for one that has ended, and that its parent has not asked about. */
+  /** The state letter, such as `Z` for a zombie. */
   readonly state: string;
   readonly group: number;
   readonly startTicks: string;
@@ -21,23 +23,22 @@ export interface ProcessFacts {
 
 const BOOT_ID = '/proc/sys/kernel/random/boot_id';
 
-/** Which start of the machine this is. */
 function bootId(): string {
   return readFileSync(BOOT_ID, 'utf8').trim();
 }
 
-/** The id of a process that runs. */
+/** Returns the unique id of a process, or `null` if it does not exist. */
 export function processIdOf(pid: number): ProcessId | null {
   const facts = readProcess(pid);
   return facts && { pid, startTicks: facts.startTicks, boot: bootId() };
 }
 
-/** What is known of a process; `null` when there is none. */
+/** Reads a process's status, or returns `null` if it does not exist. */
 export function readProcess(pid: number): ProcessFacts | null {
   return parseStat(readOrNothing(`/proc/${pid}/stat`));
 }
 
-/** Reads a line of `/proc/PID/stat`: the name of the program stands in parentheses, and may contain some itself. */
+/** Parses `/proc/PID/stat`. The program name is in parentheses, and may itself contain parentheses. */
 export function parseStat(text: string): ProcessFacts | null {
   const pid = Number.parseInt(text, 10);
   const fields = text.slice(text.lastIndexOf(')') + 2).split(' ');
@@ -47,7 +48,7 @@ export function parseStat(text: string): ProcessFacts | null {
   return { pid, state, group: Number(group), startTicks };
 }
 
-/** Whether this very process still runs. One that has ended and waits for its parent does not. */
+/** Whether this exact process is still running. A zombie does not count. */
 export function isAlive({ pid, startTicks, boot }: ProcessId): boolean {
   const facts = readProcess(pid);
   return facts !== null && facts.startTicks === startTicks && isRunning(facts) && boot === bootId();
@@ -57,7 +58,7 @@ function isRunning({ state }: ProcessFacts): boolean {
   return state !== 'Z' && state !== 'X';
 }
 
-/** All processes that run. Costs some milliseconds on a busy machine. */
+/** Lists all running processes. Takes a few milliseconds on a busy machine. */
 function listProcesses(): readonly ProcessFacts[] {
   return pids()
     .map(readProcess)
@@ -70,26 +71,27 @@ function pids(): readonly number[] {
     .filter((pid) => pid > 0);
 }
 
-/** Whether a process was started with this in its environment, by itself or by those that started it. */
+/** Whether a process's initial environment contains the given `NAME=value`. */
 function hasInEnvironment(pid: number, assignment: string): boolean {
   return `\0${readOrNothing(`/proc/${pid}/environ`)}`.includes(`\0${assignment}\0`);
 }
 
-/** Whether a process has this among its arguments. */
+/** Whether any process has the given command-line argument. */
 export function isArgumentOfAny(argument: string): boolean {
   return pids().some((pid) => `\0${readOrNothing(`/proc/${pid}/cmdline`)}`.includes(`\0${argument}\0`));
 }
 
-/** The text of a file; nothing if it cannot be read. */
+/** Reads a file, or returns `''` if it cannot be read. */
 export function readOrNothing(path: string): string {
   // It throws if the process has ended, or belongs to another user.
   return unlessThrown(() => readFileSync(path, 'utf8')) ?? '';
 }
 
 /**
- * What runs of a process and all that it has started: its group, and whatever left the group but kept the mark in its environment.
+ * Returns the running processes of a run: the leader's process group, plus any process that left the group but has
+ * `mark` in its environment.
  *
- * A group is known to be the right one by its leader, or by a member with the mark: the number of a group is not used again while it has
+ * The group is verified by its leader or by a marked member, since a group id is not reused while the group has
  * members.
  */
 export function remainsOf(leader: ProcessId, mark: string): readonly ProcessFacts[] {
@@ -102,7 +104,7 @@ export function remainsOf(leader: ProcessId, mark: string): readonly ProcessFact
   return all.filter((facts) => isIn.has(facts) || (isSameGroup && facts.group === leader.pid));
 }
 
-/** Sends a signal to processes, each of which is looked at once more before. */
+/** Sends a signal to processes, after rechecking that each pid has not been reused. */
 export function signalAll(processes: readonly ProcessFacts[], signal: NodeJS.Signals): void {
   for (const { pid, startTicks } of processes) {
     if (readProcess(pid)?.startTicks !== startTicks) continue;

@@ -14,7 +14,7 @@ import {
 import { join } from 'node:path';
 import { OUTPUT } from './launch.js';
 
-/** The folders of one program's runs, each named by a number and its start. */
+/** The folders of one program's runs, each named by a sequence number and the start time. */
 export class RunFolders {
   readonly directory: string;
 
@@ -23,13 +23,13 @@ export class RunFolders {
     mkdirSync(directory, { recursive: true, mode: 0o750 });
   }
 
-  /** All of them, the last one first. */
+  /** Lists the run folders, newest first. */
   list(): readonly string[] {
     const names = (existsSync(this.directory) ? readdirSync(this.directory) : []).filter((name) => /^\d+-/.test(name));
     return names.sort((a, b) => numberOf(b) - numberOf(a)).map((name) => join(this.directory, name));
   }
 
-  /** Makes one more, and removes old ones. */
+  /** Creates the next run folder, and removes the oldest beyond `keep`. */
   add(wallMs: number, keep: number): string {
     const runs = this.list();
     const last = runs[0] === undefined ? 0 : numberOf(runs[0].slice(this.directory.length + 1));
@@ -45,10 +45,11 @@ function numberOf(name: string): number {
 }
 
 /**
- * Keeps the output of a run below twice this size. When it is too long it becomes `output.old`, and the program goes on at the beginning of its
- * file. It cannot be told to open another file, so its output is copied; it stands still only while the last part is, and the file is emptied.
+ * Rotates a run's output to `output.old` when it exceeds `maxBytes`, so that at most about twice that is kept. The
+ * program cannot reopen the file, so this copies and truncates it. The program is suspended only while the last part is
+ * copied and the file is truncated.
  *
- * @param hold - runs an action while the program does not write
+ * @param suspend - runs an action while the program cannot write
  */
 export function limitOutput(run: string, maxBytes: number, hold: (action: () => void) => void): void {
   const output = join(run, OUTPUT);
@@ -60,7 +61,7 @@ export function limitOutput(run: string, maxBytes: number, hold: (action: () => 
       copy();
       return true;
     } catch {
-      rmSync(old, { force: true }); // the disk is full: what is new is worth more
+      rmSync(old, { force: true }); // the disk is full: prefer new output over old
       return false;
     }
   };
@@ -71,12 +72,12 @@ export function limitOutput(run: string, maxBytes: number, hold: (action: () => 
   });
 }
 
-/** Appends to a copy what the file has got since. */
+/** Appends to a copy the bytes that were written to the original since it was copied. */
 function copyRest(from: string, to: string): void {
   const file = openSync(from, 'r');
   try {
     const bytes = Buffer.allocUnsafe(1 << 20);
-    // The end is fixed, in case a writer could not be held.
+    // Fix the end offset up front, in case a writer could not be suspended.
     for (let [at, end] = [statSync(to).size, statSync(from).size]; at < end;) {
       const length = readSync(file, bytes, 0, bytes.length, at);
       if (length === 0) return;

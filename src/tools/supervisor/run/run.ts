@@ -8,19 +8,19 @@ import { whileHolding } from './holding.js';
 import { claimOf, launch, NOT_CLAIMED, startedAs, type Launch } from './launch.js';
 import { isAlive, remainsOf, signalAll, type ProcessId } from './processes.js';
 
-/** The variable that names the folder of a run: all that it starts inherits it. */
+/** The environment variable that names a run's folder. All descendants of the run inherit it. */
 const RUN_VARIABLE = 'QUORATE_RUN';
 
-/** How often to look at processes that do not tell when they end, in milliseconds: first and at most. */
+/** The first and the maximum interval for polling processes that send no exit event, in milliseconds. */
 const FIRST_LOOK_MS = 5;
 const LOOK_MS = 100;
 
 const UNKNOWN: Exit = { code: null, signal: null };
 
-/** A program that runs, from its start until nothing is left of it. */
+/** One execution of a program, from its start until all its processes have exited. */
 export class Run {
   readonly directory: string;
-  /** How long it has to end after SIGTERM, in milliseconds. */
+  /** The grace period after SIGTERM, in milliseconds. */
   stopMs: number;
   readonly #clock: Clock;
   #wasStopped = false;
@@ -35,7 +35,7 @@ export class Run {
     this.stopMs = stopMs;
   }
 
-  /** Starts one. Whatever keeps it from starting is told by {@link Run.ended}. */
+  /** Starts a run. Failures after the spawn call are reported by {@link Run.ended}. */
   static start(given: Launch, clock: Clock, stopMs: number): Run {
     const env = { ...given.env, [RUN_VARIABLE]: given.directory };
     const run = new Run(given.directory, clock, stopMs);
@@ -44,7 +44,10 @@ export class Run {
     return run;
   }
 
-  /** Takes over what an agent before has started. `ended`: nothing is left of it. `none`: it was never started, and never will be. */
+  /**
+   * Adopts a run that a previous agent started. `ended`: none of its processes remain. `none`: it never started, and
+   * never will.
+   */
   static async adopt(directory: string, clock: Clock, stopMs: number): Promise<Run | 'ended' | 'none'> {
     let id = claimOf(directory);
     for (; id === 'undecided'; id = claimOf(directory)) await pause(clock, FIRST_LOOK_MS);
@@ -59,7 +62,7 @@ export class Run {
     return (this.#id ??= startedAs(this.directory));
   }
 
-  /** Waits until the process has ended, and ends all that it has left behind. To be called once. */
+  /** Waits for the main process to exit, then stops its remaining descendants. Call it only once. */
   async ended(): Promise<Exit> {
     const exit = await (this.#child === null ? this.#untilGone() : exitOf(this.#child));
     if (this.id !== null) await this.#clean();
@@ -68,18 +71,18 @@ export class Run {
     return exit;
   }
 
-  /** Whether it was asked to end. */
+  /** Whether `stop` was called. */
   get wasStopped(): boolean {
     return this.#wasStopped;
   }
 
-  /** Asks it to end, and kills what has not ended in time. */
+  /** Sends SIGTERM, then SIGKILL to any process that outlasts `stopMs`. */
   stop(): void {
     this.#wasStopped = true;
     void this.#clean();
   }
 
-  /** Runs a short action while all its processes stand still. */
+  /** Runs a short action while all of the run's processes are suspended. */
   hold(action: () => void): void {
     whileHolding(this.#remains(), this.id?.pid ?? 0, action);
   }
@@ -93,7 +96,7 @@ export class Run {
     return this.id === null ? [] : remainsOf(this.id, `${RUN_VARIABLE}=${this.directory}`);
   }
 
-  /** Ends the process and all that it has started: first by asking, then by force. */
+  /** Stops the process and its descendants, first with SIGTERM and then with SIGKILL. */
   #clean(): Promise<void> {
     if (this.#killAt === Infinity) this.#killAt = this.#clock.now() + this.stopMs;
     return (this.#cleaning ??= this.#endAll());
@@ -113,7 +116,7 @@ export class Run {
     }
   }
 
-  /** Whether the process has not yet said who it is. */
+  /** Whether the launcher is running but has not yet written its claim file. */
   get #isStarting(): boolean {
     const child = this.#child;
     return this.id === null && child?.pid !== undefined && child.exitCode === null && child.signalCode === null;
@@ -125,6 +128,6 @@ async function exitOf(child: ChildProcess): Promise<Exit> {
     const [code, signal] = (await once(child, 'exit')) as [number | null, string | null];
     return { code, signal };
   } catch (error) {
-    return { ...UNKNOWN, error: reasonOf(error) }; // the machine has no process or no file left for it
+    return { ...UNKNOWN, error: reasonOf(error) }; // the system is out of processes or file descriptors
   }
 }
