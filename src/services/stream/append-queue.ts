@@ -5,20 +5,21 @@ import { MAX_RECORDS, type NewRecord } from './engine.js';
 /** A call of `append` in an {@link AppendQueue}. */
 export interface Queued {
   readonly records: readonly NewRecord[];
-  /** How much of a request it takes, of `MAX_RECORDS`. */
+  /** The call's share of a request, where a full request weighs `MAX_RECORDS`. */
   readonly weight: number;
-  /** As in `Append`. */
+  /** Whether later calls for other partitions may overtake this call. See `Append`. */
   readonly mayBePassed?: boolean | undefined;
-  /** It is `held` while it waits for a transaction that has its key. Only the queue changes the state. */
+  /** `held` means that the call waits for a transaction that has locked its key. Only the queue changes the state. */
   state: 'ready' | 'sent' | 'held' | 'done';
 }
 
-/** After this time without an answer, a call that may be passed holds up only its own partitions. */
+/** After this long without a response, a call with `mayBePassed` blocks only its own partitions. */
 export const SLOW_MS = 1000;
 
 /**
- * Joins calls into requests, and sends one request after another. A held call steps aside alone. The calls of a slow
- * request step aside with all later calls for their partitions. One that may not be passed holds up all later calls.
+ * Batches calls into requests, and sends one request at a time. A held call is parked without blocking other calls. The
+ * calls of a slow request are parked together with all later calls for their partitions. A slow call without
+ * `mayBePassed` blocks all later calls.
  */
 export class AppendQueue<Call extends Queued> {
   readonly #clock: Clock;
@@ -26,12 +27,12 @@ export class AppendQueue<Call extends Queued> {
   readonly #partitionOf: (record: NewRecord) => number;
   #waiting: Call[] = [];
   readonly #aside = new Set<Call>();
-  /** The partitions that the calls aside block. */
+  /** The partitions that are blocked by parked calls. */
   readonly #blocked = new Set<number>();
   #isAllBlocked = false;
   #isRunning = false;
 
-  /** @param send - moves each call on from `sent`, and never rejects */
+  /** @param send - must move each call out of the state `sent`, and must never reject */
   constructor(
     clock: Clock,
     send: (calls: readonly Call[]) => Promise<void>,
@@ -52,7 +53,7 @@ export class AppendQueue<Call extends Queued> {
     if (this.#aside.has(call)) this.requeue();
   }
 
-  /** Puts these calls and those aside back at the front, so that the next request looks at them again. */
+  /** Moves `calls` and the parked calls to the front of the queue, so that the next request reconsiders them. */
   requeue(calls: readonly Call[] = []): void {
     this.#waiting = [...calls, ...this.#aside, ...this.#waiting];
     this.#aside.clear();
@@ -74,7 +75,7 @@ export class AppendQueue<Call extends Queued> {
     this.#isRunning = false;
   }
 
-  /** The calls of the next request. The first one may have any weight. */
+  /** Dequeues the calls for the next request. The first call is exempt from the weight limit. */
   #take(): Call[] {
     const calls: Call[] = [];
     let weight = 0;

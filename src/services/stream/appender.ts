@@ -32,13 +32,13 @@ export interface AppendResult<Known = Position> {
   readonly added: number;
 }
 
-/** The records of one caller. */
+/** The arguments of one `append` call. */
 export interface Request {
   readonly records: readonly NewRecord[];
   readonly expected: number | null;
-  /** As in {@link Append}. */
+  /** Whether later calls for other partitions may overtake this call. See {@link Append}. */
   readonly mayBePassed?: boolean | undefined;
-  /** Rejects if they must not be appended. Until then they keep their place in the order. */
+  /** Rejects if the records fail validation. The call keeps its position in the queue while this is pending. */
   readonly checked?: Promise<unknown> | undefined;
   readonly signal?: AbortSignal | undefined;
 }
@@ -47,14 +47,14 @@ interface Waiting extends Request, Queued {
   readonly bytes: number;
   readonly since: number;
   readonly result: Deferred<AppendResult>;
-  /** What the caller awaits: the result, unless its signal aborts first. */
+  /** The promise that the caller awaits: `result`, raced against the caller's signal. */
   readonly awaited: Promise<AppendResult>;
-  /** Whether it was sent before, so that a part of it may be written. */
+  /** Whether the call was sent before, in which case some of its records may already be written. */
   wasSent: boolean;
   heldSince: number | undefined;
 }
 
-/** A call in one attempt. */
+/** A call, split into per-partition appends for one attempt. */
 interface Divided {
   readonly call: Waiting;
   readonly appends: readonly Append[];
@@ -65,28 +65,28 @@ interface Divided {
 const HELD_MS = 1000;
 
 /**
- * The links whose user has given ids to events in a transaction. After a rollback, such an id may come back with another
- * event.
+ * The links on which the user has appended events with custom ids in a transaction. After a rollback, such an id may be
+ * reused for a different event.
  */
 export const mayReuseIds = /* @__PURE__ */ new WeakSet<StreamLink>();
 
-/** How large the records of one stream that wait in a process may be together. */
+/** The maximum total size of a stream's unsent records in one process. */
 const MAX_WAITING_MIB = 64;
 
-/** About what a call that waits takes beside its records. */
+/** The approximate memory overhead of a pending call, excluding its records. */
 const CALL_BYTES = 1024;
 
-/** Sends the records of all callers in the order of their calls, many in one request. */
+/** Sends the records of all callers in call order, batching many calls into one request. */
 export class Appender {
   readonly log: Log;
   readonly #queue: AppendQueue<Waiting>;
   readonly #unsent: Set<Promise<unknown>>;
   readonly #buffer = new SendBuffer('records', MAX_WAITING_MIB);
   readonly #requestBytes: number;
-  /** The stream as the last request found it. Before that, all calls count as one partition. */
+  /** The stream's metadata as of the last request. Until it is known, all calls are treated as one partition. */
   #info: StreamInfo | undefined;
 
-  /** @param unsent - has each append until its answer, so that `close` can wait */
+  /** @param unsent - tracks each append until it settles, so that `close` can wait for it */
   constructor(log: Log, unsent: Set<Promise<unknown>>) {
     this.log = log;
     this.#unsent = unsent;
@@ -95,7 +95,7 @@ export class Appender {
     this.#queue = new AppendQueue(log.link.clock, (calls) => this.#send(calls), partitionOf);
   }
 
-  /** @throws OverloadedError, TimeoutError, ClosedError; the reason of the signal; what refuses it */
+  /** @throws OverloadedError, TimeoutError, ClosedError; the signal's abort reason; the engine's refusal */
   append(request: Request): Promise<AppendResult> {
     const { records, expected, checked, signal } = request;
     const bytes = checkSize(request);
@@ -124,7 +124,7 @@ export class Appender {
     return awaited;
   }
 
-  /** Appends as a part of the user's transaction: at once, and only once. */
+  /** Appends inside the user's transaction, without queueing or retries. */
   async appendIn(query: DriverQuery, request: Request): Promise<AppendResult<null>> {
     const { log } = this;
     const { engine, closed } = log.link;
@@ -147,10 +147,10 @@ export class Appender {
     if (calls.length === 0) return;
     const unanswered = new Set(calls);
     const start = link.clock.now();
-    // The time limit counts from the newest call, so that those behind an outage do not wait for it in turn.
+    // The timeout runs from the newest call, so that batches queued during an outage do not each wait a full timeout.
     const leftMs = Math.max(1, link.timeoutMs - (start - Math.max(...calls.map(({ since }) => since))));
     const attempt = async (signal: AbortSignal): Promise<void> => {
-      // A refused call must not create the stream without versions.
+      // A call that will be refused must not create an unversioned stream as a side effect.
       if (
         this.#info === undefined &&
         calls.every(({ expected }) => expected !== null) &&
@@ -229,7 +229,9 @@ export class Appender {
     }
   }
 
-  /** Sends a call again if a transaction held its key, and ends in time. Otherwise the call fails. */
+  /**
+   * Resends a call whose key was locked by a transaction, if that transaction ends in time. Otherwise fails the call.
+   */
   async #afterRefusal(call: Waiting, answer: Appended, refusal: unknown): Promise<void> {
     const { clock } = this.log.link;
     const untilFree = 'refused' in answer ? answer.untilFree : undefined;
@@ -258,7 +260,10 @@ export class Appender {
     return info.partitions === 1 ? 0 : this.log.partitionOf(info, key ?? id, headers);
   }
 
-  /** One append for each partition, or more where one would be too large. That of the last record comes last. */
+  /**
+   * Splits a call into one append per partition, or several if one would be too large. The append that contains the
+   * last record comes last.
+   */
   #divide(info: StreamInfo, { records, expected, mayBePassed }: Request): Append[] {
     if (expected !== null) requireVersioned(info, 'expected');
     if (info.versioned && records.some(({ key }) => key === null))
@@ -282,14 +287,20 @@ export class Appender {
   }
 }
 
-/** The calls of each partition. All stay together if one may not be passed. The others have one append each. */
+/**
+ * Groups calls by partition, provided that all have `mayBePassed` and therefore a single append. Otherwise returns one
+ * group.
+ */
 function byPartition(all: readonly Divided[]): (readonly Divided[])[] {
   if (all.some(({ call }) => call.mayBePassed !== true)) return [all];
   const partitions = new Set(all.map(({ appends }) => appends[0]!.partition));
   return Array.from(partitions, (partition) => all.filter(({ appends }) => appends[0]!.partition === partition));
 }
 
-/** @returns its bytes @throws QuorateError with code `too-large` */
+/**
+ * @returns the size of the request in bytes
+ * @throws QuorateError with code `too-large`
+ */
 function checkSize({ records, expected }: Request): number {
   const bytes = records.reduce((sum, record) => sum + recordBytes(record), 0);
   const maxBytes = expected === null ? MAX_CALL_BYTES : MAX_APPEND_BYTES;
@@ -301,7 +312,7 @@ function checkSize({ records, expected }: Request): number {
   );
 }
 
-/** @throws what refused a part of it */
+/** @throws the error of the first append that was refused */
 function resultOf(info: StreamInfo, appends: readonly Append[], answers: readonly Appended[]): AppendResult {
   const offsets = new Map<number, number>();
   let added = 0;

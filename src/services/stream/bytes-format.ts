@@ -34,7 +34,7 @@ export const BYTES_FORMAT: Format = {
   },
 };
 
-/** Some engines take an empty key for none. */
+/** Never returns an empty string, because some engines treat an empty key as no key. */
 function keyOf(key: string): string {
   return Bytes.shortKey(Bytes.unescapeValue(checkText('key', key))) || 'base64:';
 }

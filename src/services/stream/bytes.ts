@@ -1,4 +1,4 @@
-/** How the strings of a `NewRecord` carry any bytes. See decision 38. */
+/** Encodes arbitrary bytes in the string fields of a `NewRecord`. See decision 38. */
 import { fromBase64, toBase64 } from '../../base/core/binary-text.js';
 import { equalBytes } from '../../base/core/bytes.js';
 import { unlessThrown } from '../../base/core/returned.js';
@@ -6,7 +6,7 @@ import { byteLength, createDecoder, encoder } from '../../base/core/utf8.js';
 import { hashKey128 } from '../../base/hashing/key.js';
 import type { NewRecord } from './engine.js';
 
-/** Bytes, or a text that stands for its UTF-8. */
+/** Bytes, or a string that represents its UTF-8 encoding. */
 export type Value = string | Uint8Array;
 
 type Headers = NewRecord['headers'];
@@ -29,13 +29,16 @@ export function plainText(value: Value): string | undefined {
   return isWhole && !text.includes('\0') ? text : undefined;
 }
 
-/** Escapes a key, or the values of a header. One plain text stays as it is; all else is `base64:` and a list. */
+/**
+ * Escapes a key or the values of a header. A single plain string is unchanged; anything else becomes `base64:` followed
+ * by a comma-separated list.
+ */
 export function escapeValues(values: readonly Value[]): string {
   const text = values.length === 1 ? plainText(values[0]!) : undefined;
   return text === undefined || text.startsWith(PREFIX) ? PREFIX + values.map(toBase64).join(',') : text;
 }
 
-/** Reverses {@link escapeValues}. A text that it cannot have made stands for itself. */
+/** Reverses {@link escapeValues}. A string that is not validly escaped is taken literally. */
 export function unescapeValues(text: string): readonly Value[] {
   if (!text.startsWith(PREFIX)) return [text];
   return unlessThrown(() => text.slice(PREFIX.length).split(',').map(fromBase64)) ?? [text];
@@ -47,7 +50,10 @@ export function unescapeValue(text: string): Value {
   return values.length === 1 ? values[0]! : text;
 }
 
-/** Marks a new record whose data is JSON's `null`, which has the same text as no value. No engine stores a symbol. */
+/**
+ * Marks a new record whose data is JSON `null`, which is otherwise encoded like a missing value. It is a symbol so that
+ * no engine stores it.
+ */
 export const JSON_NULL = /* @__PURE__ */ Symbol('JSON null');
 
 /** The `data` of a record with this value. */
@@ -62,12 +68,12 @@ export function fromData(data: string): Value | null {
   return data === NO_VALUE ? null : unescapeValue(data);
 }
 
-/** The text in which a reader of JSON looks for JSON. */
+/** Unescapes a record's `data` into the string that the JSON format parses. */
 export function textOfData(data: string): string {
   return data.startsWith(PREFIX) ? lossyText(unescapeValue(data)) : data;
 }
 
-/** A text of up to 255 bytes for any key, so that each key keeps its own order. */
+/** Maps any key to a distinct string of at most 255 bytes, which preserves per-key ordering. */
 export function shortKey(key: Value): string {
   const text = plainText(key);
   if (text !== undefined && byteLength(key) <= MAX_KEY_BYTES) return text;

@@ -10,12 +10,12 @@ import type { Offsets } from './position.js';
 import { ReadAhead } from './read-ahead.js';
 import { Trail } from './trail.js';
 
-/** A page, and whose it is. */
+/** A page of records and its partition. */
 export interface PartitionPage extends RecordPage {
   readonly partition: number;
 }
 
-/** Makes a request for a page when there is room for it. */
+/** Delays the read of a page until there is capacity for it. */
 type InTurn = (signal: AbortSignal, read: () => Promise<RecordPage>) => Promise<RecordPage>;
 
 /**
@@ -31,12 +31,16 @@ export class Cursor {
   readonly #report: Report;
   readonly #trail: Trail;
   readonly #pause: WakeablePause;
-  /** The partitions that may have records, in their turn, each with its end if all its wakes named the same. */
+  /**
+   * The partitions that may have unread records, in read order. The value is the partition's end offset, if all
+   * wake-ups reported the same offset.
+   */
   readonly #due: Map<number, number | undefined>;
 
   /**
    * @param report - called with the error if an outage continues for a long time
-   * @param trail - what an earlier cursor has read; pass it if this cursor may continue where the earlier one stopped
+   * @param trail - the truncation check of an earlier cursor; pass it if this cursor may continue where the earlier one
+   *   stopped
    */
   constructor(
     log: Log,
@@ -108,7 +112,7 @@ export class Cursor {
     const page = await this.#log.noticing(this.#opened, this.#trail.read(partition, from, read));
     this.offsets.set(partition, page.next);
     if (page.next < page.end) this.#due.set(partition, undefined);
-    else if (this.#due.get(partition) === page.next) this.#due.delete(partition); // the wake was for this page
+    else if (this.#due.get(partition) === page.next) this.#due.delete(partition); // the wake-up was for this page
     return page;
   }
 }

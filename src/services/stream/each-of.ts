@@ -1,4 +1,4 @@
-/** The items of batches, one by one. A generator would take several turns of the microtask queue for each item. */
+/** Flattens an iterator of batches. A generator would take several turns of the microtask queue for each item. */
 export function eachOf<Item>(batches: AsyncIterableIterator<readonly Item[]>): AsyncIterableIterator<Item> {
   let batch: readonly Item[] = [];
   let at = 0;

@@ -78,8 +78,8 @@ export interface Append {
    */
   readonly expected: number | null;
   /**
-   * Whether later appends may overtake it while its key is held or its partition is slow, as for an aggregate's
-   * command.
+   * Whether later appends may overtake this append while its key is locked or its partition is slow, as for an
+   * aggregate's command.
    */
   readonly mayBePassed?: boolean | undefined;
 }
@@ -423,7 +423,7 @@ export const MAX_RECORDS = 1000;
 export const MAX_APPEND_BYTES = 768 * 1024;
 export const MAX_CALL_BYTES = 4 * 1024 ** 2;
 export const MAX_PAGE_BYTES = 1024 ** 2;
-/** For how long an engine that deduplicates knows an id at least, in milliseconds. */
+/** The minimum time for which a deduplicating engine remembers an id, in milliseconds. */
 export const KNOWN_MS = 120_000;
 
 /**

@@ -1,7 +1,7 @@
 import { isQuorateError, QuorateError } from '../../base/core/errors.js';
 import type { StreamInfo } from './engine.js';
 
-/** Whether an error says that records are gone. Moving their partition to another process does not help. */
+/** Whether an error means that records were lost. Reassigning the partition to another process would not help. */
 export function isLossOfRecords(error: unknown): boolean {
   return isQuorateError(error, 'trimmed') || isQuorateError(error, 'foreign-position');
 }
@@ -41,7 +41,10 @@ export function versionConflict({ name }: StreamInfo, key: string, expected: num
   return Object.assign(new QuorateError('conflict', message), { actualVersion: version });
 }
 
-/** Rebuilds a refusal of the embedded engine. Its replicated result has only these two fields, in every release. */
+/**
+ * Rebuilds an append error of the embedded engine, whose replicated result has only `code` and `message` in every
+ * release.
+ */
 export function refusalOf({ code, message }: Pick<QuorateError, 'code' | 'message'>): QuorateError {
   const version = /has version (\d+), and \d+ was expected;[^"]*$/.exec(message)?.[1];
   return Object.assign(new QuorateError(code, message), version && { actualVersion: Number(version) });

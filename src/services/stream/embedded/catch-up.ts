@@ -12,16 +12,16 @@ import type { StreamsState } from './state.js';
 const PIECE_BYTES = 256 * 1024;
 
 /**
- * Asks a member that has applied `index` for a piece of a file. The answer is `null` if a later command
- * has dropped the file.
- * The length 0 says that the sender got no intact copy, so the receiver verifies its own.
+ * Requests a chunk of a file from a member that has applied `index`. The response is `null` if a later command has
+ * dropped the file. A length of 0 means that the sender found no intact copy, and prompts the receiver to verify its
+ * own.
  */
 export interface PieceRequest {
   readonly index: number;
   readonly name: string;
   readonly position: number;
   readonly length: number;
-  /** Above 0, it passes the request on to another member, which this number chooses. */
+  /** If above 0, the receiver forwards the request to another member, which is selected by this number. */
   readonly relay: number;
 }
 
@@ -39,26 +39,27 @@ export interface Gap extends Range {
   readonly name: string;
 }
 
-/** How a member reaches the files of the others. */
+/** The dependencies for fetching files from other members. */
 export interface Sources {
   readonly clock: Clock;
   readonly random: () => number;
   readonly signal: AbortSignal;
   readonly report: Report;
-  /** How many bytes fit into an answer of this member. Default: any number. */
+  /** The maximum size of a response from `member`. Default: unlimited. */
   readonly maxBytesFrom?: (member: NodeId) => number;
   readonly others: () => readonly NodeId[];
   readonly ask: (member: NodeId, request: PieceRequest) => Promise<unknown>;
 }
 
 /**
- * Makes the files fit a state from a snapshot, as far as this disk can: removes what the state does not have, and finds what may be missing.
+ * Reconciles the local files with the state from a snapshot. Removes data that the state does not reference, and
+ * returns the ranges that may be missing.
  *
- * @param trusted - up to which position a file is known to be right
+ * @param trusted - returns the position up to which a file is known to be correct
  */
 export async function findGaps(disk: Disk, state: StreamsState, trusted: (file: RecordFile) => number): Promise<Gap[]> {
   const segments = state.segments();
-  await disk.setManifest(state.index, segments.values()); // so that no backup passes until the gaps are filled
+  await disk.setManifest(state.index, segments.values()); // makes backups fail until the gaps are filled
   const sizes = await disk.list();
   for (const name of sizes.keys()) if (!segments.has(name)) await disk.remove(name);
   const gaps: Gap[] = [];
@@ -67,7 +68,7 @@ export async function findGaps(disk: Disk, state: StreamsState, trusted: (file: 
     const end = from + (sizes.get(name) ?? 0);
     if (end > to) await disk.truncate(name, to - from);
     let have = Math.min(trusted(segment), to);
-    if (have > end) have = from; // it may end within a record
+    if (have > end) have = from; // the file may end in the middle of a record
     if (have === to) continue;
     if (end > from) disk.adopt(name);
     gaps.push({ name, from: have, to });
@@ -80,9 +81,11 @@ export class Round {
   hasFetched = false;
   readonly #sources: Sources;
   readonly #members: readonly NodeId[];
-  /** They are not asked again in this round, since each request may take until its timeout. */
+  /**
+   * Members whose request failed. They are skipped for the rest of the round, since each request could time out again.
+   */
   readonly #failed = new Set<NodeId>();
-  /** Files that another member has dropped. This one will drop them before it answers a read. */
+  /** Files that another member has dropped. This member will drop them too before it serves a read. */
   readonly #dropped = new Set<string>();
   readonly #relay: number;
 
@@ -100,7 +103,7 @@ export class Round {
     return this.#failed.size === 0;
   }
 
-  /** Writes the intact frames that the others have of a range, and returns what is still needed. */
+  /** Copies the intact frames of a range from the other members, and returns the ranges that are still missing. */
   async fetch(disk: Disk, file: RecordFile, range: Range, index: number): Promise<Range[]> {
     const { name } = file;
     const write = (at: number, bytes: Uint8Array): Promise<void> => {
@@ -116,11 +119,11 @@ export class Round {
     return left;
   }
 
-  /** Has those that answered verify their copies of a file, so that the leader's status shows the damage. */
+  /** Asks the responsive members to verify their copies of a file, so that the leader's status shows the damage. */
   announceDamage(name: string, index: number): void {
     const request = { index, name, position: 0, length: 0, relay: 0 };
     for (const member of this.#members)
-      if (!this.#failed.has(member)) this.#sources.ask(member, request).catch(() => null); // each round repeats it
+      if (!this.#failed.has(member)) this.#sources.ask(member, request).catch(() => null); // the next round retries
   }
 
   async #read(member: NodeId, wanted: Omit<PieceRequest, 'relay'>): Promise<Uint8Array> {

@@ -15,7 +15,7 @@ export interface Cipher {
   open(record: JournalRecord): JournalRecord;
 }
 
-/** What the platform provides to encrypt records. */
+/** The platform's functions for encrypting records. */
 export interface Cryptography {
   newKey(): Uint8Array;
   /** @param keys - the newest first */
@@ -24,15 +24,15 @@ export interface Cryptography {
   keyIdOf(journal: Journal): string | undefined;
 }
 
-/** A data key, and what it was made for: the id of a member together with the id of its journal's key. */
+/** A data key and its label, which combines a member's id with the id of that member's journal key. */
 export type DataKey = readonly [madeFor: string, key: Uint8Array];
 
 /**
  * The keys that encrypt records. They are stored in the log and in snapshots, where each member's journal key protects
- * them. One is added whenever a member has a new journal key. See decision 37.
+ * them. A key is added whenever a member has a new journal key. See decision 37.
  */
 export class DataKeys {
-  /** The oldest first. */
+  /** The keys by label, oldest first. */
   readonly #keys = new Map<string, Uint8Array>();
   readonly #cryptography: Cryptography | undefined;
   #cipher: Cipher | undefined;

@@ -9,13 +9,13 @@ import { streamFull } from '../errors.js';
 import type { StreamsMachine } from './machine.js';
 import { countOf, type AppendChange } from './protocol.js';
 
-/** The margin for the writes of other parts is a tenth of the disk, up to this. */
+/** The margin left for other components' writes is a tenth of the disk, capped at this size. */
 const MAX_MARGIN_BYTES = 256 * 1024 ** 2;
 
-/** Upper bounds for what a record's frame and a command's log entry add to the data. */
+/** Upper bounds for the overhead of a record's frame and of a command's log entry. */
 const [FRAME_BYTES, ENTRY_BYTES] = [100, 300];
 
-/** Measurements are renewed in the background after the first time, and are not trusted after the second. */
+/** Measurements are refreshed in the background after `RENEW_MS`, and are not trusted after `STALE_MS`. */
 const [RENEW_MS, STALE_MS] = [500, 2000];
 
 /** How long the leader waits for a member's measurement. */
@@ -41,7 +41,7 @@ export class DiskGuard {
   readonly #parts: GuardParts;
   /** By member: the value of `#admitted` at which its disk reaches the reserve. */
   #ceilings = new Map<NodeId, number>();
-  /** The disk space of all appends that were admitted, and of those that have ended. */
+  /** Running totals of disk space: `#admitted` for all admitted appends, and `#completed` for the finished ones. */
   #admitted = 0;
   #ended = 0;
   #measuredAt = -Infinity;
@@ -60,7 +60,7 @@ export class DiskGuard {
     return 2 * snapshot + growth + marginOf(disk);
   }
 
-  /** Whether this member's disk is close to its reserve, so that it frees what it can without delay. */
+  /** Whether free space is close to the reserve, in which case this member reclaims space immediately. */
   isLow(disk = this.#parts.measure()): boolean {
     return disk !== null && this.#spareOf(disk) < marginOf(disk);
   }
@@ -106,7 +106,7 @@ export class DiskGuard {
     return (this.#measuring ??= this.#measureAll().finally(() => (this.#measuring = undefined)));
   }
 
-  /** A member that is down stops no append. One that is connected but slow keeps its last measurement. */
+  /** A member that is down does not block appends. A connected but slow member keeps its last measurement. */
   async #measureAll(): Promise<void> {
     const { id, clock, measure } = this.#parts;
     const [peers, ended] = [this.peers!, this.#ended];

@@ -9,14 +9,17 @@ import {
 import type { SegmentFiles } from './files.js';
 import { Frame, viewOf } from './frames.js';
 
-/** Ends the name of each file. Backups of a journal take such files along. */
+/** The suffix of every file name. Journal backups include files with this suffix. */
 export const SUFFIX = '.records';
 
-/** Says up to which command the other files are complete and durable: a checksum (u32), and the index (f64). */
+/**
+ * The sync marker file. It holds a checksum (u32) and the log index (f64) up to which the other files are complete and
+ * durable.
+ */
 const SYNCED = `synced${SUFFIX}`;
 const SYNCED_BYTES = 12;
 
-/** So much waits in memory before it is written without a reader. The journal has it meanwhile. */
+/** Buffered writes are flushed at this size, or earlier for a read. Until then the journal holds the data. */
 const UNWRITTEN_BYTES = 1024 ** 2;
 
 /** The end of a file, which is still in memory. */
@@ -26,7 +29,7 @@ interface Tail {
   length: number;
 }
 
-/** The files of a member. Writes wait in memory and go out together, and a read sees all writes before it. */
+/** A member's record files. Writes are buffered and flushed together, and a read sees all earlier writes. */
 export class Disk {
   readonly #files: SegmentFiles;
   readonly #tails = new Map<string, Tail>();
@@ -35,14 +38,14 @@ export class Disk {
   #unwritten = 0;
   #calls: Promise<unknown> = Promise.resolve();
   #syncs: Promise<unknown> = Promise.resolve();
-  /** After a failed change nobody knows what the files hold. */
+  /** The first write error. All later calls fail with it, because the contents of the files are unknown. */
   #failure: Error | null = null;
 
   constructor(files: SegmentFiles) {
     this.#files = files;
   }
 
-  /** Room for a frame at the end of a file. Fill it at once. */
+  /** Allocates a frame at the end of a file. The caller must fill it synchronously. */
   extend(name: string, position: number, bytes: number, isVersioned: boolean): Frame {
     let tail = this.#tails.get(name);
     if (tail === undefined) {
@@ -59,7 +62,10 @@ export class Disk {
     return tail.frame;
   }
 
-  /** Writes if much waits, and returns what the next command must wait for. @throws the error of an earlier write */
+  /**
+   * Flushes the buffer if it is full, and returns a promise that the next command must await (backpressure).
+   * @throws the error of an earlier write
+   */
   relieve(): Promise<unknown> | undefined {
     if (this.#failure !== null) throw this.#failure;
     if (this.#unwritten < UNWRITTEN_BYTES) return undefined;
@@ -95,15 +101,15 @@ export class Disk {
   remove(name: string): Promise<void> {
     this.#flush([name]);
     this.#unsynced.delete(name);
-    return this.#syncs.then(() => this.#change(() => this.#files.remove(name))); // a sync may have its name
+    return this.#syncs.then(() => this.#change(() => this.#files.remove(name))); // a running sync may use the file
   }
 
-  /** Has the next sync cover a file that an earlier process may have left in the cache of the system. */
+  /** Includes a file in the next sync, because an earlier process may have left its data in the OS page cache. */
   adopt(name: string): void {
     this.#unsynced.add(name);
   }
 
-  /** Makes all durable, and then notes that the files have what the commands up to an index did. */
+  /** Makes all writes durable, and then records in the sync marker that the files are complete up to `index`. */
   sync(index: number): Promise<void> {
     return this.#inTurn(async () => {
       this.#flush();
@@ -118,7 +124,10 @@ export class Disk {
     });
   }
 
-  /** Lists the files that a backup must have. A new name leaves the old manifest whole for a backup that is reading it. */
+  /**
+   * Writes the list of files that a backup must include. A new file name keeps the old manifest intact for a backup
+   * that is reading it.
+   */
   setManifest(index: number, files: Iterable<RecordFile>): Promise<void> {
     const manifest = { name: manifestName(index), bytes: encodeManifest(files) };
     return this.#inTurn(async () => {
@@ -148,7 +157,7 @@ export class Disk {
     return synced;
   }
 
-  /** What the last sync has noted; 0 if there was none. */
+  /** Returns the index in the sync marker, or 0 if there is no valid marker. */
   async synced(): Promise<number> {
     const note = await this.read(SYNCED, 0, SYNCED_BYTES);
     const isValid =
@@ -156,7 +165,10 @@ export class Disk {
     return isValid ? viewOf(note).getFloat64(4, true) : 0;
   }
 
-  /** Resolves when the files are left alone. What waits is dropped, since the next start applies it again. */
+  /**
+   * Resolves when no file operation is in flight. Buffered writes are dropped, since a restart replays them from the
+   * log.
+   */
   async close(): Promise<void> {
     this.#failure ??= new ClosedError('the member');
     await Promise.all([this.#calls, this.#syncs]);
@@ -195,7 +207,7 @@ export class Disk {
   }
 }
 
-/** What the disk cannot read counts as damage, and so is fetched again. */
+/** Treats an unreadable sector as damaged data, so that it is fetched again. */
 function emptyIfBadSector(error: unknown): Uint8Array {
   if ((Object(error) as NodeError).code !== 'EIO') throw error;
   return new Uint8Array(0);

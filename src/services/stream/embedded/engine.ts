@@ -22,19 +22,19 @@ type Answer<Name extends 'open' | 'list' | 'append' | 'read' | 'bounds' | 'readK
 
 /** How an engine reaches the leader, as a member or as a client. */
 export interface StreamsAccess extends WithRoom {
-  /** Keeps the groups. Closing it closes the member or the client. */
+  /** The store for consumer groups. Closing it closes the member or the client. */
   readonly store: CoordinationStore;
   ask(request: Request, options: AskOptions): Promise<unknown>;
-  /** Aborts when another member leads. */
+  /** Returns a signal that aborts when the leader changes. */
   readonly news: () => AbortSignal;
-  /** Of a member, which knows the changes itself. */
+  /** Subscribes to a stream's changes. Only members provide this; clients poll instead. */
   follow?(stream: OfStream, tell: (news: News) => void): Cancel;
   close(): Promise<void>;
 }
 
 const CHANGES: readonly Request['$stream'][] = ['open', 'append', 'erase', 'trim', 'sweep', 'delete'];
 
-/** As between the attempts of a session. */
+/** The same backoff as for a session's retries. */
 const BACK_OFF = { backoffMs: 20, maxBackoffMs: 1000 };
 
 /** The engine whose members keep the records in their own files. */
@@ -152,7 +152,9 @@ export class EmbeddedEngine implements Seam.StreamEngine {
     return () => void (this.#watches.delete(stop), stop());
   }
 
-  /** Keeps a request waiting on the leader. An answer covers all since the one before, whichever member gave that. */
+  /**
+   * Long-polls the leader. Each response covers all changes since the previous response, even across a leader change.
+   */
   #poll(stream: OfStream, tell: (news: News) => void): Cancel {
     const end = new AbortController();
     const { signal } = end;
@@ -160,7 +162,7 @@ export class EmbeddedEngine implements Seam.StreamEngine {
     const loop = async (): Promise<void> => {
       for (let after = 0, failures = 0; !signal.aborted;) {
         const news = this.#access.news();
-        // Whoever watches also reads now and then, and learns of an error there.
+        // Errors are ignored here: watchers also read periodically, and see the error then.
         const answer = await this.#access.ask({ $stream: 'watch', ...stream, after }, limit).catch(() => null);
         if (signal.aborted) return;
         if (answer === null) {
@@ -180,7 +182,7 @@ export class EmbeddedEngine implements Seam.StreamEngine {
     return (this.#closing ??= this.#access.close());
   }
 
-  /** Asks until a leader answers. Each request may be repeated, an append because members know its ids. */
+  /** Retries until a leader responds. Every request is idempotent; appends are deduplicated by record id. */
   async #ask<Result>(request: Request, { signal }: CallOptions = {}): Promise<Result> {
     const { clock } = this.#retries;
     const deadline = clock.now() + this.#callTimeoutMs;
@@ -192,7 +194,7 @@ export class EmbeddedEngine implements Seam.StreamEngine {
     };
     const mayRetry = (error: unknown): boolean => {
       const passes = isWorthRepeating(error);
-      mayHaveHappened ||= passes && CHANGES.includes(request.$stream); // the route may have left an attempt at a former leader
+      mayHaveHappened ||= passes && CHANGES.includes(request.$stream); // an attempt may have reached a former leader
       return passes && clock.now() < deadline;
     };
     try {

@@ -8,12 +8,15 @@ import { recordBytes, type NewRecord, type StoredRecord } from '../engine.js';
 /*
  * A record in a file is a frame: a head and a body, each with a checksum. Numbers are little endian.
  *
- * head: checksum, bytes of the body, `recordBytes` (u32 each); offset, time (f64 each). In a versioned stream three more f64: the version,
+ * head: checksum, bytes of the body, `recordBytes` (u32 each); offset, time (f64 each). In a versioned stream three
+ * more f64: the version,
  *       the position of the key's previous record, and that of its last earlier record whose version is a multiple of `LEAP`.
- * body: checksum (u32), kind (u8), and in UTF-8, divided by NUL: id, key, data, and the name and the value of each header.
+ * body: checksum (u32), kind (u8), and in UTF-8, divided by NUL: id, key, data, and the name and the value of each
+ * header.
  *       An encrypted body: checksum, the kind `ENCRYPTED`, and the ciphertext of a whole body. So it is checked without a key.
  *
- * The caller of an append makes the body, and sends it behind its two sizes. Readers get whole frames. An erased record keeps its head.
+ * The appending client encodes the body, and prefixes it with its two sizes. Readers get whole frames. An erased record
+ * keeps its head.
  */
 const [BODY_BYTES, COUNTED, OFFSET, TIME, VERSION, PREVIOUS, LEAP_TO] = [4, 8, 12, 20, 28, 36, 44];
 const [KIND, TEXT] = [4, 5];
@@ -21,7 +24,7 @@ const [ERASED, KEYLESS, KEYED] = [0, 1, 2];
 const ENCRYPTED = 255;
 const SIZES_BYTES = 8;
 
-/** How many records of its key a reader can skip at once. */
+/** The skip-pointer interval: how many records of a key a reader can skip in one step. */
 export const LEAP = 256;
 
 export function headBytes(isVersioned: boolean): number {
@@ -32,7 +35,7 @@ export function viewOf(bytes: Uint8Array): DataView {
   return new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
 }
 
-/** Records as an append carries them. */
+/** Encodes records for an append request. */
 export function encodeRecords(records: readonly NewRecord[]): Uint8Array {
   const sizes = records.map(recordBytes);
   const bytes = allocateBytes(sizes.reduce((sum, size) => sum + size, 0));
@@ -52,18 +55,19 @@ export function encodeRecords(records: readonly NewRecord[]): Uint8Array {
   return bytes.subarray(0, at);
 }
 
-/** Where the parts of a record are in the bytes of an append. */
+/** The offsets of a record's fields within an encoded append. */
 export interface SentRecord {
+  /** The record's size according to `recordBytes`. */
   readonly counted: number;
   readonly body: number;
   readonly id: number;
-  /** The id ends one byte before it. */
+  /** The start of the key. The id ends one byte earlier. */
   readonly key: number;
   readonly keyEnd: number;
   readonly end: number;
 }
 
-/** Finds the records of {@link encodeRecords}. @throws MalformedError */
+/** Locates the records in the output of {@link encodeRecords}. @throws MalformedError */
 export function sentRecords(bytes: Uint8Array): SentRecord[] {
   const records: SentRecord[] = [];
   for (let at = 0; at < bytes.length;) {
@@ -92,7 +96,7 @@ export function encryptedBody(ciphertext: Uint8Array): Uint8Array {
   return body;
 }
 
-/** What links a record of a versioned stream with the earlier ones of its key. */
+/** Back pointers from a record of a versioned stream to earlier records of the same key. */
 export interface Links {
   readonly version: number;
   readonly previous: number;
@@ -103,7 +107,7 @@ export interface Links {
 export class Frame {
   readonly bytes: Uint8Array;
   readonly headBytes: number;
-  /** Where it begins in the bytes. */
+  /** The start of the current frame in `bytes`. */
   at = 0;
   readonly #view: DataView;
 
@@ -154,7 +158,7 @@ export class Frame {
     return this.#view.getFloat64(this.at + field, true);
   }
 
-  /** @param seed - of its place, so that a frame is valid nowhere else */
+  /** @param seed - the checksum seed for the frame's position, so that the frame is invalid at any other position */
   hasHead(seed: number): boolean {
     const end = this.at + this.headBytes;
     return end <= this.bytes.length && isSealed(this.bytes, this.at, end, seed);
@@ -180,7 +184,7 @@ export class Frame {
     bytes.set(sent.subarray(record.body, record.end), at + this.headBytes);
   }
 
-  /** What takes the place of its body when it is erased. */
+  /** Returns the zeroed body that replaces the frame's body when the record is erased. */
   erasedBody(): Uint8Array {
     const body = new Uint8Array(this.end - this.at - this.headBytes);
     viewOf(body).setUint32(0, checksum(body, KIND, body.length, BODY_SEED), true);
@@ -210,7 +214,7 @@ function headersOf(texts: readonly string[]): Record<string, string> {
   return Object.fromEntries(texts.flatMap((name, at) => (at % 2 === 0 ? [[name, texts[at + 1] ?? '']] : [])));
 }
 
-/** The records in frames that a member has checked, without the erased ones. */
+/** Decodes frames that a member has verified, skipping erased records. */
 export function decodeFrames(bytes: Uint8Array, isVersioned: boolean): StoredRecord[] {
   const records: StoredRecord[] = [];
   for (const frame = new Frame(bytes, isVersioned); frame.at < bytes.length; frame.at = frame.end)

@@ -11,40 +11,43 @@ import { decodeStored, encodeStored, isCommand, type Command } from './protocol.
 import { Repairs } from './repairs.js';
 import { StreamsState, type Erasure, type SavedState } from './state.js';
 
-/** The largest piece of a snapshot. */
+/** The maximum size of a snapshot chunk. */
 const CHUNK_BYTES = 256 * 1024;
 
 /**
- * The state machine of a member: the records, and beside them the store of the groups, so that both have one log. A snapshot has no
- * records. It is complete only once the files that it names are durable.
+ * A member's state machine. It combines the records with the store for consumer groups, so that both share one log. A
+ * snapshot contains no records, and is complete only once the files that it lists are durable.
  */
 export class StreamsMachine<Answer> implements StateMachine<Answer> {
   readonly snapshotIsFrozen = true;
   readonly repairs: Repairs;
   state: StreamsState;
-  /** Told when commands for the records were applied, or a snapshot. */
+  /** Called after stream commands or a snapshot were applied. */
   onApplied: () => void = () => {};
-  /** Told before any commands are applied, including those of other parts. */
+  /** Called before any commands are applied, including commands of other components. */
   onLogGrown: () => void = () => {};
-  /** In bytes: the last snapshot, the commands since it, and those of them that can enlarge the next one. */
+  /**
+   * Sizes in bytes: the last snapshot, the commands applied since, and the subset of those commands that can enlarge
+   * the next snapshot.
+   */
   readonly sizes = { snapshot: 0, log: 0, growth: 0 };
   readonly #store: StateMachine<Answer>;
   readonly #disk: Disk;
   readonly #sources: Sources;
   readonly #cryptography: Cryptography | undefined;
   readonly #over = new AbortController();
-  /** Until the files fit the state, as far as the other members can help; `null` from then on. */
+  /** Pending while the files are being reconciled with the state, using other members' copies. Otherwise `null`. */
   #settling: Promise<void> | null = null;
-  /** What was missing at the start. It is fetched once the node runs. */
+  /** The ranges that were missing at startup. They are fetched once the node is running. */
   #gaps: readonly Gap[] | undefined;
-  /** The files have the erasures up to this index. */
+  /** Erasures up to this log index have been applied to the files. */
   #erasedUpTo = 0;
   /** Up to this index, other members may copy the files. */
   #offered = -1;
   #isRunning = false;
-  /** Whether the snapshot names files, and the start found none at all. */
+  /** Whether the snapshot lists files, but none were found at startup. */
   #hasNoFiles = false;
-  /** How many of the dropped files the last snapshot that was begun does not need. */
+  /** The number of dropped files that the most recently started snapshot no longer needs. */
   #unneeded = 0;
 
   constructor(
@@ -62,15 +65,16 @@ export class StreamsMachine<Answer> implements StateMachine<Answer> {
     this.state = new StreamsState(this.#disk, undefined, cryptography);
   }
 
-  /** Resolves when the files can be read; `null` if they can. */
+  /** Resolves when the files become readable; `null` if they already are. */
   get settling(): Promise<void> | null {
     return this.#settling;
   }
 
   /**
-   * The node is open. Missing files are fetched while it takes part, since the others may need its vote before they can give them.
+   * Called once the node is open. Missing files are fetched while the node takes part in consensus, since the other
+   * members may need its vote before they can serve the files.
    *
-   * @throws QuorateError with code `journal-missing-file` if there are no others, and no files at all
+   * @throws QuorateError with code `journal-missing-file` if all files are missing and there is no other member
    */
   start(): void {
     this.#isRunning = true;
@@ -79,7 +83,7 @@ export class StreamsMachine<Answer> implements StateMachine<Answer> {
     void this.repairs.scan(() => this.#settling !== null);
   }
 
-  /** The loss of all files is more likely a wrong place than damage. */
+  /** Throws if all files are missing, which suggests a wrong directory rather than damage. */
   #requireFiles(): void {
     if (!this.#hasNoFiles) return;
     const what = `all files of records are missing, such as ${this.#gaps![0]!.name}, and there is no other member`;
@@ -91,7 +95,7 @@ export class StreamsMachine<Answer> implements StateMachine<Answer> {
     const gaps = this.#gaps ?? findGaps(this.#disk, this.state, () => 0); // without a snapshot, the log has everything
     this.#settling = this.#settle(gaps, (found) => {
       this.repairs.add(found);
-      return this.repairs.round(); // only one, since the others may be settling too
+      return this.repairs.round(); // a single round, since other members may be reconciling too
     });
     this.#settling.catch(() => {}); // the next command fails with it
   }
@@ -103,7 +107,7 @@ export class StreamsMachine<Answer> implements StateMachine<Answer> {
     const [disk, { index, streams }] = [this.#disk, this.state];
     const gaps = await finding;
     if (gaps.length > 0) {
-      await disk.sync(0); // what arrives is not to be trusted after a crash
+      await disk.sync(0); // fetched data must not be trusted after a crash
       await fetch(gaps);
     }
     const partitions = this.#erasedUpTo < index ? [...streams.values()].flatMap((one) => one.partitions) : [];
@@ -145,7 +149,9 @@ export class StreamsMachine<Answer> implements StateMachine<Answer> {
     for (const erasure of erasures) await this.#erase(erasure);
   }
 
-  /** Damage must not end the member, which would fail at this command after each start. */
+  /**
+   * Reports damage instead of throwing, because the member would otherwise crash on this command after every restart.
+   */
   async #erase({ partition, last }: Erasure): Promise<void> {
     const cause = await this.repairs.erase(partition, last);
     if (cause === undefined) return;
@@ -174,7 +180,7 @@ export class StreamsMachine<Answer> implements StateMachine<Answer> {
     sizes.growth = Math.max(0, sizes.growth - growth);
   }
 
-  /** The head behind its length, the number of tables, each table behind its length, and then the store. */
+  /** Snapshot layout: the number of blocks, the length-prefixed head and tables, and then the store's snapshot. */
   async *#chunks(
     { head, tables }: SavedState,
     files: Iterable<RecordFile>,
@@ -195,7 +201,10 @@ export class StreamsMachine<Answer> implements StateMachine<Answer> {
     await this.#disk.setManifest(head.index, files);
   }
 
-  /** The last snapshot that was begun is durable, so no start needs the files that were dropped before it. */
+  /**
+   * Called when the latest snapshot is durable. Deletes the files that were dropped before it, since no restart needs
+   * them.
+   */
   async snapshotStored(): Promise<void> {
     const names = this.state.dropped.splice(0, this.#unneeded);
     this.#unneeded = 0;
@@ -211,17 +220,17 @@ export class StreamsMachine<Answer> implements StateMachine<Answer> {
     this.onApplied();
   }
 
-  /** At a start. The files are as the snapshot says, unless the member crashed while it fetched them. */
+  /** Restores the state at startup. The files match the snapshot, unless the member crashed while fetching them. */
   async #recover(state: StreamsState): Promise<void> {
     this.state = state;
     this.#erasedUpTo = await this.#disk.synced();
     const isSynced = this.#erasedUpTo >= state.index;
-    if (this.#erasedUpTo > state.index) await this.#disk.sync(state.index); // before what is beyond is cut off
+    if (this.#erasedUpTo > state.index) await this.#disk.sync(state.index); // must precede the truncation of later data
     this.#gaps = await findGaps(this.#disk, state, ({ from, to }) => (isSynced ? to : from));
     this.#hasNoFiles = this.#gaps.length > 0 && this.#erasedUpTo === 0 && (await this.#disk.list()).size === 0;
   }
 
-  /** The snapshot of another member. The leader counts this one as caught up only once it has the files. */
+  /** Installs another member's snapshot. The leader considers this member caught up only once it has the files. */
   async #install(state: StreamsState): Promise<void> {
     await this.#settling;
     const had = this.state.segments();
@@ -235,7 +244,7 @@ export class StreamsMachine<Answer> implements StateMachine<Answer> {
     await this.#settling;
   }
 
-  /** Answers a member that lacks a file. @throws QuorateError with code `unavailable` */
+  /** Serves a chunk of a file to a member that lacks it. @throws QuorateError with code `unavailable` */
   async piece(body: unknown): Promise<unknown> {
     const { relay, ...request } = parsePieceRequest(body);
     const { index, name, position, length } = request;

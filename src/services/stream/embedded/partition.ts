@@ -6,17 +6,17 @@ import { SUFFIX, type Disk } from './disk.js';
 import { Frame, headBytes, type Links, type SentRecord } from './frames.js';
 import { Keys, NOWHERE } from './tables.js';
 
-/** How far a walk along a key reads back at once. */
+/** The read size for walking backwards through a key's records. */
 const BLOCK_BYTES = 32 * 1024;
 
-/** The place of a record, or the end of a partition. */
+/** The location of a record, or of the end of a partition. */
 export interface Mark {
   readonly offset: number;
-  /** How many bytes of frames were ever before it. */
+  /** The total size of all earlier frames in bytes, including trimmed frames. */
   readonly position: number;
-  /** The same in `recordBytes`. */
+  /** The total `recordBytes` of all earlier records, including trimmed records. */
   readonly counted: number;
-  /** No record before it is later, and none from it on is earlier. */
+  /** Records before the mark are no newer than this time, and the remaining records are no older. */
   readonly time: number;
 }
 
@@ -32,10 +32,10 @@ export class DamageError extends QuorateError {
   }
 }
 
-/** What a snapshot has of a partition, besides its keys. Marks are four numbers each, and the last one is the end. */
+/** A partition as stored in a snapshot, without its keys. Each mark is four numbers, and the last mark is the end. */
 export type SavedPartition = readonly [marks: number[], segments: number[], erasedBytes: number, changedAt: number];
 
-/** What tells the files and the digests of a stream from those of all others. */
+/** Distinguishes a stream's files and digests from those of all other streams. */
 export interface Origin {
   /** The index of the command that created the stream. */
   readonly index: number;
@@ -43,30 +43,30 @@ export interface Origin {
   readonly isVersioned: boolean;
 }
 
-/** The index that created the stream, the partition, and the first position. */
+/** A segment's file name: the log index that created the stream, the partition, and the first position. */
 export const SEGMENT_NAME = /^\d+-\d+-\d+\.records$/;
 
 /** The distance between two marks, and how much is read at a time. */
 const STRIDE_BYTES = 256 * 1024;
 
-/** Shown each frame with its position. Returns whether to go on. */
+/** Called with each frame and its position. Returns whether to continue. */
 type Visit = (frame: Frame, position: number) => boolean;
 
 type Wanted = (mark: Mark, counted: number) => boolean;
 
-/** Where the records of a partition are in its files. */
+/** Maps the records of a partition to positions in its segment files. */
 export class Partition {
   readonly seed: number;
   readonly keys: Keys;
   readonly end: { -readonly [Field in keyof Mark]: number };
-  /** In `recordBytes`. */
+  /** The total `recordBytes` of the erased records. */
   erasedBytes: number;
   /** The index of the last command that added a record. */
   changedAt: number;
   readonly #disk: Disk;
   readonly #prefix: string;
   readonly #isVersioned: boolean;
-  /** A sparse index, which begins with the start. */
+  /** A sparse index. The first mark is the start of the partition. */
   readonly #marks: Mark[] = [];
   /** The position at which each file begins. */
   readonly #segments: number[];
@@ -94,7 +94,7 @@ export class Partition {
     return this.#marks[0]!;
   }
 
-  /** In `recordBytes`. */
+  /** The total `recordBytes` of the retained records. */
   get bytes(): number {
     return this.end.counted - this.start.counted - this.erasedBytes;
   }
@@ -103,7 +103,7 @@ export class Partition {
     return this.#segments.map((_, number) => this.#segment(number));
   }
 
-  /** The size of the last file if it may have been begun before a time; otherwise `Infinity`. */
+  /** The size of the last file if it may have been created before `time`; otherwise `Infinity`. */
   lastBytesIfOlder(time: number): number {
     return this.#lastBegunAt < time ? this.end.position - (this.#segments.at(-1) ?? -Infinity) : Infinity;
   }
@@ -115,7 +115,7 @@ export class Partition {
     return [marks, [...this.#segments], this.erasedBytes, this.changedAt];
   }
 
-  /** @param segmentBytes - a file of this size takes no more */
+  /** @param segmentBytes - the file size at which a new segment is started */
   append(sent: Uint8Array, record: SentRecord, time: number, links: Links | null, segmentBytes: number): void {
     const { end } = this;
     end.time = time;
@@ -133,7 +133,7 @@ export class Partition {
     end.counted += record.counted;
   }
 
-  /** Makes a mark the start, and returns the files before it. */
+  /** Moves the start of the partition to `start`, and returns the files that are no longer needed. */
   trim(start: Mark): RecordFile[] {
     if (start.offset <= this.start.offset) return [];
     this.#marks.splice(
@@ -147,10 +147,11 @@ export class Partition {
   }
 
   /**
-   * The first record that is wanted, or the end.
+   * Returns the mark of the first matching record, or the end.
    *
-   * @param isWanted - gets the mark of a record, and its `recordBytes` or 0. Once it is true, it is for all later ones
-   * @throws as {@link damaged}, if that record may be a damaged one
+   * @param isWanted - receives a record's mark, and its `recordBytes` or 0. Once true, it must be true for all later
+   *   records
+   * @throws DamageError if the matching record may be damaged
    */
   async find(isWanted: Wanted): Promise<Mark> {
     const passed = countWhile(this.#marks.length, (at) => !isWanted(this.#marks[at]!, 0));
@@ -173,7 +174,10 @@ export class Partition {
     return found;
   }
 
-  /** As {@link find}, from a mark back to damage. Damaged records count as empty, so retention never drops too much. */
+  /**
+   * Like {@link find}, but searches backwards from `next` to the damage. Damaged records count as empty, so retention
+   * never drops too much.
+   */
   async #findBackward(from: number, next: Mark, isWanted: Wanted): Promise<Mark> {
     let found = next;
     let intactTo = from;
@@ -214,7 +218,7 @@ export class Partition {
     return frames;
   }
 
-  /** Visits the frames between two positions, whose heads it checks. @throws as {@link damaged} */
+  /** Visits the frames between two positions, and verifies their heads. @throws DamageError */
   async scan(from: number, to: number, visit: Visit): Promise<void> {
     for (let position = from, needed = STRIDE_BYTES; position < to;) {
       const asked = needed;
@@ -228,16 +232,19 @@ export class Partition {
         if (!visit(frame, position)) return;
         position += frame.end - frame.at;
       }
-      if (frame.at === 0 && needed <= asked) throw this.damaged(position); // the file ends within it
+      if (frame.at === 0 && needed <= asked) throw this.damaged(position); // the file ends mid-frame
     }
   }
 
-  /** The frame at a position, with as much of its body as fits into so many bytes. @throws as {@link damaged} */
+  /** Reads up to `bytes` bytes of the frame at `position`. @throws DamageError */
   async frameAt(position: number, bytes: number): Promise<Frame> {
     return this.#checked(await this.#read(position, bytes), position);
   }
 
-  /** A {@link frameAt} for a walk back along a key. Where its records are close together, one call reads many. */
+  /**
+   * Returns a buffered {@link frameAt} for walking backwards through a key's records. Nearby records share one disk
+   * read.
+   */
   walkBack(): Partition['frameAt'] {
     let block: { readonly from: number; readonly bytes: Uint8Array } | undefined;
     let last = Infinity;
@@ -254,7 +261,7 @@ export class Partition {
     };
   }
 
-  /** Overwrites the bodies of a key's records, from the last one back. Twice is harmless. @throws as {@link damaged} */
+  /** Overwrites the bodies of a key's records, newest first. Idempotent. @throws DamageError */
   async erase(last: number): Promise<void> {
     for (let position = last; position !== NOWHERE;) {
       const frame = await this.frameAt(position, headBytes(true));

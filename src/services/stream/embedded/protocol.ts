@@ -7,29 +7,29 @@ import type { Nonces } from './data-keys.js';
 import { isIntact, sentRecords } from './frames.js';
 import type { Mark } from './partition.js';
 
-/** Names a stream. */
+/** Identifies a stream. */
 export interface OfStream {
   readonly name: string;
   readonly id: string;
 }
 
-/** Names a partition. */
+/** Identifies a partition. */
 export interface OfPartition extends OfStream {
   readonly partition: number;
 }
 
-/** What goes into the log as it is asked for. */
+/** A request that the leader appends to the log unchanged. */
 export type Change =
   | ({ readonly $stream: 'open' } & StreamDefinition)
-  /** Three numbers for each append: its partition, the expected version or -1, and how many of the records it has. */
+  /** `appends` has three numbers per append: the partition, the expected version or -1, and the record count. */
   | ({ readonly $stream: 'append'; readonly appends: readonly number[]; readonly records: Uint8Array } & OfStream)
   | ({ readonly $stream: 'erase'; readonly key: string } & OfPartition)
   | ({ readonly $stream: 'delete' } & OfStream);
 
-/** What engines ask the leader for. */
+/** A request from an engine to the leader. */
 export type Request =
   | Change
-  /** A member asks for a new data key. */
+  /** A member asks for a new data key. `madeFor` is the key's label; see `DataKey`. */
   | { readonly $stream: 'rekey'; readonly madeFor: string }
   | { readonly $stream: 'list'; readonly only?: string }
   | ({ readonly $stream: 'bounds'; readonly withTimes?: boolean } & OfStream)
@@ -40,10 +40,16 @@ export type Request =
   | ({ readonly $stream: 'trim'; readonly before: number } & OfPartition)
   | ({ readonly $stream: 'watch'; readonly after: number } & OfStream);
 
-/** The leader finds the new starts in its files, so that no command depends on what a disk says. */
+/**
+ * Trims partitions. The leader looks up the new start marks in its files, so that applying the command needs no disk
+ * read.
+ */
 export type Cut = { readonly $stream: 'cut'; readonly starts: readonly (readonly [number, Mark])[] } & OfStream;
 
-/** What the leader adds to each command, so that all members do the same whatever their clocks and options. */
+/**
+ * Values that the leader adds to each command, so that all members apply it identically regardless of their clocks and
+ * options.
+ */
 export interface Stamp {
   readonly time: number;
   readonly maxKeys: number;
@@ -57,11 +63,14 @@ export function countOf({ appends }: AppendChange): number {
   return appends.reduce((sum, number, at) => (at % 3 === 2 ? sum + number : sum), 0);
 }
 
-/** The commands of format 2. Release 0.2.0 stops at them, so the leader uses them only where format 1 cannot serve. */
+/**
+ * The commands of format 2. They halt members of release 0.2.0, so the leader uses them only where format 1 is not
+ * enough.
+ */
 export type NewerChange =
   | { readonly $stream: 'addKey'; readonly madeFor: string; readonly key: Uint8Array }
   | ({ readonly $stream: 'appendEncrypted'; readonly nonces: Nonces } & Omit<AppendChange, '$stream'>)
-  /** As `open`, but streams of dead letters have their own limit. */
+  /** Like `open`, but dead-letter streams count toward a separate limit. */
   | ({ readonly $stream: 'openMore' } & StreamDefinition);
 
 /** Members that read format 2 announce this feature. */
@@ -78,7 +87,7 @@ export type Page = { readonly frames: Uint8Array; readonly next: number; readonl
 /** The answer to `readKey`. */
 export type KeyPage = { readonly frames: Uint8Array; readonly version: number };
 
-/** The answer to `watch`: the partitions that changed up to an index, or `null` for any. */
+/** The response to `watch`: the partitions that changed up to `index`, or `null` if any may have changed. */
 export type News = { readonly index: number; readonly partitions: readonly number[] | null };
 
 /** How long a watch waits on the leader, in milliseconds. */
@@ -116,12 +125,12 @@ const FIELDS: Readonly<Record<Request['$stream'], Readonly<Record<string, Test>>
   watch: { ...OF_STREAM, after: isCount },
 };
 
-/** Whether a body is meant as a {@link Request}, and not for the store of the groups. */
+/** Whether a request body is a {@link Request}, as opposed to a request for the consumer group store. */
 export function isOfStreams(body: unknown): boolean {
   return typeof (Object(body) as Partial<Request>).$stream === 'string';
 }
 
-/** Lets nothing pass on which `apply` would fail. @throws MalformedError */
+/** Validates a request, so that `apply` cannot fail on it. @throws MalformedError */
 export function parseRequest(body: unknown): Request {
   const request = body as Request & Readonly<Record<string, unknown>>;
   const type = request.$stream;
@@ -145,7 +154,7 @@ function checkAppend(appends: readonly number[], bytes: Uint8Array): void {
     throw new MalformedError('the records of an append are damaged, or their count is wrong');
 }
 
-/** The first byte of a command for the records. No entry of the store of the groups begins with it. */
+/** The first byte of every stream command. No log entry of the consumer group store begins with this byte. */
 const TAG = 0xe5;
 
 export type Format = 1 | 2;
@@ -156,7 +165,7 @@ export function isCommand(entry: Uint8Array): boolean {
   return entry[0] === TAG;
 }
 
-/** A command or the head of a snapshot. */
+/** Encodes a command or the head of a snapshot. */
 export function encodeStored(value: object, format: Format = 1): Uint8Array {
   return joinBytes([Uint8Array.of(TAG, format), codec.encode(value)]);
 }

@@ -8,19 +8,22 @@ import { DamageError, type Mark, type Partition } from './partition.js';
 import type { KeyPage, Page } from './protocol.js';
 import { cipherGroup, digestOfKey, partitionOf, shareOf, type StoredStream } from './state.js';
 
-/** How many readers are remembered for each partition. */
+/** The maximum number of bookmarks per partition. */
 const MOST_BOOKMARKS = 64;
 
 /** Most records are read with one call of this size. */
 const USUAL_BYTES = 1024;
 
-/** The positions of the offsets at which recent pages ended, so that a reader who goes on needs no search. */
+/** Maps the end offsets of recent pages to file positions, so that a sequential reader needs no search. */
 const bookmarks = new WeakMap<Partition, Map<number, number>>();
 
-/** Returns a checked frame as a reader gets it. @throws QuorateError with code `journal-corrupt` */
+/** Returns a verified frame with its body decrypted. @throws QuorateError with code `journal-corrupt` */
 type Decrypt = (frame: Frame, position: number) => Uint8Array;
 
-/** Treats a record as damaged if it cannot be decrypted, or is plain where all records were encrypted. */
+/**
+ * Creates the `Decrypt` function of a partition. It treats a record as damaged if decryption fails, or if the record is
+ * plaintext in a range that should be encrypted.
+ */
 export function decrypting(cipher: Cipher, stream: StoredStream, number: number): Decrypt {
   const partition = partitionOf(stream, number);
   const { versioned } = stream.info;
@@ -92,7 +95,7 @@ export async function readKey(
   const { version, last, erasedAt } = partition.keys.get(digestOfKey(partition, key));
   if (erasedAt > 0) throw keyErased(info, key);
   const highest = after + MAX_RECORDS;
-  /** The newest first. */
+  /** The frames of the key, newest first. */
   const found: { readonly position: number; readonly head: Frame }[] = [];
   const frameAt = partition.walkBack();
   for (let [at, position] = [version, last]; at > after;) {
@@ -116,7 +119,7 @@ export async function readKey(
   return { frames: joinBytes(frames), version };
 }
 
-/** The oldest record that the limits of the stream keep. */
+/** Finds the oldest record within the stream's retention limits. */
 export function firstKept(info: StreamInfo, partition: Partition, time: number): Promise<Mark> {
   const excess = partition.end.counted - shareOf(info);
   const oldest = time - (info.maxAgeMs ?? Infinity);

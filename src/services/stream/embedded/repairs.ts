@@ -9,34 +9,34 @@ import type { Disk } from './disk.js';
 import { DamageError, type Partition } from './partition.js';
 import type { StreamsState } from './state.js';
 
-/** How many rounds may leave a file damaged before it counts as lost. Members start one by one. */
+/** The number of failed repair rounds before a file counts as lost. This gives the other members time to start. */
 const QUIET_ROUNDS = 6;
 
-/** The longest pause between two rounds, and the pause before each scan, in milliseconds. */
+/** The maximum backoff between repair rounds, and the delay before each scan, in milliseconds. */
 export const REST_MS = 20_000;
 
 /** The scan reads about 1 MB a second, in at most 100 calls. */
 const SCAN_BYTES_PER_MS = 1000;
 const SCAN_CALL_MS = 10;
 
-/** How many damaged files a status names. */
+/** The maximum number of damaged files listed in a status. */
 const MOST_PROBLEMS = 10;
 
 export const REMEDY =
   'start the other members, or put the file back; if no copy is left, move readers past the damage, or trim or delete the stream';
 
-/** What may be damaged in a file. Each round narrows it down. */
+/** The ranges of a file that may be damaged. Each repair round narrows them down. */
 interface Damage {
   ranges: readonly Range[];
   rounds: number;
   isReported: boolean;
-  /** A member that has applied this index has the ranges. */
+  /** Any member that has applied this log index can serve the ranges. */
   readonly index: number;
-  /** The erasures after this index are repeated after a repair. */
+  /** Erasures after this log index must be reapplied after a repair. */
   readonly erasedUpTo: number;
 }
 
-/** Knows which ranges of a member's files are damaged or missing, and fetches them from the others in the background. */
+/** Tracks the damaged or missing ranges of a member's files, and fetches them from other members in the background. */
 export class Repairs {
   readonly #disk: Disk;
   readonly #sources: Sources;
@@ -68,19 +68,19 @@ export class Repairs {
     return this.#damage.get(file.name)?.ranges.some(({ from, to }) => from <= position && position < to) === true;
   }
 
-  /** Has the next round verify and repair the file in which damage was met. */
+  /** Schedules the file in which `error` occurred for verification and repair. */
   suspect(error: DamageError): void {
     const { name, start, to } = error.file;
     if (!this.has(error)) this.add([{ name, from: start, to }]);
   }
 
-  /** Has the next round verify a file, unless it is known to be damaged. */
+  /** Schedules a file for verification, unless it is already known to be damaged. */
   verify(name: string): void {
     const file = this.#damage.has(name) ? undefined : this.#state().segments().get(name);
     if (file !== undefined) this.add([{ name, from: file.start, to: file.to }]);
   }
 
-  /** Has the next round verify and repair these ranges. */
+  /** Schedules the ranges for verification and repair in the next round. */
   add(gaps: readonly Gap[], erasedUpTo = 0): void {
     for (const gap of gaps) {
       const known = this.#damage.get(gap.name);
@@ -97,7 +97,7 @@ export class Repairs {
     this.#wake();
   }
 
-  /** Resolves after a round that begins after this call. @throws what the disk throws */
+  /** Resolves after a repair round that starts after this call. Rejects on a disk error. */
   round(): Promise<Round> {
     this.#sources.signal.throwIfAborted();
     const { promise } = (this.#nextRound ??= deferred<Round>());
@@ -105,7 +105,9 @@ export class Repairs {
     return promise;
   }
 
-  /** Resolves when these gaps are filled, or the others keep answering without filling them. */
+  /**
+   * Resolves when the gaps are filled, or when other members have responded for several rounds without supplying data.
+   */
   async untilFetched(gaps: readonly Gap[]): Promise<void> {
     const { clock, random, signal } = this.#sources;
     for (let rounds = 1, fruitless = 0; fruitless < QUIET_ROUNDS; rounds++) {
@@ -118,7 +120,10 @@ export class Repairs {
     }
   }
 
-  /** Overwrites the records of a key. Returns the damage that stopped it, if any: its repair erases the rest. */
+  /**
+   * Overwrites the records of a key. If damage interrupts this, returns the error; the repair then erases the remaining
+   * records.
+   */
   async erase(partition: Partition, last: number): Promise<DamageError | undefined> {
     try {
       await partition.erase(last);
@@ -160,14 +165,17 @@ export class Repairs {
       const before = bytesIn(damage.ranges);
       damage.ranges = file === undefined ? [] : await this.#repair(file, damage, round);
       if (bytesIn(damage.ranges) < before) changed.set(name, damage);
-      if (this.#damage.get(name) !== damage) continue; // more was added meanwhile
+      if (this.#damage.get(name) !== damage) continue; // more damage was added meanwhile
       if (damage.ranges.length === 0) this.#damage.delete(name);
       else if (damage.rounds++ >= QUIET_ROUNDS) this.#tellOf(name, damage, round);
     }
     await this.#removeAgain(changed);
   }
 
-  /** Lasting damage is a loss only if all members have answered: one that is away or starts may have a copy. */
+  /**
+   * Reports persistent damage as data loss, but only if all members responded: a member that is down or starting may
+   * have a copy.
+   */
   #tellOf(name: string, damage: Damage, round: Round): void {
     round.announceDamage(name, damage.index);
     if (damage.isReported || !round.allAnswered) return;
@@ -175,7 +183,10 @@ export class Repairs {
     this.#sources.report(new QuorateError('journal-missing-file', `${this.#describe(name, damage.ranges)}; ${REMEDY}`));
   }
 
-  /** Returns what stays damaged. Only verified frames are written, so copies with different damage make a whole one. */
+  /**
+   * Returns the ranges that remain damaged. Only verified frames are written, so differently damaged copies combine
+   * into an intact file.
+   */
   async #repair(file: RecordFile, { ranges, index }: Damage, round: Round): Promise<Range[]> {
     const left: Range[] = [];
     for (const range of ranges)
@@ -184,7 +195,7 @@ export class Repairs {
     return left.filter(({ to }) => to > file.start);
   }
 
-  /** A repair may bring back a file that was dropped meanwhile, or records that were erased. */
+  /** Reapplies drops and erasures, since a repair may restore a dropped file or erased records. */
   async #removeAgain(changed: ReadonlyMap<string, Damage>): Promise<void> {
     const state = this.#state();
     const files = state.segments();
@@ -198,7 +209,7 @@ export class Repairs {
       for (const { last } of [...partition.keys.erasedAfter(index)]) await this.erase(partition, last);
   }
 
-  /** Verifies all files slowly, again and again, until the member closes. */
+  /** Scrubs all files in a throttled loop, until the member closes. */
   async scan(isSettling: () => boolean): Promise<void> {
     const { clock, signal } = this.#sources;
     for (;;) {
@@ -215,7 +226,7 @@ export class Repairs {
     );
     const sizes = await this.#disk.list();
     await this.#disk.renewManifest();
-    // Short files come first. The others begin anywhere, so that restarts do not leave the last ones out.
+    // Check truncated files first. Then start at a random file, so that restarts do not starve the end of the list.
     const first = Math.floor(random() * files.length);
     const short = files.filter(({ name, from, to }) => (sizes.get(name) ?? 0) < to - from);
     for (const file of new Set([...short, ...files.slice(first), ...files.slice(0, first)])) {
@@ -231,7 +242,7 @@ export class Repairs {
     }
   }
 
-  /** Any other error of the disk ends the member at its next command. */
+  /** Reports read errors only. Any other disk error stops the member at its next command. */
   readonly #reportUnreadable = (error: unknown): undefined => {
     if (isQuorateError(error, 'journal-read')) this.#sources.report(error);
   };

@@ -34,7 +34,7 @@ import { isOfStreams, NEWER_FEATURE, parseRequest } from './protocol.js';
 import { StreamsService } from './service.js';
 import { runUpkeep, type UpkeepParts } from './upkeep.js';
 
-/** The group of the streams, so that another state can use the same transport and journal. */
+/** The Raft group name for streams. It lets another replicated state share the transport and journal. */
 export const GROUP = 'streams';
 
 /** Limits of the members that host streams. The leader's limits apply, so give all members the same values. */
@@ -49,7 +49,7 @@ export interface StreamsLimits {
   readonly segmentBytes?: number;
 }
 
-/** The highest `maxKeys`. */
+/** The upper bound for `maxKeys`. */
 export const MOST_KEYS = 2 ** 26;
 
 export const LIMIT_KEYS = 'maxKeys segmentBytes';
@@ -58,7 +58,7 @@ export const LIMIT_KEYS = 'maxKeys segmentBytes';
 export type StreamsReplicaOptions = WithoutState<ReplicaOptions> &
   StreamsOptions &
   StreamsLimits & {
-    /** Where the records are. An encrypted journal does not encrypt them: only `openStreams` can. */
+    /** The files that store the records. An encrypted journal does not encrypt them: only `openStreams` can. */
     readonly files: SegmentFiles;
   };
 
@@ -112,7 +112,7 @@ export function openStreamsClient(options: StreamsClientOptions): ClientStreams 
   return clientStreams(client, clusterCallsOf(client), options);
 }
 
-/** The streams that a client reaches. */
+/** Creates `ClientStreams` on top of a state client. */
 export function clientStreams<Cluster>(
   client: StateClient<typeof storeState>,
   cluster: Cluster,
@@ -139,16 +139,16 @@ export function clientStreams<Cluster>(
 type Node = Replica['node'];
 type Options = Omit<StreamsReplicaOptions, 'transport' | 'journal' | 'files' | 'members'>;
 
-/** The files have the records, so the log may be short: that makes a start quick, and a member small. */
+/** The records are in segment files, so the log can be short. This speeds up startup and saves memory. */
 const LOG_DEFAULTS = { snapshotEveryBytes: 32 * 1024 ** 2, logMemoryBytes: 8 * 1024 ** 2 };
 
-/** What a member's records need of the platform. */
+/** The platform-specific dependencies for storing records. */
 export interface Platform {
   readonly files: SegmentFiles;
   readonly cryptography?: Cryptography;
 }
 
-/** The streams on a replica that a function opens. */
+/** Opens a replica with `open`, and returns the streams that it hosts. */
 export async function openMemberStreams(
   options: Options,
   platform: Platform,
@@ -181,7 +181,7 @@ export async function openMemberStreams(
   }
 }
 
-/** What a member of streams has beyond a member of a store. */
+/** Adds stream hosting to a member of a coordination store. */
 export class Records {
   readonly #options: Options;
   readonly #platform: Platform;
@@ -208,13 +208,16 @@ export class Records {
     return this.#service;
   }
 
-  /** Answers the requests of streams, and passes the others on. */
+  /** Returns a request handler that serves stream requests, and passes all other requests to `fallback`. */
   answering(others: OnRequest): OnRequest {
     return (body, signal) =>
       isOfStreams(body) ? this.service.answer(parseRequest(body), signal) : others(body, signal);
   }
 
-  /** Opens the node with a state machine that has the records besides the store. @param timed - the machine that tells the time */
+  /**
+   * Opens the node with a state machine that combines the records and the store.
+   * @param timed - the state machine that provides the time
+   */
   async openNode(parts: NodeParts, timed = parts.stateMachine): Promise<Node> {
     const { transport, group, stateMachine: store } = parts;
     const { random = systemRandom } = this.#options;
@@ -225,7 +228,7 @@ export class Records {
     const { files, cryptography } = this.#platform;
     const sources: Omit<Sources, 'signal'> = {
       ...{ clock, random, report },
-      // Followers first, so that the leader is spared. A new member knows only the leader until it has the files.
+      // Followers first, to keep load off the leader. A new member knows only the leader until it has the files.
       others: () => {
         const { id, leader, addresses } = node.status();
         const followers = Object.keys(addresses).filter((member) => member !== id && member !== leader);
@@ -265,7 +268,10 @@ export class Records {
     return node;
   }
 
-  /** Reports the keys, and guards the disks of the members. @param host - the replica that owns the node */
+  /**
+   * Reports the key count as a capacity metric, and enables the disk guard.
+   * @param host - the replica that owns the node
+   */
   watchCapacity(host: { readonly node: Node; readonly peers?: Peers }): void {
     const [capacity, { machine }] = [capacityOf(host), this.#upkeep!];
     const remedy = 'raise maxKeys, or --max-keys, on all members, or delete a versioned stream';
@@ -275,7 +281,10 @@ export class Records {
     if (internalsOf(host.node).measureDisk !== undefined) this.#guard!.peers = host.peers;
   }
 
-  /** Makes the streams, and starts their upkeep. Call it once the node is open. @param store - keeps the groups */
+  /**
+   * Creates the `Streams` and starts background maintenance. Call it once the node is open.
+   * @param store - stores the consumer groups
+   */
   streamsOn(replica: Pick<Replica, 'ask'>, store: StreamsAccess['store'], close: () => Promise<void>): Streams {
     const access: StreamsAccess = {
       store,

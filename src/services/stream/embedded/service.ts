@@ -28,14 +28,14 @@ import { decrypting, firstKept, readKey, readPage } from './read.js';
 import { REMEDY } from './repairs.js';
 import { partitionOf, withLimits } from './state.js';
 
-/** What a {@link StreamsService} stands on. */
+/** The dependencies of a {@link StreamsService}. */
 export interface ServiceParts {
   readonly node: ReplicatedLog;
   readonly machine: StreamsMachine<unknown>;
   readonly clock: Clock;
   readonly report: Report;
   readonly stamp: () => Stamp;
-  /** What a data key must still be made for, if this member has a new journal key. */
+  /** Returns the label of the data key that must be created, if this member has a new journal key. */
   readonly keyWanted: () => string | undefined;
   /** The connected members that cannot read format 2. */
   readonly outdated: () => readonly string[];
@@ -44,26 +44,26 @@ export interface ServiceParts {
 
 type Query = Exclude<Request, { $stream: 'append' | 'erase' | 'delete' | 'rekey' | 'watch' }>;
 
-/** How long dropped files wait for a snapshot that is due anyway, in milliseconds. */
+/** How long dropped files wait for a regular snapshot before an extra one is considered, in milliseconds. */
 export const RECLAIM_MS = 10_000;
 
-/** How long they wait at most while a snapshot would write more than it frees. */
+/** The longest that dropped files wait while a snapshot would write more bytes than it frees. */
 const MAX_RECLAIM_MS = 3_600_000;
 
-/** A snapshot of this size is worth taking for any file. */
+/** A snapshot up to this size is cheap enough to take for any dropped file. */
 const SMALL_SNAPSHOT_BYTES = 256 * 1024;
 
-/** With `maxAgeMs`, a file takes records for this fraction of it, and at least for `RECLAIM_MS`. */
+/** With `maxAgeMs`, a segment is rolled over after this fraction of that age, but no sooner than `RECLAIM_MS`. */
 const FILE_AGE = 1 / 8;
 
-/** What a member does for the engines of members and clients. */
+/** Serves the stream requests that members and clients send to this member. */
 export class StreamsService {
   readonly #parts: ServiceParts;
   readonly #listeners = new Set<() => void>();
-  /** The watches of clients. */
+  /** The pending long polls of clients. */
   readonly #waiting = new Set<WakeablePause>();
   #cancelReclaim: Cancel | undefined;
-  /** Appends share this wait, so that they keep their order. */
+  /** The creation of this member's data key. All appends await this one promise, which preserves their order. */
   #ownKey: Promise<unknown> | undefined;
 
   constructor(parts: ServiceParts) {
@@ -77,7 +77,7 @@ export class StreamsService {
     };
   }
 
-  /** @throws NotLeaderError, and what the calls of an engine throw */
+  /** @throws NotLeaderError, and the errors of `StreamEngine` methods */
   async answer(request: Request, signal: AbortSignal | undefined): Promise<unknown> {
     const { node, machine, guard } = this.#parts;
     const { id, leader } = node.status();
@@ -92,7 +92,7 @@ export class StreamsService {
       if (machine.settling !== null) await unlessAborted(machine.settling, signal);
       return await this.#queryAndRepair(request, signal);
     } catch (error) {
-      // A command ends this member, and then the caller asks the next leader.
+      // Propose a no-op: applying it stops this member, so the caller retries on the next leader.
       if ((isQuorateError(error, 'journal-full') || isQuorateError(error, 'journal-failed')) && 'id' in request)
         await this.#propose({ $stream: 'cut', name: request.name, id: request.id, starts: [] });
       throw error;
@@ -114,8 +114,8 @@ export class StreamsService {
   }
 
   /**
-   * Ends old files of a stream with `maxAgeMs`, since retention deletes only whole files. It lowers `segmentBytes` for
-   * this command, which members of all versions obey alike.
+   * Rolls over old segments of a stream with `maxAgeMs`, since retention deletes only whole files. It does so by
+   * lowering `segmentBytes` for this command, which members of all versions honour.
    */
   #stampFor(request: AppendChange): Stamp {
     const stamp = this.#parts.stamp();
@@ -125,7 +125,7 @@ export class StreamsService {
     const oldest = stamp.time - Math.max(stream.info.maxAgeMs * FILE_AGE, RECLAIM_MS);
     const touched = new Set(appends.filter((_, at) => at % 3 === 0));
     const sizes = Array.from(touched, (number) => stream.partitions[number]?.lastBytesIfOlder(oldest) ?? Infinity);
-    // The limit holds for the whole batch, which must not get a file for each record.
+    // The limit applies to the whole batch, so keep it high enough to avoid one file per record.
     const least = countOf(request) > 4 * touched.size ? Math.ceil(records.length / touched.size / 4) : 1;
     return { ...stamp, segmentBytes: Math.min(stamp.segmentBytes, Math.max(Math.min(...sizes), least)) };
   }
@@ -152,7 +152,7 @@ export class StreamsService {
     }
   }
 
-  /** Repeats a query that meets damage after an attempt to repair it. */
+  /** Runs a query. If the query hits damaged data, attempts a repair and retries. */
   async #queryAndRepair(request: Query, signal: AbortSignal | undefined): Promise<unknown> {
     const { machine, report } = this.#parts;
     const { repairs } = machine;
@@ -175,7 +175,7 @@ export class StreamsService {
     }
   }
 
-  /** The error is temporary while a member that did not answer may have a copy. */
+  /** Builds the error for unrepaired damage. It is temporary if a member that did not respond may have a copy. */
   async #unreadable(damage: DamageError, partition: Partition | undefined, round: Round): Promise<QuorateError> {
     const next = await partition?.nextIntact(damage.position);
     const what = `on the member ${this.#parts.node.status().id}, ${damage.message}, and no other member has sent a copy`;
@@ -229,7 +229,7 @@ export class StreamsService {
           firstKept(info, one, time).catch((error: unknown) => {
             if (!(error instanceof DamageError)) throw error;
             this.#parts.machine.repairs.suspect(error);
-            return one.start; // until it is repaired, or the limit has passed the damage
+            return one.start; // trim nothing until the damage is repaired or has expired
           }),
         );
       }
@@ -258,12 +258,12 @@ export class StreamsService {
     return answer;
   }
 
-  /** Calls a function whenever commands for the records were applied. */
+  /** Registers a listener that runs after stream commands were applied. */
   onApplied(listener: () => void): void {
     this.#listeners.add(listener);
   }
 
-  /** Tells of the changes of a stream that this member applies. */
+  /** Calls `notify` whenever this member applies a change to the stream. */
   follow(of: OfStream, after: number, tell: (news: News) => void): Cancel {
     let seen = after;
     let wasThere = true;
@@ -295,7 +295,7 @@ export class StreamsService {
     return news ?? { index: request.after, partitions: [] };
   }
 
-  /** Answers the watches of clients, so that they turn to the new leader. */
+  /** Completes all pending long polls, so that clients switch to the new leader. */
   release(): void {
     for (const pause of this.#waiting) pause.wake();
   }
@@ -308,7 +308,10 @@ export class StreamsService {
     this.#reclaimSoon();
   }
 
-  /** A snapshot writes all parts of an app, so it waits until it frees as much as it writes, unless space is low. */
+  /**
+   * Schedules a snapshot to free dropped files. A snapshot writes the whole app's state, so it is deferred until it
+   * frees as much as it writes, unless disk space is low.
+   */
   #reclaimSoon(waitedMs = RECLAIM_MS): void {
     const { machine, clock, guard } = this.#parts;
     if (machine.state.dropped.length === 0 && !machine.state.needsSnapshot) return;

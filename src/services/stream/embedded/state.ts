@@ -12,17 +12,20 @@ import { Partition, type SavedPartition } from './partition.js';
 import type { Command, OfStream, Outcome, Stamp } from './protocol.js';
 import { digestOf, KnownIds, NEW_KEY, type Digest, type Span } from './tables.js';
 
-/** A stream as members have it. */
+/** A stream in a member's state. */
 export interface StoredStream {
   info: Seam.StreamInfo;
-  /** Of the command that created it. */
+  /** The log index of the command that created the stream. */
   readonly index: number;
   readonly partitions: readonly Partition[];
-  /** For each partition, the position behind its last record that is not encrypted. */
+  /** For each partition, the position just after its last unencrypted record. */
   readonly plainEnds: number[];
 }
 
-/** What a snapshot has. The tables are those of the generations of ids, and then the keys of each partition that is versioned. */
+/**
+ * The contents of a snapshot. `tables` holds the generations of recent ids, followed by the keys of each versioned
+ * partition.
+ */
 export interface SavedState {
   readonly head: {
     readonly index: number;
@@ -35,7 +38,7 @@ export interface SavedState {
   readonly tables: readonly Uint32Array[];
 }
 
-/** The records of a key are to be overwritten in the files. */
+/** A pending overwrite of an erased key's records. */
 export interface Erasure {
   readonly partition: Partition;
   readonly last: number;
@@ -48,19 +51,19 @@ interface Part {
   readonly expected: number;
   readonly bytes: Uint8Array;
   readonly records: readonly SentRecord[];
-  /** For its records, if they are to be encrypted. */
+  /** The nonces for the records, if they must be encrypted. */
   readonly nonces: Nonces | undefined;
 }
 
-/** Files of a stream with a small `maxBytes` are smaller than `segmentBytes`, down to this. */
+/** The minimum segment size when a small `maxBytes` shrinks segments below `segmentBytes`. */
 const SMALL_SEGMENT_BYTES = 64 * 1024;
 
-/** The least disk space that a file takes. */
+/** The minimum disk space that a file occupies. */
 const BLOCK_BYTES = 4096;
 
-/** What all members know of the streams. Commands change it, and write to the files, which they never read. */
+/** The replicated state of the streams. Commands update it and write to the files, but never read the files. */
 export class StreamsState {
-  /** Of the last command. */
+  /** The log index of the last applied command. */
   index = 0;
   time = 0;
   readonly streams = new Map<string, StoredStream>();
@@ -70,7 +73,10 @@ export class StreamsState {
   droppedBytes = 0;
   readonly erasures: Erasure[] = [];
   readonly dataKeys: DataKeys;
-  /** Whether an `openMore` came after the last snapshot. Release 0.2.0 cannot replay it, but reads its snapshot. */
+  /**
+   * Whether an `openMore` was applied since the last snapshot. Release 0.2.0 cannot replay that command, but can read a
+   * later snapshot.
+   */
   needsSnapshot = false;
   readonly #disk: Disk;
   readonly #known: KnownIds;
@@ -133,7 +139,10 @@ export class StreamsState {
     return stream;
   }
 
-  /** Lets all partitions go on at an offset that the cluster before a restore has not reached. A position of that one then skips no new record. */
+  /**
+   * After a restore, advances all partitions to an offset that the old cluster never reached, so that a position from
+   * the old cluster skips no new records.
+   */
   skipTo(to: number): void {
     for (const stream of this.streams.values()) {
       const gaps = stream.partitions.map(({ end }, partition) => ({ partition, from: end.offset, to }));
@@ -148,7 +157,7 @@ export class StreamsState {
     this.time = Math.max(this.time, command.time);
     this.#known.expire(this.time);
     if (command.$stream === 'addKey') {
-      this.dataKeys.add(command.madeFor, command.key); // an error is this member's own, and must stop it
+      this.dataKeys.add(command.madeFor, command.key); // an error here is local, and must stop this member
       return null;
     }
     try {
@@ -289,19 +298,22 @@ export class StreamsState {
   }
 }
 
-/** The stream with the limits that a definition sets. */
+/** Returns `info` with the definition's retention limits applied. */
 export function withLimits(info: Seam.StreamInfo, definition: Seam.StreamDefinition): Seam.StreamInfo {
   const { maxBytes = info.maxBytes, maxAgeMs = info.maxAgeMs } = definition;
   return { ...info, maxBytes, maxAgeMs: info.versioned ? null : maxAgeMs };
 }
 
-/** The cipher authenticates this text and the offset, so a record cannot be decrypted in another place, or with another head. */
+/**
+ * Returns the associated data that the cipher authenticates along with the offset. A record therefore cannot be
+ * decrypted at another location, or with another head.
+ */
 export function cipherGroup({ id }: Seam.StreamInfo, partition: number, time: number, links: Links | null): string {
   const linked = links === null ? '' : `/${links.version}/${links.previous}/${links.leap}`;
   return `${id}/${partition}/${time}${linked}`;
 }
 
-/** How many bytes a partition may have. */
+/** Each partition's share of `maxBytes`. */
 export function shareOf({ maxBytes, partitions }: Seam.StreamInfo): number {
   return (maxBytes ?? Infinity) / partitions;
 }

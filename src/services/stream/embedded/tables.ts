@@ -2,12 +2,12 @@ import { mix32 } from '../../../base/hashing/mix.js';
 import { KNOWN_MS } from '../engine.js';
 import { LEAP, type Links } from './frames.js';
 
-/** 96 bits that stand for an id or a key. */
+/** A 96-bit hash of an id or a key. */
 export type Digest = readonly [number, number, number];
 
 const DIGEST_WORDS = 3;
 
-/** @param seed - of the partition */
+/** @param seed - the partition's seed */
 export function digestOf(bytes: Uint8Array, from: number, to: number, seed: number): Digest {
   let [a, b, c] = [seed ^ 0x6a09_e667, mix32(seed), 0x3c6e_f372];
   for (let at = from; at < to; at++) {
@@ -25,7 +25,7 @@ function powerOfTwoFrom(count: number): number {
   return 1 << (32 - Math.clz32(count - 1));
 }
 
-/** Rows of 32-bit words by digest, outside the heap. Rows are only added. */
+/** An off-heap hash table from digests to rows of 32-bit words. Rows are never removed. */
 class Table {
   size: number;
   words: Uint32Array;
@@ -40,12 +40,12 @@ class Table {
     this.#index();
   }
 
-  /** The rows as they are, no copy. */
+  /** A view of the rows, not a copy. */
   get rows(): Uint32Array {
     return this.words.subarray(0, this.size * this.#width);
   }
 
-  /** Where the fields of a row begin in `words`; -1 if there is none. */
+  /** Returns the index in `words` of the row's first field, or -1 if the digest is absent. */
   find(digest: Digest): number {
     const { words } = this;
     const mask = this.#slots.length - 1;
@@ -57,7 +57,7 @@ class Table {
     }
   }
 
-  /** Adds a row of zeros for a new digest, and returns what `find` would. */
+  /** Adds a zeroed row for a new digest, and returns the index of its first field. */
   add(digest: Digest): number {
     const row = this.size++ * this.#width;
     if (row === this.words.length) {
@@ -86,15 +86,18 @@ class Table {
 const GENERATION_IDS = 2 ** 18;
 const FULL_GENERATIONS = 4;
 
-/** An id is known for `KNOWN_MS`, unless so many others come sooner. */
+/** An id is remembered for `DEDUPE_WINDOW_MS`, unless this many newer ids arrive first. */
 export const KNOWN_IDS = FULL_GENERATIONS * GENERATION_IDS;
 
-/** The arrival times of the first and the last record id in a generation: a set of ids that are forgotten together. */
+/** The arrival times of the first and the last record id in a generation: a set of ids that expire together. */
 export type Span = readonly [first: number, last: number];
 
-/** The recent ids of all streams, each with the version of its record. They are forgotten a generation at a time. */
+/**
+ * The recent record ids of all streams, for deduplication, each with its record's version. Ids expire one generation at
+ * a time.
+ */
 export class KnownIds {
-  /** The oldest first. */
+  /** Ordered from oldest to newest. */
   readonly #generations: { readonly first: number; last: number; readonly table: Table }[];
 
   constructor(saved: readonly (readonly [Span, Uint32Array])[] = []) {
@@ -143,11 +146,14 @@ export interface Key {
   readonly erasedAt: number;
 }
 
-/** Each field takes two words, but the version one. An erased key has the version `ERASED`, and `erasedAt` in the place of `bytes`. */
+/**
+ * Word offsets of a key's fields. The version takes one word, and each other field two. An erased key has the version
+ * `ERASED`, and stores `erasedAt` instead of `bytes`.
+ */
 const [LAST, LEAP_TO, BYTES, KEY_FIELDS] = [1, 3, 5, 7];
 const ERASED = 2 ** 32 - 1;
 
-/** The position of no record. */
+/** The sentinel position for "no record". */
 export const NOWHERE = Number.MAX_SAFE_INTEGER;
 
 export const NEW_KEY: Key = { version: 0, last: NOWHERE, leap: NOWHERE, bytes: 0, erasedAt: 0 };
@@ -169,7 +175,7 @@ export class Keys {
     return at < 0 ? NEW_KEY : this.#keyAt(at);
   }
 
-  /** Notes a record of the key at a position, and returns what its head must have. */
+  /** Registers a new record of the key at `position`, and returns the links for the record's head. */
   extend(digest: Digest, position: number, bytes: number): Links {
     const key = this.get(digest);
     const version = key.version + 1;

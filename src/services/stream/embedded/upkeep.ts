@@ -6,28 +6,31 @@ import { isWorthRepeating } from '../../../replication/sessions/attempts.js';
 import type { Request } from './protocol.js';
 import { shareOf, type StoredStream, type StreamsState } from './state.js';
 
-/** The pause between two rounds of upkeep, in milliseconds. */
+/** The interval between maintenance rounds, in milliseconds. */
 export const UPKEEP_MS = 5000;
 
-/** The share of a limit by which a stream may exceed it before it is swept. */
+/** The fraction by which a stream may exceed a retention limit before it is swept. */
 const SLACK = 1 / 16;
 
-/** A stream with `maxAgeMs` is swept at least once in so many rounds. */
+/** The maximum number of rounds between sweeps of a stream with `maxAgeMs`. */
 const MOST_ROUNDS = 12;
 
-/** What {@link runUpkeep} needs of a member. */
+/** The dependencies of {@link runUpkeep}. */
 export interface UpkeepParts {
   readonly clock: Clock;
   readonly signal: AbortSignal;
   readonly reporting: Parameters<typeof reporter<[]>>[0];
   readonly machine: { readonly state: StreamsState };
   readonly isLeader: () => boolean;
-  /** What a data key must still be made for, if this member has a new journal key. */
+  /** Returns the label of the data key that must be created, if this member has a new journal key. */
   readonly keyWanted: () => string | undefined;
   readonly askLeader: (request: Request) => Promise<unknown>;
 }
 
-/** Until the signal aborts, asks for data keys and, on the leader, applies the stored limits of all streams. */
+/**
+ * Runs until the signal aborts. Requests missing data keys and, on the leader, enforces the retention limits of all
+ * streams.
+ */
 export async function runUpkeep(parts: UpkeepParts): Promise<void> {
   const { clock, signal, reporting, machine } = parts;
   const rekey = asker(parts, 'the records of the streams have no key for this member');
@@ -44,7 +47,7 @@ export async function runUpkeep(parts: UpkeepParts): Promise<void> {
   }
 }
 
-/** Makes a function that asks once, and reports lasting failures. The next round asks again. */
+/** Creates a function that sends a request once, and reports permanent failures. The next round retries. */
 function asker({ clock, signal, reporting, askLeader }: UpkeepParts, event: string): UpkeepParts['askLeader'] {
   const report = reporter({ ...reporting, clock }, event);
   return (request) =>
@@ -60,7 +63,7 @@ function isDue({ info, partitions }: StoredStream, round: number): boolean {
   return info.maxAgeMs !== null && round % Math.min(Math.ceil((info.maxAgeMs * SLACK) / UPKEEP_MS), MOST_ROUNDS) === 0;
 }
 
-/** Returns whether it has warned. */
+/** Warns about streams that still have unencrypted records. Returns whether it warned. */
 function warnOfPlain(reporting: UpkeepParts['reporting'], streams: readonly StoredStream[]): boolean {
   const names = streams.filter(hasPlainRecords).map(({ info }) => info.name);
   if (names.length === 0) return false;

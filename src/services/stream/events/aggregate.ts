@@ -32,7 +32,7 @@ export interface AggregateOptions<State, Command, Written, Event = Written> {
    * Returns the events that a command causes: one, several, or `[]`. Throw to refuse the command. The function runs
    * again after a conflict, so it must have no side effects.
    */
-  readonly decide: [Written] extends [unknown] // always; it has TypeScript use the stream's type, and keep literals such as `type: 'paid'`
+  readonly decide: [Written] extends [unknown] // always true; makes TypeScript use the stream's type, and keep literals such as `type: 'paid'`
     ? (command: Command, state: State) => Written | readonly Written[] | PromiseLike<Written | readonly Written[]>
     : never;
   /**
@@ -106,7 +106,7 @@ interface Call<Command> extends InTransaction {
   readonly headers: Readonly<Record<string, string>>;
 }
 
-/** The pauses after conflicts. */
+/** The backoff after a conflict. */
 const BACK_OFF = { backoffMs: 5, maxBackoffMs: 500 };
 
 /**
@@ -218,7 +218,7 @@ export class Aggregate<State, Command, Written, Event = Written> {
     const { name, caps } = this.#log.link.engine;
     if (!caps.transactions)
       throw new QuorateError('not-supported', `${name} cannot append in your transaction; leave out query`);
-    // It takes no turn: the command that has the turn may be waiting for a lock of this transaction.
+    // Bypass the per-key queue: the running command may be waiting for a lock that this transaction holds.
     return { ...(await this.#execute({ ...call, query: checkFunction('query', options.query) })), position: null };
   }
 
@@ -259,7 +259,7 @@ export class Aggregate<State, Command, Written, Event = Written> {
     }
   }
 
-  /** `undefined` after a conflict. */
+  /** Runs `decide` once and appends its events. Returns `undefined` after a conflict. */
   async #attempt(
     call: Call<Command>,
     current: Current<State>,
@@ -276,7 +276,7 @@ export class Aggregate<State, Command, Written, Event = Written> {
     if (records.length === 0) return resultOf(current, [], false);
     const asRead = async ({ data }: { readonly data: string }): Promise<Event> =>
       (this.#schema ? await parseData(this.#schema, JSON.parse(data), 'an event') : JSON.parse(data)) as Event;
-    // Twice, since `evolve` may change its own.
+    // Parse twice, since `evolve` may mutate the events that it receives.
     const [events, own] = [await Promise.all(records.map(asRead)), await Promise.all(records.map(asRead))];
     const state = this.#histories.fold(current.state, own);
     const appended = await this.#append(call, records, current.version);
@@ -288,7 +288,7 @@ export class Aggregate<State, Command, Written, Event = Written> {
     return resultOf(after, events, false);
   }
 
-  /** `undefined` after a conflict of which it is known that nothing was written. */
+  /** Appends the events. Returns `undefined` after a conflict that is known to have written nothing. */
   async #append(
     { key, headers, query, signal }: Call<Command>,
     records: readonly { readonly id: string; readonly data: string }[],
@@ -301,7 +301,7 @@ export class Aggregate<State, Command, Written, Event = Written> {
       return await this.#stream.write(drafts, { expected, signal, ...(query && { query }) }, true);
     } catch (error) {
       if (!isQuorateError(error, 'conflict') || error.outcome === 'unknown') throw error;
-      // An engine that has forgotten the ids takes the repeat of an append for that of another writer.
+      // Once the ids have expired, the engine mistakes our own retried append for another writer's.
       if (!engine.caps.deduplicates || clock.now() - since >= KNOWN_MS) throw withUnknownOutcome(error);
       return undefined;
     }

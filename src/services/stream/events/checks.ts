@@ -10,7 +10,10 @@ import { toStateText } from './state-text.js';
 const SHARED_STATE =
   'the results of initial share an object that was changed, so keys get the state of other keys; return structuredClone(state)';
 
-/** Wraps `initial` to warn if its results share objects that get changed: a result that nobody gets then changes too. */
+/**
+ * Wraps `initial` to warn if its results share a mutated object. To detect that, it keeps one result private and checks
+ * whether it changes.
+ */
 export function checkedInitial<State>({ name, link }: Log, initial: () => State): () => State {
   const make = (): State => checkSync('initial', initial());
   let spare: { readonly state: State; readonly text: string | undefined } | undefined;
@@ -25,7 +28,7 @@ export function checkedInitial<State>({ name, link }: Log, initial: () => State)
 }
 
 function textOf(state: unknown): string | undefined {
-  // The snapshots report a state that cannot be encoded.
+  // `Snapshots` reports a state that cannot be encoded.
   return unlessThrown(() => toStateText(state));
 }
 
@@ -36,7 +39,7 @@ export function checkEvolved<State>(state: State): State {
   throw new InvalidOptionError('the result of evolve', state, 'the next state (not a promise) for every type of event');
 }
 
-/** The parts of a stream of JSON. @throws InvalidOptionError */
+/** Returns the internals of a stream, which must have the JSON format. @throws InvalidOptionError */
 export function partsOf(stream: Pick<Stream, 'parts'>): StreamParts {
   const { parts } = Object(stream) as Partial<Stream>;
   if (parts === undefined) throw new InvalidOptionError('stream', stream, 'what streams.stream(name) returns');

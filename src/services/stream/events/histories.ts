@@ -12,15 +12,15 @@ import type { StreamRecord } from '../record.js';
 import { checkedInitial, checkEvolved } from './checks.js';
 import type { History, Snapshot, Snapshots } from './snapshots.js';
 
-/** The header that has the id of the command which caused an event. */
+/** The header with the id of the command that caused an event. */
 export const COMMAND_ID = 'command-id';
 
-/** How many ids of commands a key knows. */
+/** How many command ids are remembered per key. */
 const MAX_COMMANDS = 1000;
 
 const EMPTY: History = { version: 0, last: '', commands: [], stored: 0 };
 
-/** A key as it was just read. */
+/** A key's state and history, freshly read from the stream. */
 export interface Current<State> extends History {
   readonly state: State;
   /** `null` in a transaction, if the last event has no offset yet. */
@@ -52,7 +52,10 @@ export class Histories<State, Event> {
     };
   }
 
-  /** In a transaction it does not ask the store of snapshots, which might need a second connection. */
+  /**
+   * Loads a key's current state. Inside a transaction it skips the snapshot store, which might need a second
+   * connection.
+   */
   async read(key: string, options: InTransaction): Promise<Current<State>> {
     const snapshots = this.#snapshots;
     const { query, signal } = options;
@@ -75,8 +78,8 @@ export class Histories<State, Event> {
   }
 
   /**
-   * What a transaction has read is cached at once: if it rolls back, the next read misses the id of the last event, and
-   * ignores the snapshot. The store gets only what is committed.
+   * Saves a snapshot. A snapshot from a transaction is cached immediately: after a rollback, the next read does not
+   * find its last event and ignores it. The snapshot store receives it only after the commit.
    */
   #keep(key: string, given: Snapshot, query: DriverQuery | undefined): Snapshot {
     const snapshots = this.#snapshots;
@@ -89,7 +92,7 @@ export class Histories<State, Event> {
     return snapshot;
   }
 
-  /** The state for code that must not change it, and might. */
+  /** Returns a defensive copy of the state for user code, if the state can be copied. */
   copyOf({ state, snapshot }: Current<State>): State {
     return snapshot === undefined ? state : (snapshot.state.copy() as State);
   }
@@ -99,7 +102,7 @@ export class Histories<State, Event> {
     return events.reduce((state, event) => checkEvolved(evolve(state, event)), state);
   }
 
-  /** Keeps the state after a command, which saves the next call reading its events. */
+  /** Caches the state after a command, so that the next call need not read the command's events. */
   appended(
     key: string,
     { snapshot: before }: Current<State>,
@@ -114,7 +117,7 @@ export class Histories<State, Event> {
     if (snapshot !== undefined) this.#snapshots.keep(key, snapshot);
   }
 
-  /** The events that a known command has caused. */
+  /** Returns the events that an earlier command caused. */
   async eventsOf(key: string, [id, before]: History['commands'][number], options: InTransaction): Promise<Event[]> {
     const events: Event[] = [];
     for await (const batch of this.#batches(key, before, options))
@@ -126,8 +129,8 @@ export class Histories<State, Event> {
   }
 
   /**
-   * Reads the last record of the snapshot too. `undefined` if that is not there: the snapshot is of a deleted stream, or of records that
-   * the server has lost.
+   * Replays the events after `base`, and rereads its last event to verify it. Returns `undefined` if that event is
+   * missing, which means that the stream was deleted or the server lost records.
    */
   async #replay(
     key: string,
@@ -157,7 +160,7 @@ export class Histories<State, Event> {
     return batches as AsyncIterable<readonly StreamRecord<Event>[]>;
   }
 
-  /** The position of a key without events, which each reader has reached. */
+  /** Returns the position for a key without events: the partition's start, which every reader has reached. */
   #startOf(key: string, { signal, query }: InTransaction): Promise<Position> {
     const log = this.#log;
     const start = async (info: StreamInfo): Promise<Position> =>
@@ -170,7 +173,7 @@ function markOf(position: Position, { id }: Pick<StreamRecord, 'id'>): string {
   return position.slice(0, position.indexOf(':') + 1) + id;
 }
 
-/** Adds the command of an event to the last ones. */
+/** Adds an event's command id to the list of recent commands. */
 function note(commands: History['commands'][number][], id: string | undefined, before: number): void {
   if (id === undefined || commands.at(-1)?.[0] === id) return;
   if (commands.push([id, before]) > MAX_COMMANDS) commands.shift();

@@ -68,14 +68,14 @@ export class MemoryProjection<State> implements AsyncDisposable {
   readonly #opened: Opened;
   readonly #schema: StandardSchema | undefined;
   readonly #evolve: MemoryProjectionOptions<State, unknown>['evolve'];
-  /** All before them is in the state. */
+  /** The next offset to apply in each partition. All earlier records are in the state. */
   readonly #offsets: Map<number, number>;
-  /** Aborts with why it has stopped. */
+  /** Aborts when the projection stops, with the reason. */
   readonly #stopped = new AbortController();
   readonly #following: Promise<void>;
   #state: State;
   #failure: { readonly error: unknown } | undefined;
-  /** Resolves after the next page. */
+  /** Resolves after the next page is applied. */
   #moved = deferred();
 
   /** @internal */
@@ -149,7 +149,7 @@ export class MemoryProjection<State> implements AsyncDisposable {
     }
   }
 
-  /** All records of a page at once, so that no reader sees a part of it. */
+  /** Applies all records of a page synchronously, so that no reader sees a partly applied page. */
   async #apply({ partition, records: stored, next }: PartitionPage): Promise<void> {
     const [schema, evolve] = [this.#schema, this.#evolve];
     const head = positionHead(this.#opened.info, partition);

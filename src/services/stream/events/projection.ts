@@ -143,7 +143,7 @@ export class Projection<Written = unknown, Event = Written> {
     const claimed = new WakeablePause(clock);
     const onClaim = async (isBehind: boolean, signal: AbortSignal): Promise<void> => {
       if (isBehind) await this.#withdraw(version, signal);
-      claimed.wake(); // an earlier owner may have withdrawn it
+      claimed.wake(); // an earlier owner may have marked the version as behind
     };
     const consumer = new Consumer(this.#stream.parts, group, handler, rules, { mayGiveUp: false, onClaim });
     const closing = new AbortController();
@@ -159,7 +159,7 @@ export class Projection<Written = unknown, Event = Written> {
         await claimed.wait(Infinity, signal);
       }
     };
-    // It rejects only when this or the engine is closed.
+    // This rejects only when the projector or the engine is closed.
     const announcing = retryForever({ ...BACK_OFF, clock, random, signal: closing.signal }, announce, report).catch(
       () => null,
     );
@@ -200,7 +200,7 @@ export class Projection<Written = unknown, Event = Written> {
     const whom = `the projection ${this.#groupOf(version)}`;
     await withinWait(this.#log, { call: 'untilReady', options, usualMs: Infinity, whom }, (given) =>
       untilFound(this.#log, given, async (signal) => {
-        // In this order, since a claim withdraws the version before it corrects the engine's positions.
+        // The order matters: a claim marks the version as behind before it corrects the engine's positions.
         if (await hasGoneBack(this.#watched(version), signal)) return undefined;
         const { ready } = this.#requireUsable(await this.#marks(signal), version);
         return ready.has(version) ? true : undefined;
@@ -256,7 +256,7 @@ export class Projection<Written = unknown, Event = Written> {
     await group.delete({ signal });
   }
 
-  /** Marks a version as ready when it has reached, within `maxLagMs`, a place that was the end of the stream. */
+  /** Marks a version as ready once it catches up with the end of the stream within `maxLagMs`. */
   async #announce(version: number, maxLagMs: number, signal: AbortSignal): Promise<void> {
     const { clock } = this.#log.link;
     const group = this.#stream.group(this.#groupOf(version));
@@ -272,7 +272,10 @@ export class Projection<Written = unknown, Event = Written> {
     if ((await this.#marks(signal)).ready.has(version)) await this.#mark({ mark: 'behind', version }, signal);
   }
 
-  /** A version that another has passed must catch up before readers get it, or their data would go back in time. */
+  /**
+   * Marks a stopped version as behind if another version has overtaken it. Otherwise readers would switch to older
+   * data.
+   */
   async #beforeStart(version: number, signal = this.#log.link.closed): Promise<Marks> {
     const marks = this.#requireUsable(await this.#marks(signal), version);
     const others = usableOf(marks).filter((other) => other !== version && marks.ready.has(other));
@@ -311,14 +314,14 @@ export class Projection<Written = unknown, Event = Written> {
     return this.#versions.marksOf(await this.#info(signal), signal);
   }
 
-  /** The marks, in which no version is ready whose records the given database lacks. */
+  /** Returns the marks, but treats a version as not ready if the user's database has lost its records. */
   async #verifiedMarks(signal = this.#log.link.closed): Promise<Marks> {
     const before = await this.#marks(signal);
     if (this.#table === undefined) return before;
     const intact: number[] = [];
     for (const version of usableOf(before))
       if (!(await hasGoneBack(this.#watched(version), signal, this.#log.link.timeoutMs))) intact.push(version);
-    const marks = await this.#marks(signal); // a claim may have withdrawn a version and corrected its copy meanwhile
+    const marks = await this.#marks(signal); // a claim may have marked a version as behind and corrected its offsets meanwhile
     return { ...marks, ready: new Set(intact.filter((version) => marks.ready.has(version))) };
   }
 

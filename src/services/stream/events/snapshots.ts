@@ -66,24 +66,27 @@ export interface History {
   readonly stored: number;
 }
 
-/** A key at one version. */
+/** The state and history of a key at one version. */
 export interface Snapshot extends History {
   readonly state: StateCopy;
-  /** Whether it was read in a transaction, so that a rollback may have taken its last event back. */
+  /** Whether the snapshot was read in a transaction, so that its last event may have been rolled back. */
   readonly isTentative?: boolean;
 }
 
-/** The form of a text in the store. */
+/** The format version of stored snapshots. */
 const FORMAT = 1;
 
-/** The snapshots of an aggregate, in memory and in its store. The reader checks each against the stream. Failures are only reported. */
+/**
+ * An aggregate's snapshots, in memory and in the snapshot store. The caller validates each snapshot against the stream.
+ * Failures to load or save are reported, not thrown.
+ */
 export class Snapshots {
   readonly #log: Log;
   readonly #shared: Required<SnapshotOptions> | undefined;
   readonly #maxBytes: number;
   readonly #initial: () => unknown;
   readonly #report: Report;
-  /** The one that was used last comes last. */
+  /** An LRU cache, with the most recently used entry last. */
   readonly #kept = new Map<string, { readonly snapshot: Snapshot; readonly bytes: number }>();
   #bytes = 0;
   #hasComplained = false;
@@ -101,12 +104,12 @@ export class Snapshots {
     );
   }
 
-  /** From memory. */
+  /** Returns the cached snapshot, without querying the store. */
   peek(key: string): Snapshot | undefined {
     return this.#kept.get(key)?.snapshot;
   }
 
-  /** From memory, or else from the store. @throws the reason of the signal */
+  /** Returns the snapshot from the cache, or else from the store. @throws the signal's abort reason */
   async get(key: string, signal: AbortSignal | undefined): Promise<Snapshot | undefined> {
     if (this.#kept.has(key) || this.#shared === undefined) return this.peek(key);
     try {
@@ -119,7 +122,7 @@ export class Snapshots {
     }
   }
 
-  /** Copies a state; `undefined` if no copy would be equal. */
+  /** Takes a snapshot of a state. Returns `undefined` if the state cannot be copied exactly. */
   take({ version, last, commands, stored }: History, state: unknown): Snapshot | undefined {
     try {
       return { version, last, commands, stored, state: new StateCopy(state) };
@@ -132,7 +135,7 @@ export class Snapshots {
     }
   }
 
-  /** Keeps a snapshot in memory and, when that is due, in the store. */
+  /** Caches a snapshot, and also writes it to the store once every `every` events. */
   keep(key: string, given: Snapshot): Snapshot {
     const isDue = given.version - given.stored >= (this.#shared?.every ?? Infinity);
     const snapshot = isDue ? { ...given, stored: given.version } : given;
@@ -159,19 +162,22 @@ export class Snapshots {
     this.#report(new QuorateError('state-damaged', `${what}; unless you restored a backup, find out what removed it`));
   }
 
-  /** A snapshot is of an earlier stream with this name. That may have been deleted on purpose, so this only warns. */
+  /**
+   * Warns that a snapshot belongs to an earlier stream with this name. It is not an error, since the deletion may have
+   * been intended.
+   */
   warnOfNewStream(): void {
     const what = `the stream ${this.#log.name} was created again, so keys that had events look new`;
     this.#log.link.warnOnce(what, 'stream-deleted', () => `${what}; unless you deleted it, restore the server's data`);
   }
 
-  /** Removes the snapshots of a key. @throws what the store throws */
+  /** Removes the snapshots of a key. @throws the store's error */
   async delete(key: string, signal?: AbortSignal): Promise<void> {
     this.#evict(key);
     if (this.#shared !== undefined) await this.#ask(key, signal, (store, name, options) => store.delete(name, options));
   }
 
-  /** As `delete`, in the background. */
+  /** Runs `delete` in the background. */
   forget(key: string): void {
     this.delete(key).catch((error: unknown) => this.#failed(error));
   }

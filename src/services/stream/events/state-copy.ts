@@ -1,15 +1,18 @@
 import { dateAt } from '../../../base/core/system.js';
 import { kindOf } from './state-text.js';
 
-/** About what an object, and each value in it, take in memory. */
+/** The approximate memory size of an object, and of each value in it. */
 const OBJECT_BYTES = 16;
 const VALUE_BYTES = 8;
 
-/** A private copy of a state, which hands out further copies. Each equals what the state's text would give. */
+/**
+ * Holds a private deep copy of a state, and hands out further copies. Each copy equals the result of serializing and
+ * parsing the state.
+ */
 export class StateCopy {
   readonly bytes: number;
   readonly #state: unknown;
-  /** Whether no object is in two places. Such a state is copied several times as fast. */
+  /** Whether no object is referenced twice. Such a state is copied several times faster. */
   readonly #isTree: boolean;
 
   /** @throws NotEncodableError for a function, a symbol or an instance of a class */
@@ -54,7 +57,7 @@ function copyTree(value: unknown): unknown {
   return replaceParts(SHALLOW[kind](value as never), copyTree);
 }
 
-/** Makes a shallow copy deep. */
+/** Turns a shallow copy into a deep copy, in place. */
 function replaceParts(whole: object, copy: (part: unknown) => unknown): object {
   if (Array.isArray(whole)) {
     for (let at = 0; at < whole.length; at++) whole[at] = copy(whole[at]);

@@ -3,12 +3,12 @@ import { isPlain } from '../../../base/core/is-plain.js';
 import { dateAt } from '../../../base/core/system.js';
 import { typeOf } from '../../../traffic/rpc/json.js';
 
-/** What JSON holds exactly, or the name of a type and its parts. */
+/** A value that JSON represents exactly, or a type tag followed by the value's contents. */
 type Packed = null | boolean | number | string | [string, ...Packed[]];
 
 /**
- * A state as a text from which {@link parseState} makes an equal one. JSON alone would turn a `Date` into a text, and one object in two
- * places into two, and so a snapshot would change results.
+ * Serializes a state so that {@link parseState} restores an equal state. Plain JSON would turn a `Date` into a string
+ * and duplicate shared objects, so snapshots would change results.
  *
  * @throws NotEncodableError for a function, a symbol or an instance of a class
  */
@@ -34,7 +34,7 @@ function partsOf(kind: Kind, value: object): readonly unknown[] {
   return kind === 'Date' ? [Number(value)] : Object.entries(value).flat();
 }
 
-/** What a state may consist of. A `bare` object has no prototype. */
+/** The kinds of value that a state may contain. A `bare` object has no prototype. */
 type Kind = 'primitive' | 'Object' | 'bare' | 'Array' | 'Set' | 'Map' | 'Date';
 
 /** @throws NotEncodableError for a function, a symbol or an instance of a class */
@@ -50,7 +50,7 @@ export function kindOf(value: unknown): Kind {
   throw new NotEncodableError('', 'has an instance of a class, or a symbol as a key');
 }
 
-/** The state in a text of {@link toStateText}. */
+/** Parses the output of {@link toStateText}. */
 export function parseState(text: string): unknown {
   const seen: unknown[] = [];
   const note = <Value>(value: Value): Value => (seen.push(value), value);

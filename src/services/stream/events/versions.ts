@@ -3,7 +3,10 @@ import type { StreamInfo } from '../engine.js';
 import { Log, type StreamLink } from '../log.js';
 import { toNewRecord } from '../record.js';
 
-/** `behind` takes `ready` back. `started` tells readers of older releases that a ready version runs again. */
+/**
+ * A status change of a version. `behind` revokes `ready`. `started` informs readers of older releases that a ready
+ * version is running again.
+ */
 type Mark = 'ready' | 'behind' | 'started' | 'dropped';
 
 /** A record in the stream of marks. */
@@ -13,19 +16,19 @@ export interface MarkRecord {
   readonly wasStopped?: true;
 }
 
-/** What was said of the versions of a projection. */
+/** The status of a projection's versions, computed from their marks. */
 export interface Marks {
   readonly ready: ReadonlySet<number>;
-  /** Also those that are behind. */
+  /** The versions that were ever ready, including versions that are now behind. */
   readonly wasReady: ReadonlySet<number>;
-  /** Those that are behind only because they were stopped. The others have lost records in their database. */
+  /** The versions that are behind only because they were stopped, and not because their database lost records. */
   readonly wasStopped: ReadonlySet<number>;
   readonly dropped: ReadonlySet<number>;
   /** The version that last became ready or was started. */
   readonly latest: number | undefined;
 }
 
-/** What this process has read. */
+/** The marks that this process has read so far. */
 interface Read {
   /** The id of the stream of marks, and the key in it. */
   readonly of: string;
@@ -33,7 +36,7 @@ interface Read {
   readonly marks: Marks;
 }
 
-/** The stream in which all projections on an engine say which versions are ready. */
+/** The stream in which all projections on an engine record which versions are ready. */
 const STREAM = 'quorate.projections';
 
 /** The marks of one projection, which all processes see. */
@@ -47,7 +50,7 @@ export class Versions {
     this.#name = name;
   }
 
-  /** All marks that were acknowledged before. As a rule this is one request. */
+  /** Reads all marks that were acknowledged before this call. This usually takes one request. */
   marksOf(stream: StreamInfo, given: AbortSignal | undefined): Promise<Marks> {
     const { log } = this.#appender;
     const key = this.#keyOf(stream);
@@ -81,14 +84,14 @@ export class Versions {
     });
   }
 
-  /** Adds a mark. Twice is harmless. */
+  /** Adds a mark. Idempotent. */
   async mark(stream: StreamInfo, data: MarkRecord, signal: AbortSignal | undefined): Promise<void> {
     const key = this.#keyOf(stream);
     const record = toNewRecord({ key, data }, () => this.#appender.log.link.newId());
     await this.#appender.append({ records: [record], expected: null, signal });
   }
 
-  /** By the id of the stream, so that a new stream with the name of a deleted one has no marks. */
+  /** The key includes the stream's id, so that a recreated stream starts without marks. */
   #keyOf({ id }: StreamInfo): string {
     return `${id}/${this.#name}`;
   }

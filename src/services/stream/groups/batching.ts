@@ -2,12 +2,13 @@ import type { Clock } from '../../../base/core/clock.js';
 import { QuorateError } from '../../../base/core/errors.js';
 import type { Report } from '../../../base/core/report.js';
 
-/** How long a limit holds after the conflict that set it, in minutes. */
+/** How long a limit lasts after the conflict that set it, in minutes. */
 const LIMIT_MINUTES = 10;
 
 /**
- * Limits how many transactions of a consumer may hold several records. Two batches lock rows in any order, so they
- * can deadlock where single records cannot. A conflict lowers the limit to one batch, and a further one to none.
+ * Limits how many transactions of a consumer may hold several records. Two batches lock rows in any order, so they can
+ * deadlock where single records cannot. A conflict lowers the limit to one batch, and a second conflict disables
+ * batching.
  */
 export class Batching {
   readonly #clock: Clock;
@@ -26,7 +27,10 @@ export class Batching {
     return this.#clock.now() < this.#until ? this.#limit : Infinity;
   }
 
-  /** Whether the transaction of a partition may take a further record. It then counts as a batch until `end`. */
+  /**
+   * Returns whether a partition's transaction may take another record. If so, the transaction counts as a batch until
+   * `end`.
+   */
   extend(partition: object): boolean {
     if (this.#batches.size - (this.#batches.has(partition) ? 1 : 0) >= this.limit) return false;
     this.#batches.add(partition);
@@ -37,7 +41,7 @@ export class Batching {
     this.#batches.delete(partition);
   }
 
-  /** @param limit - the limit under which the transaction with the conflict began */
+  /** @param limit - the limit in effect when the conflicting transaction began */
   lower(limit: number): void {
     if (limit !== this.limit || limit === 0) return;
     this.#limit = limit === Infinity ? 1 : 0;

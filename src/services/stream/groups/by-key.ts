@@ -8,22 +8,31 @@ import type { PartitionRun } from './partition-run.js';
 
 const RETRIES_IN_ORDER = 3;
 
-/** How often the records that have passed an unfinished one are stored, in milliseconds. A crash repeats the rest. */
+/**
+ * How often the records that finished out of order are checkpointed, in milliseconds. A crash repeats records that
+ * finished since.
+ */
 const CHECKPOINT_MS = 1000;
 
-/** A partition reads on while no more than this is unfinished. So other keys pass one that fails, by this much. */
+/**
+ * Reading pauses when the window from the oldest unfinished record reaches either limit. This bounds how far other keys
+ * can overtake a failing record.
+ */
 const [WINDOW_RECORDS, WINDOW_LENGTH] = [10 * MAX_RECORDS, 2 * MAX_PAGE_BYTES];
 
 interface Open {
   readonly record: StoredRecord;
   isDone: boolean;
   attempts: number;
-  /** The next record of its key, and of the partition. */
+  /** The next record with the same key. `next` is the next record of the partition. */
   nextOfKey?: Open;
   next?: Open;
 }
 
-/** Handles each record at least once: those of a key in order, several keys at once. The position is after the finished prefix. */
+/**
+ * Handles each record at least once, in order per key and concurrently across keys. The committed position is that of
+ * the oldest unfinished record.
+ */
 export async function handleByKey(run: PartitionRun): Promise<void> {
   const { assignment, source } = run;
   const lanes = new Lanes(run, assignment.offset ?? (await source.first(assignment.partition, run.releasing)));
@@ -37,20 +46,20 @@ export async function handleByKey(run: PartitionRun): Promise<void> {
 
 class Lanes {
   readonly #run: PartitionRun;
-  /** The last record of each key that has unfinished ones. */
+  /** The last record of each key that has unfinished records. */
   readonly #lastOfKey = new Map<string | null, Open>();
-  /** The records that wait only for a slot, in the order in which they get one. */
+  /** The queue of records that are only waiting for a handler slot. */
   readonly #ready: Open[] = [];
   readonly #room: WakeablePause;
   readonly #window = { records: 0, length: 0 };
-  /** What had passed under the owner before, until all of that is read. */
+  /** The records that the previous owner finished out of order. Cleared once they have all been read. */
   #unread: Assignment['passed'];
-  /** The records from the oldest unfinished one on. */
+  /** The window: a linked list that starts at the oldest unfinished record. */
   #oldest: Open | undefined;
   #newest: Open | undefined;
   #readUntil: number;
   #highestBegun = -1;
-  /** How many calls of `#offer` have not ended. */
+  /** The number of `#schedule` calls in flight. */
   #offers = 0;
   #isCheckpointDue = false;
   readonly #ended = new AbortController();
@@ -112,15 +121,19 @@ class Lanes {
   }
 
   /**
-   * A projection with one place should give the same result in each rebuild, so no key passes the first retries of a
-   * record. After those it gives way, since it may be waiting for a later record.
+   * Whether a failed record keeps its slot during the backoff. A projection with one slot should rebuild
+   * deterministically, so no key may overtake a record's first retries. After those the record yields, since it may
+   * depend on a later record.
    */
   #keepsPlace({ attempts }: Open): boolean {
     const { concurrency, mayGiveUp } = this.#run.handling.parts.rules;
     return concurrency === 1 && !mayGiveUp && attempts <= RETRIES_IN_ORDER;
   }
 
-  /** Asks for one more slot. Keys take turns, except that a consumer with a single slot keeps the order of the log. */
+  /**
+   * Queues a record and requests a slot. Keys take turns, except that a consumer with a single slot keeps the log
+   * order.
+   */
   async #offer(open: Open): Promise<void> {
     const ready = this.#ready;
     const isEarlier = (at: number): boolean => ready[at]!.record.offset < open.record.offset;
@@ -135,7 +148,7 @@ class Lanes {
     if (--this.#offers === 0) this.#room.wake();
   }
 
-  /** One attempt, and what follows from it. */
+  /** Makes one attempt, and then finishes, retries or dead-letters the record. */
   async #handle(open: Open, leave: () => void): Promise<void> {
     const run = this.#run;
     const { record } = open;
@@ -163,11 +176,11 @@ class Lanes {
     else void this.#offer(open.nextOfKey);
   }
 
-  /** Says whether the record is finished, or what to do about its failure. */
+  /** Returns whether the record is finished, or a verdict on its failure. */
   async #attempt(record: StoredRecord, attempt: number, onStuck: () => void): Promise<boolean | Verdict> {
     const run = this.#run;
     const { assignment, handling, signal } = run;
-    // A run that winds down still closes its gaps, so that the next owner repeats nothing.
+    // A draining run still finishes records below `#highestBegun`, so that the next owner repeats nothing.
     if (signal.aborted || (run.releasing.aborted && (record.offset > this.#highestBegun || !run.closesGaps)))
       return false;
     assignment.requireValid();
@@ -191,7 +204,10 @@ class Lanes {
     this.#room.wake();
   }
 
-  /** The records that have passed unfinished ones, also under the owner before. The window keeps this below 200 kB. */
+  /**
+   * Describes the records that finished out of order, including those of the previous owner. The window keeps the
+   * result below 200 kB.
+   */
   #passed(): Assignment['passed'] {
     const open: number[] = [];
     let last: StoredRecord | undefined;
