@@ -60,14 +60,14 @@ export class Consumer implements AsyncDisposable {
   readonly #handling: Handling;
   readonly #report: Report;
   readonly #reportEngine: Report;
-  /** `undefined` without a database. */
+  /** Detects restores of the user's database; `undefined` without a database. */
   readonly #restores: RestoreWatch | undefined;
   readonly #runs = new Set<PartitionRun>();
-  /** By partition; -1 for the group. */
+  /** The current problem of each partition. The key -1 is for problems with joining the group. */
   readonly #problems = new Map<number, string>();
   /** Aborts when the consumer pauses or closes. */
   #draining = new AbortController();
-  /** Its membership, and those of replays. */
+  /** The active group memberships: the consumer's own, and one per dead-letter replay. */
   readonly #serving = new Set<Promise<unknown>>();
   readonly #release: readonly (() => void)[];
   #isClosed = false;
@@ -191,7 +191,7 @@ export class Consumer implements AsyncDisposable {
     this.#serving.add(ended);
   }
 
-  /** Joins, and joins again after the stream was deleted. */
+  /** Joins the group, and rejoins after a failure or after the stream was deleted. */
   async #consume(): Promise<void> {
     const { log } = this.#parts.appender;
     const { link, stream, group, rules } = this.#handling.parts;
@@ -238,7 +238,10 @@ export class Consumer implements AsyncDisposable {
     return count;
   }
 
-  /** Is a member of the group on a source until `wait` ends, whose signal also aborts when that stream was deleted. */
+  /**
+   * Joins the group on `source`, and leaves when `wait` settles. The signal passed to `wait` also aborts if the stream
+   * is deleted.
+   */
   async #serve(source: Source, given: AbortSignal, wait: (signal: AbortSignal) => Promise<void>): Promise<void> {
     const { link, group, rules } = this.#handling.parts;
     const over = new AbortController();
@@ -278,7 +281,10 @@ export class Consumer implements AsyncDisposable {
   }
 }
 
-/** `from: 'end'` holds only for a new group. In any other, a partition without a position was added later, and is read whole. */
+/**
+ * Returns the start offsets for `from: 'end'`, which applies only to a new group. In an existing group, a partition
+ * without a position was added later, and is read from its start.
+ */
 async function startsAtEnd(log: Log, info: StreamInfo, group: string, signal: AbortSignal): Promise<Offsets> {
   const bounds = await log.bounds(info, signal);
   const { partitions, copies = [] } = await log.link.engine.groups.get(info, group, { signal });

@@ -4,21 +4,28 @@ import type { RecordPage } from '../engine.js';
 import type { StreamLink } from '../log.js';
 import type { Note } from './handover.js';
 
-/** One crash says too little: the process may have been killed for another reason. */
+/**
+ * The crashes needed to raise suspicion. A single crash proves little, since the process may have been killed for
+ * another reason.
+ */
 const MIN_CRASHES = 2;
-/** A run that still advances after this many milliseconds has survived its backlog. */
+/** A run that still advances after this many milliseconds is considered to have survived its backlog. */
 const SURVIVED_MS = 1000;
-/** How long a run looks for the cause of crashes, and how long one attempt may keep the others waiting. */
+/** How long a run searches for the cause of crashes, and how long one attempt may block the other attempts. */
 const SEARCH_MS = 30_000;
-/** Bounds the size of the note. */
+/** Bounds the size of the commit metadata. */
 const MAX_SUSPECTS = 16;
 
-/** The end of the last turn. All groups share it, or the crash of one would be blamed on another. */
+/**
+ * The tail of the queue that serializes suspect attempts. All groups share it, or one group's crash would be blamed on
+ * another.
+ */
 const turns = new WeakMap<StreamLink, Promise<unknown>>();
 
 /**
- * Finds a record that crashes its process. A run that begins on a backlog counts itself as crashed until it has
- * survived. After repeated crashes, attempts take turns, and each is stored before it begins.
+ * Detects a poison record, which crashes the process that handles it. A run that starts on a backlog records itself as
+ * crashed until it has survived. After repeated crashes, attempts run one at a time, and each is recorded before it
+ * starts.
  */
 export class Crashes {
   readonly #link: StreamLink;
@@ -30,7 +37,7 @@ export class Crashes {
   #offset: number | undefined;
   #backlog: { readonly end: number; readonly survivedAt: number } | undefined;
 
-  /** @param save - stores the note */
+  /** @param save - commits the metadata */
   constructor(link: StreamLink, note: Note, save: () => Promise<void>) {
     this.#link = link;
     this.#note = note;
@@ -48,7 +55,7 @@ export class Crashes {
     this.#backlog = { end, survivedAt: this.#link.clock.now() + (this.#isSearching ? SEARCH_MS : SURVIVED_MS) };
   }
 
-  /** All before this offset is done. */
+  /** Records that all records before `offset` are done. */
   advance(offset: number): void {
     const backlog = this.#backlog;
     // Other keys may finish while the oldest record is about to crash the process. A search ends on time regardless.
@@ -59,7 +66,7 @@ export class Crashes {
     if (this.#note.strikes !== undefined) this.#keepStrikes((at) => at >= offset);
   }
 
-  /** This run has not crashed. */
+  /** Resets the crash count, since this run has not crashed. */
   survive(): void {
     this.#note.crashes = undefined;
   }
@@ -69,7 +76,7 @@ export class Crashes {
     return this.#isSearching || this.#strikesOf(offset) > 0;
   }
 
-  /** The failure of a record that has crashed earlier owners. A run gets it once. */
+  /** Returns the failure to report for a record that crashed earlier owners, at most once per record and run. */
   blame(offset: number): { readonly attempts: number; readonly error: Error } | undefined {
     if (this.#strikesOf(offset) < MIN_CRASHES || this.#blamed.has(offset)) return undefined;
     this.#blamed.add(offset);
@@ -79,7 +86,10 @@ export class Crashes {
     return { attempts, error: new QuorateError('not-held', `${found}; ${remedy}`) };
   }
 
-  /** Runs an attempt in its turn, with a strike that stays if the process does not survive it. */
+  /**
+   * Runs an attempt in isolation. A strike is committed first and removed afterwards, so it remains only if the process
+   * dies.
+   */
   async watch<Result>(offset: number, releasing: AbortSignal, attempt: () => Promise<Result>): Promise<Result> {
     const link = this.#link;
     const ended = deferred();
@@ -88,7 +98,7 @@ export class Crashes {
       link,
       before.then(() => waitAtMost({ clock: link.clock, timeoutMs: SEARCH_MS }, ended.promise)),
     );
-    await unlessAborted(before, releasing).catch(() => null); // the attempt decides what a release means
+    await unlessAborted(before, releasing).catch(() => null); // the attempt handles the release itself
     try {
       this.#note.strikes = { ...this.#note.strikes, [offset]: this.#strikesOf(offset) + 1 };
       await this.#save();
@@ -99,7 +109,7 @@ export class Crashes {
     }
   }
 
-  /** The count includes this run. */
+  /** Whether this run is searching for a poison record. The crash count includes this run. */
   get #isSearching(): boolean {
     return (this.#note.crashes ?? 0) > MIN_CRASHES;
   }

@@ -24,19 +24,19 @@ export interface DeadLetter<Data = unknown> {
   readonly deadAt: number;
 }
 
-/** Why a record is given up. */
+/** Why a record was dead-lettered. */
 export interface Death {
   readonly attempts: number;
   readonly error: string;
 }
 
-/** A record, and where it was appended. */
+/** A record and its original partition. */
 export interface Original {
   readonly record: StoredRecord;
   readonly partition: number;
 }
 
-/** A dead letter is the record with another id, and this header for all else. */
+/** A dead letter is a copy of the record under a new id. This header holds the original metadata and the failure. */
 const HEADER = 'quorate-dead';
 
 type Note = Death & Pick<StoredRecord, 'id' | 'offset' | 'time' | 'version'> & { readonly partition: number };
@@ -45,14 +45,17 @@ export function deathOf(attempts: number, thrown: unknown): Death {
   return { attempts, error: storableReason(reasonWithCauses(thrown)) };
 }
 
-/** @param letterId - the same if the same failure is written again */
+/** @param letterId - must be deterministic, so that a repeated write of the same failure is deduplicated */
 export function toLetter(letterId: string, { record, partition }: Original, death: Death): NewRecord {
   const { id, key, data, headers, offset, time, version } = record;
   const note: Note = { ...death, id, partition, offset, time, version };
   return { id: letterId, key, data, headers: { ...headers, [HEADER]: JSON.stringify(note) } };
 }
 
-/** A record without our header, such as one that another program appended, is returned as it is. */
+/**
+ * Extracts the original record from a dead letter. A record without our header, such as one from another program, is
+ * returned unchanged.
+ */
 export function openLetter(letter: StoredRecord): Original & Death {
   const { [HEADER]: text = '{}', ...headers } = letter.headers;
   const { partition = 0, attempts = 0, error = '', ...origin } = JSON.parse(text) as Partial<Note>;

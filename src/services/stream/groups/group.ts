@@ -60,7 +60,7 @@ export interface DeadLettersOptions extends CallOptions {
   readonly limit?: number;
 }
 
-/** The shortest and the longest time between two looks at the position of a group, in milliseconds. */
+/** The minimum and maximum interval for polling a group's position, in milliseconds. */
 const [MIN_LOOK_MS, MAX_LOOK_MS] = [8, 256];
 
 /** @throws InvalidOptionError */
@@ -235,7 +235,7 @@ function unusedStatus(stream: string, group: string): GroupStatus {
   return { stream, group, isPaused: false, members: [], lag: 0, dead: 0, partitions };
 }
 
-/** How far a group is, from what its engine says. */
+/** Computes a group's status from its stored offsets and the bounds of the partitions. */
 export function groupStatus(
   engine: StreamEngine,
   info: StreamInfo,
@@ -253,7 +253,7 @@ export function groupStatus(
 }
 
 /**
- * Runs a wait within the limits of its options.
+ * Runs `action` with the timeout and signal from the wait's options.
  *
  * @throws TimeoutError if the wait takes longer than `timeoutMs`; InvalidOptionError
  */
@@ -275,7 +275,10 @@ export function withinWait<Result>(
   return withLimit({ clock: log.link.clock, timeoutMs, signal, what, outcome: 'failed' }, action);
 }
 
-/** Looks again and again, until it finds something. All who wait in a process look at the same moments, and so share requests. */
+/**
+ * Polls with backoff until `check` returns a value. All waiters in a process poll at the same times, so that they share
+ * requests.
+ */
 export function untilFound<Found>(
   log: Log,
   given: AbortSignal,
@@ -292,12 +295,12 @@ export function untilFound<Found>(
   });
 }
 
-/** Waits until a group has committed some offsets. */
+/** Waits until a group has committed at least `offsets`. */
 export async function untilAt(watched: Watched, offsets: Offsets, given: AbortSignal): Promise<void> {
   await untilFound(watched.log, given, async (signal) => ((await isAt(watched, offsets, signal)) ? true : undefined));
 }
 
-/** The stream with the dead letters of a group. Groups have no dot in their names. */
+/** The name of a group's dead-letter stream. It is unambiguous because group names contain no dot. */
 export function deadName(stream: string, group: string): string {
   const name = `${stream}.${group}.dead`;
   return name.length <= MAX_NAME_LENGTH ? name : `${stream.slice(0, 160)}-${hashKey128(stream)}.${group}.dead`;
@@ -306,7 +309,10 @@ export function deadName(stream: string, group: string): string {
 /** The dead letters that were neither replayed nor dropped. */
 type DeadRange = Readonly<Record<'from' | 'until' | 'count', number>>;
 
-/** `undefined` if the group has no stream of dead letters. Looking creates none. */
+/**
+ * Returns the range of a group's dead letters, or `undefined` if the dead-letter stream does not exist. Never creates
+ * the stream.
+ */
 export async function deadLogOf(
   dead: Log,
   group: string,
@@ -317,7 +323,7 @@ export async function deadLogOf(
   return dead.call(given, (info, signal) => deadRange(engine, info, group, signal));
 }
 
-/** @param info - the stream of the dead letters */
+/** @param info - the dead-letter stream */
 export async function deadRange(
   engine: StreamEngine,
   info: StreamInfo,

@@ -18,12 +18,12 @@ import { deathOf, toLetter, type Death, type Original } from './dead-letters.js'
 import { Intake } from './intake.js';
 import type { ConsumerRules, Delivery, FailedRecord } from './rules.js';
 
-/** What a {@link Handling} is made with. */
+/** The dependencies of a {@link Handling}. */
 interface HandlingParts extends Decoding {
   readonly link: StreamLink;
   readonly stream: string;
   readonly group: string;
-  /** A projection may not give up, since a dead letter would be a gap. */
+  /** `mayGiveUp` is false for a projection, since a dead letter would leave a gap in it. */
   readonly rules: ConsumerRules & { readonly mayGiveUp: boolean };
   readonly handler: (record: StreamRecord, delivery: Delivery) => unknown;
   readonly dead: Appender;
@@ -32,7 +32,10 @@ interface HandlingParts extends Decoding {
   readonly warnOnce: WarnOnce;
   readonly runner: Runner;
   readonly batching: Batching;
-  /** Called when a row of positions is taken over, before the engine's copy of it changes. */
+  /**
+   * Called when this consumer claims a partition's row in the position table, before the engine's copy of the position
+   * changes.
+   */
   readonly onClaim: ((hasGoneBack: boolean, signal: AbortSignal) => Promise<void>) | undefined;
 }
 
@@ -45,12 +48,12 @@ interface Hold {
   readonly onStuck: (() => void) | undefined;
 }
 
-/** What all partitions of a consumer share: the handler, its places, the rules for failures, and the counts. */
+/** Runs the handler for all partitions of a consumer. Owns the concurrency slots, the retry policy and the counters. */
 export class Handling {
   readonly counts = { running: 0, handled: 0, retried: 0, dead: 0 };
   readonly parts: HandlingParts;
   readonly intake = new Intake(() => this.#line.size + this.#burying > 0);
-  /** Those who wait for a place, the first one first. */
+  /** The FIFO queue of callers that wait for a slot. */
   readonly #line = new LinkedMap<() => void, () => void>();
   #burying = 0;
 
@@ -58,7 +61,7 @@ export class Handling {
     this.parts = parts;
   }
 
-  /** Runs some work in one of `concurrency` places. The work may `leave` its place before it ends. */
+  /** Runs `work` in one of the `concurrency` slots. `work` may call `release` to free the slot early. */
   async inPlace<Result>(work: (leave: () => void) => Promise<Result>): Promise<Result> {
     if (this.counts.running < this.parts.rules.concurrency) this.counts.running++;
     else await new Promise<void>((resolve) => this.#line.set(resolve, resolve));
@@ -78,7 +81,7 @@ export class Handling {
     }
   }
 
-  /** One attempt. @throws what the handler throws */
+  /** Calls the handler once for a record. @throws the handler's error */
   async attempt(
     info: StreamInfo,
     original: Original,
@@ -86,7 +89,7 @@ export class Handling {
     hold: Hold,
   ): Promise<void> {
     const { stream, group, rules, schema, handler, runner } = this.parts;
-    const copy = { ...original.record, headers: { ...original.record.headers } }; // the handler may change it
+    const copy = { ...original.record, headers: { ...original.record.headers } }; // the handler may mutate the record
     const plain = toRecord(copy, original.partition, positionHead(info, original.partition), this.parts.format);
     checkRounding(plain, stream, this.parts.warnOnce);
     const record = schema === undefined ? plain : await unlessAborted(parseRecord(schema, plain), hold.holdUntil);
@@ -104,11 +107,11 @@ export class Handling {
   /** Reports a failed attempt, and decides what comes next. */
   judge({ record, partition }: Original, attempt: number, error: unknown, isCrash = false): Verdict {
     const { link, stream, group, rules, report } = this.parts;
-    // A record that a newer program wrote waits for such a program.
+    // A record in a newer format is retried until a newer program handles it.
     const isNewer = causesOf(error).some((cause) => isQuorateError(cause, 'unknown-format'));
     const limit = isCrash ? rules.maxCrashes : rules.maxAttempts;
     const verdict = verdictOf(error, attempt, { ...rules, maxAttempts: isNewer ? Infinity : limit }, link.random);
-    // A projection has no limit, and counts attempts only to let other keys pass.
+    // A projection has no attempt limit, and counts attempts only to let other keys overtake.
     if (rules.mayGiveUp && !rules.countsDelays && verdict.putOffMs !== undefined)
       return { pauseMs: verdict.putOffMs, isUncounted: true };
     const isDead = rules.mayGiveUp && verdict.isDead;
@@ -118,7 +121,7 @@ export class Handling {
     return { pauseMs: verdict.pauseMs };
   }
 
-  /** Appends a dead letter. @throws if that fails, and then the position must not pass the record */
+  /** Appends a dead letter. If this throws, the position must not advance past the record. */
   async bury(letterId: string, original: Original, death: Death, signal: AbortSignal): Promise<void> {
     this.#burying++;
     try {

@@ -2,31 +2,34 @@ import { KeyTurns } from '../../../base/waiting/index.js';
 import type { Assignment } from '../engine.js';
 import type { Fingerprint } from '../trail.js';
 
-/** The offsets from the first up to, but not including, the second. */
+/** A half-open range of offsets: `[from, to)`. */
 export type Range = readonly [number, number];
 
-/** What the next owner of a partition needs to know beside the position. */
+/**
+ * The metadata that is committed with a position, for the partition's next owner. It is stored as JSON in
+ * `Assignment.note`.
+ */
 export interface Note {
-  /** With a database: its position at the last commit. A seek does not change it. */
+  /** With a database: the database's position at the last commit. A seek does not change it. */
   at?: number | undefined;
   /** With a database: the id of the last seek that was applied, and the ranges that seeks have skipped. */
   seek?: string | undefined;
   skips?: readonly Range[] | undefined;
   /** Without a database: the record before the position, and the id of the last seek at that time. */
   last?: (Fingerprint & { readonly seek?: string | undefined }) | undefined;
-  /** How many owners in a row began on a backlog and disappeared. */
+  /** How many consecutive owners started on a backlog and then crashed. */
   crashes?: number | undefined;
-  /** By offset: how many owners disappeared while they handled that record alone. */
+  /** For each offset, how many owners crashed while handling that record in isolation. */
   strikes?: Readonly<Record<number, number>> | undefined;
 }
 
 type LastBefore = (offset: number) => Fingerprint | undefined;
 
-/** Commits the position of a partition together with its note, one commit at a time. */
+/** Commits a partition's position together with its metadata, one commit at a time. */
 export class Handover {
-  /** Changes are stored by the next commit. */
+  /** The mutable metadata. The next commit stores any changes. */
   readonly note: Note;
-  /** The record before the assignment's offset, if an earlier owner has noted it. */
+  /** The record before the assignment's offset, if an earlier owner recorded it. */
   readonly last: Fingerprint | undefined;
   readonly #lastBefore: LastBefore | undefined;
   readonly #assignment: Assignment;
@@ -36,8 +39,8 @@ export class Handover {
   #stored: string | undefined;
 
   /**
-   * @param isCopy - whether the position that counts is in a database
-   * @param lastBefore - pass it to note the record before each position
+   * @param isCopy - whether the authoritative position is in a database
+   * @param lastBefore - if given, each commit includes the fingerprint of the record before the position
    */
   constructor(assignment: Assignment, isCopy: boolean, lastBefore?: LastBefore) {
     const note = JSON.parse(assignment.note ?? '{}') as Note;
@@ -57,7 +60,7 @@ export class Handover {
     return this.#commits.run(null, undefined, () => this.#assignment.commit(offset, this.#isCopy, passed, text));
   }
 
-  /** Commits if the note has changed. */
+  /** Commits if the metadata has changed. */
   async save(offset: number): Promise<void> {
     if (this.#textAt(offset) !== this.#stored) await this.commit(offset, this.#passed);
   }

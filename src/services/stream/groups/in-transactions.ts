@@ -13,10 +13,10 @@ import { reconcile } from './reconcile.js';
 import type { Repeats } from './repeats.js';
 import { isIn } from './resume.js';
 
-/** A transaction takes no further record after so many, or after so many milliseconds. */
+/** The limits of one transaction's batch, in records and in milliseconds. */
 const [MAX_RECORDS, MAX_MS] = [100, 50];
 
-/** These say nothing about a record. The run ends, and the next one reads the position again. */
+/** Error codes that are not the record's fault. They end the run, and the next run rereads the position. */
 const OF_THE_DATABASE = ['not-held', 'commit-unknown', 'database-unavailable', 'missing-table', 'no-permission'];
 
 /** Handles each record exactly once: one after another, in transactions that also move the position. */
@@ -40,7 +40,7 @@ class Transactions {
   readonly #table: PositionTable;
   readonly #claim: Claim;
   readonly #repeats: Repeats;
-  /** Records below it get a transaction each, since one of them made a commit fail. */
+  /** Records below this offset get a transaction each, since one of them made a commit fail. */
   #aloneUntil = 0;
 
   constructor(run: PartitionRun, table: PositionTable, claim: Claim, repeats: Repeats) {
@@ -84,7 +84,7 @@ class Transactions {
     return alone === -1 ? batch : batch.slice(0, Math.max(1, alone));
   }
 
-  /** One transaction. Says how many records it has finished. */
+  /** Runs one transaction, and returns the number of records that it finished. */
   async #try(batch: readonly StoredRecord[], offsetAfter: (count: number) => number): Promise<number> {
     const run = this.#run;
     const { assignment, handling, signal } = run;
@@ -96,7 +96,7 @@ class Transactions {
     let done = 0;
     let current: StoredRecord | undefined;
     const work = async (query: Query): Promise<void> => {
-      const isRepeat = tries++ > 0; // the database repeats only after a conflict
+      const isRepeat = tries++ > 0; // the database retries only after a conflict
       if (isRepeat) batching.lower(limit);
       const until = clock.now() + (isRepeat ? 0 : MAX_MS);
       // An error that a handler has caught may have ended the transaction, and the next record would get the blame.
@@ -152,7 +152,7 @@ class Transactions {
   }
 }
 
-/** Of the errors of a handler, only a lost connection is not its own. */
+/** Whether an error is the database's fault, not the record's. For a handler's error, only a lost connection counts. */
 function isOfTheDatabase(error: unknown, isOfHandler: boolean): boolean {
   if (isOfHandler) return causesOf(error).some((cause) => isQuorateError(cause, 'database-unavailable'));
   return OF_THE_DATABASE.some((code) => isQuorateError(error, code));

@@ -2,15 +2,15 @@ import { LinkedMap } from '../../../base/collections/linked-map.js';
 import { deferred, unlessAborted, type Deferred } from '../../../base/waiting/index.js';
 import { MAX_PAGE_BYTES, type StoredRecord } from '../engine.js';
 
-/** How many pages a consumer fetches at once, and about how much memory its unfinished ones take before it stops. */
+/** A consumer's limits on concurrent page reads, and on the approximate memory of its unfinished pages. */
 const [MAX_READS, MAX_WEIGHT] = [8, 16 * MAX_PAGE_BYTES];
 
-/** What an unfinished record takes beside its texts. */
+/** The memory overhead of an unfinished record, excluding its strings. */
 const RECORD_WEIGHT = 1024;
 
 /**
- * Lets the partitions of a consumer take turns to read, and only as fast as its handlers work. While a handler could run they read on, so
- * partitions that retry hold up no others.
+ * Applies backpressure to a consumer's reads, which partitions make in FIFO order. Reading continues while a handler is
+ * idle, so that retrying partitions do not block the others.
  */
 export class Intake {
   readonly #isBusy: () => boolean;
@@ -23,7 +23,7 @@ export class Intake {
     this.#isBusy = isBusy;
   }
 
-  /** Makes a request for a page in its turn. @throws what it throws; the reason of the signal */
+  /** Calls `read` once there is capacity. @throws the error of `read`; the signal's abort reason */
   async inTurn<Page>(signal: AbortSignal, read: () => Promise<Page>): Promise<Page> {
     const turn = deferred();
     this.#line.set(turn, turn);
@@ -44,7 +44,7 @@ export class Intake {
     return () => ((this.#weight -= weight), this.admit());
   }
 
-  /** Starts the reads that there is room for. */
+  /** Starts as many queued reads as the limits allow. */
   admit(): void {
     while (this.#line.size > 0 && this.#reads < MAX_READS && (this.#weight < MAX_WEIGHT || !this.#isBusy())) {
       const turn = this.#line.first!;

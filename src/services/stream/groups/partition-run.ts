@@ -13,41 +13,41 @@ import type { Death, Original } from './dead-letters.js';
 import type { Handling } from './handling.js';
 import { Handover } from './handover.js';
 
-/** What a consumer reads: its stream, or its dead letters. */
+/** The log that a consumer reads: its stream, or its dead-letter stream. */
 export interface Source {
   readonly log: Log;
   readonly opened: Opened;
-  /** It outlives a run, so that the next one cannot go on after a record that was lost. */
+  /** Shared across runs, so that a new run cannot continue past a lost record. */
   readonly trail: Trail;
   /** The stream that the records were appended to. */
   readonly origin: StreamInfo;
   readonly originalOf: (record: StoredRecord, partition: number) => Original;
-  /** As in `GroupMember`. */
+  /** The start offsets for `from: 'end'`. See `GroupMember`. */
   readonly starts: GroupMember['starts'];
-  /** Where a partition without a position begins. */
+  /** Returns the start offset for a partition that has no position. */
   readonly first: (partition: number, signal: AbortSignal) => Promise<number>;
   readonly skipsTrimmed: boolean;
   /** No record from this offset on is handled. */
   readonly until: number;
 }
 
-/** Busy partitions commit at the multiples of this time, so that a store can write their positions together. */
+/** Busy partitions commit at multiples of this interval, so that a store can write their positions together. */
 const COMMIT_MS = 100;
 
-/** One assignment of a partition: reads its pages, and commits how far the work has come. */
+/** The work on one partition assignment: reads its pages, and commits progress. */
 export class PartitionRun {
   readonly assignment: Assignment;
   readonly source: Source;
   readonly handling: Handling;
   readonly handover: Handover;
   readonly crashes: Crashes;
-  /** All before it is done; `null` until that is known. */
+  /** All records before this offset are done. `null` until the position is loaded. */
   offset: number | null = null;
-  /** What is done beyond `offset`. It is stored with each commit. */
+  /** The records after `offset` that finished out of order. Stored with each commit. */
   passed: Assignment['passed'];
-  /** Of the partition, when it was read last. */
+  /** The partition's end offset at the last read. */
   end = 0;
-  /** When `offset` last moved, or records came for a run that had none. */
+  /** When `offset` last advanced, or records arrived while the run was idle. */
   progressAt: number;
   readonly #report: Report;
   readonly #reportEngine: Report;
@@ -56,9 +56,9 @@ export class PartitionRun {
   /** Aborts when handlers have only their grace period left. */
   readonly #left = new AbortController();
   readonly #moved: WakeablePause;
-  /** The pages that are not finished, the oldest first. */
+  /** The unfinished pages, oldest first. */
   readonly #held: (RecordPage & { readonly release: () => void })[] = [];
-  /** The last finished record that is in none of these pages. */
+  /** The last finished record before the pending pages. */
   #last: Fingerprint | undefined;
   #closesGaps = true;
   #cursor: Cursor | undefined;
@@ -87,12 +87,12 @@ export class PartitionRun {
     return this.#over.signal;
   }
 
-  /** Whether a run that winds down may still begin the records before one that it has begun. */
+  /** Whether a draining run may still start records that precede an already started record. */
   get closesGaps(): boolean {
     return this.#closesGaps;
   }
 
-  /** Does the work, and commits all that it has finished. @throws what ended it, unless that was the assignment */
+  /** Runs `work`, and commits its progress. @throws the error that ended the run, unless the assignment was revoked */
   async run(work: (run: PartitionRun) => Promise<void>): Promise<void> {
     const { assignment } = this;
     const unlink = [
@@ -133,7 +133,8 @@ export class PartitionRun {
   }
 
   /**
-   * Checks the record before the position, unless each read does that. Any engine can be replaced by an older copy.
+   * Verifies the record before the position, unless every read already does. Any engine may have been restored from a
+   * backup.
    *
    * @throws QuorateError with code `foreign-position`
    */
@@ -141,12 +142,12 @@ export class PartitionRun {
     const { log, trail } = this.source;
     if (log.link.engine.caps.reusesOffsets === true) return;
     const found = await this.#recordAt(last.offset).catch((error: unknown) => {
-      if (isTemporary(error)) throw error; // lasting damage to a finished record must not stop the group
+      if (isTemporary(error)) throw error; // permanent damage to a finished record must not stop the group
     });
     if (found !== undefined) trail.requireSame(this.assignment.partition, this.offset!, last, found);
   }
 
-  /** The record to store with a position, if it is known. */
+  /** Returns the fingerprint of the record before `offset`, if known. It is stored with the position. */
   lastBefore(offset: number): Fingerprint | undefined {
     let last: StoredRecord | undefined;
     for (const { records, next } of this.#held) {
@@ -157,7 +158,7 @@ export class PartitionRun {
     return this.#last !== undefined && this.#last.offset < offset ? this.#last : undefined;
   }
 
-  /** All before this offset is done. */
+  /** Records that all records before `offset` are done. */
   advance(offset: number): void {
     this.crashes.advance(offset);
     if (offset === this.offset) return;
@@ -167,13 +168,13 @@ export class PartitionRun {
     this.#release(offset);
   }
 
-  /** Commits what is done beyond the position, even if that has not moved. */
+  /** Commits the records that finished out of order, even if the position has not advanced. */
   checkpoint(passed: Assignment['passed']): void {
     this.passed = passed;
     this.#moved.wake();
   }
 
-  /** Waits for the next page. @throws the reason of `releasing`; what the engine throws */
+  /** Waits for the next page. @throws the reason of `releasing`; the engine's error */
   async read(from: number): Promise<RecordPage> {
     const { log, opened, until, skipsTrimmed } = this.source;
     const { partition } = this.assignment;
@@ -197,7 +198,7 @@ export class PartitionRun {
     }
   }
 
-  /** After the server has lost records: moves the position back to a record that it still has, if one is known. */
+  /** After the server has lost records, rewinds the position to a record that is known to have survived, if any. */
   async goBack(): Promise<void> {
     const { log, opened, trail } = this.source;
     const [{ link }, { info }, { partition }] = [log, opened, this.assignment];
@@ -208,7 +209,7 @@ export class PartitionRun {
     if (intact !== undefined && intact < this.offset!) this.advance(intact);
   }
 
-  /** Whether the server still has a record. If it has lost that, others may have the offsets before it. */
+  /** Whether the server still has a record. If not, earlier offsets may have been reused for other records. */
   async has({ offset, id }: Pick<StoredRecord, 'offset' | 'id'>): Promise<boolean> {
     return (await this.#recordAt(offset))?.id === id;
   }
@@ -230,7 +231,11 @@ export class PartitionRun {
     return this.source.originalOf(record, this.assignment.partition);
   }
 
-  /** One attempt. A handler that ignores its signal keeps no place and no transaction once the run has left it. @throws what it throws */
+  /**
+   * Calls the handler once. A handler that ignores its signal loses its slot and its transaction once the run abandons
+   * it.
+   * @throws the handler's error
+   */
   attempt(
     record: StoredRecord,
     given: { readonly attempt: number; readonly query?: Query },
@@ -241,17 +246,20 @@ export class PartitionRun {
     return this.handling.attempt(this.source.origin, this.originalOf(record), delivery, hold);
   }
 
-  /** Makes a record a dead letter. Another owner that gives it up too makes the same letter, which is dropped. */
+  /** Dead-letters a record. The letter's id is deterministic, so a duplicate from another owner is dropped. */
   bury(record: StoredRecord, death: Death): Promise<void> {
     const { partition, seek } = this.assignment;
     const { reusesOffsets, transactions } = this.source.log.link.engine.caps;
-    // A letter can outlive a lost record whose offset goes to another one. An SQL database loses both together.
+    // A dead letter can outlive a lost record whose offset is then reused. An SQL database loses both together.
     const print = reusesOffsets === true && !transactions ? `:${fingerprintOf(record).print}` : '';
     const letterId = `${this.source.opened.info.id}:${partition}.${record.offset}:${seek?.id ?? ''}${print}`;
     return this.handling.bury(letterId, this.originalOf(record), death, this.signal);
   }
 
-  /** Runs an attempt so that a crash can be traced to its record, if that is a suspect. */
+  /**
+   * Runs an attempt. If the record is a crash suspect, isolates the attempt so that a crash can be traced to the
+   * record.
+   */
   watch<Result>({ offset }: StoredRecord, attempt: () => Promise<Result>): Promise<Result> {
     return this.crashes.isSuspect(offset) && !this.releasing.aborted
       ? this.crashes.watch(offset, this.releasing, attempt)
@@ -276,7 +284,10 @@ export class PartitionRun {
     }
   }
 
-  /** Whatever ends the run, it closes gaps for half of `drainMs`, and waits for handlers for all of it. */
+  /**
+   * Enforces the drain timeout, whatever ends the run: gaps may be closed for half of `drainMs`, and handlers get all
+   * of `drainMs`.
+   */
   async #limitDrain(finished: AbortSignal): Promise<void> {
     const { link, group, rules } = this.handling.parts;
     await withAnySignal([this.releasing, finished], (either) => pauseInBackground(link.clock, Infinity, either));

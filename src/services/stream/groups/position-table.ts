@@ -27,10 +27,13 @@ export interface Claim {
   readonly owner: string;
 }
 
-/** Where a partition goes on. */
+/** The position at which a partition resumes. */
 export interface StoredOffset {
   readonly offset: number;
-  /** Set while the first record from there becomes a dead letter: it must not be handled as well. */
+  /**
+   * The failure as JSON, set while the record at `offset` is being dead-lettered. That record must not be handled
+   * again.
+   */
   readonly death: string | null;
   /** The record before the offset, if it is known. */
   readonly last?: Fingerprint | undefined;
@@ -52,15 +55,18 @@ export function positionSchemaOf(dialect: SqlDialect, table: string): readonly s
 /** The positions of groups in the database that their handlers write to. */
 export class PositionTable {
   readonly database: Database;
-  /** Merges the reads of those who wait. */
+  /** Coalesces the reads of concurrent waiters. */
   readonly shared = new SharedRequests();
-  /** With its schema, once that is found. */
+  /** The table name, qualified with its schema once that is known. */
   #table: string;
   #isThere = false;
   readonly #logging: LogOptions;
   readonly #qualifier: string | undefined;
 
-  /** @param qualifier - of the app's schema, if the user named one @throws InvalidOptionError */
+  /**
+   * @param qualifier - the prefix of the app's schema, if the user named one
+   * @throws InvalidOptionError
+   */
   constructor(database: Database, name: string, { log }: LogOptions = {}, qualifier?: string) {
     this.#qualifier = qualifier;
     this.#logging = { log };
@@ -73,9 +79,9 @@ export class PositionTable {
   }
 
   /**
-   * Takes a row over, so that its earlier owner can commit nothing more, and moves it as {@link resume} says.
+   * Takes ownership of a row, which fences off its previous owner, and moves it to the position from {@link resume}.
    *
-   * @param first - where a new group begins
+   * @param first - returns the start offset for a new group
    */
   async claim(
     claim: Claim,
@@ -86,11 +92,11 @@ export class PositionTable {
     const { database } = this;
     if (!this.#isThere) await this.prepare(claim.name);
     const table = this.#table;
-    this.#isThere = false; // until the statements show it
+    this.#isThere = false; // until the statements below succeed
     const owner = database.dialect === 'mysql' ? `CONCAT($2, ${LAST})` : `$2 || ${LAST}`;
     const take = async (query: Query): Promise<Row | undefined> => {
       await this.#run(query, `UPDATE ${table} SET owner = ${owner} WHERE name = $1`, claim);
-      assignment.requireValid(); // a claim that comes late would apply a seek that is long over
+      assignment.requireValid(); // a late claim would apply an outdated seek
       return (
         await this.#run(query, `SELECT place, seek, death, ${LAST} AS fingerprint FROM ${table} WHERE ${OWNED}`, claim)
       )[0];
@@ -103,7 +109,7 @@ export class PositionTable {
     }
     if (row === undefined) throw taken(claim);
     const before = { offset: Number(row['place']), seek: textOf(row['seek']) };
-    // A new row has not gone back, so a new seek moves it at once.
+    // A new row has not been rolled back, so a new seek moves it immediately.
     const next = resume(before, assignment, found === undefined ? { ...note, at: undefined } : note);
     const seek = assignment.seek?.id ?? before.seek;
     const moves = next.offset !== before.offset || seek !== before.seek;
@@ -137,7 +143,8 @@ export class PositionTable {
       `SELECT name, place FROM ${await this.#tableFor(names[0]!)} WHERE name IN (${marks})`,
     );
     try {
-      // The open transaction of SQLite may be waiting for this read. If it ends first, a connection serves.
+      // SQLite's open transaction may be waiting for this read, so read through it. If it ends first, fall back to a
+      // connection.
       const open = this.#isThere ? database.openTransaction : undefined;
       const rows =
         (open && (await select(open, ...names).catch(() => undefined))) ??
@@ -152,14 +159,14 @@ export class PositionTable {
   /**
    * Changes a row, as the last step of a transaction.
    *
-   * @param from - where the row must be. A restore or a failover can move it back and keep its owner
+   * @param from - the offset that the row must have. A restore or a failover can move it back and keep its owner
    * @throws QuorateError with code `not-held`
    */
   async write(query: Query, claim: Claim, { offset, death, last }: StoredOffset, from: number): Promise<void> {
     const table = this.#table;
     const update = `UPDATE ${table} SET place = $3, death = $4, owner = $6 WHERE place = $5 AND ${OWNED}`;
     const isMysql = this.database.dialect === 'mysql';
-    // A process that freezes from here on would keep the row from the next owner.
+    // Without an idle timeout, a process that freezes here would keep the row locked against the next owner.
     const held = this.database.dialect === 'postgres' ? END_IF_SILENT : '1';
     let rows = await this.#run(
       query,
@@ -195,7 +202,10 @@ export class PositionTable {
     if (this.#table === before) this.#table = qualifier + name;
   }
 
-  /** A group starts in its app's schema. One that began on a separate pool stays in the table that has its positions. */
+  /**
+   * Finds a group's table. A new group uses its app's schema. A group that began on a separate pool keeps the table
+   * with its positions.
+   */
   async #tableFor(row: string): Promise<string> {
     const [{ database }, name] = [this, this.#table];
     if (this.#qualifier === undefined || name.includes('.')) return name;
@@ -229,7 +239,7 @@ function parseLast(text: string): Fingerprint | undefined {
   return print === undefined ? undefined : { offset: Number(offset), print: Number(print) };
 }
 
-/** Where a new row is before {@link resume} moves it. It skips nothing that the group has yet to handle. */
+/** The initial offset of a new row, before {@link resume} adjusts it. It skips no unhandled record. */
 async function startOf(told: Told, note: Note, first: () => Promise<number>): Promise<number> {
   if (newSeekOf(told, note) !== null) return 0;
   if (!told.isCopy && told.offset !== null) return told.offset;

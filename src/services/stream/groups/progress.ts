@@ -7,17 +7,17 @@ import type { PositionTable } from './position-table.js';
 /** How long a status waits for the database of a consumer in this process, in milliseconds. */
 const STATUS_MS = 250;
 
-/** A consumer of this process, as the waits for its group see it. */
+/** A consumer in this process, as seen by calls that wait for its group. */
 interface Local {
   readonly stream: string;
   readonly group: string;
-  /** Reads the positions in its database, if it has one. */
+  /** Reads the positions from the consumer's database; `undefined` if it has none. */
   readonly applied: ((info: StreamInfo) => Promise<Offsets>) | undefined;
 }
 
 const locals = new WeakMap<StreamLink, Set<Local>>();
 
-/** Makes a consumer known to all handles of its group, until the returned function is called. */
+/** Registers a consumer with all handles of its group, until the returned function is called. */
 export function addLocal(link: StreamLink, local: Local): Cancel {
   const all = locals.get(link) ?? new Set();
   locals.set(link, all.add(local));
@@ -58,14 +58,17 @@ export async function pendingSeeks(
   return { isPaused, offsets };
 }
 
-/** A group, with the table of its positions if the caller has named one. */
+/** Identifies a group, and its position table if the caller specified one. */
 export interface Watched {
   readonly log: Log;
   readonly group: string;
   readonly table?: PositionTable | undefined;
 }
 
-/** Whether a group has committed some offsets. If this process has the group's database, that must agree. */
+/**
+ * Whether a group has committed at least `offsets`. If this process has the group's database, the database must confirm
+ * it.
+ */
 export async function isAt(watched: Watched, offsets: Offsets, signal: AbortSignal): Promise<boolean> {
   const reaches = ({ partitions }: StoredGroup): boolean =>
     [...offsets].every(([partition, offset]) => (partitions[partition]!.offset ?? -1) >= offset);
@@ -76,11 +79,14 @@ export async function isAt(watched: Watched, offsets: Offsets, signal: AbortSign
     (given, only) => log.call(given, (info, signal) => log.link.engine.groups.get(info, group, { signal, only })),
     offsets.keys(),
   );
-  // The wait has its own time limit, and outlasts an outage of the database.
+  // No timeout here: the wait has its own, and should outlast a database outage.
   return reaches(stored) && reaches(await corrected(watched, stored, signal, Infinity));
 }
 
-/** Whether this process has the group's database, and that lacks records which the group has committed. */
+/**
+ * Whether the group's database lacks records that the group has committed. False if this process does not have the
+ * database.
+ */
 export async function hasGoneBack(watched: Watched, signal: AbortSignal, limitMs = Infinity): Promise<boolean> {
   if (readerOf(watched) === undefined) return false;
   const stored = await storedOf(watched.log, watched.group, signal);
@@ -88,7 +94,10 @@ export async function hasGoneBack(watched: Watched, signal: AbortSignal, limitMs
   return partitions.some(({ offset }, partition) => offset !== stored.partitions[partition]!.offset);
 }
 
-/** Corrects a status by the database. Unless the caller has named that, a status must answer without it too. */
+/**
+ * Corrects a group's offsets from its database. A database failure is ignored, unless the caller specified the
+ * database.
+ */
 export async function correctedStatus(
   watched: Watched,
   stored: StoredGroup,

@@ -52,7 +52,7 @@ export async function reconcile(table: PositionTable, run: PartitionRun): Promis
   return { ...position, claim, repeats };
 }
 
-/** Notices a restore that no write reveals, because the partition is idle or the group is paused. */
+/** Detects a restore that no write reveals, because the partition is idle or the group is paused. */
 export class RestoreWatch {
   readonly #table: PositionTable;
   readonly #parts: Parts;
@@ -75,7 +75,10 @@ export class RestoreWatch {
     }
   }
 
-  /** The caller of a wait may hold the pool's last connection. So without an answer, what the runs have committed counts. */
+  /**
+   * Reads the database's positions for a wait. The waiter may hold the pool's last connection, so after a timeout this
+   * falls back to the offsets that local runs have committed.
+   */
   readonly applied = async (info: StreamInfo): Promise<Offsets> => {
     const reading = this.#read(info);
     const applied = await waitAtMost({ clock: this.#parts.link.clock, timeoutMs: CONFIRM_MS }, reading);
@@ -85,7 +88,7 @@ export class RestoreWatch {
     return withDefault(info, new Map(runs.map((run) => [run.assignment.partition, run.offset!])), Infinity);
   };
 
-  /** Notes the repeats of partitions that have not been reconciled yet, as in a paused group. */
+  /** Adds replay guards for partitions that have not been reconciled yet, as in a paused group. */
   async beforeReplay(log: Log, info: StreamInfo, signal: AbortSignal): Promise<void> {
     const [table, { link, group, dead }] = [this.#table, this.#parts];
     await this.#untilSought(log, info, signal);
@@ -109,7 +112,7 @@ export class RestoreWatch {
     });
   }
 
-  /** Reads the positions. A partition whose position has gone back is restarted, and so reconciled. */
+  /** Reads the positions. A partition whose position was rolled back is restarted, and so reconciled. */
   async #read(info: StreamInfo): Promise<Offsets> {
     const reached = Array.from(this.#runs, (run) => ({ run, offset: run.offset ?? 0 }));
     const applied = await this.#table.read(info, this.#parts.group);

@@ -14,8 +14,9 @@ import { rowName, type PositionTable } from './position-table.js';
 const NAME_WIDTH = 128;
 
 /**
- * The records that can reach a database twice after a restore or a seek: from the stream, and from a dead
- * letter. Each gets a row in the table of positions. The first transaction that applies it sets `seek` of that row.
+ * Deduplicates records that can reach a database twice after a restore or a seek: from the stream, and from a dead
+ * letter. Each such record gets a row in the position table. The first transaction that applies the record sets that
+ * row's `seek` column.
  */
 export class Repeats {
   readonly #table: PositionTable;
@@ -60,13 +61,13 @@ export class Repeats {
     for (const row of rows) this.#known.set(textOf(row['name']), Number(row['place']));
   }
 
-  /** Lets the loaded records from an offset on be applied once more, as a seek asks. */
+  /** Allows the loaded records at or after `from` to be applied again, as a seek requires. */
   async reset(from: number): Promise<void> {
     for (const [name, offset] of this.#known)
       if (offset >= from) await writeAlone(this.#table.database, (query) => this.#mark(query, name, ''));
   }
 
-  /** Whether this transaction is to apply a record. */
+  /** Returns whether this transaction should apply a record. If the record is guarded, also marks it as applied. */
   async take(query: Query, original: Original): Promise<boolean> {
     if (this.#known.size === 0) return true;
     const name = this.#nameOf(original);

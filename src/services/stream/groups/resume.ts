@@ -1,26 +1,31 @@
 import type { Assignment } from '../engine.js';
 import type { Note, Range } from './handover.js';
 
-/** How many skipped ranges a partition remembers. A restored database gets the records of older ones. */
+/**
+ * How many skipped ranges a partition remembers. A restored database receives the records of older ranges after all.
+ */
 const MAX_SKIPS = 16;
 
-/** What the engine says of a partition. */
+/** A partition's position according to the engine. */
 export type Told = Pick<Assignment, 'offset' | 'isCopy' | 'seek'>;
 
-/** Where a database goes on, and which records it leaves out on its way. */
+/** The offset at which a database resumes, and the ranges that it skips from there. */
 export interface Resumption {
   readonly offset: number;
   readonly skips: readonly Range[];
 }
 
-/** The seek that no database has applied yet. Without a note, a copy that has moved on shows that one has. */
+/**
+ * Returns the seek that no database has applied yet, if any. Without metadata, a seek counts as applied once the
+ * engine's copy of the position has moved on.
+ */
 export function newSeekOf({ offset, isCopy, seek }: Told, note: Note): Assignment['seek'] {
   return seek === null || seek.id === note.seek || (isCopy && offset !== seek.offset) ? null : seek;
 }
 
 /**
- * Decides where a row of positions goes on. A seek moves a database once. A database that is restored afterwards goes
- * on from its own position, and leaves out only the ranges that seeks have skipped.
+ * Decides where a position row resumes. A seek moves a database only once. A database that is restored afterwards
+ * resumes from its own position, and omits only the ranges that seeks have skipped.
  */
 export function resume(row: { readonly offset: number; readonly seek: string }, told: Told, note: Note): Resumption {
   const limit = told.seek === null || told.seek.id === note.seek ? Infinity : told.seek.offset;
@@ -29,7 +34,7 @@ export function resume(row: { readonly offset: number; readonly seek: string }, 
   let { offset } = row;
   if (seek !== null && seek.id !== row.seek) {
     const { at = offset } = note;
-    // A row that has gone back first catches up to where the group was.
+    // A rolled-back row first catches up to the group's position before the seek.
     skips.push([at < seek.offset ? Math.max(offset, at) : offset, seek.offset]);
     offset = Math.min(offset, seek.offset);
   }

@@ -132,7 +132,7 @@ export interface GroupOptions {
   readonly table?: string;
 }
 
-/** By stream engine: the database of an app whose schema is named, and that schema as it stands before a table. */
+/** For the stream engine of each app with a named schema: the app's database, and the schema prefix for table names. */
 export const namedSchemas = /* @__PURE__ */ new WeakMap<
   object,
   { readonly database: Database; readonly qualifier: string }
@@ -141,7 +141,7 @@ export const namedSchemas = /* @__PURE__ */ new WeakMap<
 /** @throws InvalidOptionError */
 export function tableOf(options: GroupOptions & LogOptions, engine?: object): PositionTable | undefined {
   const { table = 'quorate_stream_positions' } = options;
-  const hasDatabase = 'database' in options || 'table' in options; // an undefined one must not lose exactly once
+  const hasDatabase = 'database' in options || 'table' in options; // `database: undefined` must not silently disable exactly-once
   const app = engine && namedSchemas.get(engine);
   const qualifier = app?.database === options.database && !table.includes('.') ? app?.qualifier : undefined;
   return hasDatabase ? new PositionTable(options.database!, table, options, qualifier) : undefined;
@@ -150,9 +150,9 @@ export function tableOf(options: GroupOptions & LogOptions, engine?: object): Po
 /** The default attempts are meant to outlast an outage, but each crash takes the whole process down. */
 const MAX_CRASHES = 5;
 
-/** The options of a consumer, checked. */
+/** A consumer's validated options, with defaults applied. */
 export interface ConsumerRules extends BackOff, Required<Omit<ConsumeOptions, 'onError' | 'log'>> {
-  /** Takes the place of `maxAttempts` for a record that crashes its process. */
+  /** Replaces `maxAttempts` for a record that crashes its process. */
   readonly maxCrashes: number;
   /** Compatibility: a `RetryLaterError` counts against an explicit `maxAttempts`. */
   readonly countsDelays: boolean;

@@ -13,27 +13,32 @@ import { joinShards, labelOf } from '../../shards/shards.js';
 import { MAX_STREAMS, type Assignment, type GroupEngine, type GroupMember, type StreamInfo } from '../engine.js';
 import { groupInUse, isLossOfRecords } from '../errors.js';
 
-/** What operators have said to a group. Members watch it, and write it only when they join. */
+/**
+ * A group's control record, with the pause and seeks that operators requested. Members watch it, and write it only when
+ * they join.
+ */
 interface Control {
   readonly isPaused: boolean;
-  /** The last one of each partition. */
+  /** The latest seek of each partition. */
   readonly seeks: Readonly<Record<number, Assignment['seek']>>;
-  /** Where partitions without a position begin, so that one whose owner comes late misses nothing. */
+  /**
+   * The start offsets for partitions without a position, so that a partition that is claimed late misses no records.
+   */
   readonly starts?: Readonly<Record<number, number>> | undefined;
 }
 
 type Committed = Pick<Assignment, 'offset' | 'isCopy' | 'passed' | 'note'>;
 
-/** What the owner of a partition writes. */
+/** The position record that a partition's owner writes. */
 interface Progress extends Committed {
   readonly token: string;
-  /** The id of the seek that `offset` has seen. */
+  /** The id of the last seek that `offset` reflects. */
   readonly seek: string | null;
 }
 
 const UNTOUCHED: Control = { isPaused: false, seeks: {} };
 
-/** Where a store has a group. */
+/** The store keys of a group. */
 function keysOf(stream: StreamInfo, group: string): Readonly<Record<'control' | 'positions' | 'shards', string>> {
   const shards = `stream.${stream.id}.${group}`;
   return {
@@ -67,7 +72,10 @@ async function positionsOf(
   return found.filter((entry) => entry !== null);
 }
 
-/** A seek holds until an owner has seen it, so that a commit which was under way cannot undo it. */
+/**
+ * Returns the effective offset. A seek overrides the position until an owner has seen it, so an in-flight commit cannot
+ * undo the seek.
+ */
 function offsetOf(progress: Progress | undefined, seek: Assignment['seek'] = null): number | null {
   return seek !== null && seek.id !== progress?.seek ? seek.offset : (progress?.offset ?? null);
 }
@@ -87,7 +95,10 @@ export function storeGroups(store: CoordinationStore): GroupEngine {
       isDone = text === entry?.text || (await unlessRefused('conflict', store.put(key, text, conditions))) !== null;
     }
   };
-  /** The first group of a process stays where it runs. Further groups spread over the processes. */
+  /**
+   * The partitions of a process's first group stay where they run. Those of further groups are spread over the
+   * processes.
+   */
   let firstGroup: string | undefined;
   return {
     async join(stream, group, member, options) {
@@ -114,7 +125,7 @@ export function storeGroups(store: CoordinationStore): GroupEngine {
         parse<Progress>(byKey.get(keys.positions + at)),
       );
       const control = parse<Control>(entry);
-      // A position may have seen a seek that was made after the control was read.
+      // A position may reflect a seek that was made after the control record was read.
       const mayBeOld = stored.some((progress, at) => progress?.seek && progress.seek !== control?.seeks[at]?.id);
       const { isPaused, seeks, starts } =
         (mayBeOld ? parse<Control>(await store.get(keys.control, options)) : control) ?? UNTOUCHED;
@@ -145,7 +156,10 @@ export function storeGroups(store: CoordinationStore): GroupEngine {
   };
 }
 
-/** A request of an owner. One without an answer is repeated too, since the session would keep the partition meanwhile. */
+/**
+ * Sends an owner's request, with retries. A request that hangs times out and is retried too, since the session keeps
+ * the partition meanwhile.
+ */
 function ask<Result>(
   store: CoordinationStore,
   signal: AbortSignal,
@@ -157,12 +171,12 @@ function ask<Result>(
 
 type Place = ReturnType<typeof keysOf> & { readonly count: number; readonly spreads: boolean };
 
-/** One process in one group. */
+/** The membership of this process in one group. */
 class Membership {
   readonly #store: CoordinationStore;
   readonly #place: Place;
   readonly #member: GroupMember;
-  /** Each gets what operators say. */
+  /** Called with each new version of the control record. */
   readonly #listeners = new Set<(control: Control) => void>();
 
   constructor(store: CoordinationStore, place: Place, member: GroupMember) {
@@ -180,12 +194,12 @@ class Membership {
     const membership = new Membership(store, place, member);
     const { id, ttlMs, drainMs, report } = member;
     const run = (shard: OwnedShard): Promise<void> => membership.#own(shard, () => shards.failed(shard.shard));
-    // Tokens that go back in a failover do no harm: the positions that hold them go back too.
+    // A failover may roll tokens back. That is harmless, because the positions that store them are rolled back too.
     const rules = { id, ttlMs, drainMs, run, onError: report, unsafe: true, ...options };
     const shards = await joinShards(store, { name: place.shards, count: place.count, ...rules }, place.spreads);
     const closing = new AbortController();
     const { signal } = closing;
-    // It rejects only when this or the store is closed.
+    // This rejects only when the membership or the store is closed.
     const watching = retryForever(inBackground(store, signal), () => membership.#watch(signal), report).catch(
       () => null,
     );
@@ -207,7 +221,7 @@ class Membership {
     }
   }
 
-  /** Works on a partition, and begins again after each pause, seek and failure. */
+  /** Works on a partition, and restarts after each pause, seek and failure. */
   async #own(shard: OwnedShard, failed: () => void): Promise<void> {
     const options = inBackground(this.#store, shard.releasing);
     const report = (error: unknown): void => {
@@ -232,7 +246,7 @@ class Membership {
     const unlink = linkAbort(releasing, [shard.releasing]);
     this.#listeners.add(listener);
     try {
-      // The watch may be behind what an earlier owner has seen.
+      // Read the control record directly, since the watch may lag behind what an earlier owner has seen.
       const read = (signal: AbortSignal): Promise<Entry | null> => store.get(this.#place.control, { signal });
       const control = parse<Control>(await ask(store, shard.releasing, read)) ?? UNTOUCHED;
       obeyed = gistOf(control);
@@ -276,14 +290,14 @@ class StoredPosition {
     this.seek = seek;
   }
 
-  /** Writes the token, so that earlier owners are refused from now on, and says where they stopped. */
+  /** Writes this owner's token to fence off earlier owners, and returns their last commit. */
   claim(start: number | undefined): Promise<Committed> {
     return this.write((progress) => {
       const offset = offsetOf(progress, this.seek);
       const passed = (this.seek?.id ?? null) === progress?.seek ? progress.passed : undefined;
       if (offset !== null || start === undefined)
         return { offset, isCopy: progress?.isCopy ?? false, passed, note: progress?.note };
-      return { offset: start, isCopy: true }; // nobody has handled what is before it, so a position in a database holds
+      return { offset: start, isCopy: true }; // no earlier record was handled, so a position in a database takes precedence
     });
   }
 
@@ -302,7 +316,7 @@ class StoredPosition {
       );
       this.#known = undefined;
       const written = await unlessRefused('conflict', ask(store, shard.signal, put));
-      if (written === null) continue; // by the earlier owner, or by an attempt whose answer was lost
+      if (written === null) continue; // a conflict with the previous owner, or with our own attempt whose response was lost
       this.#known = { progress: next, revision: written };
       return committed;
     }

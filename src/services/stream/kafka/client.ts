@@ -50,7 +50,7 @@ export interface KafkaAdmin extends KafkaConnection {
     groupId: string;
     topics: string[];
   }) => Promise<{ partitions: { partition: number; offset: string; metadata: string | null }[] }[]>;
-  /** Tells whether a topic is compacted. Without it, JSON's `null` is never written as a tombstone. */
+  /** Used to check whether a topic is compacted. Without it, JSON's `null` is never written as a tombstone. */
   readonly describeConfigs?: (options: {
     resources: { type: number; name: string; configNames: string[] }[];
     includeSynonyms: boolean;

@@ -1,6 +1,6 @@
 import type { KafkaClient, KafkaMessage } from './client.js';
 
-/** A record as a broker sends it. Those of old formats have no batch. */
+/** A record as a broker sends it. Records in old message formats have no `batchContext`. */
 interface RawMessage extends KafkaMessage {
   readonly isControlRecord?: boolean;
   readonly batchContext?: {
@@ -47,8 +47,8 @@ export interface Cluster {
 }
 
 /**
- * Returns a pool of connections with the client's settings; `null` if the client offers none. kafkajs passes one to
- * the partition assigners of a new consumer. That consumer is never started.
+ * Returns a pool of connections with the client's settings; `null` if the client offers none. kafkajs passes its pool
+ * to the partition assigners of a new consumer. That consumer is never started.
  */
 export function clusterOf(kafka: KafkaClient): Cluster | null {
   let found: Cluster | null = null;
@@ -62,7 +62,7 @@ export function clusterOf(kafka: KafkaClient): Cluster | null {
   return found;
 }
 
-/** The records from an offset on, without the markers of transactions and the records of aborted ones. */
+/** Returns the committed records from an offset on, without transaction markers and aborted records. */
 export function committedOf({ messages, abortedTransactions = [] }: Fetched, from: number): KafkaMessage[] {
   const ahead = [...abortedTransactions].sort((a, b) => Number(b.firstOffset) - Number(a.firstOffset));
   const aborting = new Set<string>();
@@ -75,7 +75,10 @@ export function committedOf({ messages, abortedTransactions = [] }: Fetched, fro
   });
 }
 
-/** Where the next fetch begins. Compaction may have removed the last records of a batch. */
+/**
+ * Returns the offset for the next fetch. It follows the batch, since compaction may have removed the batch's last
+ * records.
+ */
 export function nextOf({ messages }: Fetched, from: number): number {
   const { offset, batchContext: batch } = messages.at(-1)!;
   return 1 + Math.max(from, batch === undefined ? Number(offset) : Number(batch.firstOffset) + batch.lastOffsetDelta);

@@ -11,12 +11,15 @@ export async function connected<Client extends KafkaConnection>(client: Client):
     await client.connect();
     return client;
   } catch (error) {
-    await client.disconnect().catch(() => null); // the first error says more
+    await client.disconnect().catch(() => null); // the original error is more useful
     throw error;
   }
 }
 
-/** Disconnects a client after its work, which would connect it again. During an outage that goes on after this has resolved. */
+/**
+ * Disconnects a client once its pending work has settled, since that work would reconnect it. During an outage, this
+ * resolves after a timeout and the disconnect continues in the background.
+ */
 export async function disconnectAfter(
   clock: Clock,
   work: Iterable<Promise<unknown>>,
@@ -32,8 +35,9 @@ interface Open<Client> {
 }
 
 /**
- * An admin or a producer, which is replaced after each failure. An admin of kafkajs keeps asking a former leader. A producer gives the
- * sequence numbers of a failed request to the next records, which the broker may then drop as repeats.
+ * An admin client or a producer that is replaced after each failure. Otherwise a kafkajs admin would keep contacting a
+ * former leader, and a producer would reuse the failed request's sequence numbers, so the broker might drop new records
+ * as duplicates.
  */
 export class Connection<Client extends KafkaConnection> {
   readonly #clock: Clock;
@@ -47,7 +51,10 @@ export class Connection<Client extends KafkaConnection> {
     this.#connect = connect;
   }
 
-  /** @param signal - ends the wait, and not the request @throws what `fromKafka` makes of an error; ClosedError */
+  /**
+   * @param signal - aborts the wait, but not the request
+   * @throws the error translated by `fromKafka`; ClosedError
+   */
   async use<Result>(request: (client: Client) => Promise<Result>, signal?: AbortSignal): Promise<Result> {
     if (this.#isClosed) throw new ClosedError('the engine');
     signal?.throwIfAborted();

@@ -10,13 +10,13 @@ import type { Topics } from './topics.js';
 /** Reads any partition of a stream from any offset. The methods are as in {@link Reader}. */
 export type PartitionReader = Pick<Reader, 'read' | 'forget'> & Partial<Pick<Reader, 'start' | 'close'>>;
 
-/** Makes the best reader that the client allows. */
+/** Creates the best reader that the client supports. */
 export function readerOf(topics: Topics, stream: StreamInfo): PartitionReader {
   const { leaders } = topics;
   return leaders === null ? new Reader(topics, stream) : new DirectReader(topics, leaders, stream);
 }
 
-/** Fetches from the leaders. It has no group and no connection of its own. */
+/** Fetches directly from partition leaders, without a consumer group or a connection of its own. */
 class DirectReader implements PartitionReader {
   readonly #topics: Topics;
   readonly #leaders: Leaders;

@@ -45,7 +45,7 @@ export function kafkaStreams(options: KafkaStreamsOptions): Streams {
   return new Streams(new KafkaStreamEngine(options), pickOptions(options, LINK_KEYS));
 }
 
-/** How long the reader of `read` stays without a call, in milliseconds. */
+/** How long an idle reader stays open, in milliseconds. */
 const IDLE_MS = 60_000;
 
 type Answer<Name extends 'open' | 'list' | 'append' | 'read' | 'bounds'> = ReturnType<Seam.StreamEngine[Name]>;
@@ -67,7 +67,7 @@ class KafkaStreamEngine implements Seam.StreamEngine {
   readonly #clock: Clock;
   readonly #topics: Topics;
   readonly #writer: Writer;
-  /** By `keyOf`, each with what cancels its end. */
+  /** The open readers by `keyOf`, each with a function that cancels its idle timer. */
   readonly #readers = new Map<string, { readonly reader: PartitionReader; readonly keep: Cancel }>();
   #closing: Promise<void> | undefined;
 
@@ -166,7 +166,7 @@ class KafkaStreamEngine implements Seam.StreamEngine {
   }
 }
 
-/** A topic that has grown needs another reader. */
+/** The key includes the partition count, because a topic with new partitions needs a new reader. */
 function keyOf({ name, partitions }: Seam.StreamInfo): string {
   return `${name} ${partitions}`;
 }

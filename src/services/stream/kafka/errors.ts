@@ -4,7 +4,7 @@ import { causesOf, reasonOf } from '../../../base/core/reason.js';
 import { unavailableError } from '../../../io/client/errors.js';
 import type { StreamInfo } from '../engine.js';
 
-/** An error of kafkajs. Those of calls for many topics, groups or partitions hold one for each. */
+/** A kafkajs error. For a call on several topics, groups or partitions, it contains a nested error for each. */
 interface KafkaError extends Error {
   /** The name of the protocol's error code. */
   readonly type?: string;
@@ -13,7 +13,7 @@ interface KafkaError extends Error {
   readonly partitions?: readonly { readonly error?: unknown }[];
 }
 
-/** What repeating does not mend, with the remedy. */
+/** Kafka errors that a retry cannot fix, each with our error code and the remedy. */
 const REFUSALS: readonly (readonly [RegExp, ErrorCode, string])[] = [
   [/AUTHORIZATION_FAILED|SASL_?Authentication|SASL_MECHANISM/i, 'unauthorized', 'check the credentials and their ACLs'],
   [/^(MESSAGE|RECORD_LIST)_TOO_LARGE/, 'too-large', 'raise max.message.bytes of the topic to 1 MiB'],
@@ -28,7 +28,7 @@ const REFUSALS: readonly (readonly [RegExp, ErrorCode, string])[] = [
   ],
 ];
 
-/** The first error, among an error and those within it, whose type or name fits. */
+/** Searches an error and its nested errors for the first whose type or name matches `kind`. */
 export function findKafkaError(error: unknown, kind: RegExp): Error | undefined {
   const all = causesOf(error).flatMap((cause: KafkaError) => {
     const within = [...(cause.groups ?? []), ...(cause.partitions ?? [])].map((part) => part.error);
@@ -37,7 +37,7 @@ export function findKafkaError(error: unknown, kind: RegExp): Error | undefined 
   return all.find(({ type, name }: KafkaError) => kind.test(type ?? name));
 }
 
-/** What an error of the client means. All that is not a known refusal may pass. */
+/** Translates a kafkajs error. Any error that is not known to be permanent is treated as temporary. */
 export function fromKafka(cause: unknown): QuorateError {
   if (isQuorateError(cause)) return cause;
   for (const [kind, code, remedy] of REFUSALS) {

@@ -13,7 +13,7 @@ const MAX_WAIT_MS = 500;
 
 const READ_COMMITTED = 1;
 
-/** Errors that a single partition can cause. kafkajs fails the whole request, and does not say which one it was. */
+/** Errors that a single partition can cause. kafkajs fails the whole request, and does not identify the partition. */
 const OF_A_PARTITION = /^[A-Z_]+$|^KafkaJS(NotImplemented|UnsupportedMagicByte)|^(Range)?Error$/;
 
 interface Read {
@@ -24,7 +24,7 @@ interface Read {
   readonly reject: (error: unknown) => void;
 }
 
-/** Combines all reads that wait for one broker into one request at a time. */
+/** Batches all pending reads for one broker, with one fetch request in flight at a time. */
 export class Fetcher {
   readonly #clock: Clock;
   readonly #send: Broker['fetch'];
@@ -76,7 +76,7 @@ export class Fetcher {
     return [...byPartition.values()];
   }
 
-  /** If a partition fails the request, each half is tried again, until only that partition fails. */
+  /** Sends a fetch. If one partition fails the request, bisects the request until only that partition fails. */
   async #request(byPartition: readonly Read[][], maxWaitTime: number): Promise<void> {
     const topics = byPartition
       .map((same) => same[0]!)

@@ -3,7 +3,7 @@ import { checkOptions } from '../../../base/core/options.js';
 import { checkLabel } from '../../engine-client/texts.js';
 import type { StreamInfo } from '../engine.js';
 
-/** `STREAM.GROUP`. Group names have no dot, so no two pairs of stream and group give the same text. */
+/** `STREAM.GROUP`. Group names have no dot, so no two pairs of stream and group give the same string. */
 const PAIR = /^([\w.-]+)\.([\w-]{1,48})$/;
 
 /** Maps groups to the ids that they have in Kafka, and back. */

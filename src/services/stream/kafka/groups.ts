@@ -14,23 +14,23 @@ import { Membership } from './membership.js';
 import { MIN_TTL_MS } from './session.js';
 import type { Topics } from './topics.js';
 
-/** How often a seek looks whether a rebalance is over, in milliseconds. */
+/** How often a seek checks whether a rebalance has finished, in milliseconds. */
 const LOOK_MS = 20;
 
-/** The members of a group in this process. Kafka knows no pause, so one lasts as long as they do. */
+/** A group's members in this process. Kafka cannot pause a group, so a pause lasts only as long as these members do. */
 interface Local {
   readonly members: Set<Membership>;
   isPaused: boolean;
 }
 
-/** Consumer groups that are Kafka's own. */
+/** Implements consumer groups with Kafka's native groups. */
 export class KafkaGroups implements GroupEngine {
   readonly #topics: Topics;
   readonly #ids: GroupIds;
   readonly #retrying: RetryOptions;
-  /** By the id of the group. */
+  /** The local groups by Kafka group id. */
   readonly #local = new Map<string, Local>();
-  /** Also those that have joined only to seek. */
+  /** All memberships, including temporary ones that joined only to seek. */
   readonly #all = new Set<Membership>();
   readonly #closed = new AbortController();
 
@@ -46,7 +46,7 @@ export class KafkaGroups implements GroupEngine {
     const membership = this.#enter(stream, group, member, () => local.isPaused);
     this.#local.set(id, local);
     local.members.add(membership);
-    membership.reader.start?.(); // so that both wait for their first rebalance at the same time
+    membership.reader.start?.(); // so that the member and its reader wait for their first rebalance in parallel
     const close = async (): Promise<void> => {
       await this.#leave(membership);
       if (local.members.delete(membership) && local.members.size === 0) this.#local.delete(id);
@@ -63,7 +63,7 @@ export class KafkaGroups implements GroupEngine {
       .slice(0, MAX_STREAMS);
   }
 
-  /** A consumer of another process has its own id once it has committed, and that of Kafka until then. */
+  /** A consumer in another process is listed under its Kafka member id until its first commit reveals its own id. */
   async get(stream: StreamInfo, group: string, options?: CallOptions): Promise<StoredGroup> {
     const [marks, others] = await Promise.all([
       readMarks(this.#topics, stream, group, options?.signal),
@@ -98,7 +98,7 @@ export class KafkaGroups implements GroupEngine {
     throw new QuorateError('not-supported', `${what}: ${state}; ${remedy}`, { outcome: 'unknown' });
   }
 
-  /** Only the owner of a partition can set its offset. If this process has no member, one joins for that. */
+  /** Only the owner of a partition can set its offset. If this process has no member, a temporary member joins. */
   async seek(
     stream: StreamInfo,
     group: string,
@@ -158,23 +158,23 @@ export class KafkaGroups implements GroupEngine {
     return [...(this.#local.get(this.#ids.idOf(stream, group))?.members ?? [])];
   }
 
-  /** What Kafka calls the members in other processes. None, if it cannot tell. */
+  /** Returns the Kafka member ids of consumers in other processes; empty if the broker cannot list them. */
   async #others(stream: StreamInfo, group: string, options: CallOptions | undefined): Promise<readonly string[]> {
     const described = await this.#askIfAble((admin) => admin.describeGroups([this.#ids.idOf(stream, group)]), options);
     const here = this.#here(stream, group);
     const ids = (described?.groups[0]?.members ?? []).map(({ memberId }) => memberId);
     const others = ids.filter((id) => !here.some(({ memberId }) => memberId === id));
-    // A member learns its id at the end of its first join, and Kafka lists it before.
+    // Kafka lists a joining member before that member learns its id, so discount local members without an id.
     return others.slice(here.filter(({ memberId }) => memberId === '').length);
   }
 
-  /** `null` from a broker that lacks the call. */
+  /** Makes an admin request, or returns `null` if the broker does not support it. */
   #askIfAble<Result>(request: (admin: KafkaAdmin) => Promise<Result>, options?: CallOptions): Promise<Result | null> {
     return this.#topics.admin.use((admin) => unlessKafka(/DoesNotSupportApiKey/, request(admin)), options?.signal);
   }
 }
 
-/** Moves all partitions, or none if the members do not hold them all. Says which. */
+/** Seeks all partitions, or none if `members` do not own them all. Returns whether the seek was applied. */
 async function seekWith(
   members: readonly Membership[],
   offsets: ReadonlyMap<number, number>,

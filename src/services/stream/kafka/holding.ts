@@ -28,7 +28,7 @@ export interface Holder {
   commit(partition: number, mark: Mark): Promise<void>;
 }
 
-/** A partition, for as long as it stays with a member. It has a new run after each rebalance, pause, seek and failure. */
+/** A partition while it is assigned to this member. A new run starts after each rebalance, pause, seek and failure. */
 export class Holding {
   readonly #holder: Holder;
   readonly #partition: number;
@@ -38,7 +38,7 @@ export class Holding {
   #releasing = new AbortController();
   #running: Promise<unknown> = Promise.resolve();
   #mark: Mark | undefined;
-  /** The join after which the stored token was last seen to be no higher than this one. */
+  /** The value of `joins` when the stored fencing token was last verified not to exceed ours. */
   #checkedJoin = -1;
 
   constructor(holder: Holder, partition: number) {
@@ -52,18 +52,18 @@ export class Holding {
     return this.#over.signal.aborted;
   }
 
-  /** Has the run wind down, and resolves when it has ended. */
+  /** Asks the current run to drain, and resolves when it has ended. */
   release(): Promise<unknown> {
     this.#releasing.abort(new ClosedError(`partition ${this.#partition} of this consumer`));
     return this.#running;
   }
 
-  /** Work may go on. */
+  /** Signals that work may resume. */
   wake(): void {
     this.#changed.wake();
   }
 
-  /** Another member may have the partition from now on. */
+  /** Gives up ownership, because another member may now own the partition. */
   lose(why: string): void {
     if (this.isOver) return;
     const what = `partition ${this.#partition} of ${this.#holder.name} is no longer held`;
@@ -84,7 +84,7 @@ export class Holding {
     try {
       while (!signal.aborted) await retryForever({ ...retrying, signal }, work, failed);
     } catch (error) {
-      // Something that the run needs was closed. The next heartbeat brings a new holding.
+      // A dependency of the run was closed. The next heartbeat creates a new `OwnedPartition`.
       if (!signal.aborted) member.report(error);
       this.lose('processing it failed');
     }
@@ -117,7 +117,7 @@ export class Holding {
     this.#over.signal.throwIfAborted();
   }
 
-  /** Changes the mark of the partition. Kafka stores none without an offset. */
+  /** Updates and commits the partition's state. A state without an offset stays local, since Kafka cannot store it. */
   #write(change: (mark: Mark) => Mark): Promise<Mark> {
     const { signal } = this.#over;
     const attempt = async (): Promise<Mark> => {
@@ -130,7 +130,10 @@ export class Holding {
     return this.#writes.run(null, signal, () => this.#persist(signal, attempt));
   }
 
-  /** The clock keeps tokens growing where the stored one is gone: offsets expire, and Kafka's tools overwrite their metadata. */
+  /**
+   * Acquires or rechecks the fencing token. The wall clock keeps tokens increasing when the stored token is lost:
+   * offsets expire, and Kafka's tools overwrite their metadata.
+   */
   async #claim(): Promise<void> {
     const { joins, retrying, member } = this.#holder;
     const marks = await this.#holder.marks();
@@ -156,7 +159,7 @@ export class Holding {
     }
   }
 
-  /** Waits through an outage, and reports one that lasts. A rebalance is not one. */
+  /** Retries through an outage, and reports it if it persists. A rebalance does not count as an outage. */
   #persist<Result>(signal: AbortSignal, attempt: () => Promise<Result>): Promise<Result> {
     const { retrying, member } = this.#holder;
     const report = whenLasting(retrying.clock, member.report);

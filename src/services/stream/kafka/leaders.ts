@@ -9,7 +9,7 @@ import { disconnectAfter } from './connection.js';
 import { fromKafka, unlessKafka } from './errors.js';
 import { Fetcher } from './fetcher.js';
 
-/** The times that ask Kafka for the start and the end of a partition. */
+/** The special timestamps that request a partition's start and end offsets from Kafka. */
 export const EARLIEST = -2;
 export const LATEST = -1;
 
@@ -19,11 +19,14 @@ export class Leaders {
   readonly #clock: Clock;
   /** The id of the leader, by topic and partition. */
   readonly #known = new Map<string, string>();
-  /** The requests for metadata that are under way, by topic. */
+  /** The in-flight metadata requests, by topic. */
   readonly #lookups = new Map<string, ReturnType<Cluster['metadata']>>();
-  /** By the id of the broker. */
+  /** The fetchers by broker id. */
   readonly #fetchers = new Map<string, Fetcher>();
-  /** After a broker has closed an idle connection, kafkajs would open and leak one for each concurrent request. */
+  /**
+   * Serializes requests. After a broker closes an idle connection, kafkajs would open and leak a connection for each
+   * concurrent request.
+   */
   readonly #turns = new KeyTurns<string>('requests to a broker');
   readonly #calls = new Set<Promise<unknown>>();
   #isClosed = false;
@@ -70,7 +73,10 @@ export class Leaders {
     }
   }
 
-  /** kafkajs gives no metadata of a topic while one partition lacks a leader. Then the broker that answers is the leader. */
+  /**
+   * Finds a partition's leader. kafkajs returns no metadata for a topic while any partition lacks a leader, so the
+   * fallback probes all brokers.
+   */
   async #find(topic: string, partition: number): Promise<string> {
     const lookup =
       this.#lookups.get(topic) ??
@@ -92,7 +98,7 @@ export class Leaders {
     return this.#call(`offsets ${nodeId}`, async () => {
       const broker = await this.#cluster.findBroker({ nodeId });
       const topics = [{ topic, partitions: [{ partition, timestamp }] }];
-      const { responses } = await broker.listOffsets({ isolationLevel: 0, topics }); // as the admin asks
+      const { responses } = await broker.listOffsets({ isolationLevel: 0, topics }); // same level as the admin client
       return Number(responses[0]!.partitions[0]!.offset);
     });
   }
@@ -107,7 +113,7 @@ export class Leaders {
     return fetcher;
   }
 
-  /** Makes a request after the earlier ones of its queue. `close` waits for it. */
+  /** Sends a request after the earlier requests in `queue`. `close` waits for it. */
   #call<Result>(queue: string, request: () => Promise<Result>): Promise<Result> {
     return this.#turns.run(queue, undefined, async () => {
       if (this.#isClosed) throw new ClosedError('the engine');

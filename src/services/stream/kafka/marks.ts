@@ -1,19 +1,22 @@
 import type { Assignment, StreamInfo } from '../engine.js';
 import { entryOf, type Topics } from './topics.js';
 
-/** A broker takes 4,096 characters of metadata by default, and a note may have 2,000. */
+/** A broker accepts 4,096 characters of metadata by default, and `note` may use 2,000 of them. */
 const MAX_STARTS_LENGTH = 1500;
 
-/** What a group has committed for a partition. All but the offset is in the metadata of the commit. */
+/** A group's commit for a partition. All fields except `offset` are stored in the commit's metadata. */
 export interface Mark {
   readonly offset: number | null;
   readonly isCopy?: boolean;
   readonly note?: string | undefined;
-  /** Where all partitions of a new group with `from: 'end'` begin, since their first commits come one by one. */
+  /**
+   * The start offsets of all partitions of a new group with `from: 'end'`. They are stored because the partitions make
+   * their first commits separately.
+   */
   readonly starts?: readonly number[] | undefined;
   readonly token: number;
   readonly seek: Assignment['seek'];
-  /** Who wrote it: the id of the consumer, and the id that Kafka has given it. */
+  /** The id of the consumer that committed. `member` is its Kafka member id. */
   readonly owner?: string;
   readonly member?: string;
 }
@@ -28,7 +31,7 @@ function fromMetadata(metadata: string | null): Omit<Mark, 'offset'> {
   return metadata?.startsWith('{"quorate":1,') === true ? (JSON.parse(metadata) as Mark) : { token: 0, seek: null };
 }
 
-/** By partition. */
+/** Reads a group's commits, indexed by partition. */
 export async function readMarks(
   topics: Topics,
   stream: StreamInfo,
@@ -43,7 +46,7 @@ export async function readMarks(
   });
   if (marks.every(({ offset }) => offset !== null)) return marks.map((mark) => ({ ...mark, starts: undefined }));
   const starts = marks.find((mark) => mark.starts !== undefined)?.starts ?? [];
-  // A start counts as a copy: nobody has handled what is before it, so a position in a database holds.
+  // A start offset counts as a copy: no earlier record was handled, so a position in a database takes precedence.
   return marks.map((mark, at) =>
     mark.offset === null && at < starts.length ? { ...mark, offset: starts[at]!, isCopy: true } : mark,
   );

@@ -12,7 +12,7 @@ import { readMarks, toMetadata, type Mark } from './marks.js';
 import { Session } from './session.js';
 import { isUsedWhole, type Topics } from './topics.js';
 
-/** A group of a stream, as this process has it. */
+/** The group that a {@link Membership} joins, and its dependencies. */
 interface Place {
   readonly topics: Topics;
   readonly stream: StreamInfo;
@@ -23,7 +23,10 @@ interface Place {
   readonly hasOthers: (signal: AbortSignal) => Promise<boolean>;
 }
 
-/** One consumer in a group of Kafka. It fetches nothing, so that neither a slow handler nor a moved leader disturbs its heartbeats. */
+/**
+ * One consumer in a Kafka group. It fetches nothing, so that neither a slow handler nor a moved leader disturbs its
+ * heartbeats.
+ */
 export class Membership implements Holder {
   readonly name: string;
   readonly member: GroupMember;
@@ -39,7 +42,7 @@ export class Membership implements Holder {
   readonly #renewed: WakeablePause;
   readonly #failures: Failures;
   readonly #staying: Promise<unknown>;
-  /** The partitions whose last commit the broker has taken. */
+  /** The partitions whose last commit the broker has acknowledged. */
   readonly #confirmed = new Set<number>();
   #session: Session | undefined;
   #assigned: readonly number[] = [];
@@ -56,7 +59,7 @@ export class Membership implements Holder {
     this.#place = place;
     this.#failures = new Failures(place.retrying.clock);
     this.#renewed = new WakeablePause(place.retrying.clock);
-    // It rejects only when this or the engine is closed.
+    // This rejects only when the membership or the engine is closed.
     this.#staying = retryForever({ ...place.retrying, signal }, () => this.#stay(), member.report).catch(() => null);
   }
 
@@ -101,7 +104,7 @@ export class Membership implements Holder {
     const offsets = [{ topic: this.#place.stream.name, partition, offset: String(mark.offset), metadata }];
     this.#confirmed.delete(partition);
     await this.#session?.consumer.commitOffsets(offsets).catch((error: unknown) => Promise.reject(fromKafka(error)));
-    // A consumer of kafkajs that is crashing resolves without a request.
+    // A crashing kafkajs consumer resolves without sending the request.
     if (!this.#confirmed.has(partition)) throw unavailableError('Kafka', 'the consumer has stopped');
   }
 
@@ -123,7 +126,7 @@ export class Membership implements Holder {
     return isFailing && this.#place.hasOthers(this.#closed.signal);
   }
 
-  /** One session. @throws what has ended it */
+  /** Runs one Kafka session. @throws the error that ended it */
   async #stay(): Promise<void> {
     const { topics, stream, group } = this.#place;
     const { clock } = this.retrying;
@@ -148,7 +151,7 @@ export class Membership implements Holder {
     const { stream } = this.#place;
     const { clock } = this.retrying;
     let answeredAt = -Infinity;
-    /** @param since - before the request that Kafka has answered was sent */
+    /** Extends the lease. @param since - a time before the acknowledged request was sent */
     const renew = (since: number): void => {
       this.checkSession();
       answeredAt = clock.now();
@@ -180,7 +183,7 @@ export class Membership implements Holder {
     });
   }
 
-  /** Holds these partitions, and no others. */
+  /** Makes `partitions` the exact set of partitions that this member owns. */
   #keep(partitions: readonly number[], why: string): void {
     for (const [partition, holding] of this.holdings) {
       if (!partitions.includes(partition)) holding.lose(why);

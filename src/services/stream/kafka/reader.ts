@@ -10,16 +10,18 @@ import { isTombstone, toStored } from './record.js';
 import { MIN_TTL_MS, Session } from './session.js';
 import type { Topics } from './topics.js';
 
-/** After how long a reader that is behind and gets nothing asks whether its records are still there, in milliseconds. */
+/** How long a lagging reader waits for data before it checks that its records still exist, in milliseconds. */
 const PATIENCE_MS = 2000;
 
-/** What was fetched of a partition: all records from `from` up to `next`. */
+/** The prefetched records of a partition, from `from` up to `next`. */
 class Window {
   from: number;
   next: number;
   end = 0;
   bytes = 0;
-  /** Whether offsets may be missing because of retention. The client jumps over those without a word, as over compacted ones. */
+  /**
+   * Whether offsets may be missing because of retention. The client skips them silently, as it skips compacted offsets.
+   */
   isInDoubt = true;
   /** Whether the next batch may have been fetched before the last seek. */
   maybeStale = true;
@@ -94,7 +96,7 @@ export class Reader {
     this.#stream = stream;
   }
 
-  /** Begins to connect, unless it has. @throws ClosedError */
+  /** Starts connecting, if not already started. @throws ClosedError */
   start(): Session {
     if (this.#isClosed) throw new ClosedError('the reader');
     return (this.#session ??= this.#newSession());
@@ -103,7 +105,7 @@ export class Reader {
   /**
    * Waits for a page whose `next` is above `from`.
    *
-   * @throws QuorateError with code `trimmed` or `foreign-position`; what made the consumer crash
+   * @throws QuorateError with code `trimmed` or `foreign-position`; the error that crashed the consumer
    */
   read(partition: number, from: number, given?: AbortSignal): Promise<RecordPage> {
     return this.#turns.run(partition, given, () =>
@@ -123,7 +125,7 @@ export class Reader {
     );
   }
 
-  /** Fetches no more of a partition. */
+  /** Stops fetching a partition, and drops its buffer. */
   forget(partition: number): void {
     this.#windows.get(partition)?.changed.wake();
     this.#windows.delete(partition);
@@ -140,7 +142,7 @@ export class Reader {
     const { name } = this.#stream;
     const session = new Session(this.#topics, `${name}.reader:${systemLabel()}`, MIN_TTL_MS);
     const batches = new Map<number, readonly KafkaMessage[]>();
-    // Each join takes the client back to the start of all partitions.
+    // Each join resets the client to the start of all partitions.
     session.on('group_join', ({ memberAssignment }) => {
       const partitions = memberAssignment[name] ?? [];
       session.consumer.pause([{ topic: name, partitions }]);
@@ -177,7 +179,7 @@ export class Reader {
 
   async #check(partition: number, window: Window, signal: AbortSignal): Promise<void> {
     const { from } = window;
-    window.isInDoubt = false; // before the request, so that a gap that comes during it is checked too
+    window.isInDoubt = false; // reset before the request, so that a gap that appears meanwhile is checked too
     try {
       window.end = await endAfter(this.#topics, this.#stream, partition, from, signal);
     } catch (error) {
@@ -186,7 +188,7 @@ export class Reader {
     }
   }
 
-  /** @param batch - the offsets that it covers, and the end of its partition */
+  /** @param batch - the batch's offset range, and the partition's end offset */
   #take(partition: number, batch: Record<'first' | 'last' | 'end', number>, messages: readonly KafkaMessage[]): void {
     const window = this.#windows.get(partition);
     if (window === undefined || batch.end < window.next) return this.forget(partition);
@@ -210,7 +212,7 @@ export class Reader {
     this.#steer(partition);
   }
 
-  /** A partition is fetched while it has a window with room. */
+  /** Pauses or resumes fetching a partition, depending on whether its window has free capacity. */
   #steer(partition: number): void {
     const hasRoom = (this.#windows.get(partition)?.bytes ?? Infinity) < 2 * MAX_PAGE_BYTES;
     if (!this.#hasJoined || hasRoom === this.#fetching.has(partition)) return;

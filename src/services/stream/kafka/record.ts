@@ -7,7 +7,7 @@ type OutgoingMessage = Parameters<KafkaProducer['send']>[0]['messages'][number];
 
 const ID_HEADER = 'quorate-id';
 
-/** What `shortKey` makes of a binary or a long key. */
+/** Matches the substitute that `shortKey` returns for a binary or long key. */
 const STAND_IN = /^base64:|^hash:[\da-f]{32}$/;
 
 /** MurmurHash2 with the seed of Kafka's Java client, as a signed integer. */
@@ -64,7 +64,10 @@ function toSent(value: Bytes.Value | null): Bytes.Value | null {
   return platform.Buffer?.from(value) ?? value;
 }
 
-/** Also for a record of another producer, which may lack an id or a value, and may repeat a header. */
+/**
+ * Converts a Kafka message to a record. A message from another producer may lack an id or a value, and may repeat a
+ * header.
+ */
 export function toStored(stream: StreamInfo, partition: number, message: KafkaMessage): StoredRecord {
   const exact: Bytes.ExactHeader[] = [];
   const all = Object.entries(message.headers ?? {}).map(([name, given]) => {
