@@ -8,7 +8,7 @@ import { many, startLogCluster, write, type AnyNode, type Open } from '../log/lo
 it.each<[string, Open<AnyNode, RaftNodeOptions<string>>]>([
   ['Raft', (options) => RaftNode.open(options)],
   ['Zab', (options) => ZabNode.open(options)],
-])('on %s, the preferred member leads again after each return', async (_, open) => {
+])('on %s, the preferred member regains leadership after each restart', async (_, open) => {
   const onError = vi.fn();
   const cluster = await startLogCluster(open, { failback: { to: 'b', afterMs: 300 }, onError });
   await cluster.until('b leads', () => cluster.get('a').node.status().leader === 'b');
@@ -30,7 +30,7 @@ it.each<[string, Open<AnyNode, RaftNodeOptions<string>>]>([
 type Status = ReturnType<Parameters<typeof runFailback>[0]['status']>;
 type Script = (now: number) => Partial<Omit<Status, 'id'> & Omit<FollowerStatus, 'id'>>;
 
-/** Plays a leader that commits one entry a millisecond, and whose transfers fail. Heartbeats are 10 ms apart. */
+/** Simulates a leader that commits one entry a millisecond, and whose transfers fail. Heartbeats are 10 ms apart. */
 async function play(script: Script, untilMs = 2000, afterMs = 500) {
   const clock = new VirtualClock();
   const driver = { over: null as unknown };
@@ -61,18 +61,30 @@ async function play(script: Script, untilMs = 2000, afterMs = 500) {
 
 describe('failback', () => {
   it.each<[string, Script, number[]]>([
-    ['comes after afterMs', () => ({}), [520]],
-    ['bears a short silence', () => ({ silentMs: 99 }), [520]],
-    ['waits again after a long silence', (now) => ({ silentMs: now === 400 ? 100 : 0 }), [910]],
-    ['waits again in a new term', (now) => ({ term: now < 400 ? 1 : 3 }), [910]],
-    ['bears a steady lag of an election timeout', (now) => ({ matchIndex: now - 100 }), [610]],
-    ['does not come with more lag', (now) => ({ matchIndex: now - 101 }), []],
-    ['does not come once the member stops storing', (now) => ({ matchIndex: Math.min(now, 300) }), []],
-    ['does not come before the member has stored anything', () => ({ commitIndex: 0, matchIndex: 0 }), []],
-    ['does not go to a learner', () => ({ voter: false }), []],
-    ['is left to the leader', () => ({ leader: 'c' }), []],
-    ['waits for a change of members', (now) => ({ changing: now < 700 }), [700]],
-    ['waits for another transfer', (now) => ({ transferringTo: now < 700 ? 'c' : null }), [700]],
+    ['transfers leadership after `afterMs`', () => ({}), [520]],
+    ['tolerates a silence shorter than an election timeout', () => ({ silentMs: 99 }), [520]],
+    [
+      'restarts the wait when the preferred member is silent for an election timeout',
+      (now) => ({ silentMs: now === 400 ? 100 : 0 }),
+      [910],
+    ],
+    ['restarts the wait in a new term', (now) => ({ term: now < 400 ? 1 : 3 }), [910]],
+    ['tolerates a steady lag of one election timeout', (now) => ({ matchIndex: now - 100 }), [610]],
+    [
+      'does not transfer to a member that lags by more than an election timeout',
+      (now) => ({ matchIndex: now - 101 }),
+      [],
+    ],
+    [
+      'does not transfer to a member that has stopped storing entries',
+      (now) => ({ matchIndex: Math.min(now, 300) }),
+      [],
+    ],
+    ['does not transfer to a member that has stored nothing yet', () => ({ commitIndex: 0, matchIndex: 0 }), []],
+    ['does not transfer to a learner', () => ({ voter: false }), []],
+    ['does nothing on a follower', () => ({ leader: 'c' }), []],
+    ['waits for a membership change to finish', (now) => ({ changing: now < 700 }), [700]],
+    ['waits for another leadership transfer to finish', (now) => ({ transferringTo: now < 700 ? 'c' : null }), [700]],
   ])('%s', async (_, script, expected) => {
     expect((await play(script)).transfers).toEqual(expected);
   });
@@ -80,7 +92,7 @@ describe('failback', () => {
   it.each([
     [500, [520, 3520, 6520]],
     [4000, [4020, 8020]],
-  ])('reports a failed transfer, and pauses before the next (afterMs %i)', async (afterMs, expected) => {
+  ])('reports a failed transfer, and backs off before retrying (afterMs %i)', async (afterMs, expected) => {
     const { transfers, onError } = await play(() => ({}), 9000, afterMs);
     expect(transfers).toEqual(expected);
     expect(onError).toHaveBeenCalledTimes(expected.length);
@@ -94,7 +106,7 @@ describe('failback', () => {
     [{}, 0],
     [{ members: ['a'], learners: ['b'] }, 0],
     [{ members: ['a'], peers: [] }, 1],
-  ])('warns once of an id that is not a member: %j', async (status, warnings) => {
+  ])('warns once, and only if the preferred id is not a member: %j', async (status, warnings) => {
     expect((await play(() => status)).log).toHaveBeenCalledTimes(warnings);
   });
 

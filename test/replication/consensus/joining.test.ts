@@ -15,7 +15,7 @@ it.each([
   },
 );
 
-it('the place of joining only moves forward, and is stored each time that it does', () => {
+it('the join position only moves forward, and is stored on every advance', () => {
   const state = { acquaintances: {} };
   const stored: string[] = [];
   for (const index of [5, 4, 5, 9]) noteJoining(state, 'a', { term: 2, index }, (note) => stored.push(note));

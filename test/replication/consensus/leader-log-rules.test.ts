@@ -5,7 +5,7 @@ import { configurationEntry, configurationOf, entries, Server } from '../raft/sc
 it.each([
   [false, 'leader'],
   [true, 'follower'],
-])('with leaseReads %s, the voter that an uncommitted removal leaves alone starts as %s', (leaseReads, role) => {
+])('with leaseReads %s, the sole voter left by an uncommitted removal starts as %s', (leaseReads, role) => {
   const server = new Server('a', { members: ['a', 'b'], leaseReads });
   server.append('b', { entries: [configurationEntry(1, 1, configurationOf(['a']))] });
   server.stored();
@@ -33,14 +33,14 @@ it('a pending write still counts when only later entries are replaced', () => {
   expect(server.state.storedIndex).toBe(1);
 });
 
-it('a change needs a live quorum at each of its steps, not only the first', () => {
+it('a membership change needs a live quorum at every step, not only the first', () => {
   const current = configurationOf(['a', 'b', 'c']);
   const target = configurationOf(['a', 'd', 'e']);
   expect(canReach(current, target, ['a', 'b', 'c'])).toBe(false);
   expect(canReach(current, target, ['a', 'b', 'd'])).toBe(true);
 });
 
-it('entries that were applied while they were read are left out', () => {
+it('skips already applied entries in the result of a log read', () => {
   const server = new Server('a', { log: [1, 1, 1, 1], committed: 1 });
   Object.assign(server.state, { commitIndex: 3, readingForApply: true });
   const taken = server.command({ type: 'logRead', reader: 'a', entries: entries(0, 1, 1, 1, 1) });

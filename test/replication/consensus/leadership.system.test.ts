@@ -10,7 +10,7 @@ type Options = RaftNodeOptions<string>;
 type Node = RaftNode<string> | ZabNode<string> | PrimaryBackupNode<string>;
 type Open = (options: Options) => Promise<Node>;
 
-/** Members that share a store, and commit as a majority does. */
+/** Returns an opener for primary-backup nodes that share a store and commit with a majority. */
 function backups(): Open {
   let store: ReturnType<typeof memoryStore> | undefined;
   return (options) => {
@@ -55,7 +55,7 @@ describe.each(protocols.slice(0, budget(1, 3)))('lead() on %s', (_, opener) => {
     expect(turn.epoch).toBe(leader.node.status().term);
   });
 
-  it('begins only when what was proposed before is applied', async () => {
+  it('resolves only after earlier proposals are applied', async () => {
     const { cluster, leader } = await start();
     await cluster.run(50);
     void leader.node.propose(line('before'));
@@ -76,7 +76,7 @@ describe.each(protocols.slice(0, budget(1, 3)))('lead() on %s', (_, opener) => {
     expect(await cluster.settled(leader.node.lead().then(() => [...leader.notebook.lines]))).toEqual(['slow']);
   });
 
-  it('waits on a follower until that leads, and has applied the updates of the former primary by then', async () => {
+  it("resolves on a follower once it leads and has applied the former primary's updates", async () => {
     const { cluster, leader, turn } = await leading();
     const seen = cluster.others(leader.id).map(async (id) => {
       const { node, notebook } = cluster.get(id);
@@ -89,13 +89,13 @@ describe.each(protocols.slice(0, budget(1, 3)))('lead() on %s', (_, opener) => {
     expect(next.epoch).toBeGreaterThan(turn.epoch);
   });
 
-  it('ends when the node leads no more', async () => {
+  it("aborts the leadership's signal when the node stops leading", async () => {
     const { cluster, leader, turn } = await leading();
     await cluster.settled(leader.node.transferLeadership());
     expect(turn.signal.reason).toMatchObject({ code: 'leadership-ended' });
   });
 
-  it('takes no update of an earlier turn when the node leads again', async () => {
+  it('rejects updates from an earlier leadership after the node is re-elected', async () => {
     const { cluster, leader, turn } = await leading();
     const successor = await cluster.settled(leader.node.transferLeadership());
     await cluster.run(50);
@@ -103,45 +103,45 @@ describe.each(protocols.slice(0, budget(1, 3)))('lead() on %s', (_, opener) => {
     await expect(turn.send(line('late'))).rejects.toMatchObject({ code: 'leadership-ended', outcome: 'failed' });
   });
 
-  it('tells a late update that the node was closed', async () => {
+  it('names the closed node as the reason when rejecting a late update', async () => {
     const { cluster, leader, turn } = await leading();
     await cluster.stop(leader.id);
     await expect(turn.send(line('late'))).rejects.toThrow('since the node was closed');
   });
 
-  it('tells a late update that the node has failed', async () => {
+  it("names the node's failure as the reason when rejecting a late update", async () => {
     const { cluster, leader, turn } = await leading({ onError() {} });
     leader.journal.append = () => Promise.reject(new Error('the disk is full'));
     await cluster.settled(codesOf([turn.send(line('lost'))]));
     await expect(turn.send(line('late'))).rejects.toThrow('since the node has failed');
   });
 
-  it('refuses all updates behind one that is too large', async () => {
+  it('rejects all updates that follow an oversized update', async () => {
     const { cluster, leader, turn } = await leading({ maxUncommittedBytes: 1000 });
     const sent = [line('first'), new Uint8Array(2000), line('third')].map((update) => turn.send(update));
     expect(await cluster.settled(codesOf(sent))).toEqual(['ok', 'too-large', 'leadership-ended']);
     expect(leader.notebook.lines).toEqual(['first']);
   });
 
-  it('refuses a small update behind one that had no room in the same tick', async () => {
+  it('rejects a small update that follows an `overloaded` update in the same tick', async () => {
     const { cluster, leader, turn } = await leading({ maxUncommittedBytes: 1000 });
     const sent = ['a'.repeat(500), 'b'.repeat(500), 'c'].map((text) => turn.send(line(text)));
     expect(await cluster.settled(codesOf(sent))).toEqual(['ok', 'overloaded', 'leadership-ended']);
     expect(leader.notebook.lines).toHaveLength(1);
   });
 
-  it('refuses a small update behind one that the machine has not refused yet', async () => {
+  it('rejects a small update that follows an update whose rejection is still pending', async () => {
     const { cluster, leader, turn } = await leading({ maxUncommittedBytes: 1000 });
     const sent = [];
     for (const text of ['a'.repeat(500), 'b'.repeat(500), 'c']) {
       sent.push(turn.send(line(text)));
-      await Promise.resolve(); // each is a proposal of its own
+      await Promise.resolve(); // makes each update a separate proposal
     }
     expect(await cluster.settled(codesOf(sent))).toEqual(['ok', 'overloaded', 'leadership-ended']);
     expect(leader.notebook.lines).toHaveLength(1);
   });
 
-  it('begins anew after a refusal, behind the updates that were taken', async () => {
+  it('can be called again after a rejected update, and continues after the accepted updates', async () => {
     const { cluster, leader, turn } = await leading({ maxUncommittedBytes: 1000 });
     void codesOf([turn.send(line('taken')), turn.send(new Uint8Array(2000))]);
     const next = await cluster.settled(leader.node.lead());
@@ -150,7 +150,7 @@ describe.each(protocols.slice(0, budget(1, 3)))('lead() on %s', (_, opener) => {
     expect(leader.notebook.lines).toEqual(['taken', 'next']);
   });
 
-  it('keeps other commands out until it is closed, also forwarded ones', async () => {
+  it('rejects direct and forwarded proposals until the leadership is closed', async () => {
     const { cluster, leader, turn } = await leading({ forwardProposals: true });
     const follower = cluster.get(cluster.others(leader.id)[0]!);
     const propose = () => codesOf([leader, follower].map(({ node }) => node.propose(line('other'))));
@@ -159,7 +159,7 @@ describe.each(protocols.slice(0, budget(1, 3)))('lead() on %s', (_, opener) => {
     expect(await cluster.settled(propose())).toEqual(['ok', 'ok']);
   });
 
-  it('lets a second call wait until the first turn is closed', async () => {
+  it('blocks a second call until the first leadership is closed', async () => {
     const { cluster, leader, turn } = await leading();
     let hasBegun = false;
     const second = leader.node.lead().then(() => (hasBegun = true));
@@ -169,7 +169,7 @@ describe.each(protocols.slice(0, budget(1, 3)))('lead() on %s', (_, opener) => {
     await cluster.settled(second);
   });
 
-  it('lets commands in again when the call is given up before the turn begins', async () => {
+  it('accepts proposals again when the call is aborted before it resolves', async () => {
     const { cluster, leader } = await start();
     const given = new AbortController();
     const call = leader.node.lead({ signal: given.signal });
@@ -178,7 +178,7 @@ describe.each(protocols.slice(0, budget(1, 3)))('lead() on %s', (_, opener) => {
     await cluster.settled(leader.node.propose(line('other')));
   });
 
-  it('ends with its node, and so do calls that wait', async () => {
+  it('ends the leadership and rejects waiting calls when the node closes', async () => {
     const { cluster, leader, turn } = await leading();
     const waiting = codesOf([leader.node.lead()]);
     await cluster.stop(leader.id);
@@ -186,7 +186,7 @@ describe.each(protocols.slice(0, budget(1, 3)))('lead() on %s', (_, opener) => {
     expect(turn.signal.reason).toMatchObject({ code: 'closed' });
   });
 
-  it('never applies an update without the one that it was computed from, while primaries are cut off', async () => {
+  it('never applies an update without its predecessor while primaries are partitioned', async () => {
     const { cluster } = await start({ maxUncommittedBytes: 2000 });
     const count = async ({ node, notebook }: ReturnType<typeof cluster.get>): Promise<void> => {
       for (;;) {
@@ -197,7 +197,7 @@ describe.each(protocols.slice(0, budget(1, 3)))('lead() on %s', (_, opener) => {
         }
       }
     };
-    for (const member of cluster.running.values()) count(member).catch(() => {}); // until it is closed
+    for (const member of cluster.running.values()) count(member).catch(() => {}); // runs until the node closes
     for (let cut = 0; cut < 4; cut++) {
       const { id } = await cluster.leader();
       await cluster.run(30);

@@ -13,7 +13,7 @@ describe.each<[string, (options: Options) => Promise<Node>]>([
   ['ZabNode', (options) => ZabNode.open(options)],
   ['MultiPaxosNode', (options) => MultiPaxosNode.open(options)],
 ])('%s', (_, open) => {
-  it('that joined later and has lost its disk elects no leader that lacks what it acknowledged', async () => {
+  it('does not elect a stale leader after a member that joined later loses its disk', async () => {
     const cluster = await startLogCluster<Node, Options>(open, { ids: ['a', 'b'] });
     await cluster.start('d', { members: {} });
     const leader = await cluster.leader(['d']);

@@ -27,19 +27,19 @@ const append = (prevLogIndex: number, prevLogTerm: number, ...terms: number[]) =
 });
 
 it.each([
-  ['another last committed entry', append(5, 3, 3, 4, 5), 7],
-  ['other uncommitted entries', append(5, 3, 3, 5, 6), 0],
-  ['another committed predecessor', append(7, 4), 7],
-  ['another uncommitted predecessor', append(8, 4), 0],
+  ['a different last committed entry', append(5, 3, 3, 4, 5), 7],
+  ['different uncommitted entries', append(5, 3, 3, 5, 6), 0],
+  ['a different committed predecessor', append(7, 4), 7],
+  ['a different uncommitted predecessor', append(8, 4), 0],
   ['too high a term within the snapshot', append(3, 3), 3],
   ['the term of the snapshot', append(3, 2), 0],
   ['an earlier term', { ...append(7, 4), term: 4 }, 0],
-  ['another snapshot', { type: 'installSnapshot', term: 5, lastIncludedIndex: 6, lastIncludedTerm: 4 }, 6],
-])('judges whether a leader with %s contradicts the committed log', (_, message, index) => {
+  ['a different snapshot', { type: 'installSnapshot', term: 5, lastIncludedIndex: 6, lastIncludedTerm: 4 }, 6],
+])('detects whether a leader with %s contradicts the committed log', (_, message, index) => {
   expect(evidence.contradicts(message as never, 'b')).toBe(index);
 });
 
-it('only a success of this term between the configuration and the end of the log confirms', () => {
+it("`confirms` counts only current-term successes between the configuration and the log's end", () => {
   const replies = [{ matchIndex: 5 }, { matchIndex: 6 }, {}, { matchIndex: 10 }, { term: 4 }, { success: false }];
   const reply = { type: 'appendEntriesReply', term: 5, success: true, matchIndex: 9 };
   expect(replies.map((one) => evidence.confirms({ ...reply, ...one } as never))).toEqual([0, 6, 9, 0, 0, 0]);

@@ -15,7 +15,7 @@ function setUp(settle = () => Promise.resolve()) {
   return { state, leaderships };
 }
 
-it('a turn ends when the node leads again in a later term', async () => {
+it('a leadership ends when the node is re-elected in a later term', async () => {
   const { state, leaderships } = setUp();
   const { signal } = await leaderships.lead();
   state.currentTerm = 5;
@@ -23,19 +23,19 @@ it('a turn ends when the node leads again in a later term', async () => {
   expect(signal.reason).toMatchObject({ code: 'leadership-ended' });
 });
 
-it('an update is bound to its turn, although another command comes first', async () => {
+it("an update stays bound to its leadership's term even if another command is prepared first", async () => {
   const { leaderships } = setUp();
   await (await leaderships.lead()).send(Uint8Array.of(1));
   expect(leaderships.prepare({ type: 'read', id: 1 })).toBeUndefined();
   expect(leaderships.prepare({ type: 'propose', id: 2, payloads: [] })).toMatchObject({ order: { term: 3, after: 0 } });
 });
 
-it('lead does not try again after an unexpected error', async () => {
+it('lead() does not retry after an unexpected error', async () => {
   const { leaderships } = setUp(() => Promise.reject(new Error('broken')));
   await expect(leaderships.lead()).rejects.toThrow('broken');
 });
 
-it('one waiting caller gets the next turn, and closing rejects all others', async () => {
+it('one waiting lead() call gets the next leadership, and close() rejects the rest', async () => {
   const { leaderships } = setUp();
   const turn = await leaderships.lead();
   const calls = [1, 2, 3].map(() => leaderships.lead());

@@ -22,7 +22,7 @@ const state = {
   peers: [peer('b', 10), peer('c', 30), peer('d', 19)],
 };
 
-it('tells how far behind each follower is, and what is on its way', () => {
+it("reports each follower's lag and in-flight appends", () => {
   expect(machineStatus('a', state as never, 50)).toMatchObject({
     storedIndex: 7,
     addresses: { d: 'd:1' },
@@ -38,7 +38,7 @@ it.each([
   ['leader', ['b', 'd']],
   ['candidate', ['c']],
   ['follower', []],
-])('a %s takes %j for silent', (role, silent) => {
+])('a %s reports the peers %j as silent', (role, silent) => {
   expect(standing('a', { ...state, role } as never, 20).silent).toEqual(silent);
 });
 
@@ -48,7 +48,7 @@ it.each([
   ['e', {}, 'none'],
   ['a', { role: 'follower' }, 'none'],
   ['a', { role: 'follower', admitted: false }, 'voter'],
-])('%s without an election timer and with %j has the membership %s', (id, fields, membership) => {
+])('node %s, with no election timer and the state %j, reports its membership as %s', (id, fields, membership) => {
   const own = { ...state, ...fields } as never;
   expect([machineStatus(id, own, 0).membership, standing(id, own, 0).isMember]).toEqual([
     membership,

@@ -14,7 +14,7 @@ interface Options {
   readonly members?: Readonly<Record<string, string | null>>;
 }
 
-/** Opens a node, and has it write something as soon as it takes part. */
+/** Opens a node that writes to its journal as soon as it is admitted. */
 type Open = (options: Options) => Promise<AnyNode>;
 
 interface AnyNode {
@@ -24,7 +24,7 @@ interface AnyNode {
 
 const clock = new VirtualClock();
 
-/** What a node needs that is alone. */
+/** Options for a single-node cluster. */
 const alone = ({ journal = new MemoryJournal(), members = { a: null } }: Options) => {
   return { transport: new MemoryNetwork({ clock }).transport('a'), journal, members, clock };
 };
@@ -50,7 +50,7 @@ describe.each<[string, Open]>([
     },
   ],
 ])('%s', (_, open) => {
-  it('reads what its own group has stored, and nothing else', async () => {
+  it('does not replay the journal records of other groups', async () => {
     const journal = new CountingJournal();
     await journal.append(
       Array.from({ length: 10 }, (_item, i) => ({ group: 'other', index: i + 1, data: new Uint8Array(1) })),
@@ -59,7 +59,7 @@ describe.each<[string, Open]>([
     expect(journal.replayed).toBe(0);
   });
 
-  it('that fails surfaces the error where nobody listens, and has it in its status', async () => {
+  it('raises a failure as an uncaught error if there is no listener, and reports it in status()', async () => {
     const journal = new FailingJournal();
     const node = await open({ journal });
     expect(node.status().failed).toBeNull();
@@ -69,18 +69,18 @@ describe.each<[string, Open]>([
     expect(node.status().failed).toMatchObject({ code: 'node-failed', cause: { message: 'no space' } });
   });
 
-  it('refuses a Map of members, which would count as none', async () => {
+  it('rejects a Map as `members`, because it would be read as empty', async () => {
     const members = new Map([['a', null]]) as unknown as Record<string, null>;
     await expect(open({ members })).rejects.toMatchObject({ code: 'invalid-option', option: 'members' });
   });
 
-  it('says what it needs in place of a promised journal', async () => {
+  it('suggests `await` when `journal` is a promise', async () => {
     const journal = Promise.resolve(new MemoryJournal()) as unknown as Journal;
     await expect(open({ journal })).rejects.toThrow('this is a promise: await it');
   });
 });
 
-/** Counts what it hands out. */
+/** Counts replayed items. */
 class CountingJournal extends MemoryJournal {
   replayed = 0;
 

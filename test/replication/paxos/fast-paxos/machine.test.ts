@@ -12,13 +12,13 @@ function proposed(): ScriptedNode {
   return node;
 }
 
-describe('a proposer of Fast Paxos', () => {
-  it('sends its value to all at once, when it has accepted it durably', () => {
+describe('Fast Paxos proposer', () => {
+  it('broadcasts its value once its own acceptance is durable', () => {
     const message = { type: 'accept', ballot: null, value: value(1) };
     expect(proposed().sent()).toEqual(members.slice(1).map((to) => ({ to, message, after: 1 })));
   });
 
-  it('has it chosen by four of five, not by a majority', () => {
+  it('needs four of five acceptors to choose a value, not just a majority', () => {
     const node = proposed();
     for (const from of ['b', 'c']) node.receive(from, { type: 'accepted', ballot: null });
     expect(node.outputs).toEqual([]);
@@ -26,7 +26,7 @@ describe('a proposer of Fast Paxos', () => {
     expect(node.outputs).toEqual([{ output: { type: 'chosen', value: value(1) }, after: 0 }]);
   });
 
-  it('goes on with a ballot when it meets with another one, and never proposes in the fast round again', () => {
+  it('falls back to a classic ballot on a collision, and never reuses the fast round', () => {
     const node = proposed();
     node.sent();
     node.receive('b', { type: 'refused', ballot: null, promised: null });
@@ -38,7 +38,7 @@ describe('a proposer of Fast Paxos', () => {
   });
 });
 
-it('messages of the fast round are none of plain Paxos', () => {
+it('the classic Paxos parser rejects fast-round messages', () => {
   const message = { type: 'accept', ballot: null, value: value(1) };
   expect([parseFastPaxosMessage(message), parsePaxosMessage(message)]).toEqual([message, undefined]);
 });

@@ -9,7 +9,7 @@ const promise = (acceptedIn: unknown) => ({
   accepted: { ballot: acceptedIn, value: Uint8Array.of(7) },
 });
 
-it('a promise keeps the accepted value, and only in Fast Paxos one of the fast round', () => {
+it("parses a promise's accepted value, and allows a fast-round value only in Fast Paxos", () => {
   const given = [promise(ballot), promise(null), promise('first')];
   expect(given.map(parseFastPaxosMessage)).toEqual([promise(ballot), promise(null), undefined]);
   expect(given.map(parsePaxosMessage)).toEqual([promise(ballot), undefined, undefined]);

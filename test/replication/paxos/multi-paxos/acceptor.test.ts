@@ -25,8 +25,8 @@ const member = (options: Partial<MultiPaxosOptions> = {}): Member => new Member(
 const votesOf = ({ records }: Member): number[] =>
   records.flatMap((record) => (record.type === 'vote' ? [record.entry.index] : []));
 
-describe('an acceptor of Multi-Paxos says', () => {
-  it('that it has promised when that write is durable, and not an earlier one', () => {
+describe('Multi-Paxos acceptor replies', () => {
+  it('sends `promised` only after the write of that promise is durable', () => {
     const asked = member()
       .hears('b', prepare(first))
       .hears('c', prepare(ballot(2, 'c')));
@@ -34,7 +34,7 @@ describe('an acceptor of Multi-Paxos says', () => {
     expect(messages).toMatchObject([{ message: { type: 'promised' }, after: 2 }]);
   });
 
-  it('at a heartbeat no more than what is durable, in whatever order it came', () => {
+  it('acknowledges only durable entries in a heartbeat reply, whatever their arrival order', () => {
     const oneTurn = member().hears('b', accept(3), accept(1, 2));
     const twoTurns = member().hears('b', accept(3)).hears('b', accept(1, 2));
     for (const asked of [oneTurn, twoTurns]) {
@@ -43,7 +43,7 @@ describe('an acceptor of Multi-Paxos says', () => {
     }
   });
 
-  it('that it knows other members once that is durable', () => {
+  it('acknowledges a chosen membership only once the chosen index is durable', () => {
     const voters = ['a', 'b'].map((id) => ({ id, address: null }));
     const change: LogEntry = { type: 'membership', index: 1, ballot: first, data: { voters, learners: [] } };
     const asked = member().hears('b', { type: 'accept', ballot: first, entries: [change], chosenIndex: 0, round: 0 });
@@ -53,17 +53,17 @@ describe('an acceptor of Multi-Paxos says', () => {
   });
 });
 
-describe('an acceptor of Multi-Paxos takes', () => {
-  it('no more ahead of its disk than maxOpenBytes, also when that came in one turn', () => {
+describe('Multi-Paxos acceptor limits', () => {
+  it('accepts at most `maxOpenBytes` of unflushed entries, even if they arrive in one batch', () => {
     const asked = member({ maxOpenBytes: 1000 }).hears('b', accept(1), accept(2)).hears('b', accept(3));
     expect(votesOf(asked)).toEqual([1, 2]);
   });
 
-  it('nothing far behind its log', () => {
+  it('ignores an entry far beyond the end of its log', () => {
     expect(votesOf(member().hears('b', accept(70_000)))).toEqual([]);
   });
 
-  it('nothing again that it knows to be chosen', () => {
+  it('does not vote again for an entry known to be chosen', () => {
     const asked = member().hears('b', accept(1)).hears('b', heartbeat(1));
     const entries = [entry(1), entry(2)];
     asked.hears('c', { type: 'accept', ballot: ballot(2, 'c'), entries, chosenIndex: 1, round: 0 });
@@ -71,10 +71,10 @@ describe('an acceptor of Multi-Paxos takes', () => {
   });
 });
 
-describe('an acceptor of Multi-Paxos tells a candidate', () => {
+describe('Multi-Paxos acceptor answering `prepare`', () => {
   const second = ballot(2, 'c');
 
-  it('its votes in pieces of maxAcceptBytes', () => {
+  it('sends its votes in chunks of `maxAcceptBytes`', () => {
     const asked = member({ maxAcceptBytes: 1000 }).hears('b', accept(1, 2, 3));
     const { messages } = asked.at(asked.state.timers.election - 1).hears('c', prepare(second));
     expect(messages).toMatchObject([
@@ -82,7 +82,7 @@ describe('an acceptor of Multi-Paxos tells a candidate', () => {
     ]);
   });
 
-  it('of its checkpoint, when the log does not reach back far enough', () => {
+  it('replies `truncated` when the requested votes have been compacted', () => {
     const asked = member().hears('b', accept(1, 2)).hears('b', heartbeat(2)).stores();
     asked.does({ type: 'compacted', index: 2, firstIndex: 2 }).at(asked.state.timers.election - 1);
     expect(asked.hears('c', prepare(second)).messages).toMatchObject([
@@ -90,7 +90,7 @@ describe('an acceptor of Multi-Paxos tells a candidate', () => {
     ]);
   });
 
-  it('nothing that was read for it, when another one has asked since', () => {
+  it("discards a log read for one candidate after another candidate's `prepare`", () => {
     const asked = member({ logMemoryBytes: 0 }).hears('b', accept(1)).stores().hears('b', heartbeat(1));
     asked.at(asked.state.timers.election - 1).hears('c', prepare(second));
     expect(asked.outputs.map(({ output }) => output.type)).toContain('readLog');
@@ -99,19 +99,19 @@ describe('an acceptor of Multi-Paxos tells a candidate', () => {
   });
 });
 
-describe('a follower of Multi-Paxos', () => {
-  it('writes at a heartbeat what is chosen, so that it knows that after a restart', () => {
+describe('Multi-Paxos follower', () => {
+  it('persists the chosen index on a heartbeat, so that it survives a restart', () => {
     const { records } = member().hears('b', accept(1)).stores().hears('b', heartbeat(1));
     expect(records.at(-1)).toMatchObject({ type: 'ballots', chosenIndex: 1 });
   });
 
-  it('asks again for a read when the leader is there and has not answered', () => {
+  it('resends an unanswered `readIndex` request on the next heartbeat', () => {
     const asked = member({ heartbeatIntervalMs: 50 }).hears('b', heartbeat()).does({ type: 'read', id: 1 });
     const { messages } = asked.at(50).hears('b', heartbeat());
     expect(messages.filter(({ message }) => message.type === 'readIndex')).toHaveLength(1);
   });
 
-  it('applies one piece of its journal after the other', () => {
+  it('reads its journal one chunk at a time to apply entries', () => {
     const votes = [1, 2, 3].map((number): MultiPaxosRecord => {
       return { type: 'vote', number, ballot: first, entry: entry(number), chosenIndex: number - 1 };
     });
@@ -122,35 +122,35 @@ describe('a follower of Multi-Paxos', () => {
   });
 });
 
-it('a member of Multi-Paxos gives up to lead when it promises another one to follow', () => {
+it("a Multi-Paxos candidate steps down when it promises another member's ballot", () => {
   const candidate = member()
     .campaign()
     .hears('b', prepare(ballot(2, 'b')));
   expect(candidate.state.role).toBe('follower');
 });
 
-describe('the votes that a candidate is told', () => {
+describe('votes reported to a candidate', () => {
   const prepare = { type: 'prepare', ballot: ballot(2, 'b'), from: 1 } as const;
 
-  it('go on behind a gap', () => {
+  it('includes votes after a gap in the log', () => {
     const member = new Member().hears('b', accept(1), accept(3, 4)).stores().hears('b', prepare);
     const votes = [1, 3, 4].map((index) => ({ entry: { index } }));
     expect(member.messages).toMatchObject([{ message: { votes, next: null } }]);
   });
 
-  it('come one by one if each is above maxAcceptBytes', () => {
+  it('sends one vote per message if each exceeds `maxAcceptBytes`', () => {
     const member = new Member(founding(), { maxAcceptBytes: 1 }).hears('b', accept(1, 2)).stores().hears('b', prepare);
     expect(member.messages).toMatchObject([{ message: { votes: [{ entry: { index: 1 } }], next: 2 } }]);
   });
 
-  it('are not those that were read for an earlier question', () => {
+  it('discards votes that were read for an earlier `prepare`', () => {
     const member = new Member(founding(), { logMemoryBytes: 0 }).hears('b', accept(1, 2), heartbeat(2)).stores();
     const { reader } = told(member.hears('b', prepare), 'readLog')[0]!;
     member.hears('b', { ...prepare, from: 2 });
     expect(member.does({ type: 'logRead', reader, entries: [entry(1)] }).messages).toEqual([]);
   });
 
-  it('give way to the checkpoint if that covers one which is too large', () => {
+  it('replies `truncated` if the checkpoint covers a vote that is too large to send', () => {
     const member = new Member().hears('b', accept(1), heartbeat(1)).stores();
     member.does({ type: 'compacted', index: 1, firstIndex: 1 }).does({ type: 'limit', peer: 'b', maxBytes: 100 });
     expect(member.hears('b', prepare).messages).toMatchObject([{ message: { type: 'truncated', snapshotIndex: 1 } }]);
@@ -159,10 +159,10 @@ describe('the votes that a candidate is told', () => {
 
 const ballotOf = (proposer: string, round = 1) => ({ round, proposer });
 
-describe('a member of Multi-Paxos', () => {
+describe('Multi-Paxos member', () => {
   it.each([
     ['itself', 'a', 'a'],
-    ['a member that uses the ballot of another', 'b', 'c'],
+    ["a member that uses another member's ballot", 'b', 'c'],
   ])('accepts nothing from %s', (_, from, proposer) => {
     const member = new Member().hears(from, {
       type: 'accept',
@@ -174,7 +174,7 @@ describe('a member of Multi-Paxos', () => {
     expect([member.messages, member.state.leader]).toEqual([[], null]);
   });
 
-  it('tells a candidate the votes that have left memory, unless it has promised more meanwhile', () => {
+  it('sends a candidate votes read from disk, unless it has since promised a higher ballot', () => {
     const ballot = ballotOf('b');
     const entries = [1, 2].map((index) => ({ type: 'command', index, ballot, data: Uint8Array.of(index) }) as const);
     const asked = () => {

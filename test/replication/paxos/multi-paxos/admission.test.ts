@@ -12,28 +12,28 @@ import { founding, Member, told } from './script.js';
 const introduction: MultiPaxosMessage = { type: 'introduction', identity: 'theirs' };
 const first: Ballot = { round: 1, proposer: 'b' };
 
-describe('a member of Multi-Paxos to which another one introduces its journal', () => {
-  it('answers once it is durable which one it knows', () => {
+describe('Multi-Paxos member receiving an introduction', () => {
+  it("replies once the peer's journal identity is durable", () => {
     const { messages, state, records } = new Member().hears('b', introduction);
     expect(records.at(-1)).toEqual({ type: 'acquaintance', member: 'b', identity: 'theirs' });
     expect(messages).toMatchObject([{ message: { type: 'introductionReply' }, after: state.writeCount }]);
   });
 
-  it('hears no strangers', () => {
+  it('ignores introductions from non-members', () => {
     expect(new Member().hears('x', introduction).messages).toEqual([]);
   });
 });
 
-describe('a founding member of Multi-Paxos', () => {
-  it('introduces itself no more once all know its journal', () => {
+describe('initial Multi-Paxos member', () => {
+  it('stops sending introductions once all peers know its journal', () => {
     const member = new Member(founding(false));
     for (const from of ['b', 'c']) member.hears(from, { type: 'introductionReply', identity: 'mine', known: 'mine' });
     expect(member.state.timers.introduction).toBe(Infinity);
   });
 });
 
-describe('after a restart a member of Multi-Paxos', () => {
-  it('knows from its checkpoint what else it had written', () => {
+describe('Multi-Paxos member after a restart', () => {
+  it('restores its ballots, identity and admission state from a checkpoint', () => {
     const entry = { type: 'command', index: 1, ballot: first, data: new Uint8Array(1) } as const;
     const before = new Member().hears('b', introduction);
     before.hears('b', { type: 'accept', ballot: first, entries: [entry], chosenIndex: 1, round: 1 }).stores();
@@ -46,7 +46,7 @@ describe('after a restart a member of Multi-Paxos', () => {
     expect(after).toMatchObject({ promised, begun, identity, admitted, introduced, acquaintances });
   });
 
-  it('accepts nothing below the ballot in which it has accepted', () => {
+  it('refuses ballots lower than the ballot of its last vote', () => {
     const ballot: Ballot = { round: 5, proposer: 'c' };
     const entry = { type: 'command', index: 1, ballot, data: new Uint8Array(1) } as const;
     const vote: MultiPaxosRecord = { type: 'vote', number: 1, ballot, entry, chosenIndex: 0 };
@@ -56,7 +56,7 @@ describe('after a restart a member of Multi-Paxos', () => {
   });
 });
 
-it('a founder that has always led alone stops when it hears of another leader', () => {
+it('the leader of a cluster bootstrapped with one member stops when another leader contacts it', () => {
   const membership = { voters: [{ id: 'a', address: null }], learners: [] };
   const member = new Member([{ type: 'founding', membership, identity: 'mine', admitted: true }]).campaign().stores();
   member.hears('b', { type: 'accept', ballot: first, entries: [], chosenIndex: 0, round: 1 });
@@ -64,7 +64,7 @@ it('a founder that has always led alone stops when it hears of another leader', 
   expect(member.state).toMatchObject({ role: 'follower', admitted: false });
 });
 
-it('a leader that is alone after a change of members follows a later leader', () => {
+it('a leader left alone by a membership change follows a later leader', () => {
   const data = { voters: [{ id: 'a', address: null }], learners: [] };
   const entries = [{ type: 'membership', index: 1, ballot: first, data }] as const;
   const accept = { type: 'accept', ballot: first, entries, chosenIndex: 1, round: 1 } as const;
@@ -74,7 +74,7 @@ it('a leader that is alone after a change of members follows a later leader', ()
   expect(member.state).toMatchObject({ leader: 'b', admitted: true });
 });
 
-it('a checkpoint does not end an introduction that is under way', () => {
+it('a checkpoint does not mark an unfinished introduction as complete', () => {
   const entries = [{ type: 'noop', index: 1, ballot: first, data: null }] as const;
   const member = new Member(founding().slice(0, 1));
   member.hears('b', { type: 'accept', ballot: first, entries, chosenIndex: 1, round: 1 }).stores();
@@ -82,8 +82,8 @@ it('a checkpoint does not end an introduction that is under way', () => {
   expect(checkpoint!.carry.map(({ type }) => type)).toEqual(['ballots', 'founding']);
 });
 
-describe('a member of Multi-Paxos', () => {
-  it('is not shut out by a stranger that claims to know another journal', () => {
+describe('Multi-Paxos member', () => {
+  it('is not denied admission by a non-member that reports a different journal identity', () => {
     const reply = { type: 'introductionReply', identity: 'mine', known: 'another' } as const;
     expect(told(new Member(founding(false)).hears('z', reply), 'denied')).toEqual([]);
     expect(told(new Member(founding(false)).hears('b', reply), 'denied')).toHaveLength(1);

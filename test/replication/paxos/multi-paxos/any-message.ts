@@ -9,7 +9,7 @@ const count = fc.oneof(fc.nat({ max: 20 }), fc.maxSafeNat());
 const place = fc.integer({ min: 1, max: Number.MAX_SAFE_INTEGER - 1 });
 const nodeId = fc.stringMatching(/^[\x21-\x7e]{1,8}$/).filter(isNodeId);
 const identity = fc.string({ minLength: 1, maxLength: 64 });
-/** Few, so that the same one comes up again. */
+/** Biased towards a few values, so that equal ballots occur. */
 const ballot: fc.Arbitrary<Ballot> = fc.record({
   round: fc.oneof(fc.integer({ min: 1, max: 3 }), fc.integer({ min: 1, max: Number.MAX_SAFE_INTEGER })),
   proposer: fc.oneof(fc.constantFrom('a', 'b'), nodeId),
@@ -17,7 +17,7 @@ const ballot: fc.Arbitrary<Ballot> = fc.record({
 
 const learnerOrVoter = fc.record({ id: nodeId, address: fc.option(fc.string()), votes: fc.boolean() });
 
-/** Any members, with at least one voter. */
+/** An arbitrary membership with at least one voter. */
 const membership: fc.Arbitrary<Membership> = fc
   .uniqueArray(learnerOrVoter, { selector: ({ id }) => id, minLength: 1, maxLength: 5 })
   .map(([first, ...rest]) => {
@@ -27,7 +27,7 @@ const membership: fc.Arbitrary<Membership> = fc
     return { voters: those(true), learners: those(false) };
   });
 
-/** What an entry says, without its place. */
+/** An entry's type and data, without its index and ballot. */
 const content = fc.oneof(
   fc.record({ type: fc.constant('command' as const), data: fc.uint8Array({ maxLength: 20 }) }),
   fc.constant({ type: 'noop' as const, data: null }),

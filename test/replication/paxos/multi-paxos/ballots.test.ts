@@ -15,13 +15,13 @@ const accepted = (to: Ballot, acceptedIndex: number, round = 0): MultiPaxosMessa
 };
 const first = ballot(1, 'a');
 
-/** A member that leads in the first ballot of all. */
+/** Returns a member that leads in the very first ballot. */
 function leader(options: ConstructorParameters<typeof Member>[1] = {}): Member {
   return new Member(founding(), options).campaign().stores().hears('b', promised(first)).stores();
 }
 
-describe('a proposer of Multi-Paxos', () => {
-  it('begins no ballot again after a restart, though nobody had promised it', () => {
+describe('Multi-Paxos proposer', () => {
+  it('does not reuse a ballot after a restart, even if no member promised it', () => {
     const before = new Member().campaign();
     expect(before.messages[0]!.message).toMatchObject({ type: 'prepare', ballot: first });
     const after = new Member(before.records).campaign();
@@ -36,7 +36,7 @@ describe('a proposer of Multi-Paxos', () => {
     expect(member.state.role).toBe('leader');
   });
 
-  it('takes nothing for chosen that was accepted in an earlier ballot', () => {
+  it('does not count acceptances of an earlier ballot towards choosing an entry', () => {
     const member = leader().does({ type: 'propose', id: 1, payloads: [Uint8Array.of(1)] });
     member.stores().hears('b', { type: 'refused', ballot: first, promised: ballot(1, 'b') });
     const second = ballot(2, 'a');
@@ -59,12 +59,12 @@ describe('a proposer of Multi-Paxos', () => {
   });
 });
 
-describe('the first command of a log of Multi-Paxos', () => {
+describe('first command of a Multi-Paxos log', () => {
   const begin = Uint8Array.of(100);
   const payloads = ({ state }: Member): unknown[] => {
     return state.log.entries.map((one) => (one?.type === 'command' ? one.data[0] : one));
   };
-  /** What a new leader proposes, after `b` reported its votes. */
+  /** Returns the payloads that a new leader proposes after `b` reports these votes. */
   const proposedAfter = (...found: LogEntry[]): unknown[] => {
     const votes = found.map((vote) => ({ ballot: vote.ballot, entry: vote }));
     const member = new Member().does({ type: 'firstCommand', data: begin }).campaign().stores();
@@ -72,35 +72,35 @@ describe('the first command of a log of Multi-Paxos', () => {
     return payloads(member);
   };
 
-  it('comes before what is proposed in the turn in which the leader is elected', () => {
+  it('precedes a command proposed immediately after the election', () => {
     const member = new Member().does({ type: 'firstCommand', data: begin }).campaign().stores();
     member.hears('b', promised(first)).does({ type: 'propose', id: 1, payloads: [Uint8Array.of(1)] });
     expect(payloads(member)).toEqual([100, 1]);
   });
 
-  it('takes the place that a former leader gave it, where that got lost and what was behind it did not', () => {
+  it('refills its original slot if it was lost but later entries survived', () => {
     expect(proposedAfter(entry(2, ballot(1, 'b'), 7))).toEqual([100, 7]);
   });
 
-  it('does not come again behind a command that a former leader proposed', () => {
+  it("is not proposed again after a former leader's command", () => {
     expect(proposedAfter(entry(1, ballot(1, 'b'), 7))).toEqual([7]);
   });
 });
 
-describe('an acceptor of Multi-Paxos', () => {
-  it('accepts in a ballot that is higher than the one that it promised', () => {
+describe('Multi-Paxos acceptor', () => {
+  it('accepts entries in a ballot higher than its promised ballot', () => {
     const member = new Member().hears('b', { type: 'prepare', ballot: ballot(1, 'b'), from: 1 }).stores();
     member.hears('c', accept(2, 'c', entry(1, ballot(2, 'c'))));
     expect(member.messages.map(({ message }) => message)).toEqual([accepted(ballot(2, 'c'), 1)]);
   });
 
-  it('promises the ballot in which it accepts', () => {
+  it('treats accepting in a ballot as promising that ballot', () => {
     const member = new Member().hears('c', accept(2, 'c', entry(1, ballot(2, 'c')))).stores();
     member.hears('b', accept(1, 'b', entry(1, ballot(1, 'b'))));
     expect(member.messages[0]!.message).toEqual({ type: 'refused', ballot: ballot(1, 'b'), promised: ballot(2, 'c') });
   });
 
-  it('answers once what it says is durable', () => {
+  it('replies only once its promise or votes are durable', () => {
     const member = new Member().hears('b', { type: 'prepare', ballot: ballot(1, 'b'), from: 1 });
     expect(member.messages.map(({ after }) => after)).toEqual([1]);
     member.stores().hears('b', accept(1, 'b', entry(1, ballot(1, 'b')), entry(2, ballot(1, 'b'))));
@@ -108,7 +108,7 @@ describe('an acceptor of Multi-Paxos', () => {
   });
 
   it.each(['while it runs', 'after a restart'])(
-    'tells %s in which ballot it accepted, not in which it was proposed',
+    'reports the ballot in which it accepted an entry, not the proposing ballot, %s',
     (when) => {
       const member = new Member().hears('b', accept(2, 'b', entry(1, ballot(1, 'c')))).stores();
       const told = when === 'while it runs' ? member.at(5000) : new Member(member.records);
@@ -118,7 +118,7 @@ describe('an acceptor of Multi-Paxos', () => {
     },
   );
 
-  it('takes no part with a new journal before all others have said that they know no other one', () => {
+  it('does not vote with a new journal until all peers confirm they know no earlier journal', () => {
     const member = new Member(founding(false));
     const prepare: MultiPaxosMessage = { type: 'prepare', ballot: ballot(1, 'b'), from: 1 };
     expect(member.hears('b', prepare).messages).toEqual([]);

@@ -7,16 +7,16 @@ import { resolveNodeOptions } from '../../../../src/replication/paxos/multi-paxo
 import { snapshotHeader } from '../../../../src/replication/paxos/multi-paxos/record-codec.js';
 import { forgetful, partsOf } from '../../log/house-scenes.js';
 
-describe('the checkpoint of another member', () => {
+describe("fetching a peer's checkpoint", () => {
   const membership = { voters: [{ id: 'a', address: null }], learners: [] };
   const data = snapshotHeader.encode({ index: 4, firstIndex: 5, voteCount: 0, membership });
 
   it.each([
     ['is gone', null, 'was replaced'],
-    ['is older than it said', { sequence: 1, size: data.length, data }, 'ends at 4, before 5'],
-    ['comes in empty pieces', { sequence: 1, size: 9, data: new Uint8Array(0) }, 'other than a piece'],
-    ['is something else', 'text', 'other than a piece'],
-  ])('is not stored when it %s', async (_, piece, message) => {
+    ['is older than announced', { sequence: 1, size: data.length, data }, 'ends at 4, before 5'],
+    ['arrives in empty chunks', { sequence: 1, size: 9, data: new Uint8Array(0) }, 'other than a piece'],
+    ['is malformed', 'text', 'other than a piece'],
+  ])('stores nothing when the checkpoint %s', async (_, piece, message) => {
     const network = new MemoryNetwork();
     const parts = partsOf('a', ['a'], network);
     const transfers = new CheckpointTransfers(resolveNodeOptions({ ...parts, stateMachine: forgetful }));
@@ -31,7 +31,7 @@ describe('the checkpoint of another member', () => {
   });
 });
 
-it('a checkpoint counts as being sent for an election timeout after a piece was asked for', async () => {
+it('isSending() stays true for one election timeout after a checkpoint chunk is requested', async () => {
   const network = new MemoryNetwork();
   const clock = new VirtualClock();
   const options = resolveNodeOptions({ ...partsOf('a', ['a'], network), clock, stateMachine: forgetful });

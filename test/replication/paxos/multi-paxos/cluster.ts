@@ -26,7 +26,7 @@ export type PaxosModule = Pick<
   'createMultiPaxos' | 'initialMultiPaxosState' | 'replayMultiPaxos' | 'replayMultiPaxosSnapshot'
 >;
 
-/** What all members want the log to begin with. */
+/** The command that every member proposes as the first of the log. */
 const FIRST_COMMAND = payload(0);
 
 type Random = () => number;
@@ -35,18 +35,18 @@ type Host = SimulatedHost<MultiPaxosCommand, MultiPaxosRecord, MultiPaxosState, 
 
 /** How a cluster is set up. */
 export interface Setup {
-  /** Who founds it. */
+  /** The initial members. */
   readonly founders: readonly NodeId[];
-  /** Who may be a member later. */
+  /** Nodes that may be added later. */
   readonly spares: readonly NodeId[];
-  /** Whether all founders know each other's journals at the start, or have yet to introduce themselves. */
+  /** Whether all initial members know each other's journals at the start, or have yet to introduce themselves. */
   readonly founded: boolean;
   readonly options: Omit<MultiPaxosOptions, 'id'>;
-  /** A member between which and the others messages carry no more than so many bytes, until a time. */
+  /** Limits messages to and from `node` to `maxBytes`, until `untilMs`. */
   readonly small?: { readonly node: NodeId; readonly maxBytes: number; readonly untilMs: number } | null;
 }
 
-/** What happened: a cluster in which nothing happens violates nothing. */
+/** Counts events to show that the runs exercised the protocol: an idle cluster violates no invariant. */
 export class Seen {
   elections = 0;
   chosen = 0;
@@ -55,18 +55,19 @@ export class Seen {
   changes = 0;
   snapshots = 0;
   installed = 0;
-  /** Snapshots that a member needed since an entry fitted into no message to it. */
+  /** Snapshots requested because an entry exceeded a member's message size limit. */
   needed = 0;
-  /** Runs in which enough was left in the end for liveness to be required. */
+  /** Runs that ended with enough members for liveness to be required. */
   recovered = 0;
 }
 
 const nameOf = ({ type, index, ballot }: LogEntry): string => `${type} ${index} of ${ballot.round}.${ballot.proposer}`;
 
 /**
- * A cluster of Multi-Paxos under faults. Checked are agreement (one value for each place, whoever learns it), validity (it
- * was proposed), integrity (applied once, in order, without gaps), that nobody forgets what he applied, and that reads see
- * everything that was applied anywhere before them; in the end, that one member leads and all have the same log.
+ * A Multi-Paxos cluster under faults. Checks agreement (one value per slot, on every member), validity (the value was
+ * proposed), integrity (applied once, in order, without gaps), that no member rolls back applied entries, and that a
+ * read sees every entry applied anywhere before it. After healing, checks that one member leads and that all have the
+ * same log.
  */
 export class MultiPaxosCluster implements Scenario<
   MultiPaxosMessage,
@@ -80,10 +81,10 @@ export class MultiPaxosCluster implements Scenario<
   readonly #setup: Setup;
   readonly #seen: Seen;
   readonly #log: LogEntry[] = [];
-  /** How much the state machine of each node has applied. */
+  /** The last applied index of each node. */
   readonly #applied = new Map<NodeId, number>();
   readonly #disks = new Map<NodeId, Disk>();
-  /** Which of them have a checkpoint under way: a journal takes one at a time. */
+  /** Nodes that are writing a checkpoint. A journal accepts one checkpoint at a time. */
   readonly #storing = new Set<NodeId>();
   readonly #proposed = new Set<number>([readNumber(FIRST_COMMAND)]);
   readonly #reads = new Map<number, number>();
@@ -116,7 +117,7 @@ export class MultiPaxosCluster implements Scenario<
     return machine;
   }
 
-  /** Does what a host does whose transport has no room for a message. */
+  /** Simulates a transport size limit: drops oversized messages and reports the limit to the machine. */
   #dropWhatIsTooLarge(id: NodeId, machine: MultiPaxosMachine, small: NonNullable<Setup['small']>): void {
     const [step, take] = [machine.step.bind(machine), machine.take.bind(machine)];
     const others = id === small.node ? [...this.#setup.founders, ...this.#setup.spares] : [small.node];
@@ -142,7 +143,7 @@ export class MultiPaxosCluster implements Scenario<
     };
   }
 
-  /** What founding writes to a blank disk: the first one of a member, or one that was wiped. */
+  /** Returns the bootstrap records for a member's new or wiped disk. */
   #found(id: NodeId): MultiPaxosRecord[] {
     const { founders, founded } = this.#setup;
     const count = (this.#foundings.get(id) ?? 0) + 1;
@@ -157,7 +158,7 @@ export class MultiPaxosCluster implements Scenario<
     return [own, { type: 'introduced' }, ...known];
   }
 
-  /** Whoever leads is asked most of the time, others now and then. */
+  /** Sends most commands to the leader, and the rest to any host. */
   command(anybody: Host, random: Random): null {
     const leader = random() < 0.8 ? this.#leader : null;
     const host = leader?.up === true ? leader : anybody;
@@ -223,7 +224,7 @@ export class MultiPaxosCluster implements Scenario<
         this.#leader = host;
         this.#seen.elections++;
         return;
-      default: // the others need no help
+      default: // other outputs need no handling
     }
   }
 
@@ -292,7 +293,7 @@ export class MultiPaxosCluster implements Scenario<
     });
   }
 
-  /** What was appended before this moment and is no vote is in `carry`; what comes later stays. */
+  /** Writes a checkpoint. `carry` replaces the non-vote records appended so far; later records are kept. */
   #replace(
     { id, disk }: Host,
     header: SnapshotHeader,
@@ -325,7 +326,7 @@ export class MultiPaxosCluster implements Scenario<
     }
   }
 
-  /** Whether enough are left, whichever of the memberships counts that are chosen, known or in a log. */
+  /** Whether the surviving hosts form a quorum in every membership that may apply: chosen, known or still in a log. */
   #canRecover(living: readonly Host[]): boolean {
     const ids = living.map(({ id }) => id);
     const { quorums = majorities } = this.#setup.options;
@@ -345,7 +346,7 @@ function majorities(voters: readonly NodeId[]): FlexibleSystem {
   return flexible({ phase1: majority(voters), phase2: majority(voters) });
 }
 
-/** About how many bytes a message carries, beyond what any has room for. */
+/** The approximate size of a message in bytes, excluding its fixed overhead. */
 function sizeOf(message: MultiPaxosMessage): number {
   const votes = message.type === 'promised' ? message.votes.map(({ entry }) => entry) : [];
   const entries = message.type === 'accept' ? message.entries : votes;

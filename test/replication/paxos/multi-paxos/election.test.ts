@@ -18,33 +18,33 @@ const promised = (from: number, next: number | null, ...votes: readonly Vote[]):
 };
 const types = ({ messages }: Member): string[] => messages.map(({ message }) => message.type);
 
-describe('a member of Multi-Paxos does not want to lead', () => {
-  it('while its disk hangs', () => {
+describe('Multi-Paxos candidacy', () => {
+  it('a member does not campaign while its disk is stalled', () => {
     const entries: LogEntry[] = [vote(1).entry];
     const member = new Member(founding(), { stalledWriteMs: 500 });
     member.hears('b', { type: 'accept', ballot: { round: 1, proposer: 'b' }, entries, chosenIndex: 0, round: 0 });
     expect(types(member.campaign())).toEqual([]);
   });
 
-  it('while a checkpoint is on its way', () => {
+  it('a member does not campaign while it fetches a checkpoint', () => {
     const ballot: Ballot = { round: 1, proposer: 'b' };
     const member = new Member().hears('b', { type: 'accept', ballot, entries: [], chosenIndex: 0, round: 1 });
     member.hears('b', { type: 'truncated', ballot, snapshotIndex: 9 });
     expect(types(member.campaign())).toEqual([]);
   });
 
-  it('before it takes part', () => {
+  it('a member does not campaign before it is admitted', () => {
     expect(types(new Member(founding(false)).campaign())).not.toContain('prepare');
   });
 
-  it('when it lacks more than it can hold in memory', () => {
+  it('a candidate steps down if it is missing more entries than fit in memory', () => {
     const member = new Member().campaign().stores();
     expect(member.hears('b', promised(1, null, vote(2_000_000))).state.role).toBe('follower');
   });
 });
 
-describe('a candidate of Multi-Paxos that is told votes in pieces', () => {
-  it('asks for the next piece at once, and waits an election timeout for it', () => {
+describe('Multi-Paxos candidate receiving votes in chunks', () => {
+  it('requests the next chunk immediately, and resets its election timer', () => {
     const member = new Member().campaign().stores();
     const { election } = member.state.timers;
     member.at(election - 1).hears('b', promised(1, 2, vote(1)));
@@ -52,15 +52,15 @@ describe('a candidate of Multi-Paxos that is told votes in pieces', () => {
     expect(member.state.timers.election).toBeGreaterThan(election);
   });
 
-  it('does not lead when one is missing', () => {
+  it('does not become leader while a chunk is missing', () => {
     const member = new Member().campaign().stores();
     member.hears('b', promised(1, 2, vote(1))).hears('b', promised(3, null, vote(3)));
     expect(member.state.role).toBe('candidate');
   });
 });
 
-describe('a new leader of Multi-Paxos', () => {
-  it('proposes nothing behind a change of members that it found', () => {
+describe('new Multi-Paxos leader', () => {
+  it('re-proposes no entries after a recovered membership change', () => {
     const voters = ['a', 'b'].map((id) => ({ id, address: null }));
     const change: LogEntry = { type: 'membership', index: 1, ballot: old, data: { voters, learners: [] } };
     const member = new Member().campaign().stores();
@@ -68,7 +68,7 @@ describe('a new leader of Multi-Paxos', () => {
     expect(member.state.log.entries.map((entry) => entry?.type)).toEqual(['membership']);
   });
 
-  it('has promised its own ballot, and accepts nothing below', () => {
+  it('promises its own ballot, and refuses lower ballots', () => {
     const member = new Member([...founding(), { type: 'ballots', promised: null, begun: first, chosenIndex: 0 }]);
     const ballot: Ballot = { round: 2, proposer: 'a' };
     member.campaign().stores().hears('b', { type: 'promised', ballot, from: 1, votes: [], next: null });
@@ -78,7 +78,7 @@ describe('a new leader of Multi-Paxos', () => {
     expect(member.state.role).toBe('leader');
   });
 
-  it('that is alone writes which ballot it has begun', () => {
+  it('persists its ballot even as the only voter', () => {
     const voters = [{ id: 'a', address: null }];
     const alone: MultiPaxosRecord[] = [
       { type: 'founding', membership: { voters, learners: [] }, identity: 'mine', admitted: true },
@@ -87,7 +87,7 @@ describe('a new leader of Multi-Paxos', () => {
     expect(new Member(alone).campaign().records.at(-1)).toMatchObject({ type: 'ballots', begun: first });
   });
 
-  it('proposes once what waited, however often it begins another ballot', () => {
+  it('proposes a queued command only once, however many ballots it starts', () => {
     const member = leaderOf();
     member
       .at(member.state.timers.heartbeat)
@@ -108,26 +108,23 @@ describe('a new leader of Multi-Paxos', () => {
 it.each([
   [1, 3, 3],
   [3, 1, 3],
-])(
-  'of its own vote of round %i and another of round %i, a new leader proposes that of round %i',
-  (own, other, kept) => {
-    const voteIn = (round: number): Vote => {
-      const ballot = { round, proposer: 'c' };
-      return { ballot, entry: { type: 'command', index: 1, ballot, data: Uint8Array.of(round) } };
-    };
-    const member = new Member([
-      ...founding(),
-      { type: 'vote', number: 1, chosenIndex: 0, ...voteIn(own) },
-      { type: 'ballots', promised: voteIn(3).ballot, begun: null, chosenIndex: 0 },
-    ])
-      .campaign()
-      .stores();
-    member.hears('b', { type: 'promised', ballot: member.state.ballot!, from: 1, votes: [voteIn(other)], next: null });
-    expect(member.state).toMatchObject({ role: 'leader', log: { entries: [{ data: Uint8Array.of(kept) }] } });
-  },
-);
+])("with its own vote from round %i and a peer's from round %i, a new leader picks round %i", (own, other, kept) => {
+  const voteIn = (round: number): Vote => {
+    const ballot = { round, proposer: 'c' };
+    return { ballot, entry: { type: 'command', index: 1, ballot, data: Uint8Array.of(round) } };
+  };
+  const member = new Member([
+    ...founding(),
+    { type: 'vote', number: 1, chosenIndex: 0, ...voteIn(own) },
+    { type: 'ballots', promised: voteIn(3).ballot, begun: null, chosenIndex: 0 },
+  ])
+    .campaign()
+    .stores();
+  member.hears('b', { type: 'promised', ballot: member.state.ballot!, from: 1, votes: [voteIn(other)], next: null });
+  expect(member.state).toMatchObject({ role: 'leader', log: { entries: [{ data: Uint8Array.of(kept) }] } });
+});
 
-it('a candidate ignores the promise of a stranger', () => {
+it('a candidate ignores a promise from a non-member', () => {
   const member = new Member()
     .campaign()
     .stores()
@@ -152,7 +149,7 @@ it.each([
 it.each([
   [2, []],
   [9, ['promised']],
-])('a member that joined at 5 under a former id answers a candidate that asks from %i with %j', (from, answers) => {
+])('a member that joined at index 5 with a reused id answers `prepare` from index %i with %j', (from, answers) => {
   const ballot = { round: 1, proposer: 'b' };
   const voters = ['a', 'b', 'c'].map((id) => ({ id, address: null }));
   const entries: LogEntry[] = [{ type: 'membership', index: 1, ballot, data: { voters, learners: [] } }];

@@ -11,15 +11,12 @@ const cases: [string, MultiPaxosModelOptions][] = [
   ],
   ['three ballots, two proposals', { ballots: 3, proposals: 2, network: { maxInFlight: 2, lossy: true } }],
 ];
-it.each(cases.slice(0, 2))(
-  'Multi-Paxos chooses one value for each place, in the first 1000 states: %s',
-  (_, options) => {
-    expect(exploreMachines(multiPaxos(options), { maxStates: 1000 }).violation).toBeNull();
-  },
-);
+it.each(cases.slice(0, 2))('Multi-Paxos chooses one value per slot, in the first 1000 states: %s', (_, options) => {
+  expect(exploreMachines(multiPaxos(options), { maxStates: 1000 }).violation).toBeNull();
+});
 
 it.runIf(isThorough).each(cases)(
-  'Multi-Paxos chooses one value for each place, in every order of events: %s',
+  'Multi-Paxos chooses one value per slot, in every order of events: %s',
   (_, options) => {
     const result = exploreMachines(multiPaxos(options));
     expect(result).toMatchObject({ complete: true, violation: null });

@@ -6,19 +6,19 @@ const first: Ballot = { round: 1, proposer: 'a' };
 const accepted = (acceptedIndex: number, round = 0, ballot = first): MultiPaxosMessage => {
   return { type: 'accepted', ballot, acceptedIndex, round };
 };
-/** A proposal that counts for so many bytes. */
+/** A proposal whose accounted size is `bytes`. */
 const propose = (id: number, bytes = 100): MultiPaxosCommand => {
   return { type: 'propose', id, payloads: [new Uint8Array(bytes - 64)] };
 };
 const remove = (id: number, member: string): MultiPaxosCommand => {
   return { type: 'changeMembers', id, change: { type: 'remove', member } };
 };
-/** The next heartbeat, and what \`b\` answers. */
+/** Advances to the next heartbeat and delivers the reply from `b`. */
 const beat = (member: Member, acceptedIndex: number, ballot = first): Member => {
   member.at(member.state.timers.heartbeat);
   return member.hears('b', accepted(acceptedIndex, member.state.round, ballot));
 };
-/** Another member leads. */
+/** Delivers a heartbeat from a leader with a higher ballot. */
 const depose = (member: Member): Member => {
   return member.hears('b', {
     type: 'accept',
@@ -29,20 +29,20 @@ const depose = (member: Member): Member => {
   });
 };
 
-describe('a leader of Multi-Paxos that is deposed', () => {
-  it('refuses reads, and a change of members that has not begun', () => {
+describe('deposed Multi-Paxos leader', () => {
+  it('refuses pending reads and a membership change that has not started', () => {
     const member = leaderOf().does({ type: 'read', id: 1 }).does(remove(2, 'c'));
     expect(told(depose(member), 'refused').map(({ id }) => id)).toEqual([1, 2]);
   });
 
-  it('cannot tell what becomes of a change that it has proposed, and refuses what waited for that', () => {
+  it('reports a proposed membership change as `lost`, and refuses proposals queued behind it', () => {
     const member = beat(leaderOf(), 0).does(remove(1, 'c')).does(propose(2));
     depose(member);
     expect(told(member, 'lost').map(({ id }) => id)).toEqual([1]);
     expect(told(member, 'refused').map(({ id }) => id)).toEqual([2]);
   });
 
-  it('has neither a lease nor anything open', () => {
+  it('drops its lease and resets `openBytes`', () => {
     const member = beat(leaderOf({ leaseReads: true }), 0).does(propose(1));
     expect(member.state.leaseUntil).toBeGreaterThan(0);
     member.at(member.state.timers.heartbeat);
@@ -50,18 +50,18 @@ describe('a leader of Multi-Paxos that is deposed', () => {
   });
 });
 
-describe('a leader of Multi-Paxos that changes the members', () => {
+describe('Multi-Paxos leader changing membership', () => {
   it('makes one change at a time', () => {
     const member = leaderOf().does(remove(1, 'c')).does(remove(2, 'b'));
     expect(told(member, 'refused')).toMatchObject([{ id: 2, reason: 'changing' }]);
   });
 
-  it('says that a change which is given up may be made all the same', () => {
+  it('reports a cancelled change as `lost`, because it may still take effect', () => {
     const member = leaderOf().does(remove(1, 'c')).does({ type: 'cancelChange', id: 1 });
     expect(told(member, 'lost')).toEqual([{ type: 'lost', id: 1 }]);
   });
 
-  it('has a new voter catch up before it votes', () => {
+  it('waits for a new member to catch up before promoting it to voter', () => {
     const member = beat(leaderOf(), 0);
     const change = { type: 'add', member: { id: 'd', address: null }, as: 'voter' } as const;
     member.does({ type: 'changeMembers', id: 1, change }).stores().hears('b', accepted(1));
@@ -74,7 +74,7 @@ describe('a leader of Multi-Paxos that changes the members', () => {
     expect(steps()).toBe(2);
   });
 
-  it('has nothing open once a change is made', () => {
+  it('has no open bytes left once a change completes', () => {
     const member = beat(leaderOf(), 0).does(remove(1, 'c')).stores().hears('b', accepted(1));
     const ballot: Ballot = { round: 2, proposer: 'a' };
     member.stores().hears('b', { type: 'promised', ballot, from: 2, votes: [], next: null }).stores();
@@ -82,44 +82,44 @@ describe('a leader of Multi-Paxos that changes the members', () => {
   });
 });
 
-describe('what a leader of Multi-Paxos has open', () => {
+describe('`maxOpenBytes` on a Multi-Paxos leader', () => {
   const refused = (member: Member): unknown[] => told(member, 'refused').map(({ reason }) => reason);
 
-  it('may be as much as maxOpenBytes', () => {
+  it('accepts proposals up to the limit, then refuses with `overloaded`', () => {
     const member = leaderOf({ maxOpenBytes: 1000 }).does(propose(1, 500)).does(propose(2, 500));
     expect(refused(member)).toEqual([]);
     expect(refused(member.does(propose(3)))).toEqual(['overloaded']);
   });
 
-  it('may be one proposal that is larger', () => {
+  it('accepts a single proposal larger than the limit', () => {
     const member = leaderOf({ maxOpenBytes: 1000 }).does(propose(1, 5000));
     expect(refused(member)).toEqual([]);
     expect(refused(member.does(propose(2)))).toEqual(['overloaded']);
   });
 });
 
-describe('a leader of Multi-Paxos that is answered', () => {
+describe('Multi-Paxos leader receiving `accepted`', () => {
   const peer = ({ state }: Member) => state.peers.find(({ id }) => id === 'b');
 
-  it('takes nothing for chosen that it has not proposed', () => {
+  it('does not advance the chosen index beyond its last proposal', () => {
     const member = leaderOf().does(propose(1)).stores().hears('b', accepted(9)).hears('c', accepted(9));
     expect(member.state.chosenIndex).toBe(1);
   });
 
-  it('forgets nothing because of an answer that comes late', () => {
+  it("does not roll back a peer's progress on a stale reply", () => {
     const member = leaderOf().does(propose(1)).does(propose(2));
     member.hears('b', accepted(2, 2)).hears('b', accepted(1, 1)).hears('b', accepted(1));
     expect(peer(member)).toMatchObject({ acceptedIndex: 2, round: 2 });
   });
 
-  it('tells a member once what is chosen', () => {
+  it('sends a new chosen index to a member only once', () => {
     const member = beat(leaderOf(), 0).does(propose(1)).stores().hears('b', accepted(1));
     expect(member.messages).toMatchObject([{ to: 'b', message: { chosenIndex: 1 } }]);
     expect(member.does({ type: 'applied', index: 1 }).messages).toEqual([]);
   });
 });
 
-describe('a leader of Multi-Paxos whose log is on its disk only', () => {
+describe('Multi-Paxos leader with no log entries in memory', () => {
   /** `c` lacks the only entry. */
   const behind = (): Member => {
     return beat(leaderOf({ logMemoryBytes: 0 }), 0)
@@ -127,16 +127,16 @@ describe('a leader of Multi-Paxos whose log is on its disk only', () => {
       .stores()
       .hears('b', accepted(1));
   };
-  /** What is read for it at the next two heartbeats. */
+  /** Returns the log reads requested during the next two heartbeats. */
   const read = (member: Member): unknown[] => {
     return [1, 2].flatMap(() => told(member.at(member.state.timers.heartbeat), 'readLog'));
   };
 
-  it('reads for a member that is behind once at a time', () => {
+  it('runs one log read at a time for a lagging member', () => {
     expect(read(behind())).toMatchObject([{ reader: 'c', from: 1 }]);
   });
 
-  it('reads again when what it sent is lost', () => {
+  it('reads the log again when the entries it sent are lost', () => {
     const member = behind();
     read(member);
     const entry = { type: 'command', index: 1, ballot: first, data: new Uint8Array(36) } as const;
@@ -146,7 +146,7 @@ describe('a leader of Multi-Paxos whose log is on its disk only', () => {
   });
 });
 
-it('a member that is far behind gets a few messages at a time, so that it catches up with a busy leader', () => {
+it('a leader pipelines up to eight messages to a member that is far behind', () => {
   const member = beat(leaderOf({ maxAcceptBytes: 1 }), 0);
   for (let index = 1; index <= 20; index++) member.does(propose(index)).stores().hears('b', accepted(index));
   const toC = (): unknown[] => {
@@ -172,14 +172,14 @@ it('a leader steps down once no quorum has answered for an election timeout', ()
   expect(member.at(member.state.timers.quorum).state.role).toBe('follower');
 });
 
-it('a deposed leader refuses each of its own calls, and does not take the read of a follower for one', () => {
+it("a deposed leader refuses its own pending calls, but not a follower's read request", () => {
   const member = beat(leaderOf(), 0).does(remove(1, 'c')).does({ type: 'read', id: 2 });
   member.hears('b', { type: 'readIndex', ask: 7, incarnation: 1 });
   member.does({ type: 'read', id: 3 }).does(propose(4)).does(propose(5));
   expect(told(depose(member), 'refused').map(({ id }) => id)).toEqual([2, 3, 4, 5]);
 });
 
-it('a new member that answers gets its vote only when it has what was chosen', () => {
+it('a responsive new member is promoted to voter only once it has all chosen entries', () => {
   const change = { type: 'add', member: { id: 'd', address: null }, as: 'voter' } as const;
   const ballot = { round: 2, proposer: 'a' };
   const member = beat(leaderOf(), 0).does({ type: 'changeMembers', id: 1, change }).stores().hears('b', accepted(1));
@@ -189,7 +189,7 @@ it('a new member that answers gets its vote only when it has what was chosen', (
   expect(member.hears('d', accepted(1, 1, ballot)).state.acceptedIndex).toBe(2);
 });
 
-it('entries from the journal are not sent to a member that has got them meanwhile', () => {
+it('entries read from the journal are not sent to a member that has since acknowledged them', () => {
   const member = beat(leaderOf({ logMemoryBytes: 0 }), 0)
     .does(propose(1))
     .stores()
@@ -211,7 +211,7 @@ describe('reads that are pending when a leader of Multi-Paxos starts a new ballo
     return member.hears('b', { type: 'promised', ballot: second, from: 2, votes: [], next: null }).stores();
   };
 
-  it.each([false, true])('see what another leader has chosen before them (leaseReads: %s)', (leaseReads) => {
+  it.each([false, true])('the reads see entries chosen earlier by another leader (leaseReads: %s)', (leaseReads) => {
     const other: Ballot = { round: 5, proposer: 'c' };
     const ballot: Ballot = { round: 6, proposer: 'a' };
     const entry = { type: 'command', index: 1, ballot: other, data: Uint8Array.of(1) } as const;
@@ -221,14 +221,14 @@ describe('reads that are pending when a leader of Multi-Paxos starts a new ballo
     expect([1, 2, 3, 4, 5].flatMap(() => told(beat(member, 1, ballot), 'readable'))).toEqual(readableAt(1));
   });
 
-  it('do not wait for as many heartbeats as the old ballot had', () => {
+  it('the reads are confirmed within two heartbeats, however many the old ballot had', () => {
     const member = leaderOf();
     for (let count = 0; count < 20; count++) beat(member, 0);
     withoutC(read(member));
     expect([1, 2].flatMap(() => told(beat(member, 1, second), 'readable'))).toEqual(readableAt(1));
   });
 
-  it('are confirmed if no other member is left to reply', () => {
+  it('the reads are confirmed even if no other member is left to reply', () => {
     const member = read(beat(withoutC(beat(leaderOf(), 0)), 1, second));
     member.does(remove(2, 'b')).stores();
     expect([

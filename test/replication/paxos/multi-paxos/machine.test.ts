@@ -27,18 +27,18 @@ const large = (index: number, ballot: Ballot): LogEntry => {
 const outputsOf = (member: Member, type: string): unknown[] =>
   member.outputs.map(({ output }) => output).filter((output) => output.type === type);
 
-/** A member that leads in the first ballot of all. */
+/** Returns a member that leads in the very first ballot. */
 function leader(): Member {
   return new Member().campaign().stores().hears('b', promised(first)).stores();
 }
 
-describe('a member of Multi-Paxos', () => {
+describe('Multi-Paxos member', () => {
   it('promises only after the promise is durable', () => {
     const { messages } = new Member().hears('b', prepare('b'));
     expect(messages).toMatchObject([{ to: 'b', message: { type: 'promised', votes: [] }, after: 1 }]);
   });
 
-  it('promises nothing to others while a leader is there, nor right after a start with leases', () => {
+  it('ignores `prepare` while it has a live leader, and just after startup with `leaseReads`', () => {
     const heartbeat = {
       type: 'accept',
       ballot: { round: 1, proposer: 'b' },
@@ -52,15 +52,15 @@ describe('a member of Multi-Paxos', () => {
     expect(started.at(100).hears('c', prepare('c')).messages).toMatchObject([{ message: { type: 'promised' } }]);
   });
 
-  it('takes no ballot from anybody but the one that it names', () => {
+  it('ignores a ballot whose proposer is not the sender', () => {
     expect(new Member().hears('c', prepare('b')).messages).toEqual([]);
   });
 
-  it('that knows no members promises nothing: it may have forgotten', () => {
+  it('makes no promise without a known membership, since it may have lost its journal', () => {
     expect(new Member([]).hears('b', prepare('b')).messages).toEqual([]);
   });
 
-  it('takes no more from a leader than maxOpenBytes ahead of its disk, and goes on when that has written', () => {
+  it('stops accepting at `maxOpenBytes` of unflushed entries, and resumes after a flush', () => {
     const ballot: Ballot = { round: 1, proposer: 'b' };
     const accept = (index: number): MultiPaxosMessage => {
       return { type: 'accept', ballot, entries: [large(index, ballot)], chosenIndex: 0, round: 0 };
@@ -71,7 +71,7 @@ describe('a member of Multi-Paxos', () => {
     expect(member.stores().hears('b', accept(3)).state.acceptedIndex).toBe(3);
   });
 
-  it('says that it has accepted once all votes of the turn are durable, however many messages brought them', () => {
+  it('sends one `accepted` for a batch of messages, after all their votes are durable', () => {
     const ballot: Ballot = { round: 1, proposer: 'b' };
     const accept = (index: number): MultiPaxosMessage => {
       return { type: 'accept', ballot, entries: [large(index, ballot)], chosenIndex: 0, round: 0 };
@@ -81,7 +81,7 @@ describe('a member of Multi-Paxos', () => {
     expect(messages).toEqual([{ to: 'b', message: accepted(ballot, 3), after: state.writeCount }]);
   });
 
-  it('stays with the leader of the present members when one comes that only former members have elected', () => {
+  it('keeps its current leader when a rival was elected by an outdated membership', () => {
     const others = ['a', 'b', 'd'].map((id) => ({ id, address: null }));
     const ballot: Ballot = { round: 1, proposer: 'b' };
     const change: LogEntry = { type: 'membership', index: 1, ballot, data: { voters: others, learners: [] } };
@@ -90,12 +90,12 @@ describe('a member of Multi-Paxos', () => {
     };
     const member = new Member().hears('b', { type: 'accept', ballot, entries: [change], chosenIndex: 1, round: 1 });
     expect(member.hears('c', from('c', 2, 0)).state.leader).toBe('b');
-    expect(member.hears('c', from('c', 3, 1)).state.leader).toBe('c'); // who knows of the change has asked those members
+    expect(member.hears('c', from('c', 3, 1)).state.leader).toBe('c'); // `c` knows of the change, so the new members elected it
     member.hears('d', from('d', 4, 0)).at(9999);
-    expect(member.hears('c', from('c', 5, 0)).state.leader).toBe('c'); // nobody else is there
+    expect(member.hears('c', from('c', 5, 0)).state.leader).toBe('c'); // no other leader is alive
   });
 
-  it('does not take a leader for gone that goes on in another ballot', () => {
+  it('keeps its leader and pending reads when that leader starts a new ballot', () => {
     const heartbeat: MultiPaxosMessage = {
       type: 'accept',
       ballot: { round: 1, proposer: 'b' },
@@ -108,19 +108,19 @@ describe('a member of Multi-Paxos', () => {
     expect(outputsOf(member, 'refused')).toEqual([]);
   });
 
-  it('has a snapshot stored once all that it covers is durable here', () => {
+  it('stores a snapshot only once all entries that it covers are durable locally', () => {
     const member = leader().does(propose(1));
-    for (const from of ['b', 'c']) member.hears(from, accepted(first, 1)); // chosen, by two other disks of three
+    for (const from of ['b', 'c']) member.hears(from, accepted(first, 1)); // chosen by the other two members
     expect(member.state.lastApplied).toBe(1);
     expect(outputsOf(member.does({ type: 'snapshot', index: 1 }), 'checkpoint')).toEqual([]);
     expect(outputsOf(member.stores(), 'checkpoint')).toMatchObject([{ header: { index: 1 } }]);
   });
 });
 
-describe('a leader of Multi-Paxos', () => {
-  it('proposes nothing behind a change of members before it is chosen and those have promised', () => {
+describe('Multi-Paxos leader', () => {
+  it('holds proposals until a membership change is chosen and the new members have promised', () => {
     const member = leader();
-    member.at(member.state.timers.heartbeat).hears('b', accepted(first, 0, 1)); // so the members know who they are
+    member.at(member.state.timers.heartbeat).hears('b', accepted(first, 0, 1)); // confirms that a quorum knows the current membership
     member.does({ type: 'changeMembers', id: 1, change: { type: 'remove', member: 'c' } });
     expect(outputsOf(member.does(propose(2)), 'accepted')).toEqual([]);
     member.stores();
@@ -132,9 +132,9 @@ describe('a leader of Multi-Paxos', () => {
     ]);
   });
 
-  it('proposes again what it was told of, and fills gaps with nothing', () => {
+  it('re-proposes reported votes and fills gaps with no-ops', () => {
     const old = (index: number): Vote => {
-      const ballot = { round: 1, proposer: 'Z' }; // below the one of the candidate
+      const ballot = { round: 1, proposer: 'Z' }; // lower than the candidate's ballot
       return { ballot, entry: { type: 'command', index, ballot, data: Uint8Array.of(index) } };
     };
     const member = new Member()
@@ -148,7 +148,7 @@ describe('a leader of Multi-Paxos', () => {
     ]);
   });
 
-  it('counts what it proposes again for maxOpenBytes, until that is chosen and durable', () => {
+  it('counts re-proposed entries towards `maxOpenBytes` until they are chosen and durable', () => {
     const ballot = { round: 1, proposer: 'Z' };
     const votes = [1, 2].map((index): Vote => ({ ballot, entry: large(index, ballot) }));
     const member = new Member(founding(), { maxOpenBytes: 1000 }).campaign().stores();
@@ -160,10 +160,10 @@ describe('a leader of Multi-Paxos', () => {
   });
 });
 
-describe('a leader of Multi-Paxos whose follower was restarted', () => {
-  it('sends it again what it has forgotten', () => {
+describe('Multi-Paxos leader with a restarted follower', () => {
+  it('resends the entries that the follower has lost', () => {
     const member = leader().does(propose(1)).does(propose(2));
-    /** What the next heartbeat brings `b`, which then says how far it has accepted. */
+    /** Returns the indexes sent to `b` at the next heartbeat. `b` replies with `acceptedIndex`. */
     const beat = (acceptedIndex: number): number[] => {
       const { messages } = member.at(member.state.timers.heartbeat);
       member.hears('b', accepted(first, acceptedIndex, member.state.round));
@@ -176,8 +176,8 @@ describe('a leader of Multi-Paxos whose follower was restarted', () => {
   });
 });
 
-describe('a leader of Multi-Paxos that others ask for reads', () => {
-  it('gives one place to the questions that a member repeats before it has chosen again what it found', () => {
+describe('Multi-Paxos leader serving `readIndex` requests', () => {
+  it("merges a member's repeated requests until the recovered entries are chosen", () => {
     const ballot: Ballot = { round: 1, proposer: 'Z' };
     const found: Vote = { ballot, entry: large(1, ballot) };
     const member = new Member(founding(), { maxPendingReads: 2 })
@@ -193,8 +193,8 @@ describe('a leader of Multi-Paxos that others ask for reads', () => {
   });
 });
 
-describe('a leader of Multi-Paxos to which a minority comes back', () => {
-  /** What it hears of `d` and `e`, who had promised higher ballots, while `b` and `c` follow it. */
+describe('Multi-Paxos leader when a partitioned minority rejoins', () => {
+  /** A refusal from the minority, `d` and `e`, which promised higher ballots while `b` and `c` followed the leader. */
   const refused = (ballot: Ballot, round: number): MultiPaxosMessage => {
     return { type: 'refused', ballot, promised: { round, proposer: 'e' } };
   };
@@ -210,7 +210,7 @@ describe('a leader of Multi-Paxos to which a minority comes back', () => {
     return member.hears('b', promised(first)).hears('c', promised(first)).stores();
   }
 
-  it('goes on above all that they had promised, also when it hears of the highest last', () => {
+  it("moves above the minority's highest promised ballot, even if that is reported last", () => {
     const member = leaderOfFive()
       .hears('d', refused(first, 4))
       .hears('d', refused(first, 8))
@@ -220,7 +220,7 @@ describe('a leader of Multi-Paxos to which a minority comes back', () => {
     expect(member.state.role).toBe('leader');
   });
 
-  it('gives way after an election timeout in which no quorum promised, however often it was refused', () => {
+  it('steps down after an election timeout without a quorum of promises, despite new refusals', () => {
     const member = leaderOfFive().hears('d', refused(first, 4));
     const { election } = member.state.timers;
     member.at(election - 1).hears('d', refused(fifth, 8));
@@ -229,10 +229,10 @@ describe('a leader of Multi-Paxos to which a minority comes back', () => {
   });
 });
 
-describe('a leader of Multi-Paxos whose disk', () => {
+describe('Multi-Paxos leader with a slow disk', () => {
   /**
-   * Whether it leads after some seconds in which the others answer, and its disk writes one of ten entries in each of the
-   * first.
+   * Whether the member still leads after `seconds` with a responsive quorum. Its disk writes one of ten entries per
+   * second for the first `writing` seconds.
    */
   function leads(seconds: number, writing: number): boolean {
     const member = leader();
@@ -247,11 +247,11 @@ describe('a leader of Multi-Paxos whose disk', () => {
     return member.state.role === 'leader';
   }
 
-  it('hangs gives way', () => {
+  it('steps down when its disk stalls', () => {
     expect(leads(3, 1)).toBe(false);
   });
 
-  it('hangs goes on leading when nobody else could', () => {
+  it('keeps leading with a stalled disk if it is the only voter', () => {
     const voters = [{ id: 'a', address: null }];
     const alone: MultiPaxosRecord[] = [
       { type: 'founding', membership: { voters, learners: [] }, identity: 'mine', admitted: true },
@@ -262,7 +262,7 @@ describe('a leader of Multi-Paxos whose disk', () => {
     expect(member.state.role).toBe('leader');
   });
 
-  it('is slow, but writes, goes on', () => {
+  it('keeps leading while its disk makes progress', () => {
     expect(leads(9, 9)).toBe(true);
   });
 });

@@ -18,7 +18,7 @@ it.each([
 it.each([
   [1, 3],
   [3, 1],
-])('a cluster with quorums of %i and %i counts as working only with both', (first, second) => {
+])('a cluster with phase quorums of %i and %i is available only when both are met', (first, second) => {
   const options = resolveOptions({
     id: 'a',
     quorums: (ids) => ({ phase1: choose(first, ...ids), phase2: choose(second, ...ids) }),
@@ -27,18 +27,18 @@ it.each([
   expect([cluster.isQuorum([...'ab']), cluster.isQuorum([...'abc'])]).toEqual([false, true]);
 });
 
-it('the status shows a change that is under way', () => {
+it('the status shows a membership change in progress', () => {
   const { state } = leaderOf().does({ type: 'changeMembers', id: 1, change: { type: 'remove', member: 'c' } });
   expect(machineStatus('a', state, 0).changing).toBe(true);
 });
 
-describe('a member of Multi-Paxos', () => {
-  it('that does not lead refuses a change of members', () => {
+describe('Multi-Paxos member', () => {
+  it('refuses a membership change when it is not the leader', () => {
     const member = new Member().does({ type: 'changeMembers', id: 1, change: { type: 'remove', member: 'c' } });
     expect(told(member, 'refused')).toMatchObject([{ id: 1, reason: 'notLeader' }]);
   });
 
-  it('that leads gives up only the change that is cancelled', () => {
+  it('keeps a membership change running when `cancelChange` names a different id', () => {
     const change = { type: 'add', member: { id: 'd', address: null }, as: 'voter' } as const;
     const leader = leaderOf().does({ type: 'changeMembers', id: 2, change }).does({ type: 'cancelChange', id: 1 });
     expect([told(leader, 'lost'), leader.state.change?.id]).toEqual([[], 2]);

@@ -22,11 +22,11 @@ const accept: Accept = { type: 'accept', ballot, entries, chosenIndex: 4, round:
 const accepted: MultiPaxosMessage = { type: 'accepted', ballot, acceptedIndex: 8, round: 0 };
 const empty = codec.encode({ ...accept, entries: [] });
 
-/** Where an accept may end: before the entries and behind each of them. */
+/** The lengths at which a truncated `accept` is still valid: its entry boundaries. */
 const ends = [0, 1, 2].map((count) => codec.encode({ ...accept, entries: entries.slice(0, count) }).length);
 
-describe('the codec of Multi-Paxos messages', () => {
-  it('gives every message back as it was', () => {
+describe('multiPaxosCodec', () => {
+  it('round-trips every message', () => {
     fc.assert(
       fc.property(message, (sent) => {
         expect(parseMultiPaxosMessage(codec.decode(codec.encode(sent)))).toEqual(sent);
@@ -35,7 +35,7 @@ describe('the codec of Multi-Paxos messages', () => {
     );
   });
 
-  it('gives messages of any size back, one after the other', () => {
+  it('round-trips consecutive messages of very different sizes', () => {
     for (const length of [0, 1, 5000, 5 << 20, 100]) {
       const entry = { type: 'command', index: 6, ballot, data: new Uint8Array(length).fill(7) } as const;
       const sent = { ...accept, entries: [entry, { ...entry, index: 7 }] };
@@ -52,7 +52,7 @@ describe('the codec of Multi-Paxos messages', () => {
     );
   });
 
-  it('takes 5 bytes for an entry of the same ballot besides its payload, and its ballot more for one of another', () => {
+  it("adds 5 bytes per entry, plus the entry's ballot if it differs from the message's", () => {
     const entry = { type: 'command', index: 6, ballot, data: new Uint8Array(128) } as const;
     const [same, other] = [ballot, { round: 2, proposer: 'b' }].map(
       (proposedIn) => codec.encode({ ...accept, entries: [{ ...entry, ballot: proposedIn }] }).length,
@@ -61,7 +61,7 @@ describe('the codec of Multi-Paxos messages', () => {
     expect([same, other]).toEqual([empty.length + 5 + 128, empty.length + 5 + 128 + 8 + 2]);
   });
 
-  it('lends memory that the next message overwrites, where the caller asks for it', () => {
+  it('encodeShared() returns a buffer that the next call overwrites', () => {
     const first = codec.encodeShared!(accept);
     const copy = first.slice();
     codec.encodeShared!(accepted);
@@ -69,7 +69,7 @@ describe('the codec of Multi-Paxos messages', () => {
     expect(codec.encode(accept)).toEqual(copy);
   });
 
-  it.each([accept, accepted])('refuses $type that is cut off anywhere', (sent) => {
+  it.each([accept, accepted])('rejects a $type message truncated inside any field', (sent) => {
     const bytes = codec.encode(sent);
     for (let length = 0; length < bytes.length; length++) {
       if (sent === accept && ends.includes(length)) continue;
@@ -80,16 +80,16 @@ describe('the codec of Multi-Paxos messages', () => {
   it.each([
     ['nothing', Uint8Array.of()],
     ['an unknown kind of message', Uint8Array.of(3, ...empty.subarray(1))],
-    ['an answer with something behind it', Uint8Array.of(...codec.encode(accepted), 0)],
+    ['a reply with trailing bytes', Uint8Array.of(...codec.encode(accepted), 0)],
     ['an unknown kind of entry', Uint8Array.of(...empty, 4, 0, 0, 0, 0)],
     ['a no-op with data', Uint8Array.of(...empty, 2, 0, 0, 0, 1, 7)],
-    ['members that are none', Uint8Array.of(...empty, 3, 0, 0, 0, 1, 0xc1)],
-    ['an entry that claims more than there is', Uint8Array.of(...empty, 1, 255, 255, 255, 255, 0)],
+    ['an invalid membership', Uint8Array.of(...empty, 3, 0, 0, 0, 1, 0xc1)],
+    ['an entry whose length exceeds the message', Uint8Array.of(...empty, 1, 255, 255, 255, 255, 0)],
   ])('refuses %s', (_, bytes) => {
     expect(() => codec.decode(bytes)).toThrow(MalformedError);
   });
 
-  it('reads or refuses any bytes, with no other error', () => {
+  it('throws only MalformedError on arbitrary bytes', () => {
     fc.assert(
       fc.property(fc.nat({ max: 3 }), fc.uint8Array({ maxLength: 80 }), (kind, rest) => {
         try {
@@ -102,7 +102,7 @@ describe('the codec of Multi-Paxos messages', () => {
     );
   });
 
-  it('leaves to the parser what numbers and ballots may be', () => {
+  it('leaves validation of numbers and ballots to the parser', () => {
     for (const wrong of [
       { acceptedIndex: 1.5 },
       { ballot: { round: 0, proposer: 'a' } },

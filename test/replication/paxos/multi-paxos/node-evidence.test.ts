@@ -33,14 +33,14 @@ function leader() {
   return { state, sent, reads, samples, evidence: evidenceOf(state as never) };
 }
 
-it('only an answer to this ballot confirms, and only entries that this leader has added', () => {
+it('`confirms` counts only current-ballot replies for entries that this leader appended', () => {
   const { evidence } = leader();
   expect([accepted(4), accepted(5), accepted(9), accepted(5, 1, 4)].map((one) => evidence.confirms(one))).toEqual([
     0, 5, 7, 0,
   ]);
 });
 
-it('only a later answer with fewer entries proves a loss', () => {
+it('only a later reply that acknowledges fewer entries proves data loss', () => {
   const { evidence } = leader();
   const answers = [accepted(5, 2), accepted(6, 2), accepted(5, 1), accepted(5, 2, 4)];
   expect(answers.map((one) => evidence.lacks(one, { reign: 5, index: 6, round: 1 }))).toEqual([
@@ -52,16 +52,16 @@ it('only a later answer with fewer entries proves a loss', () => {
 });
 
 it.each([
-  ['chosen by both', [entry(4), entry(5, 2)], 9, 5],
-  ['chosen only there', [entry(6, 4)], 9, 0],
-  ['chosen only here', [entry(5, 4)], 4, 0],
+  ['chosen by both members', [entry(4), entry(5, 2)], 9, 5],
+  ['chosen only by the sender', [entry(6, 4)], 9, 0],
+  ['chosen only locally', [entry(5, 4)], 4, 0],
   ['newer than the stored vote', [entry(3, 4)], 9, 3],
   ['older than the stored vote', [entry(3, 2)], 9, 0],
-])('judges whether another entry that is %s contradicts the log', (_, entries, chosenIndex, index) => {
+])('detects whether a differing entry contradicts the log when it is %s', (_, entries, chosenIndex, index) => {
   expect(leader().evidence.contradicts({ type: 'accept', entries, chosenIndex } as never, 'b')).toBe(index);
 });
 
-it('a member gets a sample once, and again after an absence, a reconnection or an election', () => {
+it('a member gets a log sample once, and again after an absence, a reconnection or an election', () => {
   const { samples, sent, state } = leader();
   for (const round of [1, 2, 1, 3]) for (const id of 'bx') samples.received(id, accepted(3 + round, round));
   expect(sent).toEqual(['b4']);
@@ -73,7 +73,7 @@ it('a member gets a sample once, and again after an absence, a reconnection or a
   expect(sent).toEqual(['b4', 'b4', 'b4', 'b5']);
 });
 
-it('a late member also gets the last entry that was chosen before this leader', () => {
+it("a late-replying member also gets the last entry chosen before this leader's election", () => {
   const { samples, sent, state } = leader();
   samples.received('b', accepted(1));
   state.chosenIndex = 7;
@@ -85,7 +85,7 @@ it.each([
   [{}, ['b3']],
   [{ role: 'follower' }, []],
   [{ ballot: ballot(6) }, []],
-])('a sample that is read from disk during the change %j is sent as %j', (change, expected) => {
+])('a log sample read from disk is sent only if role and ballot are unchanged: %j sends %j', (change, expected) => {
   const { samples, sent, state, reads } = leader();
   samples.received('b', accepted(3));
   Object.assign(state, change);

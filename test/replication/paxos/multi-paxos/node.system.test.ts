@@ -8,11 +8,11 @@ import { startCluster } from './node-setup.js';
 
 const member = (id: string, address: string | null = null) => ({ id, address });
 const members = (...ids: string[]) => ids.map((id) => member(id));
-/** A node that is to join: a blank journal, and nobody whom it knows. */
+/** Options for a joining node, which has a blank journal and knows no members. */
 const JOINING = { members: {} };
 
-describe('a node of Multi-Paxos', () => {
-  it('refuses a change of members for which there would be no quorums', async () => {
+describe('MultiPaxosNode', () => {
+  it('rejects a membership change for which `quorums` throws', async () => {
     const quorums = (voters: readonly NodeId[]) => {
       if (voters.length < 3) throw new Error('three at least');
       return flexible({ phase2: choose(2, ...voters) });
@@ -23,7 +23,7 @@ describe('a node of Multi-Paxos', () => {
     expect(await cluster.failure(change)).toMatchObject({ code: 'invalid-change', outcome: 'failed' });
   });
 
-  it('whose disk is slower than those of the others has little waiting there, and all in the end', async () => {
+  it('bounds the pending writes of a follower with a slow disk, which still catches up', async () => {
     const cluster = await startCluster({ maxOpenBytes: 20_000, maxAcceptBytes: 5000 });
     const leader = await cluster.leader();
     const { journal, notebook } = cluster.get(cluster.others(leader.id)[0]!);
@@ -49,8 +49,8 @@ describe('a node of Multi-Paxos', () => {
   });
 });
 
-describe('a snapshot', () => {
-  it('is taken when it is time, and the journal drops the votes before it', async () => {
+describe('MultiPaxosNode snapshots', () => {
+  it('takes a snapshot after `snapshotEveryEntries`, and compacts the journal', async () => {
     const cluster = await startCluster({ snapshotEveryEntries: 10, trailingEntries: 2 });
     const leader = await cluster.leader();
     await write(cluster, leader, ...many(25));
@@ -61,7 +61,7 @@ describe('a snapshot', () => {
     }
   });
 
-  it('leaves no more bytes of commands behind it than are applied between two, however few these are', async () => {
+  it('retains only about `snapshotEveryBytes` of commands behind a snapshot', async () => {
     const cluster = await startCluster({ snapshotEveryBytes: 1000 });
     const leader = await cluster.leader();
     for (const text of many(50)) await write(cluster, leader, text.padEnd(100));
@@ -75,7 +75,7 @@ describe('a snapshot', () => {
     await cluster.until('it has all', () => again.notebook.lines.length === 50);
   });
 
-  it('that fails is told, and the node goes on and takes the next when it is time', async () => {
+  it('emits `snapshotFailed`, keeps running and retries at the next threshold', async () => {
     const cluster = await startCluster({ snapshotEveryEntries: 10 });
     const leader = await cluster.leader();
     const heard: unknown[] = [];
@@ -94,7 +94,7 @@ describe('a snapshot', () => {
     expect(leader.node.status().snapshotFailure).toBeNull();
   });
 
-  it('is what a member gets that was away for longer than the log is kept', async () => {
+  it('sends a snapshot to a member whose missing entries have been compacted', async () => {
     const cluster = await startCluster({ snapshotEveryEntries: 10, trailingEntries: 0 });
     const leader = await cluster.leader();
     const away = cluster.others(leader.id)[0]!;
@@ -109,7 +109,7 @@ describe('a snapshot', () => {
     expect(back.notebook.lines).toEqual([...many(40), 'after']);
   });
 
-  it('takes no promise with it that a member gives while it gets the snapshot of another', async () => {
+  it("keeps a promise made while a peer's snapshot is being fetched", async () => {
     const cluster = await startCluster();
     const { id: first } = await cluster.leader();
     const [own, second] = cluster.others(first) as [NodeId, NodeId];
@@ -130,7 +130,7 @@ describe('a snapshot', () => {
     const ballot = { round: 50, proposer: first };
     leader.channel('multi-paxos').send(own, { type: 'accept', ballot, entries: [], chosenIndex: 0, round: 1 });
     leader.channel('multi-paxos').send(own, { type: 'truncated', ballot, snapshotIndex: index });
-    await cluster.run(150); // it misses the leader
+    await cluster.run(150); // long enough for the leader to time out
     const higher = { round: 90, proposer: second };
     candidate.channel('multi-paxos').send(own, { type: 'prepare', ballot: higher, from: index + 1 });
     await cluster.run(5);
@@ -147,7 +147,7 @@ describe('a snapshot', () => {
     expect(answers).toContainEqual(expect.objectContaining({ type: 'refused', ballot, promised: higher }));
   });
 
-  it('is where a member begins that starts again', async () => {
+  it('restores from its snapshot on restart', async () => {
     const cluster = await startCluster();
     const leader = await cluster.leader();
     await write(cluster, leader, ...many(5));
@@ -160,7 +160,7 @@ describe('a snapshot', () => {
     await cluster.until('it has all', () => again.notebook.lines.length === 6);
   });
 
-  it('arrives though the log goes on growing faster than a snapshot travels', async () => {
+  it('catches a member up even if new snapshots are taken faster than they transfer', async () => {
     const cluster = await startCluster({ snapshotEveryEntries: 10 });
     const leader = await cluster.leader();
     const away = cluster.others(leader.id)[0]!;
@@ -175,8 +175,8 @@ describe('a snapshot', () => {
   });
 });
 
-describe('a change of members', () => {
-  it('makes a blank node a voter that has the whole log', async () => {
+describe('MultiPaxosNode.changeMembers', () => {
+  it('adds a blank node as a voter and replicates the whole log to it', async () => {
     const cluster = await startCluster();
     const leader = await cluster.leader();
     await write(cluster, leader, ...many(20));
@@ -187,7 +187,7 @@ describe('a change of members', () => {
     expect(joining.notebook.lines).toEqual(many(20));
   });
 
-  it('shows in the status where each member is reached, those included that do not vote', async () => {
+  it("shows every member's address in the status, including learners", async () => {
     const cluster = await startCluster({ members: { a: 'host:1', b: 'host:2', c: null } });
     const leader = await cluster.leader();
     expect(leader.node.status().addresses).toEqual({ a: 'host:1', b: 'host:2', c: null });
@@ -197,7 +197,7 @@ describe('a change of members', () => {
     for (const { node } of cluster.running.values()) expect(node.status().addresses).toEqual(addresses);
   });
 
-  it('replaces all members by others, whose clients miss nothing', async () => {
+  it('replaces all members without losing commands', async () => {
     const cluster = await startCluster();
     const leader = await cluster.leader();
     await write(cluster, leader, 'before');
@@ -212,7 +212,7 @@ describe('a change of members', () => {
     for (const { notebook } of cluster.running.values()) expect(notebook.lines).toEqual(['before', 'after']);
   });
 
-  it('holds proposals up, and loses none', async () => {
+  it('loses no proposals made during a change', async () => {
     const cluster = await startCluster();
     const leader = await cluster.leader();
     const change = leader.node.changeMembers({ type: 'remove', member: cluster.others(leader.id)[0]! });
@@ -226,10 +226,10 @@ describe('a change of members', () => {
     expect(leader.notebook.lines).toHaveLength(50);
   });
 
-  it('is refused while another one waits, which its signal ends', async () => {
+  it('rejects a second change until the pending change is aborted', async () => {
     const cluster = await startCluster();
     const { node } = await cluster.leader();
-    const change = { type: 'add', member: member('d'), as: 'voter' } as const; // which is not there
+    const change = { type: 'add', member: member('d'), as: 'voter' } as const; // `d` is not running
     const patience = new AbortController();
     const waiting = node.changeMembers(change, { signal: patience.signal });
     await cluster.run(100);
@@ -240,14 +240,14 @@ describe('a change of members', () => {
     await cluster.settled(node.changeMembers({ type: 'remove', member: 'd' }));
   });
 
-  it('that would leave nobody is refused', async () => {
+  it('rejects a change that would leave no voters', async () => {
     const cluster = await startCluster();
     const { node } = await cluster.leader();
     const nobody = { type: 'set', voters: [], learners: members('a') } as const;
     expect(await cluster.failure(node.changeMembers(nobody))).toMatchObject({ code: 'invalid-change' });
   });
 
-  it('with which there would be too many, before and after together, is refused, and holds nothing up', async () => {
+  it('rejects a change with too many old and new members combined, without blocking writes', async () => {
     const cluster = await startCluster();
     const leader = await cluster.leader();
     const forty = (letter: string) => members(...Array.from({ length: 40 }, (_, i) => `${letter}${i}`));

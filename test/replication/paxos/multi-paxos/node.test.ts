@@ -3,8 +3,8 @@ import { choose, flexible } from '../../../../src/entries/quorum.js';
 import { line, many, write } from '../../log/log-cluster.js';
 import { startCluster } from './node-setup.js';
 
-describe('a node of Multi-Paxos', () => {
-  it('applies what was proposed on all members, and answers with the result', async () => {
+describe('MultiPaxosNode', () => {
+  it('applies a proposal on all members and resolves with the result', async () => {
     const cluster = await startCluster();
     const leader = await cluster.leader();
     expect(await cluster.settled(leader.node.propose(line('one')))).toBe('1: one');
@@ -12,17 +12,17 @@ describe('a node of Multi-Paxos', () => {
     expect(await cluster.settled(Promise.all(both))).toEqual(['2: two', '3: three']);
     await cluster.run(20);
     for (const { notebook } of cluster.running.values()) expect(notebook.lines).toEqual(['one', 'two', 'three']);
-    expect(leader.notebook.batches).toContainEqual(['two', 'three']); // of one turn, in one batch
+    expect(leader.notebook.batches).toContainEqual(['two', 'three']); // proposals of the same tick are batched
   });
 
-  it('that does not lead refuses proposals, and says who does', async () => {
+  it('rejects proposals on a follower, naming the leader', async () => {
     const cluster = await startCluster();
     const { id } = await cluster.leader();
     const { node } = cluster.get(cluster.others(id)[0]!);
     expect(await cluster.failure(node.propose(line('x')))).toMatchObject({ code: 'not-leader', leader: id });
   });
 
-  it('shows everything that was acknowledged once a read is confirmed, whoever is asked', async () => {
+  it('has applied all acknowledged writes once read() resolves, on every member', async () => {
     const cluster = await startCluster();
     const leader = await cluster.leader();
     await write(cluster, leader, 'seen');
@@ -32,7 +32,7 @@ describe('a node of Multi-Paxos', () => {
     }
   });
 
-  it('confirms a read only when its state machine shows what was chosen before', async () => {
+  it('resolves read() only after previously chosen entries are applied', async () => {
     const cluster = await startCluster();
     const { node, notebook } = await cluster.leader();
     let release = (): void => {};
@@ -48,7 +48,7 @@ describe('a node of Multi-Paxos', () => {
     expect(notebook.lines).toEqual(['slow']);
   });
 
-  it('goes on where it was after all have stopped', async () => {
+  it('keeps its log when the whole cluster restarts', async () => {
     const cluster = await startCluster();
     await write(cluster, await cluster.leader(), ...many(5));
     for (const id of ['a', 'b', 'c']) await cluster.stop(id);
@@ -58,7 +58,7 @@ describe('a node of Multi-Paxos', () => {
     expect(leader.notebook.lines).toEqual([...many(5), 'after']);
   });
 
-  it('loses nothing that was acknowledged when the leader goes', async () => {
+  it('loses no acknowledged write when the leader stops', async () => {
     const cluster = await startCluster();
     const leader = await cluster.leader();
     await write(cluster, leader, ...many(5));
@@ -68,7 +68,7 @@ describe('a node of Multi-Paxos', () => {
     expect(next.notebook.lines).toEqual([...many(5), 'after']);
   });
 
-  it('that is cut off while it leads does not know what becomes of a proposal, and gives way', async () => {
+  it("rejects a partitioned leader's proposal with `replaced` after it rejoins", async () => {
     const cluster = await startCluster();
     const leader = await cluster.leader();
     await write(cluster, leader, 'before');
@@ -82,7 +82,7 @@ describe('a node of Multi-Paxos', () => {
     expect(leader.notebook.lines).toEqual(['before', 'instead']);
   });
 
-  it('that lost its journal is told so, and takes part no more', async () => {
+  it('fails with `journal-lost` when restarted with a wiped journal', async () => {
     const cluster = await startCluster();
     const leader = await cluster.leader();
     await write(cluster, leader, 'one');
@@ -94,7 +94,7 @@ describe('a node of Multi-Paxos', () => {
     expect(await cluster.settled(failure)).toMatchObject({ code: 'journal-lost' });
   });
 
-  it('that has failed says so in its status, and claims no leadership', async () => {
+  it('reports a failure in its status and stops claiming leadership', async () => {
     const cluster = await startCluster({ ids: ['a'] });
     const { node, notebook } = await cluster.leader();
     expect(node.status().failed).toBeNull();
@@ -104,7 +104,7 @@ describe('a node of Multi-Paxos', () => {
     expect(node.status()).toMatchObject({ failed: { code: 'node-failed' }, role: 'follower', leader: null, peers: [] });
   });
 
-  it('of a new cluster need not wait for all others', async () => {
+  it('bootstraps with only a majority when `newCluster` is set', async () => {
     const cluster = await startCluster({ ids: [], newCluster: true });
     const founders = { members: { a: null, b: null, c: null } };
     await cluster.start('a', founders);
@@ -112,7 +112,7 @@ describe('a node of Multi-Paxos', () => {
     await write(cluster, await cluster.leader(), 'two are enough');
   });
 
-  it('refuses quorums that do not meet, be they plain data, and those of others than the voters', async () => {
+  it('rejects disjoint quorums, even as plain objects, and quorums of non-voters', async () => {
     const one = { phase1: choose(1, 'a', 'b', 'c'), phase2: choose(1, 'a', 'b', 'c') };
     await expect(startCluster({ quorums: () => one })).rejects.toMatchObject({ code: 'quorums-disjoint' });
     const strangers = flexible({ phase2: choose(2, 'x', 'y', 'z') });
@@ -125,13 +125,13 @@ describe('a node of Multi-Paxos', () => {
     expect(node.status()).toMatchObject({ quorums });
   });
 
-  it('refuses what does not fit into a message', async () => {
+  it('rejects a command larger than `maxOpenBytes`', async () => {
     const cluster = await startCluster({ maxOpenBytes: 1000 });
     const { node } = await cluster.leader();
     expect(await cluster.failure(node.propose(new Uint8Array(1001)))).toMatchObject({ code: 'too-large' });
   });
 
-  it('refuses proposals beyond its limit, and takes others once those are done', async () => {
+  it('rejects proposals beyond `maxOpenBytes` until earlier proposals complete', async () => {
     const cluster = await startCluster({ maxOpenBytes: 1000 });
     const leader = await cluster.leader();
     const first = leader.node.propose(new Uint8Array(800));

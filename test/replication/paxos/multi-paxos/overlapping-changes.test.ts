@@ -14,9 +14,9 @@ const promised = (ballot: Ballot, from: number, ...votes: readonly Vote[]): Mult
   return { type: 'promised', ballot, from, votes, next: null };
 };
 
-/** What simulation found in this machine, as single steps. */
+/** Step-by-step regression tests for bugs found by simulation. */
 describe('Multi-Paxos', () => {
-  it('proposes no second change of members in the ballot in which the first was chosen', () => {
+  it('proposes no second membership change in the ballot in which the first was chosen', () => {
     const old: Ballot = { round: 1, proposer: 'Z' };
     const change: LogEntry = {
       type: 'membership',
@@ -32,11 +32,11 @@ describe('Multi-Paxos', () => {
     member.does({ type: 'changeMembers', id: 1, change: { type: 'add', member: members('d')[0]!, as: 'learner' } });
     member.hears('b', { type: 'accepted', ballot: first, acceptedIndex: 1, round: 1 });
     expect(member.state).toMatchObject({ chosenIndex: 1, ballot: { round: 2 } });
-    // Whoever votes for the second place now may have accepted something there from another leader.
+    // A voter for slot 2 may already have accepted another leader's entry in that slot.
     expect(member.records.filter((record) => record.type === 'vote' && record.entry.index === 2)).toEqual([]);
   });
 
-  it('knows after a restart who the members are, though nothing was accepted since', () => {
+  it('restores a chosen membership after a restart, even with no later vote', () => {
     const ballot: Ballot = { round: 1, proposer: 'b' };
     const data = { voters: members('a', 'b'), learners: [] };
     const entries: LogEntry[] = [{ type: 'membership', index: 1, ballot, data }];
@@ -45,7 +45,7 @@ describe('Multi-Paxos', () => {
     expect(new Member(before.records).state.memberships.at(-1)).toEqual({ index: 1, data });
   });
 
-  it('applies nothing while a checkpoint is on its way that will replace the state', () => {
+  it('applies no entries while fetching a checkpoint that will replace the state', () => {
     const vote = (number: number): MultiPaxosRecord => ({
       type: 'vote',
       number,
@@ -63,7 +63,7 @@ describe('Multi-Paxos', () => {
     expect(member.does({ type: 'logRead', reader: 'a', entries: [entry] }).outputs).toEqual([]);
   });
 
-  it('carries what the turn promises in which it asks for a checkpoint, since that replaces the record of it', () => {
+  it('carries a promise made in the same batch as a checkpoint fetch into that checkpoint', () => {
     const accept = (round: number): MultiPaxosMessage => {
       return { type: 'accept', ballot: { round, proposer: 'b' }, entries: [], chosenIndex: 0, round: 1 };
     };
@@ -75,7 +75,7 @@ describe('Multi-Paxos', () => {
     expect(member.outputs.at(-1)).toMatchObject({ output: { type: 'fetchCheckpoint', carry } });
   });
 
-  it('lets one that is no voter lead, since it may be the only one who knows who the voters are', () => {
+  it('lets a non-voter lead temporarily, since it alone may know the current membership', () => {
     const membership = { voters: members('b', 'c'), learners: [] };
     const records: MultiPaxosRecord[] = [
       { type: 'founding', membership, identity: 'mine', admitted: true },
@@ -88,6 +88,6 @@ describe('Multi-Paxos', () => {
     member.hears('c', promised(first, 1)).stores().at(member.state.timers.heartbeat);
     expect(member.state.role).toBe('leader');
     for (const from of ['b', 'c']) member.hears(from, { type: 'accepted', ballot: first, acceptedIndex: 0, round: 1 });
-    expect(member.state.role).toBe('follower'); // they know it now
+    expect(member.state.role).toBe('follower'); // the voters now know the membership
   });
 });

@@ -31,7 +31,7 @@ const promised: Promised = {
   next: 9,
 };
 
-/** One message of each kind, to be spoiled. */
+/** One valid message of each type, for the tests to corrupt. */
 const examples: readonly MultiPaxosMessage[] = [
   { type: 'prepare', ballot, from: 5 },
   promised,
@@ -49,7 +49,7 @@ const texts = ['identity', 'known'];
 const places = ['from', 'ask', 'snapshotIndex', 'next'];
 const fields = examples.flatMap((example) => Object.keys(example).map((field) => ({ example, field })));
 
-/** Values that the field may not have, whatever the rest says. */
+/** Values that are invalid for `field`, regardless of the other fields. */
 function wrongFor(field: string): readonly unknown[] {
   const never = [undefined, -1, 1.5, NaN, Infinity, Number.MAX_SAFE_INTEGER + 1, 'x'.repeat(65), '', 1n, {}, [1], true];
   if (texts.includes(field)) return [...never, null, 0, 5];
@@ -58,7 +58,7 @@ function wrongFor(field: string): readonly unknown[] {
 }
 
 describe('parseMultiPaxosMessage', () => {
-  it('accepts every message that a node sends, and gives it back as it was', () => {
+  it('parses every valid message unchanged', () => {
     fc.assert(
       fc.property(message, (sent) => {
         expect(parseMultiPaxosMessage(structuredClone(sent))).toEqual(sent);
@@ -67,7 +67,7 @@ describe('parseMultiPaxosMessage', () => {
     );
   });
 
-  it.each(examples)('makes $type anew, without fields that it does not know', (example) => {
+  it.each(examples)('returns a copy of $type without unknown fields', (example) => {
     const parsed = parseMultiPaxosMessage({ ...example, extra: 'x', __proto__: { more: 1 } });
     expect(parsed).toStrictEqual(example);
     expect(parsed).not.toBe(example);
@@ -83,7 +83,7 @@ describe('parseMultiPaxosMessage', () => {
     expect(parseMultiPaxosMessage(strange(promised))).toStrictEqual(promised);
   });
 
-  it.each(fields)('drops $example.type whose $field is of another kind or out of range', ({ example, field }) => {
+  it.each(fields)('drops $example.type whose $field has the wrong type or is out of range', ({ example, field }) => {
     for (const value of wrongFor(field)) {
       const parsed = parseMultiPaxosMessage({ ...example, [field]: value });
       expect({ value, parsed }).toEqual({ value, parsed: undefined });
@@ -95,13 +95,13 @@ describe('parseMultiPaxosMessage', () => {
   });
 
   it.each([undefined, null, 0, 'accept', [], [accept], new Uint8Array(3), () => accept])(
-    'drops %s, which is no message at all',
+    'drops the non-message value %s',
     (value) => {
       expect(parseMultiPaxosMessage(value)).toBeUndefined();
     },
   );
 
-  it('never throws, whatever a part of a message is replaced by', () => {
+  it('never throws when a field is replaced with an arbitrary value', () => {
     const names = ['type', 'ballot', 'entries', 'votes', 'from', 'next', 'promised', 'ask', 'identity'];
     const value = fc.anything({
       withBigInt: true,
@@ -119,7 +119,7 @@ describe('parseMultiPaxosMessage', () => {
   });
 });
 
-describe('parseMultiPaxosMessage drops an accept', () => {
+describe('parseMultiPaxosMessage with an invalid `accept`', () => {
   const cases: readonly [string, readonly unknown[]][] = [
     ['with a gap between entries', [command, { ...noop, index: 8 }]],
     ['with the same place twice', [command, { ...noop, index: 6 }]],
@@ -138,12 +138,12 @@ describe('parseMultiPaxosMessage drops an accept', () => {
     ['with more entries than any sender would put into one', new Array((1 << 20) + 1).fill(command)],
   ];
 
-  it.each(cases)('%s', (_, list) => {
+  it.each(cases)('drops an `accept` %s', (_, list) => {
     expect(parseMultiPaxosMessage({ ...accept, entries: list })).toBeUndefined();
   });
 });
 
-describe('parseMultiPaxosMessage drops a promise', () => {
+describe('parseMultiPaxosMessage with an invalid promise', () => {
   const [first, second] = promised.votes as [unknown, unknown];
   const cases: readonly [string, Partial<Record<keyof Promised, unknown>>][] = [
     ['whose votes begin before it does', { from: 7 }],
@@ -157,12 +157,12 @@ describe('parseMultiPaxosMessage drops a promise', () => {
     ['that goes on without having told anything', { votes: [] }],
   ];
 
-  it.each(cases)('%s', (_, spoiled) => {
+  it.each(cases)('drops a promise %s', (_, spoiled) => {
     expect(parseMultiPaxosMessage({ ...promised, ...spoiled })).toBeUndefined();
   });
 });
 
-it('a refusal names a higher ballot than the one that it refuses, or is dropped', () => {
+it('drops a refusal whose promised ballot is not higher than the refused ballot', () => {
   expect(parseMultiPaxosMessage({ type: 'refused', ballot, promised: ballot })).toBeUndefined();
   expect(parseMultiPaxosMessage({ type: 'refused', ballot, promised: older })).toBeUndefined();
 });

@@ -9,7 +9,7 @@ const nodes: readonly NodeId[] = ['a', 'b', 'c', 'd', 'e'];
 const isAway = (id: NodeId): boolean => id === 'd' || id === 'e';
 const backAt = 4000;
 
-/** Sees whether a leader that a majority follows loses its office when the others are back. */
+/** Detects whether the majority loses its leader after the minority rejoins. */
 class Watched extends MultiPaxosCluster {
   isDeposed = false;
   #now = 0;
@@ -27,7 +27,7 @@ class Watched extends MultiPaxosCluster {
   }
 }
 
-/** `d` and `e` hear nothing of the others, nor those of them; what was sent meanwhile arrives at once when it is over. */
+/** Partitions `d` and `e` from the rest. The delayed messages all arrive when the partition heals. */
 function heldUp(): TimedFault {
   const links = nodes.flatMap((from) => nodes.map((to) => [from, to] as const));
   const ms = backAt - 1000;
@@ -42,7 +42,7 @@ function isDeposed(seed: number): boolean {
   return cluster.isDeposed;
 }
 
-it('a minority that was cut off for a while deposes no leader of Multi-Paxos when it is back', () => {
+it('a partitioned minority does not depose the Multi-Paxos leader when it rejoins', () => {
   const seeds = seedsFor(2, 40);
   expect(seeds.filter(isDeposed)).toEqual([]);
 });

@@ -13,21 +13,24 @@ import {
 
 const MEMBERS: readonly NodeId[] = ['a', 'b', 'c'];
 
-/** What founds a cluster of three who know each other's journals. */
+/** Bootstrap records for a cluster of three members, which by default know each other's journals. */
 export function founding(admitted = true): MultiPaxosRecord[] {
   const voters = MEMBERS.map((id) => ({ id, address: null }));
   const own = { type: 'founding', membership: { voters, learners: [] }, identity: 'mine', admitted } as const;
   return admitted ? [own, { type: 'introduced' }] : [own];
 }
 
-/** One member by itself: told what happens, step by step. Its state machine applies at once, its disk when told. */
+/**
+ * A single member that the test drives step by step. Entries are applied immediately; writes become durable on
+ * `flush()`.
+ */
 export class Member {
   readonly #machine: MultiPaxosMachine;
-  /** What it was given to write, and what it began with. */
+  /** The initial records, followed by all records written since. */
   readonly records: MultiPaxosRecord[];
   #written = 0;
   #now = 0;
-  /** What came of the last step. */
+  /** The messages sent in the last step. */
   messages: readonly Outgoing<MultiPaxosMessage>[] = [];
   outputs: readonly Decision<MultiPaxosOutput>[] = [];
 
@@ -40,24 +43,23 @@ export class Member {
     this.#step({ type: 'wake' });
   }
 
-  /** The machine's state. */
   get state(): ReturnType<MultiPaxosMachine['state']> {
     return this.#machine.state();
   }
 
-  /** Time passes, and whatever is due happens. */
+  /** Advances the time to `ms` and fires any due timers. */
   at(ms: number): this {
     this.#now = ms;
     if (this.#machine.wakeAt <= ms) this.#step({ type: 'wake' });
     return this;
   }
 
-  /** Waits until it wants to lead. */
+  /** Advances the time to the election timeout. */
   campaign(): this {
     return this.at(this.state.timers.election);
   }
 
-  /** Messages that come in one turn. */
+  /** Delivers the messages in a single turn. */
   hears(from: NodeId, ...messages: readonly MultiPaxosMessage[]): this {
     return this.#step(...messages.map((message) => ({ type: 'message', from, message }) as const));
   }
@@ -66,7 +68,7 @@ export class Member {
     return this.#step({ type: 'command', command });
   }
 
-  /** What it wrote is durable, up to a write; by default all. */
+  /** Marks the writes up to `upTo` as durable; by default all of them. */
   stores(upTo = this.#written): this {
     return this.#step({ type: 'stored', upTo });
   }
@@ -92,14 +94,14 @@ export class Member {
   }
 }
 
-/** A member that leads in the first ballot of all. */
+/** Returns a member that leads in the very first ballot. */
 export function leaderOf(options: Partial<MultiPaxosOptions> = {}): Member {
   const ballot = { round: 1, proposer: 'a' };
   const member = new Member(founding(), options).campaign().stores();
   return member.hears('b', { type: 'promised', ballot, from: 1, votes: [], next: null }).stores();
 }
 
-/** What a member told its host in the last step, of one type. */
+/** The member's outputs of the given type from the last step. */
 export function told<Type extends MultiPaxosOutput['type']>(
   { outputs }: Member,
   type: Type,

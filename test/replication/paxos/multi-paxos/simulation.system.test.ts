@@ -5,10 +5,10 @@ import { hasDefaultSeeds } from '../../seeds.js';
 import { Seen } from './cluster.js';
 import { simulateMultiPaxos } from './simulation.js';
 
-// The first seeds are those of `npm test`.
+// Skips the first two seeds, which `npm test` covers.
 const seeds = seedsFor(9, 60).slice(2);
 
-describe('a cluster of Multi-Paxos', () => {
+describe('Multi-Paxos simulation', () => {
   it(`keeps every invariant, and recovers, for ${seeds.length} seeds`, () => {
     const seen = new Seen();
     for (const seed of seeds) simulateMultiPaxos({ seed }, paxos, seen);

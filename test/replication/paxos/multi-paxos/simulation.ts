@@ -14,7 +14,7 @@ import * as paxos from '../../../../src/entries/paxos/core.js';
 type Random = () => number;
 const one = <T>(random: Random, ...choices: readonly T[]): T => choices[Math.floor(random() * choices.length)]!;
 
-/** Runs a cluster of Multi-Paxos with a seed, which draws its size, its options, and the faults. */
+/** Simulates a Multi-Paxos cluster whose size, options and faults are derived from the seed. */
 export function simulateMultiPaxos(run: SeededRun, module: PaxosModule = paxos, seen = new Seen()): RunResult {
   const { seed, faultyMs = 4000, entriesPerSecond = 100, moderate = false } = run;
   const random = seededRandom(seed, 2);
@@ -59,7 +59,7 @@ function drawSetup(random: Random, { seed, nodes: count, moderate }: SeededRun):
     maxTrailingEntries: trailingEntries + one(random, 0, 20, 200),
     leaseReads: random() < 0.3,
     maxClockDrift: one(random, 0, 0.02, 0.2),
-    // One member less than half is enough to choose a value, and more than half must promise.
+    // Half of the voters, rounded down, can choose a value, so more than half must promise.
     ...(isFlexible
       ? { quorums: (voters) => flexible({ phase2: choose(Math.max(1, Math.floor(voters.length / 2)), ...voters) }) }
       : {}),
@@ -69,19 +69,19 @@ function drawSetup(random: Random, { seed, nodes: count, moderate }: SeededRun):
   return { founders: nodes.slice(0, size), spares: nodes.slice(size), founded: random() < 0.8, options, small };
 }
 
-/** Ids are never used again, so those who are added later keep their disks. */
+/** Turns a wipe of a spare into a crash: ids are never reused, so members added later keep their disks. */
 function sparing(spares: readonly NodeId[], timed: TimedFault): TimedFault {
   const { fault } = timed;
   if (fault.type !== 'wipe' || !spares.includes(fault.node)) return timed;
   return { ...timed, fault: { type: 'crash', node: fault.node, downMs: fault.downMs } };
 }
 
-/** With lease reads, clocks differ by what `maxClockDrift` promises, and not by more. */
+/** With lease reads, clock drift stays within `maxClockDrift`. */
 function drawConditions(random: Random, { options }: Setup): Partial<Conditions> {
   const { leaseReads, maxClockDrift } = options;
   return {
     latencyMs: one(random, [1, 10], [1, 3], [1, 40]),
-    delayed: one(random, 0, 0.1, 0.2), // what arrives in another order leaves gaps
+    delayed: one(random, 0, 0.1, 0.2), // reordering leaves gaps in the log
     loss: one(random, 0, 0.03, 0.2),
     duplication: one(random, 0, 0.02, 0.1),
     diskMs: one(random, [0.1, 2], [0.1, 10], [5, 40]),
@@ -89,7 +89,7 @@ function drawConditions(random: Random, { options }: Setup): Partial<Conditions>
   };
 }
 
-/** Clocks that jump are what lease reads do not stand. A disk that is lost before all have met would never be replaced. */
+/** Lease reads do not tolerate clock jumps. A disk lost before all introductions finish would never be replaced. */
 function drawWeights(random: Random, { options, founded }: Setup): Partial<NemesisWeights> {
   const clockJumpEveryMs = one(random, 500, 5000, Infinity);
   return {

@@ -16,53 +16,53 @@ const accept = (chosenIndex: number, ...indexes: number[]): MultiPaxosMessage =>
 };
 const truncated = (snapshotIndex: number): MultiPaxosMessage => ({ type: 'truncated', ballot, snapshotIndex });
 const membership = { voters: ['a', 'b'].map((id) => ({ id, address: null })), learners: [] };
-/** A follower to which two entries are known to be chosen. */
+/** A follower with two chosen entries. */
 const follower = (): Member => new Member().hears('b', accept(2, 1, 2)).stores();
 
-describe('a member of Multi-Paxos that is far behind', () => {
-  it('gets one checkpoint at a time', () => {
+describe('Multi-Paxos member that is far behind', () => {
+  it('fetches one checkpoint at a time', () => {
     const member = follower().hears('b', truncated(9));
     expect(told(member, 'fetchCheckpoint')).toMatchObject([{ from: 'b', index: 9 }]);
     expect(told(member.hears('b', truncated(10)), 'fetchCheckpoint')).toEqual([]);
   });
 
-  it('gets another one when the first did not come', () => {
+  it('fetches a checkpoint again after a failed install', () => {
     const member = follower().hears('b', truncated(9)).does({ type: 'installFailed' });
     expect(told(member.hears('b', truncated(9)), 'fetchCheckpoint')).toHaveLength(1);
   });
 
-  it('gets none that tells it nothing new', () => {
+  it('does not fetch a checkpoint that covers no new entries', () => {
     expect(told(follower().hears('b', truncated(2)), 'fetchCheckpoint')).toEqual([]);
   });
 
-  it('does not go on wanting to lead when it hears of a checkpoint', () => {
+  it('stops campaigning when a peer replies `truncated`', () => {
     const member = new Member().campaign().stores();
     member.hears('b', { type: 'truncated', ballot: { round: 1, proposer: 'a' }, snapshotIndex: 9 });
     expect(member.state.role).toBe('follower');
   });
 
-  it('goes on behind the checkpoint, with the members that it names', () => {
+  it('continues after the installed checkpoint and adopts its membership', () => {
     const member = follower().hears('b', accept(2, 10)).stores().hears('b', truncated(9));
     member.does({ type: 'installed', index: 9, membership });
     expect(told(member, 'membership')).toEqual([{ type: 'membership', membership }]);
     expect(member.state).toMatchObject({ lastApplied: 9, acceptedIndex: 10 });
   });
 
-  it('stores no snapshot of its own meanwhile, nor afterwards', () => {
+  it('drops a local snapshot request made during a checkpoint fetch', () => {
     const member = follower().hears('b', truncated(9)).does({ type: 'snapshot', index: 2 });
     expect(told(member, 'checkpoint')).toEqual([]);
     expect(told(member.does({ type: 'installed', index: 9, membership }), 'checkpoint')).toEqual([]);
   });
 });
 
-describe('a snapshot of Multi-Paxos', () => {
+describe('Multi-Paxos snapshot', () => {
   it('is stored once', () => {
     const member = follower().does({ type: 'snapshot', index: 2 });
     expect(told(member, 'checkpoint')).toHaveLength(1);
     expect(told(member.hears('b', accept(2)), 'checkpoint')).toEqual([]);
   });
 
-  it('takes the place of all members that were before', () => {
+  it('replaces all earlier memberships with the latest', () => {
     const change: LogEntry = { type: 'membership', index: 3, ballot, data: membership };
     const member = follower().hears('b', { type: 'accept', ballot, entries: [change], chosenIndex: 3, round: 1 });
     member.stores().does({ type: 'compacted', index: 3, firstIndex: 4 });
@@ -70,48 +70,48 @@ describe('a snapshot of Multi-Paxos', () => {
   });
 });
 
-describe('a checkpoint that a member of Multi-Paxos finds at its start', () => {
+describe('replayMultiPaxosSnapshot', () => {
   const state = initialMultiPaxosState({ id: 'a' });
   replayMultiPaxosSnapshot(state, { index: 9, firstIndex: 10, voteCount: 12, membership });
 
-  it('is of a log that has begun', () => {
+  it('marks the log as already containing commands', () => {
     expect(state.hasCommands).toBe(true);
   });
 
-  it('says how the next vote is numbered', () => {
+  it('restores the number of the next vote', () => {
     const member = createMultiPaxos({ id: 'a' }, structuredClone(state));
     member.step({ type: 'message', from: 'b', message: accept(9, 10) }, 0);
     expect(member.take().writes).toContainEqual(expect.objectContaining({ type: 'vote', number: 13 }));
   });
 });
 
-describe('the log of Multi-Paxos', () => {
-  it('holds no more in memory than logMemoryBytes of what is chosen and applied', () => {
+describe('Multi-Paxos log', () => {
+  it('keeps at most `logMemoryBytes` of applied entries in memory', () => {
     const member = new Member(undefined, { logMemoryBytes: 200 });
     for (let index = 1; index <= 20; index++) member.hears('b', accept(index, index)).stores();
     member.hears('b', accept(20));
     expect(member.state.log.bytes).toBeLessThanOrEqual(200);
   });
 
-  it('is acknowledged once', () => {
+  it('acknowledges an entry only once', () => {
     const member = new Member().hears('b', { ...accept(0, 1), round: 0 } as MultiPaxosMessage);
     expect(member.messages).toHaveLength(1);
     expect(member.stores().messages).toEqual([]);
   });
 });
 
-describe('a snapshot from before the last change of members', () => {
+describe('a snapshot from before the last membership change', () => {
   const entries: LogEntry[] = [{ type: 'membership', index: 4, ballot, data: membership }];
   const change: MultiPaxosMessage = { type: 'accept', ballot, entries, chosenIndex: 4, round: 1 };
   const former = { voters: ['a', 'b', 'c'].map((id) => ({ id, address: null })), learners: [] };
 
-  it('names the members of its time, also after a compaction', () => {
+  it('records the membership in effect at its index, even after a compaction', () => {
     const member = follower().hears('b', accept(3, 3), change).stores();
     member.does({ type: 'compacted', index: 1, firstIndex: 2 }).does({ type: 'snapshot', index: 3 });
     expect(told(member, 'checkpoint')).toMatchObject([{ header: { index: 3, membership: former } }]);
   });
 
-  it('does not undo what was chosen while it was fetched', () => {
+  it('does not roll back entries that were chosen during the fetch', () => {
     const member = follower().hears('b', truncated(3)).hears('b', accept(3, 3), change, accept(4, 5)).stores();
     member.does({ type: 'installed', index: 3, membership: former });
     expect(told(member, 'membership')).toEqual([{ type: 'membership', membership }]);

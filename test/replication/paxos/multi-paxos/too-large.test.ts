@@ -10,7 +10,7 @@ const accepted = (acceptedIndex: number, round = 0): MultiPaxosMessage => {
 const limit = (peer: string, maxBytes: number) => ({ type: 'limit', peer, maxBytes }) as const;
 const outputsOf = (member: Member, type: string): unknown[] =>
   member.outputs.map(({ output }) => output).filter((output) => output.type === type);
-/** The places of the entries in each message to a member. */
+/** The indexes of the entries in each message to a member. */
 const sent = (member: Member, to: string): number[][] =>
   member.messages.flatMap(({ to: other, message }) =>
     other === to && message.type === 'accept' ? [message.entries.map(({ index }) => index)] : [],
@@ -25,64 +25,64 @@ function leader(...sizes: readonly number[]): Member {
   return member.stores();
 }
 
-describe('a leader of Multi-Paxos whose messages are larger than a member takes', () => {
-  it('sends that member as much at a time as it takes', () => {
+describe("Multi-Paxos leader whose messages exceed a member's size limit", () => {
+  it("splits entries into messages that fit the member's limit", () => {
     expect(sent(leader(100, 100, 100, 100).does(limit('b', 400)), 'b')).toEqual([
       [1, 2],
       [3, 4],
     ]);
   });
 
-  it('has a snapshot taken for one that lacks what fits into no message, and tells it of that', () => {
+  it('requests a snapshot for a member that cannot receive an entry, then sends `truncated`', () => {
     const member = leader(1000).does(limit('b', 500));
     expect(outputsOf(member, 'tooLarge')).toEqual([{ type: 'tooLarge', peer: 'b', index: 1 }]);
-    expect(outputsOf(member, 'snapshotNeeded')).toEqual([]); // it is not chosen yet
+    expect(outputsOf(member, 'snapshotNeeded')).toEqual([]); // the entry is not chosen yet
     expect(outputsOf(member.hears('c', accepted(1)), 'snapshotNeeded')).toHaveLength(1);
     member.does({ type: 'compacted', index: 1, firstIndex: 1 }).at(member.state.timers.heartbeat);
     const truncated = { type: 'truncated', ballot: first, snapshotIndex: 1 };
     expect(member.messages).toContainEqual(expect.objectContaining({ to: 'b', message: truncated }));
   });
 
-  it('has another snapshot taken when the first one failed', () => {
+  it('requests another snapshot if the first fails', () => {
     const member = leader(1000).does(limit('b', 500)).hears('c', accepted(1));
     expect(outputsOf(member.does({ type: 'snapshotNotTaken' }), 'snapshotNeeded')).toHaveLength(1);
   });
 
-  it('gives way when it fits into no message to so many that one of them can lead', () => {
+  it('steps down when an entry is too large for a quorum of members', () => {
     const member = leader(1000).does(limit('b', 500));
     expect(member.state.role).toBe('leader');
     const before = member.state.timers.heartbeat;
     expect(member.does(limit('c', 500)).state.role).toBe('follower');
-    expect(member.state.timers.election).toBeGreaterThan(before + 2000); // after the others
+    expect(member.state.timers.election).toBeGreaterThan(before + 2000); // lets the others campaign first
   });
 
-  it('sends it all when the member is back, and may take more', () => {
+  it("sends the entry once the member's limit is raised", () => {
     const member = leader(1000).does(limit('b', 500)).does(limit('b', 5000));
     expect(sent(member, 'b')).toEqual([[1]]);
   });
 });
 
-describe('a member of Multi-Paxos that a candidate asks who takes smaller messages', () => {
+describe('Multi-Paxos member answering a candidate with a lower message size limit', () => {
   const ballot: Ballot = { round: 1, proposer: 'b' };
   const entry = (index: number, size: number): LogEntry => {
     return { type: 'command', index, ballot, data: new Uint8Array(size) };
   };
   const prepare: MultiPaxosMessage = { type: 'prepare', ballot: { round: 2, proposer: 'c' }, from: 1 };
 
-  /** It has accepted these entries of a leader that is gone. */
+  /** A member that accepted these entries from a leader that has since gone silent. */
   function asked(...entries: readonly LogEntry[]): Member {
     const member = new Member(founding());
     member.hears('b', { type: 'accept', ballot, entries, chosenIndex: 0, round: 0 }).stores();
     return member.at(member.state.timers.election - 1).does(limit('c', 400));
   }
 
-  it('tells its votes in pieces that the candidate takes', () => {
+  it("sends its votes in chunks that fit the candidate's limit", () => {
     const { messages } = asked(entry(1, 100), entry(2, 100), entry(3, 100)).hears('c', prepare);
     const { votes, next } = messages[0]!.message as { readonly votes: readonly Vote[]; readonly next: number };
     expect([votes.map((vote) => vote.entry.index), next]).toEqual([[1, 2], 3]);
   });
 
-  it('wants to lead itself when the candidate cannot take its vote', () => {
+  it('keeps its election timer running when a vote is too large for the candidate', () => {
     const member = asked(entry(1, 1000));
     const { election } = member.state.timers;
     expect(member.hears('c', prepare).messages).toEqual([]);
@@ -90,7 +90,7 @@ describe('a member of Multi-Paxos that a candidate asks who takes smaller messag
   });
 });
 
-it('a member of Multi-Paxos makes durable at a heartbeat what is chosen, when no vote follows', () => {
+it('a member persists the chosen index at the next heartbeat if no vote has recorded it', () => {
   const member = leader(1).hears('b', accepted(1));
   member.at(member.state.timers.heartbeat);
   expect(member.records.at(-1)).toMatchObject({ type: 'ballots', chosenIndex: 1 });
@@ -99,7 +99,7 @@ it('a member of Multi-Paxos makes durable at a heartbeat what is chosen, when no
   expect(member.at(member.state.timers.heartbeat).records).toHaveLength(length);
 });
 
-it('a leader of Multi-Paxos writes nothing at a heartbeat when a vote has said already what is chosen', () => {
+it('a leader writes nothing at a heartbeat if a vote has already recorded the chosen index', () => {
   const member = leader(1)
     .hears('b', accepted(1))
     .does({ type: 'propose', id: 2, payloads: [new Uint8Array(1)] });
@@ -107,7 +107,7 @@ it('a leader of Multi-Paxos writes nothing at a heartbeat when a vote has said a
   expect(member.at(member.state.timers.heartbeat).records).toHaveLength(length);
 });
 
-it('a member of Multi-Paxos tells a candidate that was removed of its checkpoint', () => {
+it('a member replies `truncated` to a candidate that was removed', () => {
   const ballot: Ballot = { round: 1, proposer: 'b' };
   const voters = ['a', 'b'].map((id) => ({ id, address: null }));
   const change: LogEntry = { type: 'membership', index: 1, ballot, data: { voters, learners: [] } };
@@ -122,7 +122,7 @@ it('a member of Multi-Paxos tells a candidate that was removed of its checkpoint
   ]);
 });
 
-it('a leader asks once for the snapshot that a member waits for, and shows the entry in its status', () => {
+it('a leader requests a snapshot only once for an oversized entry, and reports `tooLargeIndex`', () => {
   const member = leader(1000).does(limit('b', 500)).hears('c', accepted(1));
   expect(outputsOf(member.at(member.state.timers.heartbeat), 'snapshotNeeded')).toEqual([]);
   expect(member.messages.map(({ message }) => message.type)).toEqual(['accept', 'accept']);
@@ -132,7 +132,7 @@ it('a leader asks once for the snapshot that a member waits for, and shows the e
   ]);
 });
 
-it('a leader does not give way to members of which one is silent', () => {
+it('a leader does not step down over an oversized entry if a blocked member is unresponsive', () => {
   const member = leader(1000).does(limit('b', 500));
   const { quorum } = member.state.timers;
   member

@@ -17,8 +17,8 @@ import {
 const ballot = { round: 1, proposer: 'a' };
 const entry = (index: number): LogEntry => ({ type: 'command', index, ballot, data: new Uint8Array(1) });
 
-describe('the votes of an acceptor', () => {
-  it('know the ballot of the last vote for each place, and where in the journal it is, in whatever order they came', () => {
+describe('vote log', () => {
+  it("tracks the ballot and journal position of each slot's last vote, in any arrival order", () => {
     const cast = fc.record({ index: fc.integer({ min: 1, max: 12 }), round: fc.integer({ min: 1, max: 3 }) });
     fc.assert(
       fc.property(fc.array(cast, { maxLength: 60 }), (votes) => {
@@ -37,7 +37,7 @@ describe('the votes of an acceptor', () => {
     );
   });
 
-  it('need one run for a log that grows, and one more for what a new leader proposes again', () => {
+  it("stores consecutive votes as one run, and starts another for a new leader's re-proposals", () => {
     const log = emptyVotes(50 * 65);
     for (let index = 1; index <= 100; index++) vote(log, ballot, entry(index));
     expect(log.runs).toEqual([{ index: 1, number: 1, ballot }]);
@@ -51,14 +51,14 @@ describe('the votes of an acceptor', () => {
     expect(votesFrom(log, 90)).toEqual({ number: 90, count: 6 });
   });
 
-  it('leave gaps open that nobody has filled', () => {
+  it('returns null for slots with no vote', () => {
     const log = emptyVotes(50 * 65);
     vote(log, ballot, entry(3));
     expect(lastIndex(log)).toBe(3);
     expect([entryAt(log, 1), ballotAt(log, 2), entryAt(log, 4)]).toEqual([null, null, null]);
   });
 
-  it('leave memory from the oldest on, and what a snapshot covers goes from the journal', () => {
+  it('evicts the oldest entries from memory, and drops the votes covered by a snapshot', () => {
     const log = emptyVotes(50 * 65);
     for (let index = 1; index <= 100; index++) vote(log, ballot, entry(index));
     releaseMemory(log, 90);

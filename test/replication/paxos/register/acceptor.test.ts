@@ -6,8 +6,8 @@ const proposal = (round: number, proposer: string, value: unknown): RegisterItem
   return { key: 'k', ballot: ballot(round, proposer), value, applied: { [proposer]: round }, next: null };
 };
 
-describe('an acceptor', () => {
-  it('promises once that is durable, and tells what it has accepted', () => {
+describe('register acceptor', () => {
+  it('reports its accepted value once its promise is durable', () => {
     const node = new ScriptedNode();
     node.receive('c', 'accept', proposal(1, 'c', 7));
     node.sent();
@@ -18,14 +18,14 @@ describe('an acceptor', () => {
     expect(node.records.at(-1)).toEqual({ type: 'promised', ...about });
   });
 
-  it('accepts once that is durable', () => {
+  it('replies `accepted` once the value is durable', () => {
     const node = new ScriptedNode();
     node.receive('b', 'accept', proposal(1, 'b', 7));
     const items = [{ key: 'k', ballot: ballot(1, 'b'), undecided: false }];
     expect(node.sent()).toEqual([{ to: 'b', message: { type: 'accepted', items }, after: 1 }]);
   });
 
-  it('promises the next ballot also if it has the value already, as after a recovery', () => {
+  it('promises the next ballot even if it already has the value, as after a recovery', () => {
     const node = new ScriptedNode();
     node.receive('b', 'accept', proposal(1, 'b', 7));
     node.sent();
@@ -35,7 +35,7 @@ describe('an acceptor', () => {
     expect(node.sent()).toMatchObject([{ message: { type: 'refused' } }]);
   });
 
-  it('takes nothing more while too much waits for its disk', () => {
+  it('ignores requests while unflushed writes exceed `maxUnstoredBytes`', () => {
     const node = new ScriptedNode({ maxUnstoredBytes: 1000 });
     const prepare = { key: 'k', ballot: ballot(2, 'b') };
     node.receive('b', 'accept', proposal(1, 'b', 'x'.repeat(1000)));
@@ -49,13 +49,13 @@ describe('an acceptor', () => {
     expect([node.items('accepted').length, node.items('report').length]).toEqual([1, 1]);
   });
 
-  describe('whose disk is behind', () => {
+  describe('with a lagging disk', () => {
     const accept = (key: string) => {
       const items = [{ ...proposal(1, 'b', 'x'.repeat(1000)), key }];
       return { type: 'message', from: 'b', message: { type: 'accept', items } } as const;
     };
 
-    it('goes on when little enough waits, though not all is stored', () => {
+    it('resumes once unflushed writes fall below the limit, before all are stored', () => {
       const node = new ScriptedNode({ maxUnstoredBytes: 2000 });
       node.input(accept('k'));
       node.input(accept('l'));
@@ -64,7 +64,7 @@ describe('an acceptor', () => {
       expect(node.register('m')).toBeDefined();
     });
 
-    it('counts all that one turn wrote until the last of that is stored', () => {
+    it("counts a batch's writes as unflushed until the last of them is stored", () => {
       const node = new ScriptedNode({ maxUnstoredBytes: 2000 });
       node.input(accept('k'), accept('l'));
       node.input({ type: 'stored', upTo: 1 });
@@ -73,7 +73,7 @@ describe('an acceptor', () => {
     });
   });
 
-  it('refuses both below a promise, and says which', () => {
+  it('refuses `prepare` and `accept` below its promise, and names the promised ballot', () => {
     const node = new ScriptedNode();
     node.receive('c', 'prepare', { key: 'k', ballot: ballot(3, 'c') });
     node.receive('b', 'prepare', { key: 'k', ballot: ballot(3, 'b') });
@@ -85,14 +85,14 @@ describe('an acceptor', () => {
     expect(node.register('k')!.accepted).toBeNull();
   });
 
-  it('accepts a ballot that it has not promised, when it is higher', () => {
+  it('accepts a ballot higher than its promise without a `prepare`', () => {
     const node = new ScriptedNode();
     node.receive('c', 'prepare', { key: 'k', ballot: ballot(3, 'c') });
     node.receive('b', 'accept', proposal(4, 'b', 7));
     expect(node.items('accepted')).toHaveLength(1);
   });
 
-  it('by accepting promises to accept nothing lower', () => {
+  it('refuses ballots lower than a ballot it has accepted', () => {
     const node = new ScriptedNode();
     node.receive('b', 'accept', proposal(4, 'b', 7));
     node.receive('c', 'accept', proposal(3, 'c', 8));
@@ -107,7 +107,7 @@ describe('an acceptor', () => {
     expect(node.items('refused', 'c')).toMatchObject([{ promised: ballot(5, 'b') }]);
   });
 
-  it('says yes again when the same question comes again, and writes nothing', () => {
+  it('acknowledges a duplicate request without writing again', () => {
     const node = new ScriptedNode();
     for (let i = 0; i < 2; i++) node.receive('b', 'prepare', { key: 'k', ballot: ballot(4, 'b') });
     for (let i = 0; i < 2; i++) node.receive('b', 'accept', proposal(4, 'b', 7));
@@ -116,7 +116,7 @@ describe('an acceptor', () => {
     expect(node.records).toHaveLength(3);
   });
 
-  it('after a restart knows what it promised and what it accepted, which are two ballots', () => {
+  it('restores its promised and accepted ballots separately after a restart', () => {
     const before = new ScriptedNode();
     before.receive('b', 'accept', proposal(4, 'b', 7));
     before.receive('c', 'prepare', { key: 'k', ballot: ballot(9, 'c') });
@@ -129,7 +129,7 @@ describe('an acceptor', () => {
     });
   });
 
-  it('hears neither strangers nor ballots of others', () => {
+  it('ignores non-members, and ballots whose proposer is not the sender', () => {
     const node = new ScriptedNode();
     node.receive('x', 'prepare', { key: 'k', ballot: ballot(1, 'x') });
     node.receive('b', 'prepare', { key: 'k', ballot: ballot(1, 'c') });
@@ -137,7 +137,7 @@ describe('an acceptor', () => {
     expect(node.records).toHaveLength(1);
   });
 
-  it('holds so many registers and no more', () => {
+  it('holds at most `maxRegisters` registers', () => {
     const node = new ScriptedNode({ maxRegisters: 2 });
     for (const key of ['k', 'l', 'm']) node.receive('b', 'prepare', { key, ballot: ballot(1, 'b') });
     expect(node.items('report').map(({ key }) => key)).toEqual(['k', 'l']);
@@ -149,13 +149,13 @@ describe('an acceptor', () => {
     expect(node.items('prepare').map(({ key }) => key)).toEqual(['m', 'l']);
   });
 
-  it('accepts nothing for a register that it has no room for', () => {
+  it('ignores `accept` for a new register once `maxRegisters` is reached', () => {
     const node = new ScriptedNode({ maxRegisters: 1 });
     for (const key of ['k', 'l']) node.receive('b', 'accept', { ...proposal(1, 'b', 7), key });
     expect(node.items('accepted').map(({ key }) => key)).toEqual(['k']);
   });
 
-  it('says so when it cannot tell whether a change of its own is part of what it accepts', () => {
+  it('sets `undecided` if the accepted value may include its own pending change', () => {
     const node = new ScriptedNode();
     node.change('k', 'add', 1);
     node.promised();
@@ -163,7 +163,7 @@ describe('an acceptor', () => {
     expect(node.items('accepted')).toMatchObject([{ undecided: true }]);
   });
 
-  it('accepts no value that is too large', () => {
+  it('ignores a value larger than `maxValueBytes`', () => {
     const node = new ScriptedNode({ maxValueBytes: 50 });
     node.receive('b', 'accept', proposal(1, 'b', 'x'.repeat(46)));
     expect(node.sent()).toEqual([]);

@@ -19,7 +19,7 @@ const forget = (node: ScriptedNode, { ballot }: RegisterItems['accept']): void =
   node.receive('c', 'accepted', { key: 'k', ballot, undecided: false });
 
 describe('a deleted register', () => {
-  it('is forgotten by all once all have accepted that, and no earlier', () => {
+  it('is garbage-collected only once all members have accepted the deletion', () => {
     const { node, proposal } = deleted();
     expect(node.items('collect')).toEqual([]);
     expect(node.register('k')).toMatchObject({ value: null });
@@ -30,7 +30,7 @@ describe('a deleted register', () => {
     expect(new ScriptedNode({ records: node.records }).register('k')).toBeUndefined();
   });
 
-  it('does not come back by a message that was long under way', () => {
+  it('is not resurrected by a delayed message', () => {
     const { node, proposal } = deleted();
     forget(node, proposal);
     const late = { key: 'k', ballot: ballot(proposal.ballot.round - 1, 'b') };
@@ -40,7 +40,7 @@ describe('a deleted register', () => {
     expect(node.register('k')).toBeUndefined();
   });
 
-  it('leaves nothing behind on a node that had changed it before another deleted it', () => {
+  it('leaves no state on a node that changed it before another node deleted it', () => {
     const node = new ScriptedNode();
     node.changed('k', 'add', 1);
     node.receive('b', 'accept', { key: 'k', ballot: ballot(9, 'b'), value: null, applied: {}, next: null });
@@ -50,26 +50,26 @@ describe('a deleted register', () => {
     expect({ fastPaths, rounds, registers }).toEqual({ fastPaths: {}, rounds: {}, registers: {} });
   });
 
-  it('can be made anew', () => {
+  it('can be created again', () => {
     const { node, proposal } = deleted();
     forget(node, proposal);
     node.changed('k', 'add', 5);
     expect(node.told()).toMatchObject([{ type: 'done', value: 5 }]);
   });
 
-  it('is remembered while a member does not know whether a change of its own came before', () => {
+  it("keeps its tombstone while a member's own earlier change is undecided", () => {
     const { node, proposal } = deleted(true);
     forget(node, proposal);
     expect(node.items('collect')).toEqual([]);
   });
 
-  it('is remembered also when that member is the last one that accepts the deletion', () => {
+  it('keeps its tombstone even if the undecided member is the last to accept the deletion', () => {
     const { node, proposal } = deleted();
     node.receive('c', 'accepted', { key: 'k', ballot: proposal.ballot, undecided: true });
     expect(node.items('collect')).toEqual([]);
   });
 
-  it('is forgotten though somebody did not know of a change before the deletion', () => {
+  it('is garbage-collected if a member was undecided only in an earlier round', () => {
     const node = new ScriptedNode();
     node.change('k', 'add', 1);
     const { ballot: changed } = node.promised();
@@ -81,7 +81,7 @@ describe('a deleted register', () => {
     expect(node.items('collect')).toHaveLength(1);
   });
 
-  it('leaves behind what it had promised, which may be more than what it accepted', () => {
+  it('keeps its promise after garbage collection, even above the accepted ballot', () => {
     const node = new ScriptedNode();
     node.receive('b', 'accept', { key: 'k', ballot: ballot(3, 'b'), value: null, applied: {}, next: null });
     node.receive('c', 'prepare', { key: 'k', ballot: ballot(9, 'c') });
@@ -90,14 +90,14 @@ describe('a deleted register', () => {
     expect(node.items('refused')).toMatchObject([{ promised: ballot(9, 'c') }]);
   });
 
-  it('is remembered where the deletion was not accepted', () => {
+  it('is not garbage-collected on a node that has not accepted the deletion', () => {
     const node = new ScriptedNode();
     node.receive('c', 'accept', { key: 'k', ballot: ballot(2, 'c'), value: 1, applied: {}, next: null });
     node.receive('b', 'collect', { key: 'k', ballot: ballot(3, 'b') });
     expect(node.register('k')).toMatchObject({ value: 1 });
   });
 
-  it('is remembered where something newer has been accepted', () => {
+  it('is not garbage-collected on a node that has accepted a newer ballot', () => {
     const node = new ScriptedNode();
     node.receive('c', 'accept', { key: 'k', ballot: ballot(2, 'c'), value: null, applied: {}, next: null });
     node.receive('b', 'accept', { key: 'k', ballot: ballot(3, 'b'), value: null, applied: {}, next: null });
@@ -107,13 +107,13 @@ describe('a deleted register', () => {
     expect(node.register('k')).toBeUndefined();
   });
 
-  it('is accepted anew after a while, so that whoever missed it hears of it', () => {
+  it('is re-proposed periodically, so that members that missed the deletion learn of it', () => {
     const { node } = deleted();
     node.wake(20_000);
     expect(node.promised({ value: null }).value).toBeNull();
   });
 
-  it('is accepted anew also when it was deleted long after the start, however many others are meanwhile', () => {
+  it('is re-proposed even if deleted long after startup, while further deletions keep arriving', () => {
     const node = new ScriptedNode({ collectEveryMs: 1000 });
     node.wake(2000);
     for (const key of ['k', 'l', 'm', 'n']) {
@@ -123,14 +123,14 @@ describe('a deleted register', () => {
     expect(node.items('prepare').map(({ key }) => key)).toContain('k');
   });
 
-  it('is accepted anew after a restart', () => {
+  it('is re-proposed after a restart', () => {
     const { node } = deleted();
     const after = new ScriptedNode({ records: node.records });
     after.wake(20_000);
     expect(after.items('prepare')).toHaveLength(1);
   });
 
-  it('that never was leaves nothing behind', () => {
+  it('leaves no state if the register never existed', () => {
     const node = new ScriptedNode();
     const id = node.delete('k');
     node.promised();

@@ -8,7 +8,7 @@ describe('two proposers of one register', () => {
     { name: 'a crash', options: { crashes: 1 } },
     { name: 'a loss', options: { changes: 3, retries: 0, network: { maxInFlight: 4, lossy: 1 } } },
     { name: 'two refusals', options: { retries: 2 } },
-  ])('lose no change and make none twice, in any order of events with $name', ({ options }) => {
+  ])('no change is lost or applied twice, in any order of events with $name', ({ options }) => {
     const result = exploreMachines(registers(options), budget({ maxStates: 600 }, {}));
     expect(result.violation).toBeNull();
     if (isThorough) expect(result.complete).toBe(true);

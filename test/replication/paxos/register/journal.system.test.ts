@@ -12,7 +12,7 @@ import { ballot } from './script.js';
 
 const KEYS = Array.from({ length: 20 }, (_, i) => `k${i}`);
 
-/** How much a journal holds. */
+/** The size of a journal in bytes. */
 async function sizeOf(journal: Journal): Promise<number> {
   let bytes = 0;
   for await (const item of journal.replay()) {
@@ -22,7 +22,7 @@ async function sizeOf(journal: Journal): Promise<number> {
   return bytes;
 }
 
-describe('a checkpoint', () => {
+describe('register checkpoint', () => {
   const accepted = { key: 'k', accepted: ballot(3, 'b'), value: 1, applied: { b: 3 } };
   const kept: readonly { readonly what: string; readonly record: RegisterRecord }[] = [
     { what: 'what was promised for registers that are not there', record: { type: 'fence', ballot: ballot(7, 'b') } },
@@ -35,7 +35,7 @@ describe('a checkpoint', () => {
     { what: 'that this node takes part', record: { type: 'admitted' } },
   ];
 
-  it.each(kept)('keeps $what', async ({ record }) => {
+  it.each(kept)('preserves $what', async ({ record }) => {
     const options = { id: 'a', members: ['a', 'b', 'c'], changes };
     const state = initialRegisterState(options);
     replayRegister(state, record);
@@ -45,11 +45,11 @@ describe('a checkpoint', () => {
   });
 });
 
-describe('what a journal holds', () => {
+describe('recovering registers from a journal', () => {
   const options = { id: 'a', members: ['a', 'b', 'c'], changes };
   const records: readonly RegisterRecord[] = [{ type: 'admitted' }, { type: 'reserved', ballot: ballot(7, 'a') }];
 
-  /** A journal with a checkpoint that it gives away in pieces of three bytes. */
+  /** A journal that replays its checkpoint in 3-byte chunks, without the last `missingBytes`. */
   async function inPieces(cut: number): Promise<Journal> {
     const state = initialRegisterState(options);
     for (const record of records) replayRegister(state, record);
@@ -65,17 +65,17 @@ describe('what a journal holds', () => {
     return journal;
   }
 
-  it('is read in whatever pieces it comes', async () => {
+  it('reads a checkpoint that arrives in small chunks', async () => {
     const state = await recoverRegisters(await inPieces(0), 'registers', options);
     expect(state).toMatchObject({ admitted: true, reserved: ballot(7, 'a') });
   });
 
-  it('is refused when its end is missing', async () => {
+  it('rejects a truncated checkpoint', async () => {
     const journal = await inPieces(3);
     await expect(recoverRegisters(journal, 'registers', options)).rejects.toMatchObject({ code: 'malformed' });
   });
 
-  it('may have records behind the checkpoint that are older than that', () => {
+  it('ignores a replayed record that is older than the restored state', () => {
     const about = { key: 'k', value: null, applied: {}, next: null };
     const state = initialRegisterState(options);
     replayRegister(state, { type: 'accepted', ...about, accepted: ballot(5, 'b') });
@@ -84,8 +84,8 @@ describe('what a journal holds', () => {
   });
 });
 
-describe('the journal of a node', () => {
-  it('brings a node back from its files, by checkpoints and what follows them', async () => {
+describe('RegisterNode journal', () => {
+  it('restores a node from the checkpoint and the later records on disk', async () => {
     const directory = await temporaryDirectory();
     const start = async (): Promise<{ node: RegisterNode<typeof changes>; journal: Journal }> => {
       const journal = await openForTest(directory);
@@ -97,7 +97,7 @@ describe('the journal of a node', () => {
     const checkpoint = vi.spyOn(first.journal, 'checkpoint');
     for (let i = 0; i < 50; i++) {
       await Promise.all(KEYS.map((key) => first.node.change(key, 'add', 1)));
-      await checkpoint.mock.results.at(-1)?.value; // what comes while one is written stays, however slow the disk is
+      await checkpoint.mock.results.at(-1)?.value; // otherwise records would pile up during a slow checkpoint
     }
     await first.node.delete('k0');
     await first.node.stop();
@@ -124,7 +124,7 @@ describe('the journal of a node', () => {
     expect(values).toEqual([4, 3, 2, 1, null, ...Array<number>(15).fill(5)]);
   });
 
-  it('with something else in it is refused', async () => {
+  it('rejects with `malformed` at startup if it contains an unknown record', async () => {
     const cluster = newCluster();
     const journal = cluster.journal('a');
     await journal.append([{ group: 'registers', index: 0, data: Uint8Array.of(0x81, 0xa1, 0x78, 1) }]);
@@ -132,7 +132,7 @@ describe('the journal of a node', () => {
   });
 });
 
-it('a register that is forgotten during a checkpoint costs no other its place', () => {
+it('garbage-collecting a register during a checkpoint does not drop other registers', () => {
   const options = { id: 'a', members: ['a'], changes };
   const state = initialRegisterState(options);
   const restored = initialRegisterState(options);

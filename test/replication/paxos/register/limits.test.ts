@@ -25,7 +25,7 @@ it('each member gets messages within its own limit', () => {
   ]);
 });
 
-it('each call of a batch fails when no ballot is left', () => {
+it('every call in a batch fails when ballots are exhausted', () => {
   const node = new ScriptedNode();
   node.receive('b', 'prepare', { key: 'k', ballot: ballot(Number.MAX_SAFE_INTEGER, 'b') });
   node.input(...[1, 2, 3].map((id) => ({ type: 'command', command: { type: 'delete', id, key: 'k' } }) as const));
@@ -36,12 +36,12 @@ it.each([
   ['exhausted', 'ballots-exhausted'],
   ['superseded', 'superseded'],
   ['full', 'too-many-registers'],
-] as const)('a change that may have been made and ends as %s has an unknown outcome', (reason, code) => {
+] as const)('a possibly applied change that ends as `%s` has an unknown outcome', (reason, code) => {
   const options = resolveRegisterOptions({ id: 'a', members: ['a'], changes });
   expect(callError('change', { type: 'unknown', id: 1, reason }, options)).toMatchObject({ code, outcome: 'unknown' });
 });
 
-it('a sweep spreads 1000 deletions at most', () => {
+it('a sweep re-proposes at most 1000 deletions', () => {
   const deletion = { type: 'accepted', accepted: ballot(1, 'b'), value: null, applied: {}, next: null } as const;
   const deletions = Array.from({ length: 1001 }, (_, n) => ({ ...deletion, key: `k${n}` }));
   const node = new ScriptedNode({ records: [{ type: 'admitted' }, ...deletions] });

@@ -3,7 +3,7 @@ import type { Mutant } from '../../../support/mutants.js';
 const suite = (name: string): string => `test/replication/paxos/register/${name}.test.ts`;
 const file = (name: string): string => `replication/paxos/register/${name}.ts`;
 
-/** What keeps an acceptor from taking a lower ballot than it has accepted: its promise, and that old records change nothing. */
+/** The two guards against accepting a lower ballot: old records are ignored, and accepting raises the promise. */
 const NEVER_LOWER = `compareBallots(register.accepted, accepted) >= 0) return;
   if (register === undefined) state.registerCount++;
   const promised = higher(next, higher(register?.promised ?? null, accepted!));`;
@@ -12,17 +12,17 @@ const LOWER_AS_WELL = `register.promised === null) return;
   const promised = register?.promised ?? accepted!;`;
 const HIGHEST_FOUND = 'if (order > 0 || (order === 0 && report.replies !== undefined))';
 
-/** Bugs that implementations of Paxos, and of registers on it, have had. */
+/** Known bugs of Paxos implementations and of registers built on Paxos. */
 export const registerMutants: readonly Mutant[] = [
   {
-    name: 'registers: uses ballots again after a restart',
+    name: 'registers: reuses ballots after a restart',
     suite: suite('proposer'),
     file: file('state'),
     find: 'return observe(state, record.ballot);',
     replace: 'return;',
   },
   {
-    name: 'registers: sends before it is durable that a ballot may be in use',
+    name: 'registers: uses a ballot before its reservation is durable',
     suite: suite('proposer'),
     file: file('context'),
     find: 'isAnswer(type) ? state.writeCount : state.reservedWrite',
@@ -50,14 +50,14 @@ export const registerMutants: readonly Mutant[] = [
     replace: LOWER_AS_WELL,
   },
   {
-    name: 'registers: accepts only what it has promised',
+    name: 'registers: accepts only the exact ballot that it promised',
     suite: suite('acceptor'),
     file: file('acceptor'),
     find: 'if (compareBallots(ballot, promisedFor(state, key)) < 0)',
     replace: 'if (compareBallots(ballot, promisedFor(state, key)) !== 0)',
   },
   {
-    name: 'registers: changes nothing instead of what was found',
+    name: 'registers: applies changes to an empty value instead of the accepted value',
     suite: suite('proposer'),
     file: file('proposer'),
     find: 'earlier ?? applyChanges(registers, found, batch)',
@@ -78,14 +78,14 @@ export const registerMutants: readonly Mutant[] = [
     replace: 'if (accepted !== null && (round.found.accepted === null || order < 0))',
   },
   {
-    name: 'registers: answers before it is durable',
+    name: 'registers: replies before the write is durable',
     suite: suite('acceptor'),
     file: file('context'),
     find: 'isAnswer(type) ? state.writeCount : state.reservedWrite',
     replace: 'state.reservedWrite',
   },
   {
-    name: 'registers: counts its own acceptor before that is durable',
+    name: 'registers: counts its own acceptor before the write is durable',
     suite: suite('proposer'),
     file: file('context'),
     find: 'state.ownAnswers.push({ after: state.writeCount, type, item })',
@@ -99,14 +99,14 @@ export const registerMutants: readonly Mutant[] = [
     replace: '{ promised, accepted: found.accepted && promised,',
   },
   {
-    name: 'registers: a read tells what may not be chosen',
+    name: 'registers: a read returns a value that may not be chosen',
     suite: suite('reads'),
     file: file('proposer'),
     find: "return found.accepted === null || tally(options.quorums.phase2, holders) === 'won';",
     replace: 'return true;',
   },
   {
-    name: 'registers: a read that found no quorum (simulated)',
+    name: 'registers: a read returns a value without a quorum (simulated)',
     suite: suite('simulation.system'),
     file: file('proposer'),
     find: "return found.accepted === null || tally(options.quorums.phase2, holders) === 'won';",
@@ -127,21 +127,21 @@ export const registerMutants: readonly Mutant[] = [
     replace: 'output(registers, false ?',
   },
   {
-    name: 'registers: makes a change again that another proposer has taken on',
+    name: 'registers: reapplies a change that another proposer has adopted',
     suite: suite('once'),
     file: file('proposer'),
     find: 'attempt.round === found.applied[options.id]',
     replace: 'attempt.round < 0',
   },
   {
-    name: 'registers: makes a change again that another proposer has taken on (explored)',
+    name: 'registers: reapplies a change that another proposer has adopted (explored)',
     suite: suite('explorer.system'),
     file: file('proposer'),
     find: 'attempt.round === found.applied[options.id]',
     replace: 'attempt.round < 0',
   },
   {
-    name: 'registers: makes a change again that a client asks for again',
+    name: 'registers: reapplies a change that a client retries',
     suite: suite('simulation.system'),
     file: file('once'),
     find: 'if (Math.abs(last) < sequence) return null;',
@@ -162,14 +162,14 @@ export const registerMutants: readonly Mutant[] = [
     replace: "round.question = question;\n  if (question.type !== 'accept') round.votes = {};",
   },
   {
-    name: 'registers: has a value chosen by a quorum of phase 1',
+    name: 'registers: chooses a value with a phase 1 quorum',
     suite: suite('proposer'),
     file: file('proposer'),
     find: 'if (tally(options.quorums.phase2, round.votes)',
     replace: 'if (tally(options.quorums.phase1, round.votes)',
   },
   {
-    name: 'registers: goes on without promises that it has itself broken',
+    name: 'registers: takes the fast path after promising a higher ballot',
     suite: suite('proposer'),
     file: file('proposer'),
     find: 'if (ballot === null || compareBallots(promisedFor(state, key), ballot) !== 0) return false;',
@@ -190,14 +190,14 @@ export const registerMutants: readonly Mutant[] = [
     replace: 'admitted: true,',
   },
   {
-    name: 'registers: votes as soon as one member has told what it has',
+    name: 'registers: votes after recovering from only one member',
     suite: suite('recovery'),
     file: file('recovery'),
     find: 'if (Object.keys(recovery.waiting).length === 0) admit(',
     replace: 'if (Object.keys(recovery.waiting).length < 2) admit(',
   },
   {
-    name: 'registers: may use ballots again that it had used before it lost its journal',
+    name: 'registers: may reuse ballots after losing its journal',
     suite: suite('recovery'),
     file: file('recovery'),
     find: 'const SKIPPED_ROUNDS = 1_000_000;',
@@ -211,49 +211,49 @@ export const registerMutants: readonly Mutant[] = [
     replace: 'return a.round - b.round;',
   },
   {
-    name: 'registers: forgets what was deleted before all have accepted that',
+    name: 'registers: collects a tombstone before all members have accepted it',
     suite: suite('deletion'),
     file: file('deletion'),
     find: 'options.members.every((member) => votes[member] === true)',
     replace: 'options.members.some((member) => votes[member] === true)',
   },
   {
-    name: 'registers: forgets what was deleted before all have accepted that (simulated)',
+    name: 'registers: collects a tombstone before all members have accepted it (simulated)',
     suite: suite('simulation.system'),
     file: file('deletion'),
     find: 'options.members.every((member) => votes[member] === true)',
     replace: 'options.members.some((member) => votes[member] === true)',
   },
   {
-    name: 'registers: a forgotten register takes old proposals',
+    name: 'registers: a garbage-collected register accepts old proposals',
     suite: suite('deletion'),
     file: file('state'),
     find: 'state.floor = higher(state.floor, floor);\n  const register',
     replace: 'const register',
   },
   {
-    name: 'registers: forgets what a member needs to know whether its change was made',
+    name: "registers: collects a tombstone while a member's change is undecided",
     suite: suite('deletion'),
     file: file('deletion'),
     find: 'found.value !== null || mustStay ||',
     replace: 'found.value !== null ||',
   },
   {
-    name: 'registers: an acceptor takes any number of bytes ahead of its disk',
+    name: 'registers: an acceptor buffers unlimited unflushed bytes',
     suite: suite('acceptor'),
     file: file('acceptor'),
     find: ' || isBehind(registers)',
     replace: '',
   },
   {
-    name: 'registers: sorts all keys for each part that it tells a member without its journal',
+    name: 'registers: sorts all keys again for each chunk sent to a recovering member',
     suite: suite('recovery'),
     file: file('recovery'),
     find: 'registers.order ??= new KeyOrder',
     replace: 'registers.order = new KeyOrder',
   },
   {
-    name: 'registers: leaves out what is made while it tells a member without its journal',
+    name: 'registers: omits registers created while a member is recovering',
     suite: suite('recovery'),
     file: file('context'),
     find: '  else order.add(key);\n',
@@ -267,28 +267,28 @@ export const registerMutants: readonly Mutant[] = [
     replace: 'now + pauseMs',
   },
   {
-    name: 'registers: sends a member as much as this one may send, whatever that takes',
+    name: "registers: ignores the receiver's message size limit",
     suite: suite('unequal-limits.system'),
     file: file('context'),
     find: 'Math.min(options.maxMessageBytes, state.limits?.[to] ?? Infinity)',
     replace: 'options.maxMessageBytes',
   },
   {
-    name: 'registers: proposes a value that other members do not take',
+    name: 'registers: proposes a value that is too large for other members',
     suite: suite('unequal-limits.system'),
     file: file('changes'),
     find: 'fitting(applyChange(options, value, change), value, limit - clients.reservedBytes)',
     replace: 'fitting(applyChange(options, value, change), value, limit + Infinity)',
   },
   {
-    name: 'registers: tells a member without its journal more at a time than it takes',
+    name: 'registers: sends a recovering member chunks above its size limit',
     suite: suite('unequal-limits.system'),
     file: file('recovery'),
     find: 'Math.min(options.maxMessageBytes, state.limits?.[to] ?? Infinity)',
     replace: 'options.maxMessageBytes',
   },
   {
-    name: 'registers: a checkpoint forgets what was promised for those that are not there',
+    name: 'registers: a checkpoint loses the promise that covers absent registers',
     suite: suite('journal.system'),
     file: file('state'),
     find: "  if (state.floor !== null) yield { type: 'fence', ballot: state.floor };\n",
@@ -309,49 +309,49 @@ export const registerMutants: readonly Mutant[] = [
     replace: '',
   },
   {
-    name: 'registers: a restart with an old record forgets what is newer',
+    name: 'registers: replaying an old record discards newer state',
     suite: suite('journal.system'),
     file: file('state'),
     find: 'if (register === undefined || compareBallots(register.accepted, accepted) !== 0) return;\n  delete',
     replace: 'if (register === undefined) return;\n  delete',
   },
   {
-    name: 'registers: closed ballots are opened again',
+    name: 'registers: fenced ballots become usable again',
     suite: suite('recovery'),
     file: file('state'),
     find: 'state.floor = higher(state.floor, record.ballot);',
     replace: 'state.floor = record.ballot;',
   },
   {
-    name: 'registers: a forgotten register leaves behind what it accepted, not what it promised',
+    name: 'registers: a collected register keeps its accepted ballot instead of its promise',
     suite: suite('deletion'),
     file: file('deletion'),
     find: 'floor: promised }',
     replace: 'floor: accepted ?? promised }',
   },
   {
-    name: 'registers: says that ballots are closed before that is durable',
+    name: 'registers: acknowledges a fence before it is durable',
     suite: suite('recovery'),
     file: file('recovery'),
     find: 'turn.messages.push({ to: from, message, after: state.writeCount });',
     replace: 'turn.messages.push({ to: from, message, after: 0 });',
   },
   {
-    name: 'registers: a change that was proposed has failed while promises are asked for once more',
+    name: 'registers: reports a proposed change as failed while phase 1 is retried',
     suite: suite('once'),
     file: file('round'),
     find: "return attempts.length > 0 || question?.type === 'accept';",
     replace: "return question?.type === 'accept';",
   },
   {
-    name: 'registers: a change that was given up is proposed with others',
+    name: 'registers: a timed-out change is still proposed with its batch',
     suite: suite('once'),
     file: file('repetition'),
     find: "  if (!wasProposed) keep(registers, round, 'batch', (change) => !isLate(change));\n",
     replace: '',
   },
   {
-    name: 'registers: takes the next change for one that is made already',
+    name: 'registers: treats the next change as already applied',
     suite: suite('proposer'),
     file: file('round'),
     find: '  round.attempts = [];\n',

@@ -7,10 +7,10 @@ import { VirtualClock } from '../../../../src/entries/testing.js';
 import { MemoryNetwork } from '../../../../src/entries/transport/memory.js';
 import { CountingClock } from '../../../io/driver/counting-clock.js';
 
-/** What the tests change registers by. */
+/** The change functions used by the tests. */
 export const changes = {
   add: (sum: number | null, by: number): number => (sum ?? 0) + by,
-  /** Changes what it is given, which it may. */
+  /** Mutates the current value, which is allowed. */
   push(list: string[] | null, item: string): string[] {
     if (list === null) return [item];
     list.push(item);
@@ -24,17 +24,17 @@ export const changes = {
 
 type Node = RegisterNode<typeof changes>;
 
-/** What of a node's options a test may choose. */
+/** The node options that a test may set. */
 export type MemberOptions = Partial<Omit<RegisterNodeOptions<typeof changes>, 'transport' | 'clock'>>;
 
 const IDS: readonly NodeId[] = ['a', 'b', 'c'];
 
-/** Three nodes in one process and on one virtual clock; what they stored outlives them. */
+/** Three nodes in one process and on one virtual clock; their journals survive restarts. */
 class NodeCluster {
   readonly clock = new VirtualClock();
   readonly timers = new CountingClock(this.clock);
   readonly network = new MemoryNetwork({ latencyMs: 1, clock: this.clock, codec: messagePackCodec() });
-  /** How large the messages are that a node takes, and what else is different there. */
+  /** Per-node overrides: the maximum message size (`takes`) and node options. */
   readonly small = new Map<NodeId, { readonly takes: number; readonly options: MemberOptions }>();
   readonly #running = new Map<NodeId, { readonly node: Node; readonly transport: Transport }>();
   readonly #stores = new Map<NodeId, MemoryStore>();
@@ -44,14 +44,14 @@ class NodeCluster {
     this.#options = options;
   }
 
-  /** A journal on what a node has stored. */
+  /** Opens a journal on the node's store. */
   journal(id: NodeId): MemoryJournal {
     const store = this.#stores.get(id) ?? new MemoryStore();
     this.#stores.set(id, store);
     return new MemoryJournal({ store });
   }
 
-  /** Starts a node, for the first time or again. */
+  /** Starts or restarts a node. */
   async start(id: NodeId, journal: Journal = this.journal(id)): Promise<Node> {
     const small = this.small.get(id);
     const transport = this.network.transport(id, small === undefined ? {} : { maxMessageBytes: small.takes });
@@ -77,7 +77,7 @@ class NodeCluster {
     return nodes as [Node, Node, Node];
   }
 
-  /** Stops a node. Nothing of it remains but what it stored. */
+  /** Stops a node. Only its store remains, unless `wipe` is set. */
   async stop(id: NodeId, { wipe = false } = {}): Promise<void> {
     const { node, transport } = this.#running.get(id)!;
     this.#running.delete(id);
@@ -90,7 +90,7 @@ class NodeCluster {
     for (const id of [...this.#running.keys()]) await this.stop(id);
   }
 
-  /** Lets time pass until something holds, for a minute at most. */
+  /** Advances the clock until the condition holds, for at most a minute. */
   async until(what: string, holds: () => boolean): Promise<void> {
     for (let waited = 0; !holds(); waited++) {
       if (waited > 60_000) throw new Error(`${what}: not within a minute`);
@@ -98,7 +98,7 @@ class NodeCluster {
     }
   }
 
-  /** Lets time pass until a promise is settled. */
+  /** Advances the clock until the promise settles. */
   async settled<T>(promise: Promise<T>): Promise<T> {
     let done = false;
     const watch = promise.finally(() => (done = true));
@@ -107,7 +107,7 @@ class NodeCluster {
     return promise;
   }
 
-  /** What a promise was rejected with, once it was. */
+  /** Advances the clock until the promise settles, and returns its rejection reason. */
   async failure(promise: Promise<unknown>): Promise<unknown> {
     const settled = promise.then(
       (value) => `no error but ${String(value)}`,
@@ -117,7 +117,7 @@ class NodeCluster {
   }
 }
 
-/** A cluster that is closed when the test ends, and then no timer may be left. */
+/** Creates a cluster that is closed when the test ends. A leaked timer fails the test. */
 export function newCluster(options: MemberOptions = {}): NodeCluster {
   const cluster = new NodeCluster(options);
   onTestFinished(async () => {

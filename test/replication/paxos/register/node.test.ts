@@ -5,7 +5,7 @@ import { MemoryNetwork } from '../../../../src/entries/transport/memory.js';
 import { changes, newCluster } from './node-cluster.js';
 
 describe('registers on three nodes', () => {
-  it('are changed, read and deleted on any of them', async () => {
+  it('any node can change, read and delete a register', async () => {
     const cluster = newCluster();
     const [a, b, c] = await cluster.startAll();
     expect(await cluster.settled(a.change('k', 'add', 2))).toBe(2);
@@ -16,7 +16,7 @@ describe('registers on three nodes', () => {
     await cluster.until('all have forgotten it', () => [a, b, c].every((node) => node.status().registers === 0));
   });
 
-  it('work while one node is down', async () => {
+  it('changes and reads succeed while one node is down', async () => {
     const cluster = newCluster();
     const [a, b] = await cluster.startAll();
     await cluster.stop('c');
@@ -24,7 +24,7 @@ describe('registers on three nodes', () => {
     expect(await cluster.settled(b.read('k'))).toBe(2);
   });
 
-  it('tell what has failed from what nobody knows while two are down', async () => {
+  it('timeouts distinguish `failed` from `unknown` outcomes while two nodes are down', async () => {
     const cluster = newCluster({ callTimeoutMs: 1000 });
     const [a] = await cluster.startAll();
     await cluster.settled(a.change('known', 'add', 1));
@@ -36,7 +36,7 @@ describe('registers on three nodes', () => {
   });
 
   it.each(['callTimeoutMs', 'changeTimeoutMs'])(
-    'give up a read after %s, and say that it was a read',
+    'a read times out after %s, and the error message names the read',
     async (option) => {
       const cluster = newCluster({ [option]: 700 });
       const [a] = await cluster.startAll();
@@ -47,7 +47,7 @@ describe('registers on three nodes', () => {
     },
   );
 
-  it('make a change once that is asked for on two nodes', async () => {
+  it('a change with `once` is applied once when submitted on two nodes', async () => {
     const cluster = newCluster();
     const [a, b] = await cluster.startAll();
     const once = { client: 'shop', sequence: 7 };
@@ -55,7 +55,7 @@ describe('registers on three nodes', () => {
     expect(await cluster.settled(both)).toEqual([1, 1]);
   });
 
-  it('share nothing with what callers hold', async () => {
+  it("stored values are isolated from the caller's arguments and results", async () => {
     const cluster = newCluster();
     const [a] = await cluster.startAll();
     const argument = { list: [1] };
@@ -66,7 +66,7 @@ describe('registers on three nodes', () => {
     expect(await cluster.settled(a.read('k'))).toEqual({ list: [1] });
   });
 
-  it('are changed by functions that change what they are given', async () => {
+  it('a change function may mutate the current value', async () => {
     const cluster = newCluster();
     const [a, b] = await cluster.startAll();
     for (const item of ['x', 'y', 'z']) await cluster.settled(a.change('k', 'push', item));
@@ -74,8 +74,8 @@ describe('registers on three nodes', () => {
   });
 });
 
-describe('a call', () => {
-  it('rejects with what the function threw', async () => {
+describe('a RegisterNode call', () => {
+  it('rejects with ChangeRejectedError when the change function throws', async () => {
     const cluster = newCluster();
     const [a] = await cluster.startAll();
     const error = await cluster.failure(a.change('k', 'refuse'));
@@ -87,7 +87,7 @@ describe('a call', () => {
     { options: { maxPendingChanges: 1 }, key: 'l', value: 1, code: 'overloaded' },
     { options: { maxRegisters: 1 }, key: 'l', value: 1, code: 'too-many-registers' },
     { options: { maxValueBytes: 20 }, key: 'k', value: 'x'.repeat(16), code: 'too-large' },
-  ])('beyond a limit is refused: $code', async ({ options, key, value, code }) => {
+  ])('rejects with $code when it exceeds a limit', async ({ options, key, value, code }) => {
     const cluster = newCluster(options);
     const [a] = await cluster.startAll();
     const [first, second] = [a.change('k', 'set', 1), a.change(key, 'set', value)];
@@ -106,13 +106,13 @@ describe('a call', () => {
     { argument: new Map(), message: /^argument is a value of type Map; it must be plain data/ },
     { once: { client: 'a b', sequence: 1 }, message: /^once.client is "a b"/ },
     { once: { client: 'a', sequence: 0 }, message: /^once.sequence is 0/ },
-  ])('is checked: $message', async ({ key = 'k', name = 'set', argument = 1, once, message }) => {
+  ])('validates its arguments: $message', async ({ key = 'k', name = 'set', argument = 1, once, message }) => {
     const cluster = newCluster();
     const a = await cluster.start('a');
     await expect(a.change(key, name as 'set', argument, once && { once })).rejects.toThrow(message);
   });
 
-  it('can be given up', async () => {
+  it('can be aborted with a signal', async () => {
     const cluster = newCluster();
     const [a] = await cluster.startAll();
     const controller = new AbortController();
@@ -122,7 +122,7 @@ describe('a call', () => {
     await cluster.until('it is done', () => a.status().pending === 0);
   });
 
-  it('waits until the node takes part', async () => {
+  it('waits until the node is admitted', async () => {
     const cluster = newCluster();
     const a = await cluster.start('a');
     const change = a.change('k', 'add', 1);
@@ -134,8 +134,8 @@ describe('a call', () => {
   });
 });
 
-describe('a node', () => {
-  it('comes back with what it had', async () => {
+describe('RegisterNode', () => {
+  it('keeps its registers across a restart', async () => {
     const cluster = newCluster();
     const [a] = await cluster.startAll();
     await cluster.settled(a.change('k', 'add', 1));
@@ -144,7 +144,7 @@ describe('a node', () => {
     expect(await cluster.settled(again.read('k'))).toBe(1);
   });
 
-  it('that lost its journal gets from the others what it had', async () => {
+  it('recovers its registers from peers after losing its journal', async () => {
     const cluster = newCluster();
     const [a] = await cluster.startAll();
     await cluster.settled(a.change('k', 'add', 1));
@@ -158,7 +158,7 @@ describe('a node', () => {
     expect(admitted).toBe(1);
   });
 
-  it('drops and counts what is no message', async () => {
+  it('drops and counts malformed messages', async () => {
     const cluster = newCluster();
     const a = await cluster.start('a');
     const stranger = cluster.network.transport('b');
@@ -167,7 +167,7 @@ describe('a node', () => {
     await stranger.close();
   });
 
-  it('is over when its journal fails', async () => {
+  it('emits `failed` and closes when its journal fails', async () => {
     const cluster = newCluster();
     const [, b] = await cluster.startAll();
     await cluster.stop('a');
@@ -182,7 +182,7 @@ describe('a node', () => {
     expect(await cluster.settled(b.change('k', 'add', 1))).toBeGreaterThan(0);
   });
 
-  it('begins another checkpoint when one has failed', async () => {
+  it('starts another checkpoint after a checkpoint fails', async () => {
     const cluster = newCluster({ checkpointEveryBytes: 1 });
     const journal = cluster.journal('a');
     const checkpoint = vi.spyOn(journal, 'checkpoint').mockRejectedValueOnce(new Error('checkpoint-under-way'));
@@ -193,7 +193,7 @@ describe('a node', () => {
     expect(checkpoint.mock.calls.length).toBeGreaterThan(1);
   });
 
-  it('that stops lets open calls end, and takes no more', async () => {
+  it('stop() lets pending calls finish and rejects new calls', async () => {
     const cluster = newCluster();
     const [a] = await cluster.startAll();
     const change = a.change('k', 'add', 1);
@@ -203,14 +203,14 @@ describe('a node', () => {
     await cluster.settled(stopped);
   });
 
-  it('that is stopped twice tells both callers when its last call has ended', async () => {
+  it('concurrent stop() calls both resolve once the last pending call finishes', async () => {
     const cluster = newCluster();
     const [a] = await cluster.startAll();
     const change = a.change('k', 'add', 1);
     await cluster.settled(Promise.all([change, a.stop(), a.stop()]));
   });
 
-  it('that is closed while it stops has stopped', async () => {
+  it('close() during stop() rejects pending calls and lets stop() resolve', async () => {
     const cluster = newCluster();
     const [a] = await cluster.startAll();
     const change = a.change('k', 'add', 1);
@@ -221,7 +221,7 @@ describe('a node', () => {
     expect(a.status().pending).toBe(0);
   });
 
-  it('that is closed leaves open calls unknown', async () => {
+  it('close() rejects pending calls with an unknown outcome', async () => {
     const cluster = newCluster();
     const [a] = await cluster.startAll();
     const change = a.change('k', 'add', 1);
@@ -232,7 +232,7 @@ describe('a node', () => {
     ]);
   });
 
-  it('has messages that fit its transport', async () => {
+  it('rejects a `maxValueBytes` that is too large for its transport', async () => {
     const transport = new MemoryNetwork().transport('a');
     const channel = transport.channel('registers');
     Object.defineProperty(channel, 'supports', { value: { ordered: true, maxBytes: 100_000 } });

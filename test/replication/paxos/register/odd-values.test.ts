@@ -9,17 +9,17 @@ const nested = (depth: number): unknown => (depth === 0 ? 1 : [nested(depth - 1)
 describe('the value of a register', () => {
   it.each([
     ['half a surrogate pair', 'a\ud83d'],
-    ['two first halves', '\ud83d\ud83d'],
-    ['two second halves', '\ude00\ude00'],
-    ['a name that codecs refuse', JSON.parse('{"__proto__":1}') as unknown],
-    ['too deep a nesting', nested(51)],
-  ])('cannot have %s', (_, value) => expect(sizeOf(value)).toBe(Infinity));
+    ['two high surrogates', '\ud83d\ud83d'],
+    ['two low surrogates', '\ude00\ude00'],
+    ['a `__proto__` key', JSON.parse('{"__proto__":1}') as unknown],
+    ['excessive nesting', nested(51)],
+  ])('cannot contain %s', (_, value) => expect(sizeOf(value)).toBe(Infinity));
 
-  it('counts with its bytes in UTF-8', () => {
+  it('is measured in UTF-8 bytes', () => {
     expect(['aü€\u{1f600}', new Uint8Array(10), true].map((value) => sizeOf(value))).toEqual([15, 15, 1]);
   });
 
-  it('is restored from a checkpoint of many chunks and the records behind it, however odd it is', async () => {
+  it('is restored from a multi-chunk checkpoint and later records, even for unusual values', async () => {
     const cluster = newCluster({ checkpointEveryBytes: 100_000 });
     const [a] = await cluster.startAll();
     const odd = [false, 0, '', '\u{1f600}\0', -1.5, Uint8Array.of(0, 255), {}, nested(50)];
@@ -33,7 +33,7 @@ describe('the value of a register', () => {
     expect(await cluster.settled(Promise.all(values.map((_, i) => b.read(keyOf(i)))))).toEqual(values.with(3, null));
   });
 
-  it('shares no bytes with its callers', async () => {
+  it('does not share byte arrays with callers', async () => {
     const cluster = newCluster();
     const [a] = await cluster.startAll();
     const given = Uint8Array.of(1);
@@ -43,7 +43,7 @@ describe('the value of a register', () => {
   });
 });
 
-it('a change that is repeated after a later one of its client is not made again', async () => {
+it('a change retried after a later change from the same client is not applied again', async () => {
   const cluster = newCluster();
   const [a, b] = await cluster.startAll();
   const once = (sequence: number) => ({ once: { client: 'c', sequence } });
@@ -62,12 +62,12 @@ it.each([
   { applied: null },
   { applied: { a: 1.5 } },
   { applied: { 'a b': 1 } },
-])('a proposal with %o is not a message', (wrong) => {
+])('the parser drops a proposal with %o', (wrong) => {
   const item = { key: 'k', ballot: { round: 1, proposer: 'a' }, value: 1, applied: {}, next: null };
   expect(parseRegisterMessage({ type: 'accept', items: [item] })).toBeDefined();
   expect(parseRegisterMessage({ type: 'accept', items: [{ ...item, ...wrong }] })).toBeUndefined();
 });
 
-it.each(['backoffMs', 'backOffMs'])('the first pause is set by %s', (name) => {
+it.each(['backoffMs', 'backOffMs'])('the initial backoff is set by %s', (name) => {
   expect(resolveRegisterOptions({ id: 'a', members: ['a'], changes: {}, [name]: 7 }).backoffMs).toBe(7);
 });

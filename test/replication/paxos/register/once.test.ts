@@ -3,7 +3,7 @@ import type { RegisterItems } from '../../../../src/entries/paxos/core.js';
 import { compareBallots } from '../../../../src/replication/paxos/ballot.js';
 import { ballot, ScriptedNode } from './script.js';
 
-/** Proposes to add one to nothing, and is refused, so that it is not known what became of it. */
+/** Proposes adding 1 to an empty register. One acceptor refuses, so the outcome is unknown. */
 function refused(): { node: ScriptedNode; id: number; round: number } {
   const node = new ScriptedNode();
   const id = node.change('k', 'add', 1);
@@ -14,7 +14,7 @@ function refused(): { node: ScriptedNode; id: number; round: number } {
 }
 
 describe('a change whose proposal was refused', () => {
-  it('is not made again where another proposer has taken it on', () => {
+  it('is not reapplied if another proposer has adopted it', () => {
     const { node, id, round } = refused();
     const taken = { accepted: ballot(round, 'c'), value: 101, applied: { a: round, c: round } };
     const proposal = node.promised(taken);
@@ -23,7 +23,7 @@ describe('a change whose proposal was refused', () => {
     expect(node.told()).toEqual([{ type: 'done', id, value: 1 }]);
   });
 
-  it('is made again where it was lost', () => {
+  it('is reapplied if the proposal was lost', () => {
     const { node, id, round } = refused();
     const proposal = node.promised({ accepted: ballot(round, 'c'), value: 100, applied: { c: round } });
     expect(proposal).toMatchObject({ value: 101, applied: { a: round + 2, c: round } });
@@ -31,7 +31,7 @@ describe('a change whose proposal was refused', () => {
     expect(node.told()).toEqual([{ type: 'done', id, value: 101 }]);
   });
 
-  it('that fails the second time has the value accepted anew: its first proposal must not come back', () => {
+  it('re-proposes the current value if the retry is rejected, so the first attempt cannot win', () => {
     const node = new ScriptedNode();
     const id = node.change('k', 'swap', [null, 1]);
     const { round } = node.promised().ballot;
@@ -46,8 +46,8 @@ describe('a change whose proposal was refused', () => {
   });
 });
 
-describe('a change that is not answered in time', () => {
-  it('has failed when it was not proposed, and never takes effect', () => {
+describe('a change that times out', () => {
+  it('fails, and never takes effect, if it was not yet proposed', () => {
     const node = new ScriptedNode({ changeTimeoutMs: 1000 });
     const id = node.change('k', 'add', 1);
     node.stored();
@@ -57,7 +57,7 @@ describe('a change that is not answered in time', () => {
     expect(node.items('accept')).toEqual([]);
   });
 
-  it('has failed when it waited for one that was proposed, and never takes effect', () => {
+  it('fails, and never takes effect, if it was queued behind a proposed change', () => {
     const node = new ScriptedNode({ changeTimeoutMs: 1000 });
     const proposed = node.change('k', 'add', 1);
     node.promised();
@@ -70,7 +70,7 @@ describe('a change that is not answered in time', () => {
     expect(node.machine.state().rounds).toEqual({});
   });
 
-  it('has failed when those that it was to be proposed with go on, and never takes effect', () => {
+  it('fails, and never takes effect, even if the rest of its batch proceeds', () => {
     const node = new ScriptedNode({ changeTimeoutMs: 1000 });
     node.change('k', 'add', 100);
     const first = node.promised();
@@ -85,17 +85,17 @@ describe('a change that is not answered in time', () => {
     expect(node.promised().value).toBe(101);
   });
 
-  it('is unknown when it was proposed, also while promises are asked for once more', () => {
+  it('has an unknown outcome if it was proposed and phase 1 is being retried', () => {
     const { node, id } = refused();
     node.wake(10_000);
     expect(node.told()).toEqual([{ type: 'unknown', id, reason: 'timeout' }]);
   });
 
-  it('leaves its ballot to what was proposed in it, also where the acceptor of its own node did not take that', () => {
+  it('does not free its ballot for reuse, even if the local acceptor ignored the proposal', () => {
     const node = new ScriptedNode({ changeTimeoutMs: 1000, maxUnstoredBytes: 1000 });
     node.changed('k', 'add', 1);
     const large = { key: 'l', ballot: ballot(1, 'b'), value: 'x'.repeat(1000), applied: {}, next: null };
-    node.receive('b', 'accept', large); // which the disk has not stored
+    node.receive('b', 'accept', large); // left unflushed, so that the local acceptor is over its limit
     node.change('k', 'add', 10);
     const [{ ballot: used }] = node.items('accept') as [RegisterItems['accept']];
     node.wake(1000);
@@ -103,7 +103,7 @@ describe('a change that is not answered in time', () => {
     expect(node.items('accept').filter((item) => compareBallots(item.ballot, used) === 0)).toEqual([]);
   });
 
-  it('is unknown when it was proposed', () => {
+  it('has an unknown outcome if it was proposed', () => {
     const node = new ScriptedNode({ changeTimeoutMs: 1000 });
     const id = node.change('k', 'add', 1);
     node.promised();
@@ -111,7 +111,7 @@ describe('a change that is not answered in time', () => {
     expect(node.told()).toEqual([{ type: 'unknown', id, reason: 'timeout' }]);
   });
 
-  it('makes room for others', () => {
+  it('stops counting towards `maxPendingChanges`', () => {
     const node = new ScriptedNode({ changeTimeoutMs: 1000, maxPendingChanges: 2 });
     node.change('k', 'add', 1);
     node.read('l');
@@ -124,10 +124,10 @@ describe('a change that is not answered in time', () => {
   });
 });
 
-describe('a change that a client asks for again', () => {
+describe('a change that a client retries with `once`', () => {
   const once = (sequence: number, client = 'c1') => ({ client, sequence });
 
-  it('is made once, on whichever node', () => {
+  it('is applied once, even if retried on another node', () => {
     const node = new ScriptedNode();
     const first = node.change('k', 'add', 1, once(1));
     const proposal = node.promised();
@@ -144,7 +144,7 @@ describe('a change that a client asks for again', () => {
     expect(second.told()).toEqual([{ type: 'done', id: again, value: 1 }]);
   });
 
-  it('is made once also when both questions come together', () => {
+  it('is applied once, even if both requests arrive in the same batch', () => {
     const node = new ScriptedNode();
     const command = { type: 'change', key: 'k', name: 'add', argument: 1, once: once(1) } as const;
     node.input(
@@ -154,7 +154,7 @@ describe('a change that a client asks for again', () => {
     expect(node.promised().value).toBe(1);
   });
 
-  it('stays rejected, though it could be made by now', () => {
+  it('stays rejected, even if it would now succeed', () => {
     const node = new ScriptedNode();
     const ask = (): number => node.change('k', 'swap', [5, 6], once(1));
     ask();
@@ -167,7 +167,7 @@ describe('a change that a client asks for again', () => {
     expect(node.told()).toEqual([{ type: 'failed', id, reason: 'rejected', cause }]);
   });
 
-  it('is unknown once the client has made a later one', () => {
+  it('has an unknown outcome once the client has made a later change', () => {
     const node = new ScriptedNode();
     node.change('k', 'add', 1, once(2));
     node.accepted(node.promised());
@@ -183,13 +183,13 @@ describe('a change that a client asks for again', () => {
     return node.told()[0];
   }
 
-  it.each(['c2', null])('gets its own result after a change by the client %s', (other) => {
+  it.each(['c2', null])('returns its original result after a change by client %s', (other) => {
     const node = new ScriptedNode();
     for (const client of ['c1', other]) change(node, 'add', 1, client);
     expect(change(node, 'add', 1, 'c1')).toMatchObject({ type: 'done', value: 1 });
   });
 
-  it('gets its own result after 999 other clients', () => {
+  it('returns its original result after changes by 999 other clients', () => {
     const node = new ScriptedNode();
     change(node, 'add', 1, 'first');
     const command = { type: 'change', key: 'k', name: 'add', argument: 1 } as const;
@@ -200,14 +200,14 @@ describe('a change that a client asks for again', () => {
     expect(change(node, 'add', 1, 'first')).toMatchObject({ type: 'done', value: 1 });
   });
 
-  it('is unknown when 64 KiB of later results have replaced its own', () => {
+  it('has an unknown outcome once 64 KiB of later results have evicted its result', () => {
     const node = new ScriptedNode();
     for (const client of 'xyz') change(node, 'set', client.repeat(40_000), client);
     expect(change(node, 'set', '', 'y')).toMatchObject({ value: 'y'.repeat(40_000) });
     expect(change(node, 'set', '', 'x')).toMatchObject({ type: 'unknown', reason: 'superseded' });
   });
 
-  it('is remembered of only 100 clients when the value fills the message', () => {
+  it('is tracked for only 100 clients when the value fills the message', () => {
     const node = new ScriptedNode({ maxMessageBytes: 8000 });
     for (let n = 0; n < 110; n++) change(node, 'add', 1, `c${n}`);
     change(node, 'set', 'x'.repeat(8000), null);
@@ -215,7 +215,7 @@ describe('a change that a client asks for again', () => {
     expect(node.register('k')!.replies).toEqual([]);
   });
 
-  it('is remembered of so many clients, of those that came last', () => {
+  it('is tracked only for the `maxClients` most recent clients', () => {
     const node = new ScriptedNode({ maxClients: 2 });
     for (const client of ['c1', 'c2', 'c1', 'c3']) {
       node.change('k', 'add', 1, once(node.records.length, client));

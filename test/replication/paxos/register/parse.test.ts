@@ -13,7 +13,7 @@ const page = (fields: object) => ({
   registers: [{ key: 'k', accepted: ballot(1, 'b'), value: 1, applied: {}, ...fields }],
 });
 
-it('a later page of registers is read whole, at its limits', () => {
+it('parses a later page of registers with the longest key and the most `applied` entries', () => {
   const message = page({ key: 'k'.repeat(256), applied: appliedBy(2048) });
   expect(parseRegisterMessage(message)).toEqual(message);
 });

@@ -4,8 +4,8 @@ import { ballot, changes, ScriptedNode } from './script.js';
 
 const must = 'set must return the next value as plain data, or null to delete the register';
 
-describe('a change', () => {
-  it('asks all for a promise, once it is durable that the ballot may be in use', () => {
+describe('a register change', () => {
+  it('broadcasts `prepare` once the ballot reservation is durable', () => {
     const node = new ScriptedNode();
     node.change('k', 'add', 1);
     const message = { type: 'prepare', items: [{ key: 'k', ballot: ballot(1, 'a') }] };
@@ -16,7 +16,7 @@ describe('a change', () => {
     expect(node.records[1]).toMatchObject({ type: 'reserved', ballot: { proposer: 'a' } });
   });
 
-  it('counts the promise of its own node no earlier than it is durable', () => {
+  it('counts the local promise only once it is durable', () => {
     const node = new ScriptedNode();
     node.change('k', 'add', 1);
     node.receive('b', 'report', { key: 'k', ballot: ballot(1, 'a'), accepted: null, value: null, applied: {} });
@@ -25,7 +25,7 @@ describe('a change', () => {
     expect(node.items('accept')).toHaveLength(1);
   });
 
-  it('counts no other promise of its own node because one is durable', () => {
+  it("does not count a local promise when only another key's promise is durable", () => {
     const node = new ScriptedNode();
     for (const key of ['k', 'l']) node.change(key, 'add', 1);
     const asked = node.items('prepare');
@@ -34,7 +34,7 @@ describe('a change', () => {
     expect(node.items('accept').map(({ key }) => key)).toEqual(['k']);
   });
 
-  it('is made to what was accepted under the highest ballot that is reported', () => {
+  it('is applied to the value with the highest reported ballot', () => {
     const node = new ScriptedNode();
     node.change('k', 'add', 1);
     node.stored();
@@ -50,7 +50,7 @@ describe('a change', () => {
     expect(five.items('accept')).toMatchObject([{ value: 21 }]);
   });
 
-  it('never uses a ballot again, whatever the node has forgotten', () => {
+  it('never reuses a ballot after a restart', () => {
     const before = new ScriptedNode();
     before.changed('k', 'add', 1);
     const used = before.machine.state().highest!.round;
@@ -59,7 +59,7 @@ describe('a change', () => {
     expect(after.items('prepare')[0]!.ballot.round).toBeGreaterThan(used);
   });
 
-  it('reserves more ballots when it needs one above those, and waits until that is durable', () => {
+  it('reserves more ballots when the reserved range runs out, and waits for that write', () => {
     const node = new ScriptedNode();
     node.changed('k', 'add', 1);
     const { round } = node.machine.state().reserved!;
@@ -71,7 +71,7 @@ describe('a change', () => {
     expect(node.sent()[0]).toMatchObject({ message: { type: 'prepare' }, after });
   });
 
-  it('begins above the ballot that its own node has promised along with an acceptance', () => {
+  it('uses a ballot above the promise that was piggybacked on an `accept`', () => {
     const node = new ScriptedNode();
     const about = { key: 'k', value: 7, applied: {} };
     node.receive('b', 'accept', { ...about, ballot: ballot(4, 'b'), next: ballot(5, 'b') });
@@ -79,7 +79,7 @@ describe('a change', () => {
     expect(node.items('prepare')).toEqual([{ key: 'k', ballot: ballot(6, 'a') }]);
   });
 
-  it('does not count what was answered to an earlier ballot', () => {
+  it('ignores replies to an earlier ballot', () => {
     const node = new ScriptedNode();
     node.change('k', 'add', 1);
     node.stored();
@@ -92,7 +92,7 @@ describe('a change', () => {
     expect(node.items('accept')).toEqual([]);
   });
 
-  it('is done when a quorum has accepted it, its own node included once that is durable', () => {
+  it('completes on a quorum of acceptances, counting the local acceptance only once durable', () => {
     const node = new ScriptedNode();
     const id = node.change('k', 'add', 1);
     const proposal = node.promised();
@@ -102,7 +102,7 @@ describe('a change', () => {
     expect(node.told()).toEqual([{ type: 'done', id, value: 1 }]);
   });
 
-  it('is not done by acceptances of two ballots together', () => {
+  it('does not combine acceptances from two ballots into a quorum', () => {
     const node = new ScriptedNode({ members: ['a', 'b', 'c', 'd', 'e'] });
     const id = node.change('k', 'add', 1);
     const about = { key: 'k', accepted: null, value: null, applied: {} };
@@ -125,7 +125,7 @@ describe('a change', () => {
     expect(node.told()).toEqual([{ type: 'done', id, value: 1 }]);
   });
 
-  it('that fails leaves the value, which is accepted once more: nobody has changed it meanwhile', () => {
+  it('is reported as rejected only after a quorum accepts the unchanged value again', () => {
     const node = new ScriptedNode();
     node.changed('k', 'set', 5);
     node.told();
@@ -151,7 +151,7 @@ describe('a change', () => {
     expect(node.told()).toEqual([{ type: 'failed', id, reason, cause }]);
   });
 
-  it('may be as large as the limit says', () => {
+  it('may set a value of exactly `maxValueBytes`', () => {
     const node = new ScriptedNode({ maxValueBytes: 104 });
     node.change('k', 'set', 'x'.repeat(99));
     expect(node.promised().value).toHaveLength(99);
@@ -159,7 +159,7 @@ describe('a change', () => {
 });
 
 describe('the next change by the same node', () => {
-  it('takes one round trip: the promise came with the acceptance', () => {
+  it('takes one round trip, because the promise was piggybacked on the previous `accept`', () => {
     const node = new ScriptedNode();
     node.changed('k', 'add', 1);
     node.sent();
@@ -170,7 +170,7 @@ describe('the next change by the same node', () => {
     expect(node.told()).toContainEqual({ type: 'done', id, value: 2 });
   });
 
-  it('is made to what the one before it left, though it was asked for earlier', () => {
+  it("applies to the previous change's result, even if submitted while that was in flight", () => {
     const node = new ScriptedNode();
     node.change('k', 'add', 1);
     const first = node.promised();
@@ -181,13 +181,13 @@ describe('the next change by the same node', () => {
     expect(node.told()).toEqual([{ type: 'done', id, value: 2 }]);
   });
 
-  it('has the room that the one before it took', () => {
+  it('reuses the `maxPendingChanges` slot of the completed change', () => {
     const node = new ScriptedNode({ maxPendingChanges: 1 });
     for (let i = 0; i < 3; i++) node.changed('k', 'add', 1);
     expect(node.told().map(({ type }) => type)).toEqual(['done', 'done', 'done']);
   });
 
-  it('asks for promises again when this node has promised another one since', () => {
+  it('repeats phase 1 if the node has since promised another proposer', () => {
     const node = new ScriptedNode();
     node.changed('k', 'add', 1);
     node.receive('c', 'prepare', { key: 'k', ballot: ballot(9, 'c') });
@@ -196,7 +196,7 @@ describe('the next change by the same node', () => {
     expect(node.items('prepare')).toEqual([{ key: 'k', ballot: ballot(10, 'a') }]);
   });
 
-  it('asks for promises again where fewer accepted than must promise', () => {
+  it('repeats phase 1 if the previous acceptors do not form a phase 1 quorum', () => {
     const members = ['a', 'b', 'c'];
     const quorums = flexible({ phase1: choose(3, ...members), phase2: choose(1, ...members) });
     const node = new ScriptedNode({ quorums });
@@ -213,14 +213,14 @@ describe('the next change by the same node', () => {
   });
 });
 
-describe('changes of one turn', () => {
-  /** How many items the messages have. */
+describe('batching of changes', () => {
+  /** The number of items in each sent message. */
   const sizes = (node: ScriptedNode): number[] =>
     node.sent().map(({ message }) => ('items' in message ? message.items.length : 0));
   const change = (id: number, key: string) =>
     ({ type: 'command', command: { type: 'change', id, key, name: 'add', argument: 1, once: null } }) as const;
 
-  it('of one register are made together', () => {
+  it('combines changes to one register into one proposal', () => {
     const node = new ScriptedNode();
     node.input(change(1, 'k'), change(2, 'k'), change(3, 'k'));
     const proposal = node.promised();
@@ -229,13 +229,13 @@ describe('changes of one turn', () => {
     expect(node.told()).toEqual([1, 2, 3].map((id) => ({ type: 'done', id, value: id })));
   });
 
-  it('of many registers travel in one message', () => {
+  it('sends changes to many registers in one message', () => {
     const node = new ScriptedNode();
     node.input(...Array.from({ length: 100 }, (_, i) => change(i + 1, `k${i}`)));
     expect(sizes(node)).toEqual([100, 100]);
   });
 
-  it('travel in several messages where one would be too large', () => {
+  it('splits a batch that exceeds `maxMessageBytes` into several messages', () => {
     const node = new ScriptedNode({ maxMessageBytes: 1024 });
     node.input(change(1, 'k'), change(2, 'l'), change(3, 'm'));
     expect(sizes(node)).toEqual([2, 2, 1, 1]);
@@ -249,7 +249,7 @@ describe('a refused proposer', () => {
     return node.machine.state().timers['retry k']! - node.now;
   };
 
-  it('waits for a time that is drawn, and up to twice as long after each refusal', () => {
+  it('backs off for a random delay whose maximum doubles after each refusal', () => {
     const longest = [0, 0, 0, 0];
     for (let seed = 0; seed < 200; seed++) {
       const node = new ScriptedNode({ seed, backOffMs: 8 });
@@ -257,7 +257,7 @@ describe('a refused proposer', () => {
       node.stored();
       longest.forEach((most, i) => {
         longest[i] = Math.max(most, refuse(node));
-        node.wake(longest[i] + 8 * 2 ** i); // beyond any drawn time
+        node.wake(longest[i] + 8 * 2 ** i); // longer than any backoff
         node.stored();
       });
     }
@@ -267,7 +267,7 @@ describe('a refused proposer', () => {
     });
   });
 
-  it('does not begin anew when a quorum promises all the same', () => {
+  it('cancels the retry if a quorum promises anyway', () => {
     const node = new ScriptedNode();
     node.change('k', 'add', 1);
     node.stored();
@@ -276,7 +276,7 @@ describe('a refused proposer', () => {
     expect(node.machine.state().timers).not.toHaveProperty('retry k');
   });
 
-  it('does not begin anew when a quorum accepts all the same', () => {
+  it('cancels the retry if a quorum accepts anyway', () => {
     const node = new ScriptedNode();
     node.change('k', 'add', 1);
     const proposal = node.promised();
@@ -285,7 +285,7 @@ describe('a refused proposer', () => {
     expect(node.machine.state().timers).not.toHaveProperty('retry k');
   });
 
-  it('waits no longer for the next change because of refusals of this one', () => {
+  it('resets its backoff for the next change', () => {
     const node = new ScriptedNode();
     node.change('k', 'add', 1);
     const proposal = node.promised();
@@ -295,7 +295,7 @@ describe('a refused proposer', () => {
     expect(node.machine.state().rounds.k).toMatchObject({ refusals: 0 });
   });
 
-  it('goes on with all registers that were refused together in a few steps', () => {
+  it('retries many registers that were refused together in only a few wake-ups', () => {
     const node = new ScriptedNode({ backOffMs: 8 });
     const keys = Array.from({ length: 100 }, (_, i) => `k${i}`);
     for (const key of keys) node.change(key, 'add', 1);
@@ -310,8 +310,8 @@ describe('a refused proposer', () => {
   });
 });
 
-describe('an unanswered question', () => {
-  it('is repeated to those who have not answered', () => {
+describe('an unanswered request', () => {
+  it('is resent only to members that have not replied', () => {
     const node = new ScriptedNode({ members: ['a', 'b', 'c', 'd', 'e'], repeatMs: 50 });
     node.change('k', 'add', 1);
     node.stored();
@@ -323,8 +323,8 @@ describe('an unanswered question', () => {
   });
 });
 
-describe('the timer of repetitions', () => {
-  it('gives a question that was just asked its time, though the one before it was old', () => {
+describe('the resend timer', () => {
+  it('does not resend a new request early because the previous request was old', () => {
     const node = new ScriptedNode({ repeatMs: 50 });
     node.change('k', 'add', 1);
     node.wake(50);
@@ -333,7 +333,7 @@ describe('the timer of repetitions', () => {
     expect(node.items('accept')).toEqual([]);
   });
 
-  it('rests while nothing is asked', () => {
+  it('stops while no request is pending', () => {
     const node = new ScriptedNode({ repeatMs: 50 });
     node.changed('k', 'add', 1);
     node.wake(50);
@@ -341,11 +341,11 @@ describe('the timer of repetitions', () => {
   });
 });
 
-describe('options', () => {
+describe('register options', () => {
   const members = ['a', 'b', 'c'];
   const phase = (size: number) => choose(size, ...members);
 
-  it('refuse quorums that do not meet', () => {
+  it('rejects disjoint quorums', () => {
     expect(() => flexible({ phase1: phase(1), phase2: phase(2) })).toThrow(DisjointQuorumsError);
     const forged = { phase1: phase(1), phase2: phase(2) } as never;
     expect(() => new ScriptedNode({ quorums: forged })).toThrow(DisjointQuorumsError);
@@ -367,7 +367,7 @@ describe('options', () => {
     { options: { maxRegisters: 0 }, message: /^maxRegisters is 0; it must be a whole number at least 1/ },
     { options: { maxClients: 1001 }, message: /^maxClients is 1001; it must be a whole number from 1 to 1000/ },
     { options: { seed: -1 }, message: /^seed is -1/ },
-  ])('are checked: $options', ({ options, message }) => {
+  ])('validates $options', ({ options, message }) => {
     const make = (): ScriptedNode => new ScriptedNode(options);
     if (message === null) expect(make).not.toThrow();
     else expect(make).toThrow(message);

@@ -5,7 +5,7 @@ import { ballot, ScriptedNode } from './script.js';
 const NOTHING = { accepted: null, value: null, applied: {} };
 const SEVEN = { accepted: ballot(1, 'b'), value: 7, applied: { b: 1 } };
 
-/** A node that has accepted seven if it is told to, and what it asks for a read. */
+/** Starts a read on a node that has accepted either 7 or nothing, and returns the request that it sends. */
 function reading(has: 'seven' | 'nothing'): { node: ScriptedNode; id: number; about: RegisterItems['read'] } {
   const node = new ScriptedNode();
   if (has === 'seven') node.receive('b', 'accept', { key: 'k', ballot: ballot(1, 'b'), ...SEVEN, next: null });
@@ -16,7 +16,7 @@ function reading(has: 'seven' | 'nothing'): { node: ScriptedNode; id: number; ab
 }
 
 describe('a read', () => {
-  it('takes one round trip and writes nothing where a quorum has accepted the same', () => {
+  it('takes one round trip and writes nothing if a quorum has accepted the same value', () => {
     const { node, id, about } = reading('seven');
     const { length } = node.records;
     node.receive('b', 'report', { ...about, ...SEVEN });
@@ -24,13 +24,13 @@ describe('a read', () => {
     expect(node.records).toHaveLength(length);
   });
 
-  it('finds null where there is nothing', () => {
+  it('returns null for a missing register', () => {
     const { node, id, about } = reading('nothing');
     node.receive('b', 'report', { ...about, ...NOTHING });
     expect(node.told()).toEqual([{ type: 'done', id, value: null }]);
   });
 
-  it('has a value accepted that may not be chosen yet, before it tells it: the next read must not miss it', () => {
+  it('writes back a possibly unchosen value before returning it, so later reads also see it', () => {
     const { node, id, about } = reading('nothing');
     node.receive('b', 'report', { ...about, ...SEVEN });
     const proposal = node.promised(SEVEN);
@@ -40,7 +40,7 @@ describe('a read', () => {
     expect(node.told()).toEqual([{ type: 'done', id, value: 7 }]);
   });
 
-  it('that nobody answers fails', () => {
+  it('times out if no peer replies', () => {
     const { node, id } = reading('nothing');
     node.wake(10_000);
     expect(node.told()).toEqual([{ type: 'failed', id, reason: 'timeout', cause: null }]);

@@ -7,23 +7,23 @@ import { ballot, ScriptedNode } from './script.js';
 type Recover = RegisterMessage & { type: 'recover' };
 type Registers = RegisterMessage & { type: 'registers' };
 
-/** A node without a journal, whatever became of that. */
+/** A node whose journal is empty, because it is new or was lost. */
 const blank = (): ScriptedNode => new ScriptedNode({ records: [] });
 
-/** What a node asks another before it takes part. */
+/** The last `recover` request that the node sent to a peer. */
 function question(node: ScriptedNode, to: NodeId): Recover {
   const asked = node.sent().filter((one): one is Outgoing<Recover> => one.to === to && one.message.type === 'recover');
   return asked.at(-1)!.message;
 }
 
-/** Answers it. */
+/** Delivers a reply to a `recover` request. */
 function answer(node: ScriptedNode, from: NodeId, { ballot, after }: Recover, fields: Partial<Registers> = {}): void {
   const nothing = { refusedBy: null, admitted: true, registers: [], next: null };
   node.input({ type: 'message', from, message: { type: 'registers', ballot, after, ...nothing, ...fields } });
 }
 
-describe('a node without its journal', () => {
-  it('neither promises nor accepts before all others have told it everything', () => {
+describe('a node that lost its journal', () => {
+  it('does not vote until it has recovered from all other members', () => {
     const node = blank();
     const asked = question(node, 'b');
     const prepare = { key: 'k', ballot: ballot(9_000_000, 'b') };
@@ -37,7 +37,7 @@ describe('a node without its journal', () => {
     expect(node.told()).toEqual([{ type: 'admitted' }]);
   });
 
-  it('takes over what they have accepted, of each register the newest', () => {
+  it('adopts the newest value that any peer has accepted for each register', () => {
     const node = blank();
     const asked = question(node, 'b');
     const register = { key: 'k', accepted: ballot(3, 'b'), value: 3, applied: { b: 3 } };
@@ -52,7 +52,7 @@ describe('a node without its journal', () => {
     expect(new ScriptedNode({ records: node.records }).register('k')).toEqual(node.register('k'));
   });
 
-  it('keeps changes that it is asked for meanwhile, and makes them then', () => {
+  it('queues changes during recovery and starts them afterwards', () => {
     const node = blank();
     const asked = question(node, 'b');
     node.change('k', 'add', 1);
@@ -61,13 +61,13 @@ describe('a node without its journal', () => {
     expect(node.items('prepare')).toHaveLength(1);
   });
 
-  it('leaves out ballots that it may have used, unseen by others', () => {
+  it('skips ballots that it may have used without any peer seeing them', () => {
     const node = blank();
     answer(node, 'b', question(node, 'b'), { refusedBy: ballot(5_000_000, 'c') });
     expect(question(node, 'b').ballot.round).toBeGreaterThan(6_000_000);
   });
 
-  it('asks for the rest where all does not fit into one answer', () => {
+  it('requests the next page when the registers do not fit in one reply', () => {
     const node = blank();
     const asked = question(node, 'b');
     answer(node, 'b', asked, { next: 'k' });
@@ -78,7 +78,7 @@ describe('a node without its journal', () => {
     expect(node.told()).toEqual([{ type: 'admitted' }]);
   });
 
-  it('takes no more over than its disk keeps up with, and asks for the rest again', () => {
+  it('drops a page while its disk is behind, and requests the page again', () => {
     const node = new ScriptedNode({ records: [], maxUnstoredBytes: 1000 });
     const asked = question(node, 'b');
     const register = (key: string) => ({ key, accepted: ballot(3, 'b'), value: 'x'.repeat(1000), applied: {} });
@@ -93,7 +93,7 @@ describe('a node without its journal', () => {
     expect(node.register('l')).toMatchObject({ value: 'x'.repeat(1000) });
   });
 
-  it('asks all again when one of them has lost its own: what both had is known to somebody else by then', () => {
+  it('restarts recovery with all peers if one of them has also lost its journal', () => {
     const node = blank();
     const first = question(node, 'b');
     answer(node, 'c', first);
@@ -106,7 +106,7 @@ describe('a node without its journal', () => {
     expect(node.told()).toEqual([{ type: 'admitted' }]);
   });
 
-  it('takes as many registers as the others may have together, and no more', () => {
+  it('recovers at most `maxRegisters` registers per cluster member', () => {
     const node = new ScriptedNode({ records: [], maxRegisters: 2 });
     const asked = question(node, 'b');
     const registers = Array.from({ length: 7 }, (_, i) => {
@@ -118,7 +118,7 @@ describe('a node without its journal', () => {
     expect(node.machine.state().registerCount).toBe(6);
   });
 
-  it('asks again where there is no answer', () => {
+  it('resends `recover` to peers that have not replied', () => {
     const node = blank();
     answer(node, 'b', question(node, 'b'));
     node.wake(200);
@@ -126,13 +126,13 @@ describe('a node without its journal', () => {
   });
 });
 
-describe('a member that is asked by one without its journal', () => {
+describe('a member that receives `recover`', () => {
   const recover = (node: ScriptedNode, round: number, after = ''): Registers => {
     node.input({ type: 'message', from: 'b', message: { type: 'recover', ballot: ballot(round, 'b'), after } });
     return node.sent().at(-1)!.message as Registers;
   };
 
-  it('closes all older ballots first, also of registers that are not there', () => {
+  it('first fences all older ballots, even for registers that do not exist', () => {
     const node = new ScriptedNode();
     node.changed('k', 'set', 7);
     node.sent();
@@ -142,35 +142,35 @@ describe('a member that is asked by one without its journal', () => {
     expect(node.items('refused', 'c')).toHaveLength(2);
   });
 
-  it('hears nobody who names the ballot of another one', () => {
+  it("ignores a request that uses another member's ballot", () => {
     const node = new ScriptedNode();
     const message = { type: 'recover', ballot: ballot(50, 'c'), after: '' } as const;
     node.input({ type: 'message', from: 'b', message });
     expect([node.sent(), node.machine.state().floor]).toEqual([[], null]);
   });
 
-  it('says that they are closed once that is durable', () => {
+  it('replies only once the fence is durable', () => {
     const node = new ScriptedNode();
     const message = { type: 'recover', ballot: ballot(50, 'b'), after: '' } as const;
     node.input({ type: 'message', from: 'b', message });
     expect(node.sent()).toMatchObject([{ message: { type: 'registers' }, after: 1 }]);
   });
 
-  it('opens none again that it had closed, though it has forgotten since which ballots it saw', () => {
+  it('does not lower a fence that it restored from its journal', () => {
     const node = new ScriptedNode({ records: [{ type: 'admitted' }, { type: 'fence', ballot: ballot(60, 'c') }] });
     recover(node, 50);
     node.receive('c', 'prepare', { key: 'k', ballot: ballot(55, 'c') });
     expect(node.items('refused', 'c')).toMatchObject([{ promised: ballot(60, 'c') }]);
   });
 
-  it('refuses a ballot that is not above all that it has seen', () => {
+  it('refuses a ballot unless it is higher than every ballot seen so far', () => {
     const node = new ScriptedNode();
     node.receive('c', 'prepare', { key: 'k', ballot: ballot(50, 'c') });
     expect(recover(node, 50)).toMatchObject({ refusedBy: ballot(50, 'c'), registers: [] });
     expect(recover(node, 51)).toMatchObject({ refusedBy: null });
   });
 
-  it('tells its registers in parts, in the order of their keys', () => {
+  it('sends its registers in pages, in key order', () => {
     const node = new ScriptedNode({ maxMessageBytes: 1200 });
     for (const key of ['m', 'k', 'l']) node.changed(key, 'set', 7);
     const first = recover(node, 50);
@@ -179,29 +179,29 @@ describe('a member that is asked by one without its journal', () => {
     expect([second.registers.map(({ key }) => key), second.next]).toEqual([['m'], null]);
   });
 
-  it('looks through all registers once, however many parts it tells them in', () => {
+  it('scans its registers once for paging, however many pages it sends', () => {
     const { node, count } = watched(100);
     const { listed } = count;
     let parts = 0;
     for (let next: string | null = ''; next !== null; parts++) next = recover(node, 50, next).next;
-    expect([parts, count.listed - listed]).toEqual([50, 2]); // and once to close older ballots
+    expect([parts, count.listed - listed]).toEqual([50, 2]); // the second scan fences older ballots
   });
 
-  it('tells what comes and goes while it tells them in parts', () => {
+  it('reflects registers created or deleted between pages', () => {
     const { node } = watched(6);
     expect(recover(node, 50).next).toBe('k01');
     for (const key of ['k00', 'k015', 'k02']) node.changed(key, 'set', 7);
     node.delete('k03');
     const proposal = node.promised();
-    for (const from of ['b', 'c']) node.accepted(proposal, from); // so that it is forgotten
+    for (const from of ['b', 'c']) node.accepted(proposal, from); // so that the register is garbage-collected
     const second = recover(node, 50, 'k01');
     expect(second.registers.map(({ key }) => key)).toEqual(['k015', 'k02']);
     expect(recover(node, 50, 'k02').registers.map(({ key }) => key)).toEqual(['k04', 'k05']);
   });
 });
 
-describe('the order of the keys', () => {
-  it('is kept up to date no longer when nobody has asked for the rest for long', () => {
+describe('the sorted key index for recovery', () => {
+  it('stops being updated when no page has been requested for a long time', () => {
     const { node } = watched(6);
     node.input({ type: 'message', from: 'b', message: { type: 'recover', ballot: ballot(50, 'b'), after: '' } });
     const added = vi.spyOn(KeyOrder.prototype, 'add');
@@ -212,7 +212,7 @@ describe('the order of the keys', () => {
   });
 });
 
-/** A node with registers that fit into an answer by twos, and how often all of them were listed. */
+/** A node whose registers fit two per page, with a counter of full scans of its registers. */
 function watched(size: number): { node: ScriptedNode; count: { listed: number } } {
   const records = Array.from({ length: size }, (_, i): RegisterRecord => {
     const key = `k${String(i).padStart(2, '0')}`;
@@ -230,7 +230,7 @@ function watched(size: number): { node: ScriptedNode; count: { listed: number } 
   return { node, count };
 }
 
-it('a page that comes twice does not reopen the recovery from its member', () => {
+it('a duplicate page does not restart recovery from its sender', () => {
   const node = blank();
   const asked = question(node, 'b');
   answer(node, 'b', asked, { next: 'k' });
@@ -243,7 +243,7 @@ it('a page that comes twice does not reopen the recovery from its member', () =>
 it.each([
   [100, 'k'],
   [1200, 'l'],
-])('the first page for a member that takes %i bytes ends with %s', (maxBytes, next) => {
+])('the first page for a member with a limit of %i bytes ends at key %s', (maxBytes, next) => {
   const node = new ScriptedNode();
   for (const key of 'klm')
     node.receive('c', 'accept', { key, ballot: ballot(1, 'c'), value: 1, applied: {}, next: null });

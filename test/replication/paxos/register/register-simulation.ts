@@ -25,41 +25,43 @@ import {
 import type { RunResult, SeededRun } from '../../../support/commands/simulations.js';
 import { textChanges, textModel, withHindsight, type TextInput, type TextOutput } from './text-model.js';
 
-/** Told apart from those of earlier incarnations, whose answers nobody gets. */
+/** Identifies an incarnation of a node, so that replies to calls on earlier incarnations are dropped. */
 type Incarnation = Record<never, never>;
-/** What stands for older records. */
+/** The records that replace the compacted part of a journal. */
 type Checkpoint = readonly RegisterRecord[];
 type Host = SimulatedHost<RegisterCommand, RegisterRecord, RegisterState, Incarnation, Checkpoint>;
 
-/** Something that a client wants, under way at one incarnation of a node. */
+/** A client call in flight on one incarnation of a node. */
 interface Call {
   readonly client: number;
   readonly input: TextInput;
   readonly recorded: number;
-  /** How often it was asked for. */
+  /** The number of attempts so far. */
   readonly asked: number;
   readonly sequence: number;
   readonly at: Incarnation;
 }
 
-/** What happened in a run; look at it, for a cluster that does nothing violates nothing. */
+/** The result of a run. Tests should check it for activity, because an idle cluster violates no invariant. */
 export interface RegisterRun extends RunResult {
   readonly history: History<TextInput, TextOutput>;
-  /** How often a node took part, after its first time, whose journal was blank. */
+  /** The number of times a node was readmitted after losing its journal. */
   readonly recoveries: number;
 }
 
 const FAULTY_MS = 3000;
 const CLIENTS = 5;
 const PATIENCE_MS = 700;
-/** Its changes are made once, however often clients ask; so it is not deleted, for then it is forgotten what was made. */
+/**
+ * Changes to this key are deduplicated across retries. Clients never delete it, which would drop the deduplication
+ * state.
+ */
 const ONCE_KEY = 'a';
 const MAX_ASKED = 3;
 
 /**
- * Runs a set of registers through faults of all kinds, lost journals included, and throws if anything is wrong: histories of
- * clients that are not linearizable, two values under one ballot, changes that are not done or deleted registers that are not
- * forgotten when all is well again.
+ * Runs registers under all kinds of faults, including lost journals. Throws on a non-linearizable history, on two
+ * values under one ballot, or if changes do not complete or tombstones remain after healing.
  */
 export function simulateRegisters(run: SeededRun): RegisterRun {
   return new RegisterCluster(run).run();
@@ -82,7 +84,7 @@ class RegisterCluster implements SimulatedProtocol<
   readonly #simulation;
   readonly #recorder;
   readonly #calls = new Map<number, Call>();
-  /** What was accepted under each ballot, by key and ballot. */
+  /** The accepted value for each key and ballot. */
   readonly #proposed = new Map<string, unknown>();
   #lastCall = 0;
   #admissions = 0;
@@ -142,7 +144,7 @@ class RegisterCluster implements SimulatedProtocol<
     return { machine: new RegisterMachine(options, state), application: {} };
   }
 
-  /** Under one ballot there is one value. */
+  /** Checks that each ballot has only one value. */
   written(_host: Host, writes: readonly RegisterRecord[]): void {
     for (const record of writes) {
       if (record.type !== 'accepted') continue;
@@ -154,7 +156,7 @@ class RegisterCluster implements SimulatedProtocol<
   }
 
   check(): void {
-    // What is written is checked, and what clients see.
+    // Nothing to check per step: the writes and the client history are checked instead.
   }
 
   deliver(host: Host, output: RegisterOutput): void {
@@ -175,7 +177,7 @@ class RegisterCluster implements SimulatedProtocol<
     this.#think(call.client);
   }
 
-  /** The client asks again where that does no harm, or goes on with something else. */
+  /** Retries the call if it is deduplicated. Otherwise records the outcome and schedules the client's next call. */
   #fail(call: Call, isUnknown: boolean): void {
     const hosts = this.#running();
     const { client, input, recorded, asked } = call;
@@ -187,7 +189,7 @@ class RegisterCluster implements SimulatedProtocol<
     this.#think(client);
   }
 
-  /** A client makes a call, waits for its answer or until its patience is over, and makes the next one. */
+  /** Schedules the client's next call after a random delay. Each client has one call in flight at a time. */
   #think(client: number): void {
     const { now } = this.#simulation;
     if (now > this.#faultyMs) return;
@@ -242,7 +244,7 @@ class RegisterCluster implements SimulatedProtocol<
     });
   }
 
-  /** Each node in its turn changes all registers, now that all is well. */
+  /** Checks that every node can change every register after healing. */
   #requireProgress(): void {
     if (this.#calls.size > 0) throw new InvariantViolation(`${this.#calls.size} calls have no end`);
     const first = this.#recorder.history().length;
@@ -255,7 +257,7 @@ class RegisterCluster implements SimulatedProtocol<
     if (count > 0) throw new InvariantViolation(`${count} changes were not done though all is well`);
   }
 
-  /** Registers that are deleted are soon forgotten by all. */
+  /** Checks that every node soon garbage-collects deleted registers. */
   #requireNoTombstones(): void {
     const [first] = this.#simulation.nodes.values();
     for (const key of this.#keys) this.#call(CLIENTS, first!, { op: 'delete', key });

@@ -14,35 +14,38 @@ import {
   type RegisterRecord,
 } from '../../../../src/entries/paxos/core.js';
 
-/** What the tests change registers by. */
+/** The change functions used by the tests. */
 export const changes = {
   add: (sum: number | null, by: number): number => (sum ?? 0) + by,
   set: (_: unknown, value: unknown): unknown => value,
-  /** From one value to another; rejected where there is a third. */
+  /** Compare-and-swap: throws unless the current value is `from`. */
   swap(value: unknown, [from, to]: readonly [unknown, unknown]): unknown {
     if (value !== from) throw new Error(`it is ${String(value)}`);
     return to;
   },
 };
 
-/** A ballot, short. */
+/** Shorthand for a ballot. */
 export function ballot(round: number, proposer: NodeId): Ballot {
   return { round, proposer };
 }
 
-/** How a scripted node begins. */
+/** Options for a scripted node. */
 export interface ScriptOptions extends Partial<RegisterOptions> {
-  /** What its disk holds. @defaultValue that it takes part */
+  /**
+   * The initial journal records.
+   * @defaultValue a single `admitted` record
+   */
   readonly records?: readonly RegisterRecord[];
 }
 
 /** The kinds of items. */
 type ItemType = keyof RegisterItems;
 
-/** Node `a` of `a`, `b` and `c`, told what happens step by step. Its disk is as slow as the test lets it be. */
+/** Node `a` of the cluster `a`, `b`, `c`, driven step by step. Writes become durable only when the test says so. */
 export class ScriptedNode {
   readonly machine: RegisterMachine;
-  /** Everything that it has written, in this run and before. */
+  /** All records written, including those from before a restart. */
   readonly records: RegisterRecord[];
   now = 0;
   #outputs: Decision<RegisterOutput>[] = [];
@@ -59,7 +62,7 @@ export class ScriptedNode {
     this.input({ type: 'wake' });
   }
 
-  /** Takes inputs in, all in one turn. */
+  /** Processes the inputs in a single turn. */
   input(...inputs: Input<RegisterMessage, RegisterCommand>[]): void {
     for (const input of inputs) this.machine.step(input, this.now);
     for (let effects = this.machine.take(); effects !== NOTHING; effects = this.machine.take()) {
@@ -74,7 +77,7 @@ export class ScriptedNode {
     this.input({ type: 'command', command });
   }
 
-  /** Asks for a change, and returns its id. */
+  /** Submits a change and returns its id. */
   change(key: string, name: string, argument: unknown, once: Once | null = null): number {
     this.command({ type: 'change', id: ++this.#lastId, key, name, argument, once });
     return this.#lastId;
@@ -90,30 +93,30 @@ export class ScriptedNode {
     return this.#lastId;
   }
 
-  /** One item comes from another node. */
+  /** Delivers a single item from another node. */
   receive<Type extends ItemType>(from: NodeId, type: Type, item: RegisterItems[Type]): void {
     this.input({ type: 'message', from, message: { type, items: [item] } as RegisterMessage });
   }
 
-  /** All that was written is durable. */
+  /** Marks all writes as durable. */
   stored(): void {
     this.input({ type: 'stored', upTo: this.#written });
   }
 
-  /** Time passes until the machine wants to be woken, or by so much. */
+  /** Advances the time by `ms`, or to the machine's next wake-up. */
   wake(ms = this.machine.wakeAt - this.now): void {
     this.now += ms;
     this.input({ type: 'wake' });
   }
 
-  /** All messages since they were last asked for. */
+  /** Returns and clears the sent messages. */
   sent(): Outgoing<RegisterMessage>[] {
     const messages = this.#messages;
     this.#messages = [];
     return messages;
   }
 
-  /** The items of one kind that were sent to `b` since that kind was last asked for. */
+  /** Returns the items of one type that were sent to `to`, and clears all messages of that type. */
   items<Type extends ItemType>(type: Type, to: NodeId = 'b'): RegisterItems[Type][] {
     const found: RegisterItems[ItemType][] = [];
     for (const { to: receiver, message } of this.#messages) {
@@ -123,19 +126,19 @@ export class ScriptedNode {
     return found as RegisterItems[Type][];
   }
 
-  /** What it told its host since it was last asked. */
+  /** Returns and clears the outputs. */
   told(): RegisterOutput[] {
     const outputs = this.#outputs;
     this.#outputs = [];
     return outputs.map(({ output }) => output);
   }
 
-  /** What its acceptor has of a register. */
+  /** The local acceptor's state for a register. */
   register(key: string): Register | undefined {
     return this.machine.state().registers[key];
   }
 
-  /** Has its own promise durable, and gets that of `b`, which has accepted nothing or this; returns the proposal. */
+  /** Completes phase 1 with the local promise and a promise from `b` that reports `accepted`. Returns the proposal. */
   promised(accepted: Partial<RegisterItems['report']> = {}): RegisterItems['accept'] {
     this.stored();
     const [{ key, ballot: asked }] = this.items('prepare') as [RegisterItems['prepare']];
@@ -143,13 +146,13 @@ export class ScriptedNode {
     return this.items('accept')[0]!;
   }
 
-  /** Accepts durably what was proposed, and so does `b`. */
+  /** Makes the local acceptance durable and delivers the acceptance from `from`. */
   accepted({ key, ballot: proposed }: RegisterItems['accept'], from: NodeId = 'b'): void {
     this.stored();
     this.receive(from, 'accepted', { key, ballot: proposed, undecided: false });
   }
 
-  /** Makes a change from beginning to end, with the help of `b`. */
+  /** Runs a change to completion, with `b` completing the quorum. */
   changed(key: string, name: string, argument: unknown): void {
     this.change(key, name, argument);
     const [proposal] = this.items('accept');

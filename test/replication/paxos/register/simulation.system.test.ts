@@ -3,11 +3,11 @@ import { seedsFor } from '../../../support/budget.js';
 import { hasDefaultSeeds } from '../../seeds.js';
 import { simulateRegisters, type RegisterRun } from './register-simulation.js';
 
-// The first seeds are those of `npm test`.
+// Skips the first two seeds, which `npm test` covers.
 const seeds = seedsFor(12, 60).slice(2);
 
-describe('a set of registers with faults of all kinds', () => {
-  it('is linearizable, lives on when all is well, and forgets what was deleted', () => {
+describe('register simulation with all kinds of faults', () => {
+  it('is linearizable, makes progress after healing and garbage-collects deleted registers', () => {
     const runs: RegisterRun[] = [];
     for (const seed of seeds) runs.push(simulateRegisters({ seed }));
     const operations = runs.flatMap(({ history }) => history);
@@ -18,7 +18,7 @@ describe('a set of registers with faults of all kinds', () => {
     expect(runs.reduce((sum, { recoveries }) => sum + recoveries, 0)).toBeGreaterThan(seeds.length / 4);
   });
 
-  it('does the same for the same seed', () => {
+  it('is deterministic for a given seed', () => {
     expect(simulateRegisters({ seed: 7 }).trace).toBe(simulateRegisters({ seed: 7 }).trace);
   });
 });

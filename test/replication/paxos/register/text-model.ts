@@ -1,23 +1,25 @@
 import type { History, SequentialModel } from '../../../../src/entries/testing.js';
 
-/** What clients ask of registers that hold texts. */
+/** A client operation on a string register. */
 export type TextInput =
   | { readonly op: 'read' | 'delete'; readonly key: string }
-  /** Adds a piece, of which there is only one, to the end. */
+  /** Appends a unique token (`piece`). */
   | ({ readonly op: 'append' } & Piece)
-  /** Replaces a text by a piece; is rejected where there is another text. */
+  /** Replaces the string `from` with the token. Rejected if the register holds another value. */
   | ({ readonly op: 'swap'; readonly from: string | null } & Piece);
 
 interface Piece {
   readonly key: string;
   readonly piece: string;
-  /** The text with the piece at its end, where others have seen it: see {@link withHindsight}. */
+  /**
+   * The register's value just after this operation, if another operation observed it. See {@link withInferredResults}.
+   */
   readonly behind?: string;
 }
 
-/** What they are answered: the text behind the operation, and whether it was rejected because of that. */
+/** An operation's result: the value afterwards, and whether the operation was rejected because of that value. */
 export interface TextOutput {
-  /** `undefined` where they were told only that it is done. */
+  /** `undefined` if the reply did not include the value. */
   readonly text: string | null | undefined;
   readonly rejected: boolean;
 }
@@ -35,7 +37,7 @@ interface Text {
   readonly text: string | null;
 }
 
-/** Registers with texts, one after the other: an answer tells the whole text, so lost and repeated changes show. */
+/** A sequential model of string registers. Each reply has the whole string, which exposes lost and repeated changes. */
 export const textModel: SequentialModel<Text, TextInput, TextOutput> = {
   init: () => ({ text: null }),
   step(state, input, output) {
@@ -58,9 +60,9 @@ function apply({ text }: Text, input: TextInput): Text & TextOutput {
 }
 
 /**
- * A history with what later answers tell of pieces of unknown outcome: every answer has the whole text, and a piece is there
- * once, so the text behind it is known. Pieces that nobody has seen explain nothing, and are left out. Without this there are
- * far too many orders to try.
+ * Infers the results of operations with unknown outcome from later replies. Every reply has the whole string and tokens
+ * are unique, so the value after a token's operation is known. Operations whose token was never observed are dropped.
+ * Without this, the checker has far too many orders to try.
  */
 export function withHindsight(history: History<TextInput, TextOutput>): History<TextInput, TextOutput> {
   const seen = new Map<string, string>();

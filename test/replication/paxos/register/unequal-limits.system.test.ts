@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { RegisterNode } from '../../../../src/entries/paxos.js';
 import { newCluster, type changes } from './node-cluster.js';
 
-/** Nodes of which `b` and `c` take messages of 50,000 bytes, and `a` any. */
+/** Starts a cluster in which only `b` and `c` limit messages to 50,000 bytes. */
 async function startUnequal(): Promise<{ cluster: ReturnType<typeof newCluster>; a: RegisterNode<typeof changes> }> {
   const cluster = newCluster();
   const options = { maxMessageBytes: 20_000, maxValueBytes: 20_000 };
@@ -11,14 +11,14 @@ async function startUnequal(): Promise<{ cluster: ReturnType<typeof newCluster>;
   return { cluster, a };
 }
 
-describe('registers on nodes that take smaller messages than the one that is asked', () => {
-  it('are changed, however many changes are asked for at once', async () => {
+describe('a register node whose peers have a lower message size limit', () => {
+  it('completes 600 concurrent changes', async () => {
     const { cluster, a } = await startUnequal();
     const asked = Array.from({ length: 600 }, (_, i) => a.change(`key-${i}`, 'set', 'x'.repeat(300)));
     expect(await cluster.settled(Promise.all(asked))).toHaveLength(600);
   });
 
-  it('refuse a value that is too large for them, and take the next one', async () => {
+  it('rejects a value too large for its peers, and accepts the next value', async () => {
     const { cluster, a } = await startUnequal();
     const error = await cluster.failure(a.change('key', 'set', 'x'.repeat(60_000)));
     const message = expect.stringMatching(/member [bc] accepts in a message: .*maxFrameBytes/) as string;
@@ -26,7 +26,7 @@ describe('registers on nodes that take smaller messages than the one that is ask
     expect(await cluster.settled(a.change('key', 'set', 1))).toBe(1);
   });
 
-  it('refuse a value that is too large for one that came later', async () => {
+  it('rejects a value too large for a peer that started later', async () => {
     const cluster = newCluster();
     const a = await cluster.start('a');
     await cluster.clock.run(10);
@@ -38,7 +38,7 @@ describe('registers on nodes that take smaller messages than the one that is ask
     expect(error).toMatchObject({ code: 'too-large', outcome: 'failed' });
   });
 
-  it('are told in parts that fit to one that lost its journal', async () => {
+  it('sends a recovering peer its registers in pages that fit the limit', async () => {
     const { cluster, a } = await startUnequal();
     const keys = Array.from({ length: 300 }, (_, i) => `key-${i}`);
     for (const key of keys) await cluster.settled(a.change(key, 'set', 'x'.repeat(300)));

@@ -4,7 +4,7 @@ import { copyOf, sizeOf } from '../../../../src/replication/paxos/register/value
 const nested = (depth: number): unknown => (depth === 0 ? true : [nested(depth - 1)]);
 
 it.each(['\x7f\x80', '\u07ff\u0800', '\ud7ff\ue000', '\u{10000}é\u{10ffff}'])(
-  'text %# counts for its bytes in UTF-8',
+  'measures string %# in UTF-8 bytes',
   (text) => {
     expect(sizeOf(text)).toBe(5 + Buffer.byteLength(text));
   },
@@ -22,7 +22,7 @@ it.each<[string, unknown, number]>([
   expect(sizeOf(value)).toBe(size);
 });
 
-it('a copy has bytes of its own, also of a nested Buffer', () => {
+it('copyOf() copies the bytes of a nested Buffer', () => {
   const bytes = Buffer.of(1, 2);
   const copy = copyOf({ rows: [bytes] });
   bytes.fill(9);

@@ -13,7 +13,7 @@ describe('a node with a new journal', () => {
     expect([node.sent(), node.records]).toEqual([[], [NEW]]);
   });
 
-  it('takes part once every other member knows it by this journal', () => {
+  it('is admitted once all other members confirm its journal identity', () => {
     const node = new ScriptedNode({ records: [NEW] });
     node.propose(1);
     node.receive('b', { type: 'inquiryReply', identity: 'new', known: 'new' });
@@ -23,7 +23,7 @@ describe('a node with a new journal', () => {
     expect(node.records).toContainEqual({ type: 'identity', identity: 'new', admitted: true });
   });
 
-  it('never does when one of them knows it by another one, and says so', () => {
+  it('emits `denied` and stays out if any member knows it by a different journal', () => {
     const node = new ScriptedNode({ records: [NEW] });
     node.propose(1);
     node.receive('b', { type: 'inquiryReply', identity: 'new', known: 'old' });
@@ -33,7 +33,7 @@ describe('a node with a new journal', () => {
     expect(node.sent()).toEqual([]);
   });
 
-  it('learns what is chosen all the same, and tells it', () => {
+  it('still learns and forwards the chosen value after being denied', () => {
     const node = new ScriptedNode({ records: [NEW] });
     node.receive('b', { type: 'inquiryReply', identity: 'new', known: 'old' });
     node.receive('b', { type: 'chosen', value: value(3) });
@@ -41,13 +41,13 @@ describe('a node with a new journal', () => {
     expect(node.sent()).toMatchObject([{ to: 'c', message: { type: 'chosen', value: value(3) } }]);
   });
 
-  it('takes no notice of what was said of an earlier one', () => {
+  it('ignores replies about an earlier journal identity', () => {
     const node = new ScriptedNode({ records: [NEW] });
     for (const from of ['b', 'c']) node.receive(from, { type: 'inquiryReply', identity: 'old', known: 'old' });
     expect(node.machine.state().admitted).toBe(false);
   });
 
-  it('stops what it has begun when it was vouched for wrongly', () => {
+  it('abandons its ballot if it turns out to have been admitted wrongly', () => {
     const node = new ScriptedNode({ records: [{ ...NEW, admitted: true }] });
     const mine = node.prepare(1);
     node.receive('b', { type: 'inquiryReply', identity: 'new', known: 'old' });
@@ -57,7 +57,7 @@ describe('a node with a new journal', () => {
     expect(node.records.at(-1)).toEqual(NEW);
   });
 
-  it('is alone in a decree of one, and takes part at once', () => {
+  it('is admitted immediately as the only member', () => {
     const node = new ScriptedNode({ records: [NEW], members: ['a'] });
     node.propose(1);
     for (let i = 0; i < 3; i++) node.stored();
@@ -65,8 +65,8 @@ describe('a node with a new journal', () => {
   });
 });
 
-describe('a node that is asked', () => {
-  it('keeps the first journal of each other one durably, and answers with it', () => {
+describe('a node that receives an `inquiry`', () => {
+  it('persists the first journal identity of each peer, and always replies with it', () => {
     const node = new ScriptedNode();
     node.receive('b', { type: 'inquiry', identity: 'first' });
     node.receive('b', { type: 'inquiry', identity: 'second' });
@@ -80,8 +80,8 @@ describe('a node that is asked', () => {
   });
 });
 
-describe('a node that does not know what is chosen', () => {
-  it('asks all others now and then, and whoever comes into reach', () => {
+describe('a node that has not learned the chosen value', () => {
+  it('sends an `inquiry` to all peers periodically, and to any member that reconnects', () => {
     const node = new ScriptedNode({ inquiryMs: 300 });
     node.wake();
     expect([node.now, node.sent('inquiry').map(({ to }) => to)]).toEqual([300, ['b', 'c']]);

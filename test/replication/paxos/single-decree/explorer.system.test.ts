@@ -9,7 +9,7 @@ it.each<[string, PaxosModelOptions]>([
   ['two ballots and a message that is lost', { ballots: 2, network: { lossy: 1 } }],
   ['two ballots and a message that comes twice', { ballots: 2, network: { duplicating: 1 } }],
   ['the fast round of Fast Paxos, and a ballot', { fast: true, ballots: 1 }],
-])('two proposers have one value chosen, in every order of events: %s', (_, options) => {
+])('two proposers choose a single value, in every order of events: %s', (_, options) => {
   const result = exploreMachines(paxosMachines(options), budget({ maxStates: 400 }, {}));
   expect(result.violation).toBeNull();
   if (!isThorough) return;

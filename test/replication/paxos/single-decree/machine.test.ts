@@ -3,7 +3,7 @@ import { choose, DisjointQuorumsError } from '../../../../src/entries/quorum.js'
 import { ballot, KNOWN, ScriptedNode, value } from './script.js';
 
 describe('a proposer', () => {
-  it('asks all others for a promise, and only once its own is durable', () => {
+  it('broadcasts `prepare` only once its own promise is durable', () => {
     const node = new ScriptedNode();
     node.propose(1);
     const message = { type: 'prepare', ballot: ballot(1, 'a') };
@@ -14,7 +14,7 @@ describe('a proposer', () => {
     expect(node.records.at(-1)).toEqual({ type: 'promised', ballot: ballot(1, 'a') });
   });
 
-  it('counts its own promise no earlier than it is durable', () => {
+  it('counts its own promise only once it is durable', () => {
     const node = new ScriptedNode();
     node.propose(1);
     node.receive('b', { type: 'promise', ballot: node.ballot, accepted: null });
@@ -23,7 +23,7 @@ describe('a proposer', () => {
     expect(node.sent('accept')).toHaveLength(2);
   });
 
-  it('never uses a ballot again, whatever it has forgotten', () => {
+  it('never reuses a ballot after a restart', () => {
     const before = new ScriptedNode();
     before.prepare(1);
     const after = new ScriptedNode({ records: before.records });
@@ -41,14 +41,14 @@ describe('a proposer', () => {
     ]);
   });
 
-  it('proposes what a promise reports, and not its own value', () => {
+  it('proposes the value reported in a promise instead of its own', () => {
     const node = new ScriptedNode();
     const mine = node.prepare(1);
     node.receive('b', { type: 'promise', ballot: mine, accepted: { ballot: ballot(1, 'A'), value: value(7) } });
     expect(node.sent('accept', 'b')).toMatchObject([{ message: { value: value(7) } }]);
   });
 
-  it('does not count a promise of an earlier ballot of its own', () => {
+  it('ignores promises for its earlier ballots', () => {
     const node = new ScriptedNode();
     const earlier = node.prepare(1);
     node.wake();
@@ -58,7 +58,7 @@ describe('a proposer', () => {
     expect(node.sent('accept')).toEqual([]);
   });
 
-  it('is not told twice: the first value counts', () => {
+  it('keeps the first value when asked to propose twice', () => {
     const node = new ScriptedNode();
     const mine = node.prepare(1);
     node.propose(2);
@@ -66,7 +66,7 @@ describe('a proposer', () => {
     expect(node.sent('accept', 'b')).toMatchObject([{ message: { value: value(1) } }]);
   });
 
-  it('begins no further ballot while its disk hangs', () => {
+  it('starts no new ballot while its disk is stalled', () => {
     const node = new ScriptedNode();
     node.propose(1);
     for (let i = 0; i < 100; i++) node.wake();
@@ -74,7 +74,7 @@ describe('a proposer', () => {
     expect(node.machine.state().toSelf).toHaveLength(1);
   });
 
-  it('gives up when there is no ballot left, and stays at rest', () => {
+  it('gives up without busy-looping when ballots are exhausted', () => {
     const node = new ScriptedNode();
     const last = { round: Number.MAX_SAFE_INTEGER, proposer: 'b' };
     node.receive('b', { type: 'prepare', ballot: last });
@@ -85,7 +85,7 @@ describe('a proposer', () => {
 });
 
 describe('a proposer that is refused', () => {
-  it('tries again above what the refusal tells, after a random part of its time', () => {
+  it("retries above the refusal's ballot after a random backoff", () => {
     const node = new ScriptedNode({ attemptMs: 100 });
     const mine = node.prepare(1);
     node.receive('b', { type: 'refused', ballot: mine, promised: ballot(8, 'b') });
@@ -94,7 +94,7 @@ describe('a proposer that is refused', () => {
     expect(node.ballot).toEqual(ballot(9, 'a'));
   });
 
-  it('tries again above the highest ballot that it was told, not the last', () => {
+  it('retries above the highest reported ballot, not the latest', () => {
     const node = new ScriptedNode();
     const mine = node.prepare(1);
     node.receive('b', { type: 'refused', ballot: mine, promised: ballot(8, 'b') });
@@ -103,7 +103,7 @@ describe('a proposer that is refused', () => {
     expect(node.ballot).toEqual(ballot(9, 'a'));
   });
 
-  it('still gets through with the others', () => {
+  it('still proceeds if the other members form a quorum', () => {
     const node = new ScriptedNode();
     const mine = node.prepare(1);
     node.receive('b', { type: 'refused', ballot: mine, promised: ballot(8, 'b') });
@@ -111,7 +111,7 @@ describe('a proposer that is refused', () => {
     expect(node.sent('accept')).toHaveLength(2);
   });
 
-  it('takes no notice of refusals of earlier ballots', () => {
+  it('ignores refusals of earlier ballots', () => {
     const node = new ScriptedNode();
     const earlier = node.prepare(1);
     node.wake();
@@ -120,7 +120,7 @@ describe('a proposer that is refused', () => {
     expect([node.machine.wakeAt, node.machine.state().attempt!.outbid]).toEqual([before, null]);
   });
 
-  it('waits longer from attempt to attempt, up to 64 times as long', () => {
+  it('doubles its timeout on each attempt, up to 64 times `attemptMs`', () => {
     const node = new ScriptedNode({ attemptMs: 10, inquiryMs: 3_600_000 });
     const gaps = Array.from({ length: 9 }, (_, i) => {
       if (i === 0) node.propose(1);
@@ -131,7 +131,7 @@ describe('a proposer that is refused', () => {
     expect(gaps).toEqual([10, 20, 40, 80, 160, 320, 640, 640, 640]);
   });
 
-  it('waits for another time than the node that outbids it', () => {
+  it('backs off for a different delay than a competing node', () => {
     const wakes = ['a', 'b'].map((id) => {
       const node = new ScriptedNode({ id, records: [{ type: 'identity', identity: id, admitted: true }] });
       node.receive('c', { type: 'refused', ballot: node.prepare(1), promised: ballot(5, 'c') });
@@ -142,7 +142,7 @@ describe('a proposer that is refused', () => {
 });
 
 describe('an acceptor', () => {
-  it('promises once that is durable, and tells what it has accepted in which ballot', () => {
+  it('sends a promise with its accepted value and ballot once the promise is durable', () => {
     const accepted = { ballot: ballot(1, 'b'), value: value(5) };
     const node = new ScriptedNode({ records: [KNOWN, { type: 'accepted', ...accepted }] });
     node.receive('c', { type: 'prepare', ballot: ballot(3, 'c') });
@@ -151,14 +151,14 @@ describe('an acceptor', () => {
     expect(node.records.at(-1)).toEqual({ type: 'promised', ballot: ballot(3, 'c') });
   });
 
-  it('says that it has accepted once that is durable', () => {
+  it('replies `accepted` once the value is durable', () => {
     const node = new ScriptedNode();
     node.receive('b', { type: 'accept', ballot: ballot(1, 'b'), value: value(5) });
     expect(node.sent()).toEqual([{ to: 'b', message: { type: 'accepted', ballot: ballot(1, 'b') }, after: 1 }]);
     expect(node.records.at(-1)).toEqual({ type: 'accepted', ballot: ballot(1, 'b'), value: value(5) });
   });
 
-  it('tells in a refusal which ballot it has promised', () => {
+  it('includes its promised ballot in a refusal', () => {
     const node = new ScriptedNode();
     node.receive('c', { type: 'prepare', ballot: ballot(4, 'c') });
     node.sent();
@@ -170,7 +170,7 @@ describe('an acceptor', () => {
     ]);
   });
 
-  it('answers repeated questions again, without writing again', () => {
+  it('answers duplicate requests without writing again', () => {
     const node = new ScriptedNode();
     for (let i = 0; i < 3; i++) {
       node.receive('b', { type: 'prepare', ballot: ballot(1, 'b') });
@@ -179,14 +179,14 @@ describe('an acceptor', () => {
     expect([node.sent().length, node.records.length]).toEqual([6, 3]);
   });
 
-  it('hears members only', () => {
+  it('ignores non-members', () => {
     const node = new ScriptedNode();
     node.receive('stranger', { type: 'prepare', ballot: ballot(9, 'stranger') });
     expect([node.sent(), node.records]).toEqual([[], [KNOWN]]);
   });
 });
 
-describe('a value', () => {
+describe('choosing a value', () => {
   /** A node that has its value accepted by itself and by `b`. */
   function decided(): ScriptedNode {
     const node = new ScriptedNode();
@@ -198,7 +198,7 @@ describe('a value', () => {
     return node;
   }
 
-  it('is chosen when a quorum has accepted it, and all are told', () => {
+  it('a value is chosen and broadcast once a quorum accepts it', () => {
     const node = decided();
     expect(node.outputs).toEqual([{ output: { type: 'chosen', value: value(1) }, after: 0 }]);
     expect(node.sent().map(({ to, message }) => [to, message])).toEqual([
@@ -207,7 +207,7 @@ describe('a value', () => {
     ]);
   });
 
-  it('is not chosen by acceptances in several ballots', () => {
+  it('acceptances from different ballots do not choose a value', () => {
     const node = new ScriptedNode({ members: ['a', 'b', 'c', 'd', 'e'] });
     const earlier = node.prepare(1);
     for (const from of ['b', 'c']) node.receive(from, { type: 'promise', ballot: earlier, accepted: null });
@@ -224,7 +224,7 @@ describe('a value', () => {
     expect(node.outputs).toHaveLength(1);
   });
 
-  it('is not chosen before the proposer itself has accepted it durably, if it takes that', () => {
+  it("the proposer's own acceptance counts only once it is durable", () => {
     const node = new ScriptedNode();
     const mine = node.prepare(1);
     node.receive('b', { type: 'promise', ballot: mine, accepted: null });
@@ -234,7 +234,7 @@ describe('a value', () => {
     expect(node.outputs).toHaveLength(1);
   });
 
-  it('is the answer to every question from then on, also after a restart', () => {
+  it('a node answers every later request with the chosen value, even after a restart', () => {
     const node = new ScriptedNode({ records: decided().records });
     node.receive('c', { type: 'prepare', ballot: ballot(7, 'c') });
     node.receive('c', { type: 'accept', ballot: ballot(7, 'c'), value: value(9) });
@@ -245,30 +245,30 @@ describe('a value', () => {
     expect(node.outputs).toEqual([{ output: answer, after: 0 }]);
   });
 
-  it('leaves nothing to do, once it is known', () => {
+  it('a node sets no timers once it knows the chosen value', () => {
     const node = decided();
     expect(node.machine.wakeAt).toBe(Infinity);
     const restarted = new ScriptedNode({ records: node.records });
     expect(restarted.machine.wakeAt).toBe(Infinity);
   });
 
-  it('that was accepted is proposed by whoever does not hear what came of it', () => {
+  it('an acceptor proposes its accepted value if it learns no outcome within `inquiryMs`', () => {
     const node = new ScriptedNode({ inquiryMs: 1000 });
     node.now = 600;
     node.receive('b', { type: 'accept', ballot: ballot(1, 'b'), value: value(5) });
     node.stored();
     node.sent();
     node.wake();
-    expect(node.now).toBe(1600); // its proposer has as long as that
+    expect(node.now).toBe(1600); // the original proposer gets a full `inquiryMs`
     expect(node.sent('prepare', 'c')).toMatchObject([{ message: { ballot: ballot(2, 'a') } }]);
     expect(node.machine.state().wanted).toEqual(value(5));
   });
 });
 
-describe('the quorums', () => {
+describe('quorums and options', () => {
   const members = ['a', 'b', 'c', 'd'];
 
-  it('may be smaller in phase 2, if they are larger in phase 1', () => {
+  it('allows a smaller phase 2 quorum with a larger phase 1 quorum', () => {
     const quorums = { phase1: choose(3, ...members), phase2: choose(2, ...members) };
     const node = new ScriptedNode({ members, quorums });
     const mine = node.prepare(1);
@@ -281,7 +281,7 @@ describe('the quorums', () => {
     expect(node.outputs).toHaveLength(1);
   });
 
-  it('are refused when they do not meet', () => {
+  it('rejects disjoint quorums', () => {
     const quorums = { phase1: choose(2, ...members), phase2: choose(2, ...members) };
     expect(() => new ScriptedNode({ members, quorums })).toThrow(DisjointQuorumsError);
   });
@@ -295,11 +295,11 @@ describe('the quorums', () => {
     [{ members: ['a', 'a'] }, 'members is "a,a"; it must be a list without duplicates'],
     [{ attemptMs: 0 }, 'attemptMs is 0'],
     [{ inquiryMs: Infinity }, 'inquiryMs is Infinity'],
-  ])('%j are refused', (options, message) => {
+  ])('rejects the options %j', (options, message) => {
     expect(() => new ScriptedNode(options)).toThrow(message);
   });
 
-  it('may have 64 members, and no more', () => {
+  it('allows at most 64 members', () => {
     const many = (count: number): string[] => ['a', ...Array.from({ length: count - 1 }, (_, i) => `n${i}`)];
     expect(() => new ScriptedNode({ members: many(64) })).not.toThrow();
     expect(() => new ScriptedNode({ members: many(65) })).toThrow('at most 64');
