@@ -31,12 +31,12 @@ function contextOf(added: Runs): CausalContext {
   return context;
 }
 
-/** The naive twin: a set of texts. */
+/** The reference model: every dot as a string in a set. */
 const dotsOf = (added: Runs): Set<string> =>
   new Set(added.flatMap(({ node, first, more }) => Array.from({ length: more + 1 }, (_, i) => `${node}${first + i}`)));
 
 function expectDots(context: CausalContext, dots: ReadonlySet<string>): void {
-  expect(isCausalContext(context)).toBe(true); // runs ascend, with gaps between them
+  expect(isCausalContext(context)).toBe(true); // checks that the ranges are ascending and not adjacent
   for (const node of nodes) {
     const counts = Array.from({ length: MAX + 5 }, (_, i) => i + 1);
     const there = counts.filter((count) => dots.has(`${node}${count}`));
@@ -46,14 +46,14 @@ function expectDots(context: CausalContext, dots: ReadonlySet<string>): void {
 }
 
 describe('a causal context', () => {
-  it('has the events that were added, in whatever order', () => {
+  it('contains exactly the added events, in whatever order they were added', () => {
     fc.assert(
       fc.property(runs, (added) => expectDots(contextOf(added), dotsOf(added))),
       { numRuns: budget(120, 500) },
     );
   });
 
-  it('has after a merge what both had, and leaves the other as it was', () => {
+  it('contains the union after a merge, and leaves the other context unchanged', () => {
     fc.assert(
       fc.property(runs, runs, (one, two) => {
         const [context, other] = [contextOf(one), contextOf(two)];
@@ -65,13 +65,13 @@ describe('a causal context', () => {
     );
   });
 
-  it('keeps no more than a count of each node when nothing is missing', () => {
+  it('stores only one count per node when there are no gaps', () => {
     const context = emptyContext();
     for (const count of [2, 4, 3, 6, 1, 5]) addDots(context, 'a', count);
     expect(context).toEqual({ vector: { a: 6 }, beyond: {} });
   });
 
-  it('tells the dots that another replica has not seen', () => {
+  it('identifies the dots that a replica has not seen', () => {
     const context = { vector: { a: 4, b: 1, c: 1, d: 14, e: 5, f: 2 }, beyond: {} };
     const dots = Object.entries({ a: 3, b: 2, d: 14, g: 22 });
     expect(dots.filter(([node, count]) => !hasDot(context, node, count))).toEqual([
@@ -80,14 +80,14 @@ describe('a causal context', () => {
     ]);
   });
 
-  it('shares nothing with its copy', () => {
+  it('shares no state with its copy', () => {
     const context = contextOf([{ node: 'a', first: 3, more: 1 }]);
     const copy = copyContext(context);
     addDots(context, 'a', 1, 9);
     expect(copy).toEqual({ vector: {}, beyond: { a: [3, 4] } });
   });
 
-  it('gives equal bytes for equal sets, and comes back from them', () => {
+  it('round-trips through bytes, and encodes equal sets identically', () => {
     fc.assert(
       fc.property(runs, (added) => {
         const bytes = encodeContext(contextOf(added));
@@ -102,11 +102,11 @@ describe('a causal context', () => {
     ['01010161' + '020101' + '00', 'a run next to the events before it'],
     ['01010161' + '0201', 'cut off'],
     ['01010161' + '0001' + 'ffffffffffffff0f' + '01', 'a number that is too large'],
-  ])('refuses %s: %s', (hex) => {
+  ])('fails to decode the malformed bytes %s: %s', (hex) => {
     expect(() => decodeContext(Uint8Array.from(Buffer.from(hex, 'hex')))).toThrow(MalformedError);
   });
 
-  it('tells a set from outside from other values', () => {
+  it('isCausalContext returns false for malformed values', () => {
     const beyond = [[1, 2], [4], [4, 3], [4, 5, 6, 7], [4, 5, 7.5, 8], [], 'ab', null];
     const others = beyond.map((wrong) => ({ vector: { a: 2 }, beyond: { a: wrong } }));
     expect([null, {}, { vector: {} }, { vector: [], beyond: {} }, ...others].filter(isCausalContext)).toEqual([]);
@@ -119,13 +119,13 @@ it.each([
   ['a', 1, 1.5],
   ['a', 5, 4],
   ['a', 2 ** 53 - 2, 2 ** 53],
-])('encodeContext refuses the events of %j from %d to %d, which could not be decoded', (node, first, last) => {
+])('encodeContext rejects undecodable events: node %j, counts %d to %d', (node, first, last) => {
   const context = emptyContext();
   addDots(context, node, first, last);
   expect(() => encodeContext(context)).toThrow(expect.objectContaining({ code: 'invalid-option' }));
 });
 
-it('encodeContext refuses runs that addDots does not make', () => {
+it('encodeContext rejects ranges that addDots could not have produced', () => {
   for (const a of [[], [1, 1], [3], [3, 4, 5, 6]])
     expect(() => encodeContext({ vector: {}, beyond: { a } })).toThrow('beyond.a');
 });
@@ -134,7 +134,7 @@ it('a count of 0 is not encoded', () => {
   expect(decodeContext(encodeContext({ vector: { a: 0, b: 2 }, beyond: {} })).vector).toEqual({ b: 2 });
 });
 
-it('runs are valid only under the id of a node', () => {
+it('isCausalContext accepts ranges only under a valid node id', () => {
   expect(['a', 'a b'].map((node) => isCausalContext({ vector: {}, beyond: { [node]: [2, 3] } }))).toEqual([
     true,
     false,

@@ -14,7 +14,7 @@ import { budget } from '../../support/budget.js';
 type Versions = DottedVersions<string>;
 
 describe('dotted versions', () => {
-  it('replace only what the writer had read', () => {
+  it('a write replaces only the values that the writer had read', () => {
     const first = writeDotted<string>({}, 'a', 'v1', {});
     const second = writeDotted(first, 'a', 'v2', {});
     const third = writeDotted(second, 'a', 'v3', { a: 1 });
@@ -22,13 +22,13 @@ describe('dotted versions', () => {
     expect(dottedVector(third)).toEqual({ a: 3 });
   });
 
-  it('have one value after a write that read all', () => {
+  it('a write that has read all siblings leaves a single value', () => {
     const both = mergeDotted(writeDotted({}, 'a', 'x', {}), writeDotted({}, 'b', 'y', {}));
     expect(dottedValues(both)).toEqual(['x', 'y']);
     expect(dottedValues(writeDotted(both, 'b', 'z', dottedVector(both)))).toEqual(['z']);
   });
 
-  it('are the same whichever server merges, and never show a replaced value again', () => {
+  it('merging is commutative and never resurrects a replaced value', () => {
     const step = fc.record({ server: fc.nat(2), reads: fc.boolean(), from: fc.option(fc.nat(2), { nil: undefined }) });
     fc.assert(
       fc.property(fc.array(step, { maxLength: 30 }), (steps) => {
@@ -53,11 +53,11 @@ describe('dotted versions', () => {
     );
   });
 
-  it('come only from a server with an id', () => {
+  it('writeDotted rejects an invalid server id', () => {
     expect(() => writeDotted({}, 'a b', 1, {})).toThrow(InvalidOptionError);
   });
 
-  it('are told from other values', () => {
+  it('isDottedVersions returns false for malformed values', () => {
     const wrong = [
       null,
       [],
@@ -70,7 +70,7 @@ describe('dotted versions', () => {
   });
 });
 
-/** The naive twin: all values that were ever there, and those that were replaced. */
+/** The reference model: tracks every value ever seen, and which values were replaced. */
 class Twin {
   readonly #seen = new Set<string>();
   readonly #replaced = new Set<string>();
@@ -95,7 +95,7 @@ it('writeDotted refuses a vector that would make the versions invalid', () => {
     expect(() => writeDotted({}, 'a', 'x', read as never)).toThrow('read is');
 });
 
-it('a merge with an older state brings no replaced value back', () => {
+it('merging with an older state does not resurrect a replaced value', () => {
   const older = { a: { count: 2, values: ['v2', 'v1'] } };
   const newer = { a: { count: 3, values: ['v3'] } };
   expect([mergeDotted(older, newer), mergeDotted(newer, older)]).toEqual([newer, newer]);

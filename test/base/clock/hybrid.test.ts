@@ -10,7 +10,7 @@ import {
 } from 'quorate/clock';
 import { InvalidOptionError, isQuorateError, MalformedError, systemClock, type Clock } from 'quorate/core';
 
-/** A wall clock that is set by hand, and a hybrid clock on it. */
+/** Creates a hybrid clock whose wall time the test sets through `wall`. */
 function setup(options: HybridClockOptions = {}): { wall: number; readonly hybrid: HybridClock } {
   const clock: Clock = { ...systemClock, wall: () => bench.wall };
   const bench = { wall: 0, hybrid: new HybridClock({ clock, ...options }) };
@@ -21,7 +21,7 @@ const text = ({ ms, counter }: HybridTimestamp): string => `${ms}.${counter}`;
 const timestamps = fc.record({ ms: fc.nat(2 ** 48 - 1), counter: fc.nat(0xffff) });
 
 describe('HybridClock', () => {
-  it('makes the timestamps that other implementations make', () => {
+  it('produces the same timestamps as other implementations', () => {
     const bench = setup();
     const steps: readonly (readonly [number, HybridTimestamp?])[] = [
       [5],
@@ -40,17 +40,17 @@ describe('HybridClock', () => {
     expect(made).toEqual(['5.0', '6.0', '10.6', '10.7', '10.8', '10.100', '11.0', '11.1']);
   });
 
-  it('carries a counter that is full into the milliseconds', () => {
+  it('carries a counter overflow into the milliseconds', () => {
     const { hybrid } = setup({ after: { ms: 7, counter: 0xfffe } });
     expect([hybrid.now(), hybrid.now(), hybrid.now()].map(text)).toEqual(['7.65535', '8.0', '8.1']);
   });
 
-  it('carries a full counter that it receives, so that the effect comes after its cause', () => {
+  it('carries into the milliseconds when a received counter is at its maximum', () => {
     const { hybrid } = setup();
     expect(text(hybrid.receive({ ms: 7, counter: 0xffff }))).toBe('8.0');
   });
 
-  it('goes on while the clock of the machine is set back, and says by how much it is ahead', () => {
+  it('keeps advancing when the wall clock is set back, and reports the gap in `aheadMs`', () => {
     const bench = setup();
     bench.wall = 10_000;
     bench.hybrid.now();
@@ -59,28 +59,28 @@ describe('HybridClock', () => {
     expect(bench.hybrid.aheadMs).toBe(6000);
   });
 
-  it('refuses a timestamp that is too far ahead of the machine, and stays as it was', () => {
+  it('rejects a timestamp more than `maxOffsetMs` ahead of the wall clock, and keeps its state', () => {
     const bench = setup({ maxOffsetMs: 500 });
     bench.wall = 1000;
     expect(text(bench.hybrid.receive({ ms: 1500, counter: 0 }))).toBe('1500.1');
     const refused = expect.toSatisfy((error) => isQuorateError(error, 'clock-offset'));
-    expect(() => bench.hybrid.receive({ ms: 1501, counter: 0 })).toThrow(refused); // though 1 ms ahead of its own time
+    expect(() => bench.hybrid.receive({ ms: 1501, counter: 0 })).toThrow(refused); // although only 1 ms ahead of the hybrid time
     expect(text(bench.hybrid.last)).toBe('1500.1');
   });
 
-  it('takes a timestamp of any age, as that of a laptop that slept', () => {
+  it('accepts an arbitrarily old timestamp', () => {
     const bench = setup();
     bench.wall = 1e12;
     expect(text(bench.hybrid.receive({ ms: 0, counter: 3 }))).toBe('1000000000000.0');
   });
 
-  it('starts after the last timestamp of the run before, whatever the clock of the machine says', () => {
+  it('resumes from the `after` timestamp even if the wall clock is behind it', () => {
     const bench = setup({ after: { ms: 5000, counter: 7 } });
     bench.wall = 10;
     expect(text(bench.hybrid.now())).toBe('5000.8');
   });
 
-  it('stores a bound before it makes a timestamp that reaches the last one, and none otherwise', () => {
+  it('calls `storeBound` only when a timestamp is about to reach the stored bound', () => {
     const bounds: HybridTimestamp[] = [];
     const bench = setup({ maxOffsetMs: 500, storeBound: (bound) => void bounds.push(bound) });
     const made: HybridTimestamp[] = [];
@@ -93,7 +93,7 @@ describe('HybridClock', () => {
     expect(compareHybridTimestamps(next.hybrid.now(), made.at(-1)!)).toBeGreaterThan(0);
   });
 
-  it('makes no timestamp while its bound cannot be stored', () => {
+  it('issues no timestamp while `storeBound` throws', () => {
     let isFull = true;
     const storeBound = (): void => {
       if (isFull) throw new Error('disk full');
@@ -104,7 +104,7 @@ describe('HybridClock', () => {
     expect(hybrid.now().counter).toBeGreaterThan(0);
   });
 
-  it('puts effects after causes, whatever the clocks of the machines do within the offset', () => {
+  it('orders effects after causes for any clock skew within the maximum offset', () => {
     const step = fc.record({ from: fc.nat(2), to: fc.nat(2), walls: fc.tuple(fc.nat(400), fc.nat(400)) });
     fc.assert(
       fc.property(fc.array(step, { maxLength: 50 }), (steps) => {
@@ -122,7 +122,7 @@ describe('HybridClock', () => {
     );
   });
 
-  it('refuses what is not a timestamp', () => {
+  it('throws MalformedError when it receives an invalid timestamp', () => {
     const { hybrid } = setup();
     for (const value of [
       null,
@@ -135,15 +135,15 @@ describe('HybridClock', () => {
       expect(() => hybrid.receive(value as HybridTimestamp)).toThrow(MalformedError);
   });
 
-  it('checks its options', () => {
+  it('rejects invalid options', () => {
     expect(() => new HybridClock({ maxOffsetMs: 0 })).toThrow(InvalidOptionError);
     expect(() => new HybridClock({ after: 7 as never })).toThrow('after is 7; it must be a hybrid timestamp');
     expect(() => new HybridClock({ storeBound: 7 as never })).toThrow(InvalidOptionError);
   });
 });
 
-describe('the bytes of a hybrid timestamp', () => {
-  it('are eight, and give it back', () => {
+describe('hybrid timestamp encoding', () => {
+  it('round-trips a timestamp through eight bytes', () => {
     fc.assert(
       fc.property(timestamps, (timestamp) => {
         const bytes = encodeHybridTimestamp(timestamp);
@@ -153,7 +153,7 @@ describe('the bytes of a hybrid timestamp', () => {
     );
   });
 
-  it('sort as the timestamps do', () => {
+  it('preserves the sort order of timestamps', () => {
     fc.assert(
       fc.property(timestamps, timestamps, (a, b) => {
         const order = Buffer.compare(encodeHybridTimestamp(a), encodeHybridTimestamp(b));
@@ -162,7 +162,7 @@ describe('the bytes of a hybrid timestamp', () => {
     );
   });
 
-  it('are refused in another number', () => {
+  it('rejects input that is not eight bytes long', () => {
     for (const length of [0, 7, 9]) expect(() => decodeHybridTimestamp(new Uint8Array(length))).toThrow(MalformedError);
   });
 });

@@ -3,25 +3,25 @@ import { compareLamportTimestamps, LamportClock } from 'quorate/clock';
 import { InvalidOptionError, MalformedError } from 'quorate/core';
 
 describe('LamportClock', () => {
-  it('counts events, and puts an effect after its cause', () => {
+  it('counts events, and orders an effect after its cause', () => {
     const [a, b] = [new LamportClock({ id: 'a' }), new LamportClock({ id: 'b' })];
     expect([a.tick(), a.tick(), a.tick()].map(({ time }) => time)).toEqual([1, 2, 3]);
     expect(b.receive(a.tick())).toEqual({ time: 5, node: 'b' });
-    expect(a.receive({ time: 1, node: 'b' })).toEqual({ time: 5, node: 'a' }); // an old message changes nothing
+    expect(a.receive({ time: 1, node: 'b' })).toEqual({ time: 5, node: 'a' }); // an old message only ticks the clock
   });
 
-  it('goes on after the time of the run before', () => {
+  it('resumes from the time given in `after`', () => {
     expect(new LamportClock({ id: 'a', after: 7 }).tick().time).toBe(8);
   });
 
-  it('refuses a time that would leave none for others', () => {
+  it('rejects a received time that is invalid or would overflow', () => {
     const clock = new LamportClock({ id: 'a' });
     for (const time of [Number.MAX_SAFE_INTEGER, -1, 1.5, NaN])
       expect(() => clock.receive({ time, node: 'b' })).toThrow(MalformedError);
     expect(clock.time).toBe(0);
   });
 
-  it('checks its options', () => {
+  it('rejects invalid options', () => {
     expect(() => new LamportClock({ id: 'a b' })).toThrow(InvalidOptionError);
     expect(() => new LamportClock({ id: 'a', after: -1 })).toThrow(InvalidOptionError);
   });
@@ -39,7 +39,7 @@ describe('compareLamportTimestamps', () => {
   });
 });
 
-it('timestamps of one time are ordered by node, in both directions', () => {
+it('timestamps with equal times are ordered by node id', () => {
   const orders = [...'abc'].map((node) => compareLamportTimestamps({ time: 1, node }, { time: 1, node: 'b' }));
   expect(orders).toEqual([-1, 0, 1]);
 });

@@ -1,6 +1,6 @@
 import type { Mutant } from '../../support/mutants.js';
 
-/** Bugs that implementations of logical clocks and causal broadcast have had. Each must be found by its suite. */
+/** Known bugs of logical clock and causal broadcast implementations. Each must be caught by its suite. */
 export const clockMutants: readonly Mutant[] = [
   {
     name: 'a hybrid clock ignores the counter that it receives',
@@ -17,7 +17,7 @@ export const clockMutants: readonly Mutant[] = [
     replace: 'else if (this.#counter < Infinity) this.#counter++;',
   },
   {
-    name: 'a hybrid clock measures the offset against its own time, which follows that of others',
+    name: 'a hybrid clock measures the offset against its hybrid time instead of the wall clock',
     suite: 'test/base/clock/hybrid.test.ts',
     file: 'base/clock/hybrid.ts',
     find: 'const offset = timestamp.ms - wall;',
@@ -38,7 +38,7 @@ export const clockMutants: readonly Mutant[] = [
     replace: 'if (this.#ms > this.#boundMs) this.#raiseBound();',
   },
   {
-    name: 'vectors of which one lacks a node count as equal there',
+    name: 'vector comparison ignores a node that is missing from one vector',
     suite: 'test/base/clock/vector.test.ts',
     file: 'base/clock/vector.ts',
     find: 'if (a[node]! > (b[node] ?? 0)) return true;',
@@ -52,7 +52,7 @@ export const clockMutants: readonly Mutant[] = [
     replace: 'for (const node of nodes) {',
   },
   {
-    name: 'a run of events that closes a gap is not joined with the next one',
+    name: 'a range of events that closes a gap is not joined with the next range',
     suite: 'test/base/clock/context.test.ts',
     file: 'base/clock/context.ts',
     find: 'runs[to]! <= last + 1',
@@ -66,7 +66,7 @@ export const clockMutants: readonly Mutant[] = [
     replace: 'values: [value] }',
   },
   {
-    name: 'a replaced value comes back from a server that was behind',
+    name: 'a merge with a lagging server resurrects a replaced value',
     suite: 'test/base/clock/dotted.test.ts',
     file: 'base/clock/dotted.ts',
     find: 'Math.max(newer.count - newer.values.length, older.count - older.values.length)',
@@ -80,21 +80,21 @@ export const clockMutants: readonly Mutant[] = [
     replace: '    return { time: this.#time, node: this.#node };\n',
   },
   {
-    name: 'a broadcast delivers answers before questions',
+    name: 'a broadcast delivers a value before its causal dependencies',
     suite: 'test/replication/broadcast/machine.test.ts',
     file: 'replication/broadcast/machine.ts',
     find: '(after[peer] ?? 0) > (seen[peer] ?? 0)',
     replace: 'seen[peer] === -1',
   },
   {
-    name: 'a broadcast does not hear a member whose clock was set back while it was down',
+    name: 'a broadcast ignores a member whose clock was set back while it was down',
     suite: 'test/replication/broadcast/machine.test.ts',
     file: 'replication/broadcast/machine.ts',
     find: 'return this.#tellSeen(from, false);',
     replace: 'return;',
   },
   {
-    name: 'a broadcast lets go of a value once some other member has it',
+    name: 'a broadcast discards a value as soon as any other member has it',
     suite: 'test/replication/broadcast/machine.test.ts',
     file: 'replication/broadcast/machine.ts',
     find: 'seenByAll = Math.min(seenByAll, peers[peer]!.known[sender] ?? 0)',
@@ -122,7 +122,7 @@ export const clockMutants: readonly Mutant[] = [
     replace: '',
   },
   {
-    name: 'a broadcast takes the first values of a restarted member for old ones',
+    name: 'a broadcast mistakes the first values of a restarted member for duplicates',
     suite: 'test/replication/broadcast/machine.test.ts',
     file: 'replication/broadcast/machine.ts',
     find: 'if (last !== undefined && first <= last + 1) return;',
@@ -136,35 +136,35 @@ export const clockMutants: readonly Mutant[] = [
     replace: 'id.length',
   },
   {
-    name: 'a restarted member of a broadcast uses numbers again',
+    name: 'a restarted broadcast member reuses sequence numbers',
     suite: 'test/replication/broadcast/causal-broadcast.test.ts',
     file: 'replication/broadcast/causal-broadcast.ts',
     find: 'time.wall() * 1000',
     replace: 'time.wall()',
   },
   {
-    name: 'a late message of a former run counts',
+    name: 'a late message from a previous incarnation is accepted',
     suite: 'test/replication/broadcast/start.test.ts',
     file: 'replication/broadcast/machine.ts',
     find: 'if (run < (peer.run ?? 0)) return this.#tellSeen(from, false);',
     replace: '',
   },
   {
-    name: 'a restarted member begins where its former run did',
+    name: 'a restarted member starts at the same position as its previous incarnation',
     suite: 'test/replication/broadcast/start.test.ts',
     file: 'replication/broadcast/machine.ts',
     find: 'if (isKnown) {\n      this.#takeOffer(from, first);',
     replace: 'this.#takeOffer(from, first);\n    if (isKnown) {',
   },
   {
-    name: 'a second gap is given up at the time of the first',
+    name: 'a second gap inherits the timeout of the first gap',
     suite: 'test/replication/broadcast/machine.test.ts',
     file: 'replication/broadcast/machine.ts',
     find: 'if (gaps[sender]?.after !== last) gaps',
     replace: 'if (gaps[sender] === undefined) gaps',
   },
   {
-    name: 'a member follows any number',
+    name: 'a member adopts an incarnation number however large it is',
     suite: 'test/replication/broadcast/start.test.ts',
     file: 'replication/broadcast/machine.ts',
     find: ' || number >= LAST_RUN',
@@ -178,7 +178,7 @@ export const clockMutants: readonly Mutant[] = [
     replace: 'if (number <=',
   },
   {
-    name: 'long ids are cut off',
+    name: 'long ids are truncated',
     suite: 'test/base/clock/vector.test.ts',
     file: 'base/clock/bytes.ts',
     find: '2 * this.#bytes.length + length',
@@ -192,7 +192,7 @@ export const clockMutants: readonly Mutant[] = [
     replace: 'if (kept.length > this.#options.maxKept) kept.pop();',
   },
   {
-    name: 'a wrong wall time is believed when it comes a second time',
+    name: 'a wrong wall time is trusted when it occurs a second time',
     suite: 'test/base/clock/steady.test.ts',
     file: 'base/clock/steady.ts',
     find: 'this.#jump = null;',

@@ -25,7 +25,7 @@ describe('compareVectors', () => {
     [{}, 'equal', {}],
     [{ a: 0 }, 'equal', {}],
     [{}, 'before', { a: 1 }],
-  ])('says that %j is %s %j', (a, order, b) => {
+  ])('reports that %j is %s relative to %j', (a, order, b) => {
     expect(compareVectors(a, b)).toBe(order);
     expect(compareVectors(b, a)).toBe(opposite[order as keyof typeof opposite]);
   });
@@ -36,7 +36,7 @@ describe('mergeVectors', () => {
     expect(mergeVectors({ 1: 1, 2: 2, 3: 1 }, { 1: 1, 2: 4 })).toEqual({ 1: 1, 2: 4, 3: 1 });
   });
 
-  it('is the least that comes after both', () => {
+  it('returns the least upper bound, and is commutative and associative', () => {
     fc.assert(
       fc.property(vectors, vectors, vectors, (a, b, c) => {
         const merged = mergeVectors(a, b);
@@ -50,25 +50,25 @@ describe('mergeVectors', () => {
 });
 
 describe('incrementVector', () => {
-  it('adds an event, and leaves the vector as it was', () => {
+  it('adds an event without mutating the input vector', () => {
     const before = { a: 1 };
     expect(incrementVector(incrementVector(before, 'a'), 'b')).toEqual({ a: 2, b: 1 });
     expect(before).toEqual({ a: 1 });
   });
 
-  it('refuses what is not an id', () => {
+  it('rejects an invalid node id', () => {
     expect(() => incrementVector({}, '__proto__')).toThrow(InvalidOptionError);
   });
 });
 
 describe('pruneVector', () => {
-  it('drops the nodes that are gone', () => {
+  it('keeps only the listed nodes', () => {
     expect(pruneVector({ a: 3, b: 2, c: 1 }, ['c', 'a', 'd'])).toEqual({ a: 3, c: 1 });
   });
 });
 
-describe('the bytes of a vector', () => {
-  it('give it back, and are the same in whatever order its nodes came', () => {
+describe('version vector encoding', () => {
+  it('round-trips a vector, and does not depend on the order of its nodes', () => {
     fc.assert(
       fc.property(vectors, (vector) => {
         expect(decodeVector(encodeVector(vector))).toEqual(vector);
@@ -78,7 +78,7 @@ describe('the bytes of a vector', () => {
     );
   });
 
-  it('are few, and stay as they are', () => {
+  it('has a compact, stable format', () => {
     expect(Buffer.from(encodeVector({ b: 300, a: 1 })).toString('hex')).toBe('01020161010162ac02');
     expect(decodeVector(encodeVector({ a: Number.MAX_SAFE_INTEGER }))).toEqual({ a: Number.MAX_SAFE_INTEGER });
   });
@@ -96,13 +96,13 @@ describe('the bytes of a vector', () => {
     ['0101012001', 'an id with a space'],
     ['010101' + '61' + 'ff'.repeat(7) + '7f', 'a count that no number holds'],
     ['01ffffffffffffff0f', 'more nodes than memory has room for'],
-  ])('%s are refused: %s', (hex) => {
+  ])('rejects the malformed bytes %s: %s', (hex) => {
     expect(() => decodeVector(Uint8Array.from(Buffer.from(hex, 'hex')))).toThrow(MalformedError);
   });
 });
 
 describe('isVersionVector', () => {
-  it('takes vectors, and nothing else', () => {
+  it('accepts only valid version vectors', () => {
     expect([{}, { a: 0 }, { a: 1, b: 2 }].every(isVersionVector)).toBe(true);
     const others: unknown[] = [
       null,
@@ -133,7 +133,7 @@ it.each([
   expect(() => encodeVector(vector as never)).toThrow(InvalidOptionError),
 );
 
-it('a vector of many long ids comes back from its bytes', () => {
+it('a vector with many long ids round-trips through its encoding', () => {
   const vector = Object.fromEntries(Array.from({ length: 20 }, (_, i) => [`${i}`.padEnd(60, 'x'), 2 ** 40 + i]));
   expect(decodeVector(encodeVector(vector))).toEqual(vector);
 });

@@ -20,8 +20,8 @@ function write(writer: ByteWriter, parts: readonly Part[]): void {
   }
 }
 
-describe('bytes of a protocol', () => {
-  it('are read as they were written, whatever the memory held before', () => {
+describe('ByteWriter and ByteReader', () => {
+  it("values round-trip when the writer's buffer is reused", () => {
     const writer = new ByteWriter();
     fc.assert(
       fc.property(fc.array(part), (parts) => {
@@ -40,7 +40,7 @@ describe('bytes of a protocol', () => {
     ['number', 2, 8],
     ['ascii', 'id', 3],
     ['block', Uint8Array.of(1, 2), 6],
-  ] as const)('that end within a %s are refused', (kind, value, length) => {
+  ] as const)('the reader rejects input that ends in the middle of a %s', (kind, value, length) => {
     const writer = new ByteWriter();
     write(writer, [[kind, value] as Part]);
     expect(writer.length).toBe(length);
@@ -49,18 +49,18 @@ describe('bytes of a protocol', () => {
     }
   });
 
-  it('are refused when more follow than were read', () => {
+  it('`end` throws if unread bytes remain', () => {
     const reader = new ByteReader(Uint8Array.of(1, 2, 3));
     reader.byte();
     expect(reader.left).toBe(2);
     expect(() => reader.end()).toThrow('2 bytes too many');
   });
 
-  it.each(['id', 'ix', 'i', 'idx', ''])('are the text that they are when %j was likely', (likely) => {
+  it.each(['id', 'ix', 'i', 'idx', ''])('`ascii` returns the encoded string regardless of the hint %j', (likely) => {
     expect(new ByteReader(Uint8Array.of(2, 0x69, 0x64)).ascii(likely)).toBe('id');
   });
 
-  it('refuse what they would change in silence, and go on', () => {
+  it('the writer rejects values that it would silently corrupt, and stays usable', () => {
     const writer = new ByteWriter();
     for (const text of ['x'.repeat(256), 'größe €']) expect(() => writer.ascii(text)).toThrow('at most 255 ASCII');
     expect(() => writer.block('text' as never)).toThrow('bytes is "text"; it must be a Uint8Array');
@@ -68,14 +68,14 @@ describe('bytes of a protocol', () => {
     expect(new ByteReader(writer.written()).ascii()).toBe('x'.repeat(255));
   });
 
-  it('give blocks of type Uint8Array, also from a Buffer', () => {
+  it('`block` returns a plain Uint8Array even when reading from a Buffer', () => {
     const writer = new ByteWriter();
     writer.block(Uint8Array.of(1, 2));
     const block = new ByteReader(Buffer.from(writer.written())).block();
     expect(Object.getPrototypeOf(block)).toBe(Uint8Array.prototype);
   });
 
-  it('do not hold the memory of one huge message for good', () => {
+  it('`begin` releases the buffer that grew for a huge message', () => {
     const writer = new ByteWriter();
     writer.block(new Uint8Array(5 << 20));
     const huge = writer.written().buffer.byteLength;
@@ -84,8 +84,8 @@ describe('bytes of a protocol', () => {
   });
 });
 
-describe('counts and pieces', () => {
-  it('are read as they were written, also when the memory must grow for them', () => {
+describe('the `count` and `piece` encodings', () => {
+  it('values round-trip even when the buffer has to grow', () => {
     const counts = [0, 127, 128, 2 ** 31, 2 ** 32 + 1, Number.MAX_SAFE_INTEGER];
     const pieces = [0, 1, 128, 70_000].map((length) => Buffer.alloc(length, length));
     const writer = new ByteWriter();
@@ -104,12 +104,12 @@ describe('counts and pieces', () => {
     ['count', [...Array<number>(8).fill(0xff), 1]],
     ['piece', [2, 1]],
     ['text', [0, 0, 0, 1, 0xff]],
-  ] as const)('a %s that is cut off or invalid is refused: %j', (part, bytes) => {
+  ] as const)('a truncated or invalid `%s` is rejected: %j', (part, bytes) => {
     expect(() => new ByteReader(Uint8Array.from(bytes))[part]()).toThrow(MalformedError);
   });
 });
 
-it('truncating never brings back bytes that were cut off', () => {
+it('`truncate` to a greater length does not restore dropped bytes', () => {
   const writer = new ByteWriter();
   for (const byte of [1, 2, 3]) writer.byte(byte);
   writer.truncate(1);

@@ -10,7 +10,7 @@ function refuses(hex: string, reason: string): void {
   expect(() => codec.decode(bytes), hex).toThrow(reason);
 }
 
-/** Writes one header in each of its forms, also the longer ones that an encoder would not choose. */
+/** Generates valid headers, including the longer forms that an encoder would not choose. */
 const anyForm = fc.oneof(
   fc.nat(0xff).map((n) => [0xcc, n]),
   fc.constantFrom([0xd9, 0], [0xda, 0, 0], [0xdb, 0, 0, 0, 0], [0xc5, 0, 0], [0xc6, 0, 0, 0, 0]),
@@ -18,19 +18,19 @@ const anyForm = fc.oneof(
   fc.constantFrom([0xca, 0x3f, 0x80, 0, 0], [0xcf, 0, 0, 0, 0, 0, 0, 0, 1], [0xd3, ...new Array<number>(8).fill(0xff)]),
 );
 
-describe('decoding bytes from outside', () => {
-  it('refuses what promises more than there is', () => {
+describe('decoding untrusted bytes', () => {
+  it('rejects a declared length that exceeds the remaining input', () => {
     refuses('', 'the bytes end too early');
     refuses('dd ff ff ff ff', 'more is promised');
     refuses('df ff ff ff ff', 'more is promised');
     refuses('c6 ff ff ff ff', 'more is promised');
     refuses('db ff ff ff ff 61', 'more is promised');
     refuses('da 00', 'more is promised');
-    refuses('92 93 01 02 03', 'more is promised'); // the inner array would take what the outer one needs
+    refuses('92 93 01 02 03', 'more is promised'); // the inner array would consume bytes that the outer array needs
     refuses('81 a1 61', 'the bytes end too early');
   });
 
-  it('refuses small bombs without a noticeable allocation', () => {
+  it('rejects tiny inputs that declare huge sizes, without a large allocation', () => {
     const bombs = [
       'dd00ffffff'.repeat(10),
       'df00ffffff'.repeat(10),
@@ -43,7 +43,7 @@ describe('decoding bytes from outside', () => {
     expect(grown).toBeLessThan(64 << 20);
   });
 
-  it('refuses what the value model does not know', () => {
+  it('rejects unsupported types, unsafe numbers, non-string keys and trailing bytes', () => {
     refuses('c1', 'type byte c1 is not used');
     for (const ext of ['d400', 'd50000', 'd8', 'c70100', 'c800', 'c9']) refuses(`${ext}00`, 'extension types');
     refuses('cf 00 20 00 00 00 00 00 00', 'beyond the safe range');
@@ -61,7 +61,7 @@ describe('decoding bytes from outside', () => {
     refuses(`81 a9 ${Buffer.from('__proto__').toString('hex')} 80`, '__proto__');
   });
 
-  it('refuses text that is not UTF-8, also in keys', () => {
+  it('rejects invalid UTF-8 in values and in keys', () => {
     const wrong = {
       'cut within a character': 'a1 e2',
       'cut within a character, and a value behind it': '92 a1 e2 a2 61 62',
@@ -78,13 +78,13 @@ describe('decoding bytes from outside', () => {
     }
   });
 
-  it('accepts the limits of the safe range', () => {
+  it('accepts the limits of the safe integer range, and large floats', () => {
     for (const number of [Number.MAX_SAFE_INTEGER, Number.MIN_SAFE_INTEGER, Number.MAX_VALUE, 2 ** 60]) {
       expect(codec.decode(encode(number))).toBe(number);
     }
   });
 
-  it('accepts every form of a header that is valid', () => {
+  it('accepts valid headers that are longer than necessary', () => {
     fc.assert(
       fc.property(fc.array(anyForm, { maxLength: 15 }), (parts) => {
         const bytes = Uint8Array.from([0xdd, 0, 0, 0, parts.length, ...parts.flat()]);

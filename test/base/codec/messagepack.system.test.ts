@@ -5,7 +5,7 @@ import { budget } from '../../support/budget.js';
 import { codec } from './messagepack-fixtures.js';
 
 describe('messagePackCodec', () => {
-  it('agrees with the library on both sides of each size at which a form ends', () => {
+  it('matches the reference library on both sides of every format boundary', () => {
     const edges = [5, 7, 8, 15, 16, 31, 32, 53].flatMap((bits) => [-2, -1, 0, 1].map((by) => 2 ** bits + by));
     const lengths = [0, 10, 11, 15, 16, 23, 24, 31, 32, 85, 86, 255, 256, 21_845, 21_846, 65_535, 65_536];
     const all = [
@@ -27,7 +27,7 @@ describe('messagePackCodec', () => {
     expect(all.findIndex(differs)).toBe(-1);
   });
 
-  it('agrees with the library wherever its memory has to grow', () => {
+  it('matches the reference library at whichever offset the buffer has to grow', () => {
     const fields = Object.fromEntries(Array.from({ length: 16 }, (_, i) => [`k${i}`, '語'.repeat(11)]));
     for (let before = 1300; before < 2060; before++) {
       const sent = [new Uint8Array(before), { ...fields, x: 0.1, y: 0.1, z: 0.1 }, 2 ** 40];
@@ -35,7 +35,7 @@ describe('messagePackCodec', () => {
     }
   });
 
-  it('tells apart more keys of one length than it remembers', () => {
+  it('round-trips more keys of equal length than the key cache holds', () => {
     const object = Object.fromEntries(Array.from({ length: 9000 }, (_, i) => [`key${1000 + i}`, i]));
     expect(codec.decode(codec.encode(object))).toEqual(object);
   });

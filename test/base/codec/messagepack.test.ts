@@ -8,14 +8,14 @@ import { budget } from '../../support/budget.js';
 import { codePoint } from '../../support/code-point.js';
 import { codec } from './messagepack-fixtures.js';
 
-/** All values of the model. Strings are well-formed Unicode. */
+/** Generates any supported value. Strings are well-formed Unicode. */
 const value = fc.letrec((tie) => ({
   value: fc.oneof(
     { depthSize: 'small', withCrossShrink: true },
     fc.constantFrom(null, true, false),
     fc.integer(),
     fc.maxSafeInteger(),
-    fc.double({ noNaN: true, noDefaultInfinity: true }).map((number) => number + 0), // MessagePack integers know no -0
+    fc.double({ noNaN: true, noDefaultInfinity: true }).map((number) => number + 0), // MessagePack integers have no -0
     fc.string({ unit: codePoint }),
     fc.uint8Array({ maxLength: 300 }),
     fc.array(tie('value'), { maxLength: 20 }),
@@ -28,7 +28,7 @@ const value = fc.letrec((tie) => ({
 })).value;
 
 describe('messagePackCodec', () => {
-  it('gives back every value of the model', () => {
+  it('round-trips every supported value', () => {
     fc.assert(
       fc.property(value, (sent) => {
         expect(codec.decode(codec.encode(sent))).toEqual(sent);
@@ -37,7 +37,7 @@ describe('messagePackCodec', () => {
     );
   });
 
-  it('agrees with the library on what it encodes', () => {
+  it('encodes and decodes like the reference library', () => {
     fc.assert(
       fc.property(value, (sent) => {
         const bytes = libraryEncode(sent);
@@ -48,7 +48,7 @@ describe('messagePackCodec', () => {
     );
   });
 
-  it('agrees with the library on lone surrogates, in short and in long texts', () => {
+  it('encodes lone surrogates like the reference library, in short and long strings', () => {
     const unit = fc.constantFrom('a', 'é', '語', '\ud83d', '\ude00', '\udbff', '\udc00', '\ufffd');
     const property = fc.property(fc.string({ unit, maxLength: 60, size: 'max' }), (text) => {
       expect(codec.encode(text)).toEqual(libraryEncode(text));
@@ -56,7 +56,7 @@ describe('messagePackCodec', () => {
     fc.assert(property, { numRuns: budget(60, 500) });
   });
 
-  it('encodes a value whose getter encodes another one', () => {
+  it('encodes a value whose getter calls `encode` reentrantly', () => {
     const sent = {
       first: 'before',
       get inner(): Uint8Array {
@@ -66,7 +66,7 @@ describe('messagePackCodec', () => {
     expect(codec.decode(codec.encode(sent))).toEqual({ first: 'before', inner: libraryEncode('inside') });
   });
 
-  it('decodes what random bytes say, or refuses them with a typed error', () => {
+  it('either decodes random bytes or throws a `malformed` error', () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => {
         try {
@@ -79,7 +79,7 @@ describe('messagePackCodec', () => {
     );
   });
 
-  it('refuses each valid encoding that is cut short, or followed by more', () => {
+  it('rejects an encoding that is truncated or has trailing bytes', () => {
     fc.assert(
       fc.property(value, fc.nat(), (sent, where) => {
         const bytes = codec.encode(sent);
@@ -89,21 +89,21 @@ describe('messagePackCodec', () => {
     );
   });
 
-  it('encodes into memory of its own', () => {
+  it('returns a separate buffer from each `encode` call', () => {
     const first = codec.encode({ a: 1 });
     codec.encode({ b: 2 });
     expect(codec.decode(first)).toEqual({ a: 1 });
     expect(first.buffer.byteLength).toBe(first.length);
   });
 
-  it('keeps working after a value that was huge, and after one that failed', () => {
+  it('keeps working after a huge value and after a failure', () => {
     expect(codec.decode(codec.encode(new Uint8Array(5 << 20)))).toHaveLength(5 << 20);
     expect(() => codec.encode([1, { bad: Number.NaN }])).toThrow(NotEncodableError);
     expect(() => codec.decode(Uint8Array.of(0x91, 0x81, 0xc1))).toThrow(MalformedError);
     expect(codec.decode(codec.encode(['fine']))).toEqual(['fine']);
   });
 
-  it('gives back texts of any length with a byte-order mark, and short ones with a lone surrogate', () => {
+  it('round-trips strings with a byte-order mark, and short strings with a lone surrogate', () => {
     for (const text of [
       '\ufeffshort',
       `\ufeff${'x'.repeat(300)}`,
@@ -115,13 +115,13 @@ describe('messagePackCodec', () => {
     }
   });
 
-  it('decodes a key as its bytes say, whatever came before', () => {
+  it('decodes a key correctly regardless of the keys decoded before it', () => {
     const keys = ['a', 'aa', 'é', 'Ã©', 'key', 'kez', ''];
     const again = [...keys, ...keys.toReversed(), ...keys];
     for (const key of again) expect(codec.decode(codec.encode({ [key]: 1 }))).toEqual({ [key]: 1 });
   });
 
-  it('takes bytes of another realm, and gives back those of this one', () => {
+  it('accepts a Uint8Array from another realm, and decodes to a plain Uint8Array', () => {
     const foreign = runInNewContext('new Uint8Array([1, 2, 3])') as Uint8Array;
     const bytes = codec.encode({ value: foreign });
     expect(codec.decode(bytes)).toEqual({ value: Uint8Array.of(1, 2, 3) });
@@ -129,7 +129,7 @@ describe('messagePackCodec', () => {
     expect(Object.getPrototypeOf(value)).toBe(Uint8Array.prototype);
   });
 
-  it('refuses to decode what is not bytes', () => {
+  it('refuses to decode input that is not a Uint8Array', () => {
     expect(() => codec.decode('text' as unknown as Uint8Array)).toThrow('bytes is "text"; it must be a Uint8Array');
   });
 
@@ -138,7 +138,7 @@ describe('messagePackCodec', () => {
   });
 });
 
-describe('what cannot be encoded', () => {
+describe('unencodable values', () => {
   class Point {
     x = 1;
   }
@@ -168,19 +168,19 @@ describe('what cannot be encoded', () => {
     ['an own key __proto__', JSON.parse('{"a":{"__proto__":1}}'), 'a.__proto__ is a key that is not allowed'],
     ['a value that holds itself', { cycle }, 'nested too deep, or holds itself'],
   ];
-  it.each(cases)('%s is refused with its place', (_name, bad, message) => {
+  it.each(cases)('rejects %s, and reports its path', (_name, bad, message) => {
     expect(() => codec.encode(bad)).toThrow(message);
     expect(() => codec.encode(bad)).toThrow(NotEncodableError);
   });
 
-  it('too many values are refused on both sides', () => {
+  it('encoding and decoding both enforce `maxValues`', () => {
     const small = messagePackCodec({ maxValues: 10 });
     expect(small.decode(small.encode({ a: [1, 2, 3, 4, 5, 6, 7] }))).toEqual({ a: [1, 2, 3, 4, 5, 6, 7] });
     expect(() => small.encode({ a: [1, 2, 3, 4, 5, 6, 7, 8] })).toThrow('holds more than 10 values');
     expect(() => small.decode(codec.encode({ a: [1, 2, 3, 4, 5, 6, 7, 8] }))).toThrow('more than 10 values');
   });
 
-  it('too deep nesting is refused on both sides at the same depth', () => {
+  it('encoding and decoding enforce the same `maxDepth`', () => {
     const nest = (depth: number): unknown => (depth === 1 ? 7 : [nest(depth - 1)]);
     const deep = messagePackCodec({ maxDepth: 65 });
     expect(codec.decode(codec.encode(nest(64)))).toEqual(nest(64));
@@ -188,14 +188,14 @@ describe('what cannot be encoded', () => {
     expect(() => codec.decode(deep.encode(nest(65)))).toThrow('nested deeper than 64');
   });
 
-  it('wrong options are refused', () => {
+  it('messagePackCodec rejects invalid options', () => {
     expect(() => messagePackCodec({ maxDepth: 0 })).toThrow('maxDepth is 0');
     expect(() => messagePackCodec(null!)).toThrow('options is null');
     expect(() => messagePackCodec({ maxValues: 0.5 })).toThrow('maxValues is 0.5');
   });
 });
 
-it('names the part that cannot be encoded, not a valid one before it', () => {
+it('an encoding error names the invalid field, not a valid field before it', () => {
   const value = { a: null, b: Uint8Array.of(1), c: [1, 2], d: undefined, e: NaN };
   expect(() => codec.encode(value)).toThrow(/^e is NaN/);
 });
@@ -203,6 +203,6 @@ it('names the part that cannot be encoded, not a valid one before it', () => {
 it.each([
   [0xed, 0x20, 0x80],
   [0xed, 0xa0, 0x20],
-])('refuses a text with the damaged surrogate %i %i %i', (...bytes) => {
+])('decoding rejects a string with the corrupt surrogate %i %i %i', (...bytes) => {
   expect(() => codec.decode(Uint8Array.of(0xa3, ...bytes))).toThrow(MalformedError);
 });

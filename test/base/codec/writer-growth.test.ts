@@ -9,7 +9,7 @@ it.each([
   ['text', '€€€€€€€'],
   ['block', Uint8Array.of(1, 2, 3)],
   ['piece', Uint8Array.from({ length: 19 }, (_, i) => i + 1)],
-] as const)('ByteWriter.%s keeps its value whole, however little room is left', (kind, value) => {
+] as const)('ByteWriter.%s writes its whole value, however little buffer space is left', (kind, value) => {
   for (let room = 0; room <= 26; room++) {
     const writer = new ByteWriter();
     writer.block(new Uint8Array(writer.written().buffer.byteLength - 4 - room));

@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { EventQueue } from '../../../src/entries/core.js';
 
-/** A list that is sorted anew each time; sorting is stable. */
+/** The reference model: a list that is stably sorted after every insertion. */
 class NaiveQueue {
   #waiting: { readonly at: number; readonly event: number }[] = [];
 
@@ -31,7 +31,7 @@ class NaiveQueue {
   }
 }
 
-it('gives events by time, and those of equal time in the order of arrival, as a sorted list does', () => {
+it('EventQueue returns events in time order, breaking ties by insertion order', () => {
   const times = fc.array(fc.option(fc.integer({ min: 0, max: 9 }), { nil: null }), { maxLength: 200 });
   fc.assert(
     fc.property(times, (steps) => {
@@ -47,7 +47,7 @@ it('gives events by time, and those of equal time in the order of arrival, as a 
   );
 });
 
-it('is empty at first', () => {
+it('a new EventQueue is empty', () => {
   const queue = new EventQueue<number>();
   expect([queue.take(), queue.size, queue.nextAt]).toEqual([undefined, 0, Infinity]);
 });

@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { LinkedMap } from '../../../src/entries/core.js';
 
-it('is a Map in which an entry that is set again or used comes last', () => {
+it('LinkedMap behaves like a Map in which `set` and `use` move the entry to the end', () => {
   const key = fc.nat(9);
   const step = fc.oneof(fc.record({ set: key }), fc.record({ use: key }), fc.record({ delete: key }));
   fc.assert(
@@ -26,7 +26,7 @@ it('is a Map in which an entry that is set again or used comes last', () => {
   );
 });
 
-it('gives each value once that is left, though others are deleted meanwhile', () => {
+it('LinkedMap yields each remaining value once when entries are deleted during iteration', () => {
   const map = new LinkedMap<number, number>();
   for (let i = 0; i < 6; i++) map.set(i, i);
   const seen: number[] = [];

@@ -2,12 +2,12 @@ import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { NumberMap } from '../../../src/entries/core.js';
 
-it('has what a Map has, whatever comes and goes', () => {
+it('NumberMap matches a Map under random sets and deletes', () => {
   const key = fc.oneof(
     fc.nat(40),
     fc.nat(5).map((i) => 16 * i),
     fc.maxSafeNat(),
-  ); // some stand in the place of others
+  ); // some keys collide
   const step = fc.record({ key, isDeleted: fc.boolean() });
   fc.assert(
     fc.property(fc.array(step, { maxLength: 200 }), (steps) => {

@@ -4,25 +4,25 @@ import { defaults, openConfig, secret, type ConfigValues } from '../../../src/en
 import type { StandardSchema } from '../../../src/entries/core.js';
 import { ChangingSource } from './changing-source.js';
 
-/** What a schema makes of settings. */
+/** Opens a config with one source per layer, and returns its validated value. */
 async function read<Value>(schema: StandardSchema<unknown, Value>, ...layers: readonly ConfigValues[]): Promise<Value> {
   const config = await openConfig({ schema, sources: layers.map((values, i) => defaults(values, `layer ${i}`)) });
   return config.value;
 }
 
-/** Takes all, as it is. */
+/** A schema that accepts any value unchanged. */
 const anything: StandardSchema<unknown, ConfigValues> = {
   '~standard': { version: 1, vendor: 'test', validate: (value) => ({ value: value as ConfigValues }) },
 };
 
-/** Refuses with a message of its own. */
+/** Creates a schema that rejects every value with a custom message. */
 function refusing(message: (value: unknown) => string, path: readonly string[] = []): StandardSchema {
   const validate = (value: unknown) => ({ issues: [{ path, message: message(value) }] });
   return { '~standard': { version: 1, vendor: 'test', validate } };
 }
 
-describe('JSON in a text', () => {
-  it('keeps all digits of whole numbers that are too long to be exact', async () => {
+describe('JSON inside a string setting', () => {
+  it('keeps all digits of integers beyond the safe range', async () => {
     const schema = z.object({ ids: z.array(z.coerce.string()) });
     const ids = '[918756876419824312, "a\\"918756876419824312", 0.5000000000000000001]';
     expect(await read(schema, { ids })).toEqual({ ids: ['918756876419824312', 'a"918756876419824312', '0.5'] });
@@ -30,7 +30,7 @@ describe('JSON in a text', () => {
 });
 
 describe('settings with changed sources, special names and unusual schemas', () => {
-  it('a changed source stays below higher ones, loses what it deleted, and references follow it', async () => {
+  it('a reloaded source keeps its precedence, drops deleted settings and updates references', async () => {
     const low = new ChangingSource({ host: 'a', port: 1, old: true });
     const sources = [low, defaults({ port: 2, url: 'http://${host}' })];
     const config = await openConfig({ schema: anything, sources });
@@ -39,7 +39,7 @@ describe('settings with changed sources, special names and unusual schemas', () 
     expect(await config.reload()).toEqual({ host: 'b', port: 2, url: 'http://b' });
   });
 
-  it('__proto__ is refused, and constructor is a name as others are', async () => {
+  it('rejects `__proto__`, and treats `constructor` as an ordinary name', async () => {
     const evil = JSON.parse('{ "a": { "__proto__": { "polluted": true } } }') as ConfigValues;
     await expect(read(anything, {}, evil)).rejects.toMatchObject({
       problems: [{ setting: 'a.__proto__', place: 'layer 1' }],
@@ -49,7 +49,7 @@ describe('settings with changed sources, special names and unusual schemas', () 
     expect({}).not.toHaveProperty('polluted');
   });
 
-  it('a schema may be a function, and answer with a thenable that is no promise', async () => {
+  it('accepts a schema that is a function and returns a non-promise thenable', async () => {
     const result = { issues: [{ message: 'wrong' }] };
     const then = (resolve: (value: unknown) => void): void => resolve(result);
     const schema = Object.assign(() => {}, { '~standard': { version: 1, vendor: 'test', validate: () => ({ then }) } });
@@ -58,7 +58,7 @@ describe('settings with changed sources, special names and unusual schemas', () 
 });
 
 describe('references', () => {
-  it('stand for settings, in texts or as they are', async () => {
+  it('a reference expands inside a string or as a whole value', async () => {
     const values = {
       a: { port: 80, tags: ['x'] },
       url: 'http://h:${a.port}/${a.tags.0}',
@@ -73,7 +73,7 @@ describe('references', () => {
     });
   });
 
-  it('have defaults, which may be references', async () => {
+  it('a reference falls back to its default, which may contain references', async () => {
     const values = {
       a: '${none:1}',
       b: '${none:}',
@@ -85,11 +85,11 @@ describe('references', () => {
     expect(await read(anything, values)).toEqual({ a: '1', b: '', c: '12', d: '{"x":1}', e: '3', empty: null });
   });
 
-  it('have a negative number for a default', async () => {
+  it('the default of a reference may be a negative number', async () => {
     expect(await read(z.object({ a: z.number() }), { a: '${none:-1}' })).toEqual({ a: -1 });
   });
 
-  it('can be written as text', async () => {
+  it('a doubled dollar sign escapes a reference', async () => {
     expect(await read(anything, { a: 'pa$${ss}', b: '$x $$ {y}', c: '$$${a}' })).toMatchObject({
       a: 'pa${ss}',
       b: '$x $$ {y}',
@@ -97,25 +97,25 @@ describe('references', () => {
   });
 
   it.each([
-    ['a setting that is not there', { a: '${passw0rd}' }, 'a (layer 0): refers to an unknown setting or variable'],
+    ['a missing setting', { a: '${passw0rd}' }, 'a (layer 0): refers to an unknown setting or variable'],
     ['itself', { a: '${b}', b: 'x${a}' }, 'refers to itself'],
-    ['the group that it is in', { a: { b: '${a}' } }, 'refers to itself'],
-    ['nothing, without an end', { a: 'x${b' }, 'without a closing }'],
-    ['a group, within a text', { a: 'x${b}', b: { c: 1 } }, 'inserts an object or a list into a string'],
-  ])('to %s are refused', async (_, values, message) => {
+    ['its enclosing group', { a: { b: '${a}' } }, 'refers to itself'],
+    ['a name with no closing brace', { a: 'x${b' }, 'without a closing }'],
+    ['a group from inside a string', { a: 'x${b}', b: { c: 1 } }, 'inserts an object or a list into a string'],
+  ])('a reference to %s is rejected', async (_, values, message) => {
     const refused = read(anything, values);
     await expect(refused).rejects.toThrow(message);
     await expect(refused).rejects.not.toThrow('passw0rd');
   });
 
-  it('do not grow without a limit', async () => {
+  it('exponential expansion is rejected as too large', async () => {
     const doubled = Object.fromEntries(Array.from({ length: 60 }, (_, i) => [`a${i + 1}`, `\${a${i}}\${a${i}}`]));
     await expect(read(anything, { a0: 'xx', ...doubled })).rejects.toThrow('is too large after expansion');
     const lists = Object.fromEntries(Array.from({ length: 60 }, (_, i) => [`a${i + 1}`, [`\${a${i}}`, `\${a${i}}`]]));
     await expect(read(anything, { a0: 'xx', ...lists })).rejects.toThrow('is too large after expansion');
   });
 
-  it('do not follow each other without a limit', async () => {
+  it('a chain of more than 100 references is rejected', async () => {
     const chain = (length: number): ConfigValues =>
       Object.fromEntries(Array.from({ length }, (_, i) => [`a${length - i}`, `\${a${length - i - 1}}`]));
     expect(await read(anything, { ...chain(100), a0: 1 })).toMatchObject({ a100: 1 });
@@ -126,7 +126,7 @@ describe('references', () => {
   });
 });
 
-describe('settings as people write them', () => {
+describe('name matching and type coercion', () => {
   const schema = z.object({
     maxSize: z.number().max(1000),
     is_on: z.boolean().optional(),
@@ -136,11 +136,14 @@ describe('settings as people write them', () => {
     labels: z.record(z.string(), z.string()).optional(),
   });
 
-  it.each(['maxSize', 'max_size', 'MAX_SIZE', 'max-size', 'Maxsize'])('%s is maxSize', async (name) => {
-    expect(await read(schema, { maxSize: 1 }, { [name]: 2 })).toEqual({ maxSize: 2 });
-  });
+  it.each(['maxSize', 'max_size', 'MAX_SIZE', 'max-size', 'Maxsize'])(
+    'matches the name %s to maxSize',
+    async (name) => {
+      expect(await read(schema, { maxSize: 1 }, { [name]: 2 })).toEqual({ maxSize: 2 });
+    },
+  );
 
-  it('have the names of the schema, also without defaults, in lists, and beside free names', async () => {
+  it("uses the schema's spelling for optional fields and in lists, but leaves record keys alone", async () => {
     const values = { MaxSize: 1, isOn: true, servers: [{ port: 1 }, { PORT: 2 }], labels: { App: 'a', app: 'b' } };
     expect(await read(schema, values)).toEqual({
       maxSize: 1,
@@ -150,11 +153,11 @@ describe('settings as people write them', () => {
     });
   });
 
-  it('are refused when one is there twice', async () => {
+  it('rejects a setting that appears twice with different spellings', async () => {
     await expect(read(schema, { maxSize: 1, MAX_SIZE: 2 })).rejects.toThrow('maxSize (layer 0): appears twice');
   });
 
-  it('may have numbers, switches and lists as texts, where the schema wants no text', async () => {
+  it('coerces strings to numbers, booleans and lists unless the schema expects a string', async () => {
     const values = { maxSize: ' 5e2 ', isOn: 'YES', hosts: 'a, b', country: 'no' };
     expect(await read(schema, values)).toEqual({ maxSize: 500, is_on: true, hosts: ['a', 'b'], country: 'no' });
     expect(await read(schema, { maxSize: 1, hosts: '["a,b"]' })).toMatchObject({ hosts: ['a,b'] });
@@ -166,11 +169,11 @@ describe('settings as people write them', () => {
     ['1O', 'expected number, received string'],
     ['9007199254740993', 'expected number, received string'],
     ['0x10', 'expected number, received string'],
-  ])('say what is wrong with the number "%s"', async (text, message) => {
+  ])('explains why the number "%s" is invalid', async (text, message) => {
     await expect(read(schema, { maxSize: text })).rejects.toThrow(message);
   });
 
-  it('that the schema ignores are named, since most are misspelled', async () => {
+  it('lists settings that the schema ignores in `status().ignored`', async () => {
     const sources = [
       defaults({ maxSize: 1, labels: { a: 'b' }, servers: [{ port: 1 }] }),
       defaults({ maxSice: 2 }, 'shop.json'),
@@ -179,15 +182,15 @@ describe('settings as people write them', () => {
     expect(config.status().ignored).toEqual(['maxSice (shop.json)']);
   });
 
-  it('that nest too deeply are refused', async () => {
+  it('rejects settings nested more than 100 levels deep', async () => {
     let deep: ConfigValues = {};
     for (let i = 0; i < 20_000; i++) deep = { a: deep };
     await expect(read(anything, deep)).rejects.toThrow('more than 100 levels');
   });
 });
 
-describe('errors about settings', () => {
-  it('name all problems, with fields and places', async () => {
+describe('a validation error', () => {
+  it('lists every problem with its setting and source', async () => {
     const schema = z.object({ a: z.number(), b: z.object({ c: z.string(), d: z.string() }) });
     const refused = read(schema, { a: 1, b: { c: 1 } }, { a: 'x' });
     await expect(refused).rejects.toThrow(/a \(layer 1\): .*number.*; b\.c \(layer 0\): .*string.*; b\.d \(layer 0\)/);
@@ -199,7 +202,7 @@ describe('errors about settings', () => {
     ['a"b\nc.*', `(was ${JSON.stringify('a"b\nc.*')})`, '(was "…")'],
     ['a long secret that is cut off', 'not "a long secret that..."', 'not "…..."'],
     ['me', 'some messages', 'some messages'],
-  ])('do not have the value %j, though the schema quotes it', async (value, message, shown) => {
+  ])("redacts the value %j if the schema's message quotes it", async (value, message, shown) => {
     await expect(
       read(
         refusing(() => message, ['key']),
@@ -210,14 +213,14 @@ describe('errors about settings', () => {
     });
   });
 
-  it('have no value of a group that is refused as a whole', async () => {
+  it('redacts all values of a group that is rejected as a whole', async () => {
     const schema = refusing((value) => JSON.stringify(value));
     await expect(read(schema, { a: { b: 'hunter2', pin: 4711 } })).rejects.toMatchObject({
       problems: [{ message: '{"a":{"b":"…","pin":…}}' }],
     });
   });
 
-  it('have no value of a list that was written as a text', async () => {
+  it('redacts the items of a list that was written as a string', async () => {
     const schema = z.object({
       keys: z.array(z.string().refine(() => false, { error: ({ input }) => `not ${String(input)}` })),
     });
@@ -231,7 +234,7 @@ describe('errors about settings', () => {
 });
 
 describe('a secret', () => {
-  it('is not in texts, JSON or logs', async () => {
+  it('does not appear in `String`, JSON or `inspect` output', async () => {
     const { inspect } = await import('node:util');
     const schema = z.object({ password: z.string().transform(secret) });
     const config = await openConfig({ schema, sources: [defaults({ password: 'hunter2' })] });
@@ -243,7 +246,7 @@ describe('a secret', () => {
     expect(inspect(config.value)).toContain('[secret]');
   });
 
-  it('does not get into other settings by a reference', async () => {
+  it('cannot be referenced by a non-secret setting', async () => {
     const hidden = z.string().transform(secret);
     const values = { password: 'hunter2', url: 'pg://app:${password}@db' };
     const refused = read(z.object({ password: hidden, url: z.string() }), values);
@@ -252,7 +255,7 @@ describe('a secret', () => {
     expect(url.reveal()).toBe('pg://app:hunter2@db');
   });
 
-  it('that stays the same is no change', async () => {
+  it('increments the config version on reload only if its value changed', async () => {
     const schema = z.object({ password: z.string().transform(secret) });
     const source = new ChangingSource({ password: 'hunter2' });
     const config = await openConfig({ schema, sources: [source] });
@@ -264,7 +267,7 @@ describe('a secret', () => {
   });
 });
 
-it('converts fractions, also for a schema whose paths hold objects', async () => {
+it('coerces a decimal string when the schema reports path segments as objects', async () => {
   const validate = (value: unknown) =>
     typeof (value as ConfigValues)['ratio'] === 'number'
       ? { value }
@@ -274,7 +277,7 @@ it('converts fractions, also for a schema whose paths hold objects', async () =>
   });
 });
 
-it('converts texts in each of several unions', async () => {
+it('coerces strings in each of several unions', async () => {
   const server = z.union([z.object({ port: z.number() }), z.object({ isLocal: z.boolean() })]);
   const given = { a: { port: '1' }, b: { isLocal: 'yes' }, c: { port: '3' } };
   expect(await read(z.record(z.string(), server), given)).toEqual({
@@ -284,29 +287,29 @@ it('converts texts in each of several unions', async () => {
   });
 });
 
-it('keeps two settings apart that the schema spells alike', async () => {
+it('keeps `maxSize` and `max_size` separate when the schema declares both', async () => {
   const given = { maxSize: 1, max_size: 2 };
   expect(await read(z.object({ maxSize: z.number(), max_size: z.number() }), given)).toEqual(given);
 });
 
-it('leaves each item of a refused list out of the message', async () => {
+it('redacts every item of a rejected list from the error message', async () => {
   const schema = refusing(() => 'got hunter2, 1234', ['keys']);
   await expect(read(schema, { keys: ['', 'hunter2', 1234n] })).rejects.toThrow(/: got …, …$/);
 });
 
-it('finds a secret that is not the first text of a copied group', async () => {
+it('detects a secret that is not the first string of a referenced group', async () => {
   const schema = z.object({ a: z.object({ key: z.string().transform(secret) }), b: z.unknown() });
   await expect(read(schema, { a: { host: 'h', key: 'k' }, b: '${a}' })).rejects.toThrow('contains the secret a.key');
 });
 
 const anyRecord = z.record(z.string(), z.unknown());
 
-it('hundreds of references side by side are no row of references', async () => {
+it('200 references in one string do not count as a reference chain', async () => {
   await using config = await openConfig({ schema: anyRecord, sources: [defaults({ a: 'x', b: '${a}'.repeat(200) })] });
   expect(config.value.b).toBe('x'.repeat(200));
 });
 
-it('a long value that a schema quotes twice is left out both times', async () => {
+it('a long value that a schema quotes twice is redacted both times', async () => {
   const schema = z.object({
     key: z
       .string()

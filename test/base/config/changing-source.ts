@@ -1,10 +1,10 @@
 import type { ConfigLayer, ConfigSource, ConfigSourceListener, ConfigValues } from '../../../src/entries/config.js';
 
-/** A source that a test changes. */
+/** A config source whose values the test controls. */
 export class ChangingSource implements ConfigSource {
   readonly name: string;
   readonly listeners = new Set<ConfigSourceListener>();
-  /** What it says; an error when it cannot be read. */
+  /** The values that `read` returns, or the error that it throws. */
   said: ConfigValues | Error;
   reads = 0;
 
@@ -24,7 +24,7 @@ export class ChangingSource implements ConfigSource {
     return () => void this.listeners.delete(listener);
   }
 
-  /** Says something else, and tells of it. */
+  /** Replaces the values and notifies the listeners. */
   change(said: ConfigValues | Error): void {
     this.said = said;
     for (const { changed } of this.listeners) changed();

@@ -38,18 +38,18 @@ async function open(
 }
 
 describe('a config', () => {
-  it('has what the last source says of each setting', async () => {
+  it('takes each setting from the last source that defines it', async () => {
     const low = defaults({ port: 1, database: { host: 'a', url: 'u' } });
     const { config } = await open([low, defaults({ port: 2 }), defaults({ database: { host: 'b' } })]);
     expect(config.value).toEqual({ port: 2, database: { host: 'b', url: 'u' } });
   });
 
-  it('is frozen', async () => {
+  it('has a deeply frozen value', async () => {
     const { config } = await open([defaults({ port: 1, database: { host: 'a' } })]);
     expect(Object.isFrozen(config.value) && Object.isFrozen(config.value.database)).toBe(true);
   });
 
-  it('takes a change after it has settled, and tells of it once', async () => {
+  it('applies a change after it has settled, and notifies subscribers once', async () => {
     const source = new ChangingSource({ port: 1 });
     const { config, clock, seen } = await open([source]);
     source.change({ port: 2 });
@@ -61,7 +61,7 @@ describe('a config', () => {
     expect(config.status()).toMatchObject({ version: 2, changedAt: 1_700_000_000_200, error: null });
   });
 
-  it('does not take what a source says in the middle of a change', async () => {
+  it('ignores the intermediate values of a source that is still changing', async () => {
     const source = new ChangingSource({ port: 1 });
     const { clock, seen } = await open([source]);
     source.change({ port: 2 });
@@ -71,7 +71,7 @@ describe('a config', () => {
     expect(seen).toEqual([{ port: 3 }]);
   });
 
-  it('takes a change that comes while it reads', async () => {
+  it('applies a change that arrives during a read', async () => {
     const source = new ChangingSource({ port: 1 });
     const { config, clock } = await open([source]);
     const reloaded = config.reload();
@@ -82,7 +82,7 @@ describe('a config', () => {
     expect(config.value.port).toBe(2);
   });
 
-  it('keeps the last good settings, and says once why', async () => {
+  it('keeps the last valid settings after an invalid change, and reports the error once', async () => {
     const source = new ChangingSource({ port: 1 });
     const { config, clock, errors, seen } = await open([source]);
     source.change({ port: 70_000 });
@@ -112,7 +112,7 @@ describe('a config', () => {
     expect(errors).toMatchObject([{ problems: [{ place: 'changing', message: 'no disk' }] }]);
   });
 
-  it('says at the start what is wrong, and leaves nothing behind', async () => {
+  it('fails to open with invalid settings, leaving no listeners or timers', async () => {
     const source = new ChangingSource({ port: 'many' });
     const clock = new CountingClock();
     await expect(openConfig({ schema, sources: [source], clock })).rejects.toMatchObject({
@@ -123,7 +123,7 @@ describe('a config', () => {
     expect(clock.pending.size).toBe(0);
   });
 
-  it('gives up on a source that does not answer', async () => {
+  it('times out on a source that does not respond', async () => {
     const source = new ChangingSource({ port: 1 });
     const { config, clock, errors } = await open([source], { timeoutMs: 5000 });
     source.read = () => new Promise(() => {});
@@ -133,7 +133,7 @@ describe('a config', () => {
     expect(config.value.port).toBe(1);
   });
 
-  it('takes an answer that came in time, though the process was too busy to read it', async () => {
+  it('accepts a response that arrived in time while the event loop was blocked', async () => {
     const time = new CountingClock();
     let arrive = (): void => {};
     const source = new ChangingSource({ port: 1 });
@@ -145,7 +145,7 @@ describe('a config', () => {
     expect(config.value.port).toBe(2);
   });
 
-  it('reads sources that cannot be watched in an interval', async () => {
+  it('polls its sources every `refreshMs`', async () => {
     const source = new ChangingSource({ port: 1 });
     const { config, clock } = await open([source], { refreshMs: 10_000 });
     source.said = { port: 2 };
@@ -153,7 +153,7 @@ describe('a config', () => {
     expect(config.value.port).toBe(2);
   });
 
-  it('takes a change of a variable that only references name', async () => {
+  it('picks up a change to a variable that is used only in references', async () => {
     let port = '1';
     const variables = { name: 'variables', read: () => ({ values: {}, variables: { PORT: port } }) };
     const { config, clock } = await open([defaults({ port: '${PORT}' }), variables], { refreshMs: 1000 });
@@ -175,7 +175,7 @@ describe('a config', () => {
     expect(config.value.port).toBe(1);
   });
 
-  it('reloads at once when it is asked to, for all who ask', async () => {
+  it('serves concurrent `reload` calls with a single immediate read', async () => {
     const source = new ChangingSource({ port: 1 });
     const { config } = await open([source]);
     source.said = { port: 2 };
@@ -188,8 +188,8 @@ describe('a config', () => {
   });
 });
 
-describe('a config, in rare cases', () => {
-  it('reports a second refusal, and the same one again after good settings', async () => {
+describe('config edge cases', () => {
+  it('reports each distinct error, and repeats an error after valid settings in between', async () => {
     const source = new ChangingSource({ port: 1 });
     const { config, clock, errors } = await open([source]);
     for (const port of [70_000, 'x', 2, 'x']) {
@@ -199,7 +199,7 @@ describe('a config, in rare cases', () => {
     expect([errors.length, config.value.port, config.status().version]).toEqual([3, 2, 2]);
   });
 
-  it('reads once more for a reload that comes while it reads', async () => {
+  it('reads once more when `reload` is called during a read', async () => {
     const answers: ((layer: { values: { port: number } }) => void)[] = [];
     let reads = 0;
     const read: ConfigSource['read'] = () =>
@@ -215,7 +215,7 @@ describe('a config, in rare cases', () => {
     expect([await Promise.all(reloads), reads]).toEqual([[{ port: 2 }, { port: 3 }, { port: 3 }], 3]);
   });
 
-  it('reports nothing, and takes nothing, if it is closed while it reads', async () => {
+  it('rejects a pending reload on close, without calling `onError`', async () => {
     let reads = 0;
     const read: ConfigSource['read'] = () => (reads++ === 0 ? { values: { port: 1 } } : new Promise(() => {}));
     const { config, clock, errors } = await open([{ name: 'slow', read }]);
@@ -226,7 +226,7 @@ describe('a config, in rare cases', () => {
     await expect(config.reload()).rejects.toMatchObject({ code: 'closed' });
   });
 
-  it('tells a changed date from the same one', async () => {
+  it('compares dates by value when detecting changes', async () => {
     let at = 0;
     const sources = [{ name: 'dates', read: () => ({ values: { at: new Date(at) } }) }];
     await using config = await openConfig({ schema: z.object({ at: z.date() }), sources });
@@ -234,13 +234,13 @@ describe('a config, in rare cases', () => {
     expect([config.value.at.getTime(), config.status().version]).toEqual([1, 2]);
   });
 
-  it('lets a setting that is undefined hide no earlier one, and refuses what is not a source', async () => {
+  it('does not let `undefined` override an earlier setting, and rejects an invalid source', async () => {
     expect((await open([defaults({ port: 1 }), defaults({ port: undefined })])).config.value.port).toBe(1);
     await expect(open([{ port: 1 } as never])).rejects.toThrow('sources is an object');
   });
 });
 
-it('a config names an unknown setting that is added later, though its value stays the same', async () => {
+it('a config lists a newly added unknown setting without incrementing its version', async () => {
   const source = new ChangingSource({ port: 1 });
   const { config } = await open([source]);
   source.said = { port: 1, prot: 2 };
@@ -248,7 +248,7 @@ it('a config names an unknown setting that is added later, though its value stay
   expect(config.status()).toMatchObject({ version: 1, ignored: ['prot (changing)'] });
 });
 
-it('a config repeats a warning only after it was gone', async () => {
+it('a config repeats a warning only after the warning has cleared', async () => {
   let warnings = ['a'];
   const logged: string[] = [];
   const source = { name: 'file', read: () => ({ values: { port: 1 }, warnings }) };
@@ -257,7 +257,7 @@ it('a config repeats a warning only after it was gone', async () => {
   expect(logged).toEqual(['a', 'b', 'a']);
 });
 
-it('a reload does not fail with the reload that it waits for', async () => {
+it('a queued reload succeeds even if the reload in flight fails', async () => {
   const source = new ChangingSource({ port: 1 });
   const { config } = await open([source]);
   source.said = new Error('away');
@@ -286,7 +286,7 @@ it.each([
 
 const anyRecord = z.record(z.string(), z.unknown());
 
-/** The settings after their source has changed. */
+/** Opens a config with `before`, changes its source to `after`, and returns the reloaded settings. */
 async function changed(before: ConfigValues, after: ConfigValues): Promise<unknown> {
   const source = new ChangingSource(before);
   await using config = await openConfig({ schema: anyRecord, sources: [source] });
@@ -294,10 +294,10 @@ async function changed(before: ConfigValues, after: ConfigValues): Promise<unkno
   return await config.reload();
 }
 
-it('a list that grows at its end is a change', async () => {
+it('a reload detects an item appended to a list', async () => {
   expect(await changed({ hosts: ['a'] }, { hosts: ['a', 'b'] })).toEqual({ hosts: ['a', 'b'] });
 });
 
-it('a setting that is added is a change', async () => {
+it('a reload detects an added setting', async () => {
   expect(await changed({ a: 1 }, { a: 1, b: 2 })).toEqual({ a: 1, b: 2 });
 });

@@ -1,7 +1,7 @@
 import type { Cancel } from '../../../src/entries/core.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
 
-/** Counts the timers that are set. */
+/** A virtual clock that tracks its pending timers. */
 export class CountingClock extends VirtualClock {
   readonly pending = new Set<Cancel>();
 

@@ -7,7 +7,7 @@ import { flags } from '../../../src/entries/config/node.js';
 const group = <Value>(count: number, nameOf: (at: number) => string, value: Value): Record<string, Value> =>
   Object.fromEntries(Array.from({ length: count }, (_, at) => [nameOf(at), value]));
 
-/** How many names of groups are listed while so many settings are read. */
+/** Counts the object keys that are enumerated while loading `count` settings, as a measure of work. */
 async function namesListed(count: number, sourceOf: (count: number) => ConfigSource): Promise<number> {
   const schema = z.object(group(count, (at) => `maxSize${at}`, z.number().default(1)));
   const spies = [vi.spyOn(Object, 'keys'), vi.spyOn(Object, 'entries'), vi.spyOn(Array, 'from')];
@@ -18,16 +18,16 @@ async function namesListed(count: number, sourceOf: (count: number) => ConfigSou
   return lists.reduce((sum, { length }) => sum + length, 0);
 }
 
-describe('ten times the settings', () => {
+describe('scaling with the number of settings', () => {
   it.each<[string, (count: number) => ConfigSource]>([
-    ['that are spelled differently', (count) => defaults(group(count, (at) => `max_size_${at}`, '5'))],
-    ['that refer to missing ones', (count) => defaults(group(count, (at) => `maxSize${at}`, '${other:5}'))],
-    ['as flags', (count) => flags(Object.keys(group(count, (at) => `--maxSize${at}=5`, null)))],
-  ])('%s take about ten times the steps', async (_, sourceOf) => {
+    ['with a different spelling', (count) => defaults(group(count, (at) => `max_size_${at}`, '5'))],
+    ['that refer to missing settings', (count) => defaults(group(count, (at) => `maxSize${at}`, '${other:5}'))],
+    ['given as flags', (count) => flags(Object.keys(group(count, (at) => `--maxSize${at}=5`, null)))],
+  ])('loads settings %s in linear time', async (_, sourceOf) => {
     expect(await namesListed(200, sourceOf)).toBeLessThan(12 * (await namesListed(20, sourceOf)));
   });
 
-  it('whose preprocessing throws for other types are not checked more often', async () => {
+  it('does not validate more often for more settings whose preprocessing throws on non-strings', async () => {
     const checksOf = async (count: number): Promise<number> => {
       let checks = 0;
       const trimmed = z.preprocess((text: string) => text.trim(), z.string());
@@ -38,7 +38,7 @@ describe('ten times the settings', () => {
     expect(await checksOf(400)).toBeLessThan(1.1 * (await checksOf(120)));
   });
 
-  it('are converted in one copy of their group, and the original stays', () => {
+  it('copies a group only once for several replacements, leaving the original unchanged', () => {
     const given = Object.freeze({ all: Object.freeze({ a: '1', b: Object.freeze(['2']) }) });
     const replaceAt = replacerOf();
     const first = replaceAt(given, ['all', 'a'], 1);

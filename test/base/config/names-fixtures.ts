@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { openConfig, type ConfigSource } from '../../../src/entries/config.js';
 
-/** The setting `a`, and the names that are ignored. */
+/** Opens a config, and returns the value of setting `a` and the names of the ignored settings. */
 export async function read(a: z.ZodType, ...sources: ConfigSource[]): Promise<[unknown, string[]]> {
   await using config = await openConfig({ schema: z.object({ a }), sources });
   return [config.value.a, config.status().ignored.map((name) => name.split(' ')[0]!)];

@@ -2,8 +2,8 @@ import { describe, expect, it } from 'vitest';
 import { defaults } from '../../../src/entries/config.js';
 import { read, union } from './names-fixtures.js';
 
-describe('texts in a union of groups', () => {
-  it('are tried in a limited number of ways', async () => {
+describe('strings in a union of objects', () => {
+  it('coercion gives up after a bounded number of combinations', async () => {
     const texts = Array.from({ length: 50 }, () => '1');
     await expect(read(union, defaults({ a: { texts } }))).rejects.toThrow('a (defaults)');
   });

@@ -9,7 +9,7 @@ const write = temporaryFiles();
 const limits = z.object({ maxSize: z.number().default(1) });
 const variables = (all: Record<string, string>): ConfigSource => environment({ prefix: 'S_', variables: all });
 
-describe('names match, and ignored ones are listed', () => {
+describe('name matching in nested schemas', () => {
   const [given, wanted] = [{ max_size: 9, typo: 1 }, { maxSize: 9 }];
 
   it.each<[string, z.ZodType, unknown, unknown, string]>([
@@ -18,31 +18,31 @@ describe('names match, and ignored ones are listed', () => {
     ['both', z.record(z.string(), z.array(limits)), { x: [given] }, { x: [wanted] }, 'a.x.0.typo'],
     ['a catchall', z.object({}).catchall(limits), { x: given }, { x: wanted }, 'a.x.typo'],
     ['a union', z.union([z.strictObject({ url: z.string() }), limits]), given, wanted, 'a.typo'],
-    ['JSON in a text', z.array(limits), JSON.stringify([given]), [wanted], 'a.0.typo'],
-  ])('in %s', async (_, schema, a, value, ignored) => {
+    ['a JSON string', z.array(limits), JSON.stringify([given]), [wanted], 'a.0.typo'],
+  ])('matches names and lists ignored settings in %s', async (_, schema, a, value, ignored) => {
     expect(await read(schema, defaults({ a }))).toEqual([value, [ignored]]);
   });
 
-  it('in a union whose kind is a reference', async () => {
+  it('matches names in a union whose discriminator is a reference', async () => {
     const union = z.discriminatedUnion('kind', [limits.extend({ kind: z.literal('x') })]);
     const low = defaults({ a: { kind: '${KIND:x}', ...given } });
     expect(await read(union, low, variables({ S_A__MAX_SIZE: '5' }))).toEqual([{ kind: 'x', maxSize: 5 }, ['a.typo']]);
   });
 
-  it('in a group that a reference copies', async () => {
+  it('matches names in a group that is copied by a reference', async () => {
     expect(await read(limits, defaults({ a: '${b}', b: given }))).toEqual([wanted, ['a.typo', 'b']]);
   });
 
-  it('where YAML has a name without a value', async () => {
+  it('handles YAML keys that have no value', async () => {
     const yaml = file(write('a.yaml', 'a:\n  x:\n  y:\n    max_size:\n    typo:\n'));
     expect(await read(z.record(z.string(), limits), yaml)).toEqual([{ y: { maxSize: 1 } }, ['a.x', 'a.y.typo']]);
   });
 });
 
-describe('texts in a union of groups', () => {
+describe('strings in a union of objects', () => {
   const given = { S_A__PORT: '80', S_A__PIN: '1234', S_A__IS_ON: '1', S_A__HOSTS: 'x' };
 
-  it('are converted where the schema wants no text', async () => {
+  it('a string is coerced only where the schema expects another type', async () => {
     expect(await read(union, variables(given))).toEqual([{ port: 80, pin: '1234', isOn: true, hosts: ['x'] }, []]);
     await expect(read(union, variables({ ...given, S_A__PORT: 'many' }))).rejects.toThrow('a (environment)');
   });
@@ -52,27 +52,27 @@ describe('the keys of a record', () => {
   const tenants = z.record(z.string(), limits);
   const variable = variables({ S_A__BIG_CORP__MAX_SIZE: '5' });
 
-  it('are reached by variables, from above and below', async () => {
+  it('an environment variable matches a key from a higher or a lower source', async () => {
     const written = defaults({ a: { 'big-corp': {} } });
     expect(await read(tenants, written, variable)).toEqual([{ 'big-corp': { maxSize: 5 } }, []]);
     expect(await read(tenants, variable, written)).toEqual([{ 'big-corp': { maxSize: 5 } }, []]);
   });
 
-  it('stay apart in other sources, and a variable must not fit two', async () => {
+  it('similar keys stay separate, and a variable that matches both is rejected', async () => {
     const two = [defaults({ a: { 'big-corp': {} } }), defaults({ a: { big_corp: {} } })];
     expect(Object.keys((await read(tenants, ...two))[0] as object)).toEqual(['big-corp', 'big_corp']);
     await expect(read(tenants, ...two, variable)).rejects.toThrow('matches several names');
   });
 });
 
-it('finds a fallback behind 100 settings whose preprocessing throws for other types', async () => {
+it('coerces a `.catch` setting that follows 100 settings whose preprocessing throws on non-strings', async () => {
   const names = z.array(z.preprocess((text: string) => text.trim(), z.string()));
   const a = { names: Array(100).fill(' x'), port: '9000' };
   const [value] = await read(z.object({ names, port: z.number().catch(80) }), defaults({ a }));
   expect(value).toMatchObject({ port: 9000 });
 });
 
-describe('a fallback of the schema', () => {
+describe('a `.catch` fallback in the schema', () => {
   const group = z.object({ host: z.string(), port: z.number() }).catch({ host: 'h', port: 1 });
   const seconds = z.union([z.number(), z.string().transform((text) => Number(text) * 1000)]);
 
@@ -90,7 +90,7 @@ describe('a fallback of the schema', () => {
       [],
     ],
     [z.number().catch(80), 'many', 80, ['a']],
-    // The schema refuses the number, which is tried first. The later readings must still be tried.
+    // The schema rejects the number coercion, which is tried first. The other coercions must still be tried.
     [
       z
         .object({ size: z.number().catch(1), isOn: z.boolean().catch(false), hosts: z.array(z.string()).catch([]) })
@@ -100,7 +100,7 @@ describe('a fallback of the schema', () => {
       ['a.size'],
     ],
     [seconds, '5', 5000, []],
-  ])('does not swallow a text in silence (%#)', async (schema, a, value, ignored) => {
+  ])('does not silently replace a string value (%#)', async (schema, a, value, ignored) => {
     expect(await read(schema, defaults({ a }))).toEqual([value, ignored]);
   });
 });

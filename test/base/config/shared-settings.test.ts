@@ -10,7 +10,7 @@ const settingsOf = (store: CoordinationStore): Settings<object> =>
   new Settings<object>(store, 'shop', { initial: { discount: 0 } });
 
 describe('shared settings', () => {
-  it('change in the configs of all processes, and name their version when they are refused', async () => {
+  it('an update reaches every process, and an invalid update is reported with its version', async () => {
     const owners = new Owners();
     const open = () =>
       openConfig({
@@ -33,7 +33,7 @@ describe('shared settings', () => {
     for (const config of configs) await config.close();
   });
 
-  it('stay while the store is away, and other sources can change', async () => {
+  it('the last values are kept while the store is down, and other sources still reload', async () => {
     const owners = new Owners();
     let port = 1;
     let isAway = false;
@@ -53,7 +53,7 @@ describe('shared settings', () => {
     await owners.clock.run(1);
   });
 
-  it('say when they cannot be watched, and are then asked for each time', async () => {
+  it('a failed watch is reported, and later reloads read from the store', async () => {
     const errors: unknown[] = [];
     const store = {
       get: () => Promise.resolve({ version: 1, value: { discount: 1 } }),

@@ -14,7 +14,7 @@ async function read(...sources: ConfigSource[]): Promise<{ value: Record<string,
   return { value: config.value, warnings };
 }
 
-describe('a reference', () => {
+describe('shell-style references', () => {
   const REFUSED = null;
 
   it.each([
@@ -28,7 +28,7 @@ describe('a reference', () => {
     ['?x', 'v', '', REFUSED],
     [':x', 'v', '', 'x'],
     ['', 'v', '', REFUSED],
-  ])('with %j gives %j if set, %j if empty and %j if unset', async (form, ...wanted) => {
+  ])('the operator %j yields %j if set, %j if empty and %j if unset', async (form, ...wanted) => {
     const results = ['SET', 'EMPTY', 'UNSET'].map((name) =>
       read(defaults({ a: `\${${name}${form}}` }), shell).then(
         ({ value }) => value['a'],
@@ -55,25 +55,25 @@ describe('a reference', () => {
     ['${A:12:30}', '12:30'],
     ['${A:1000:1000}', '1000:1000'],
     ['${ratio:16:9}', '16:9'],
-  ])('%s is %j', async (a, wanted) => {
+  ])('expands %s to %j', async (a, wanted) => {
     expect(await read(defaults({ a, maxSize: 5 }), shell)).toEqual({ value: { a: wanted, maxSize: 5 }, warnings: [] });
   });
 
   it.each(
     '#SET !SET SET#x SET%x SET/x/y SET^^ SET,, SET@Q SET[0] SET:1:2 SET:0:12 sha:0:7 A#*: A%:* A/:/x'.split(' '), //
-  )('${%s} is refused', async (form) => {
+  )('rejects the unsupported syntax ${%s}', async (form) => {
     await expect(read(defaults({ a: `\${${form}}` }), shell)).rejects.toThrow('shell syntax that is not supported');
   });
 
-  it('says which variable is required, and why', async () => {
+  it('names a missing required variable, with its custom message', async () => {
     await expect(read(defaults({ a: '${KEY:?ask Ann}' }))).rejects.toThrow('a (defaults): needs KEY: ask Ann');
   });
 
-  it('does not take a misspelled name with a hyphen for a default', async () => {
+  it('does not mistake a misspelled hyphenated name for a name with a default', async () => {
     await expect(read(defaults({ a: '${max-siez}', maxSize: 5 }))).rejects.toThrow('an unknown setting');
   });
 
-  it('is loud where :- could be a minus sign', async () => {
+  it('warns or throws where `:-` could be read as a minus sign', async () => {
     expect(await read(defaults({ a: '${PORT:-8080}', b: '${zone:+01:00}' }))).toEqual({
       value: { a: '8080', b: '+01:00' },
       warnings: [expect.stringMatching(/^a \(defaults\): .*as in a shell/), expect.stringMatching(/^b .*as a sign/)],
@@ -83,13 +83,16 @@ describe('a reference', () => {
     expect(await read(defaults({ a: '${SET:-1}' }), shell)).toEqual({ value: { a: 'v' }, warnings: [] });
   });
 
-  it.each(['port', 'PORT'])('in the setting %s means the variable of that name', async (name) => {
-    const source = defaults({ [name]: '${PORT:8080}' });
-    expect(await read(source)).toEqual({ value: { [name]: '8080' }, warnings: [] });
-    expect((await read(source, environment({ variables: { PORT: '1' } }))).value).toEqual({ [name]: '1' });
-  });
+  it.each(['port', 'PORT'])(
+    'resolves a self-reference in the setting %s to the variable of that name',
+    async (name) => {
+      const source = defaults({ [name]: '${PORT:8080}' });
+      expect(await read(source)).toEqual({ value: { [name]: '8080' }, warnings: [] });
+      expect((await read(source, environment({ variables: { PORT: '1' } }))).value).toEqual({ [name]: '1' });
+    },
+  );
 
-  it('to a variable takes its default, not a setting of a similar name', async () => {
+  it('prefers the default of an unset variable to a setting with a similar name', async () => {
     expect(await read(defaults({ port: 80, db: { port: '${PORT:5432}' }, url: 'h:${PORT}' }))).toEqual({
       value: { port: 80, db: { port: '5432' }, url: 'h:80' },
       warnings: [expect.stringMatching(/^db\.port .*PORT is not set/), expect.stringMatching(/^url .*PORT is not set/)],
@@ -100,7 +103,7 @@ describe('a reference', () => {
 describe('a .env file', () => {
   const dotenv = (text: string, prefix = ''): ConfigSource => file(write('.env', text), { prefix });
 
-  it('chains references in any order, also for other sources', async () => {
+  it('resolves chained references in any order, and exposes them to other sources', async () => {
     const chain = dotenv('URL=${ORIGIN}/done\nORIGIN="https://${HOST}"\nHOST=${NONE:-${RAW}}', 'SHOP_');
     expect(await read(chain, defaults({ a: '${URL}' }), shell)).toEqual({
       value: { a: 'https://a${SET}$$/done' },
@@ -108,7 +111,7 @@ describe('a .env file', () => {
     });
   });
 
-  it('extends a variable of an earlier source, and gives one a default', async () => {
+  it('can extend a variable from an earlier source, or give an unset variable a default', async () => {
     const { value } = await read(shell, dotenv('SET=${SET}:x\nA=${SET}\nB=${B:-b}\nC=${B}'));
     expect(value).toEqual({ set: 'v:x', a: 'v:x', b: 'b', c: 'b' });
   });
@@ -119,7 +122,7 @@ describe('a .env file', () => {
     ['SET=${SET}1\nB=${SET}\nSET=${SET}2\nC=${B}', { B: 'v1', C: 'v1' }],
     ['B=${A}\nA=1\nA=2', { A: '2', B: '2' }],
     ['SET=${SET}:x\nA=${SET}:x', { A: 'v:x:x' }],
-  ])('%j gives each reference the definition above it', async (text, wanted) => {
+  ])('resolves each reference in %j to the preceding definition, if any', async (text, wanted) => {
     const name = z.string().optional();
     const sources = [shell, dotenv(text)];
     await using upper = await openConfig({ schema: z.object({ A: name, B: name, C: name }), sources, log: () => {} });
@@ -128,12 +131,12 @@ describe('a .env file', () => {
     expect(Object.values(lower.value)).toEqual(Object.values(wanted));
   });
 
-  it('extends a variable that an earlier file extends in the same words', async () => {
+  it('extends a variable again when an earlier file has an identical line', async () => {
     const sources = [shell, dotenv('SET=${SET}:x'), file(write('.env.local', 'SET=${SET}:x'))];
     expect((await read(...sources)).value).toEqual({ set: 'v:x:x' });
   });
 
-  it('takes single quotes literally', async () => {
+  it('treats single-quoted values literally', async () => {
     const { value, warnings } = await read(dotenv("A='$SET$$ ${x'\nB=${A}\nC='${SET}$${'"), shell);
     expect(value).toEqual({ a: '$SET$$ ${x', b: '$SET$$ ${x', c: '${SET}$${' });
     expect(warnings).toEqual([expect.stringContaining('.env:3: ')]);
@@ -146,36 +149,36 @@ describe('a .env file', () => {
     ['pa$word', 'pa$word'],
     ['pa$$SET', 'pa$$SET'],
     ['pa\\$SET', 'pa\\$SET'],
-  ])('reads %s as %s, and warns without the value', async (text, a) => {
+  ])('reads %s as %s, and warns without revealing the value', async (text, a) => {
     const { value, warnings } = await read(dotenv(`A=${text}`), shell);
     expect([value, warnings]).toEqual([{ a }, [expect.stringContaining('.env:1: ')]]);
     expect(warnings[0]).not.toContain(text);
   });
 
-  it('refuses a circle, and growth without a limit', async () => {
+  it('rejects circular references and exponential expansion', async () => {
     await expect(read(dotenv('A=${B}\nB=${A}'))).rejects.toThrow('the settings are refused');
     const doubled = Array.from({ length: 60 }, (_, i) => `A${i + 1}=\${A${i}}\${A${i}}`).join('\n');
     await expect(read(dotenv(`A0=x\n${doubled}`, 'X'), defaults({ a: '${A60}' }))).rejects.toThrow('too large');
   });
 });
 
-it('other files keep $$ and $NAME, and warn', async () => {
+it('a YAML file keeps $$ and $NAME unexpanded, with a warning', async () => {
   expect(await read(file(write('a.yaml', '# $SET\na: x$$y\nb: $SET\nc: $${x}')), shell)).toEqual({
     value: { a: 'x$$y', b: '$SET', c: '${x}' },
     warnings: [expect.stringContaining('a.yaml:2: '), expect.stringContaining('a.yaml:3: ')],
   });
 });
 
-describe('a secret', () => {
+describe('secret leak detection', () => {
   const password = z.string().transform(secret);
   const schema = z.object({ password, url: z.string() });
 
   it.each<[string, () => ConfigSource, number]>([
-    ['is a setting', () => file(write('.env', 'PASSWORD=hunter2\nURL=pg://${PASSWORD}@db')), 1],
-    ['is given to a setting', () => defaults({ url: 'pg://${SET}@db', password: '${SET}' }), 1],
-    ['is only a part of it', () => defaults({ url: 'pg://${SET}', password: 'x${SET}' }), 0],
-    ['is only tested', () => defaults({ url: '${SET:+a}${password:+b}', password: '${SET}' }), 0],
-  ])('is followed through a variable that %s', async (_, source, count) => {
+    ['is the secret setting', () => file(write('.env', 'PASSWORD=hunter2\nURL=pg://${PASSWORD}@db')), 1],
+    ['supplies the secret', () => defaults({ url: 'pg://${SET}@db', password: '${SET}' }), 1],
+    ['supplies only part of the secret', () => defaults({ url: 'pg://${SET}', password: 'x${SET}' }), 0],
+    ['is only tested for presence', () => defaults({ url: '${SET:+a}${password:+b}', password: '${SET}' }), 0],
+  ])('warns only of a real leak when a referenced variable %s', async (_, source, count) => {
     const warnings: string[] = [];
     await using _config = await openConfig({
       schema,
@@ -185,7 +188,7 @@ describe('a secret', () => {
     expect(warnings).toEqual(Array(count).fill(expect.stringMatching(/^url .*mark it as secret, too$/)));
   });
 
-  it('is not copied with its group', async () => {
+  it('rejects a reference that copies a group containing a secret', async () => {
     const schema = z.object({ db: z.object({ password }), copy: z.object({ password: z.string() }) });
     const sources = [defaults({ db: { password: 'hunter2' }, copy: '${db}' })];
     await expect(openConfig({ schema, sources })).rejects.toThrow(
@@ -194,10 +197,10 @@ describe('a secret', () => {
   });
 });
 
-describe('a variable', () => {
+describe('an environment variable', () => {
   const set = (variables: Record<string, string>): ConfigSource => environment({ prefix: '', variables });
 
-  it('changes one item of a list', async () => {
+  it('overrides a single list item by index', async () => {
     const pool = z.object({ maxSize: z.number(), by: z.record(z.string(), z.number()).optional() });
     const sources = [
       defaults({ pools: [{ max_size: 1, by: { big_corp: 1 } }, { max_size: 2 }], hosts: ['a', 'b'] }),
@@ -209,12 +212,12 @@ describe('a variable', () => {
     await expect(openConfig({ schema, sources: [...sources, set({ HOSTS__2: 'd' })] })).rejects.toThrow('hosts (');
   });
 
-  it.each(['${base}', '{"host":"h"}'])('does not replace the group in %s in silence', async (db) => {
+  it.each(['${base}', '{"host":"h"}'])('causes a warning when it replaces the group written as %s', async (db) => {
     const { warnings } = await read(defaults({ base: { host: 'h' }, db }), set({ DB__PORT: '1' }));
     expect(warnings).toEqual([expect.stringMatching(/^db \(defaults\): is replaced/)]);
   });
 
-  it('keeps its digits in a union that takes a text', async () => {
+  it('keeps its leading zeros in a union that accepts a string', async () => {
     const login = z.object({ pin: z.union([z.string(), z.number()]), port: z.number() });
     const schema = z.object({ a: z.union([login, z.object({ x: z.number() })]) });
     await using config = await openConfig({ schema, sources: [set({ A__PIN: '007', A__PORT: '080' })] });
@@ -226,7 +229,7 @@ it.each([
   ['${MY-HOST}', 'h'],
   ['${MY-PORT:80}', '80'],
   ['${offset:+5}', 3],
-])('%s is %j: its sign is not an operator of a shell', async (a, wanted) => {
+])('expands %s to %j without treating the sign as a shell operator', async (a, wanted) => {
   const { value } = await read(defaults({ a, offset: 3 }), environment({ variables: { 'MY-HOST': 'h' } }));
   expect(value['a']).toBe(wanted);
 });

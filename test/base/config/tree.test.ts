@@ -6,10 +6,10 @@ it.each([
   [{}, []],
   [{}, null],
   [{ a: undefined }, { b: 1 }],
-])('%o differs from %o', (one, other) => {
+])('isSame distinguishes %o from %o', (one, other) => {
   expect([isSame(one, other), isSame(other, one)]).toEqual([false, false]);
 });
 
-it.each([{}, { length: 1 }, { 0: 'x', 2: 'y' }])('%o replaces a list of two items', (group) => {
+it.each([{}, { length: 1 }, { 0: 'x', 2: 'y' }])('merging %o over a two-item list replaces the list', (group) => {
   expect(merge([['a', 'b'], group])).toEqual(group);
 });

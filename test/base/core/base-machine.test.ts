@@ -7,7 +7,7 @@ interface State {
 
 type Does = (machine: Scripted) => void;
 
-/** Does what a command says. */
+/** A machine whose commands are functions that it runs on itself. */
 class Scripted extends BaseMachine<string, Does, string, string, State> {
   readonly inputs: unknown[] = [];
   declare write: (record: string) => void;
@@ -33,7 +33,7 @@ class Scripted extends BaseMachine<string, Does, string, string, State> {
   }
 }
 
-/** What a machine wants after these commands, of which each has a take of its own. */
+/** Runs the commands, calling `take` after each, and returns the effects of the last command. */
 function effectsOf(machine: Scripted, ...commands: readonly Does[]): Effects<string, string, string> {
   let effects = NOTHING as Effects<string, string, string>;
   for (const command of commands) {
@@ -43,19 +43,19 @@ function effectsOf(machine: Scripted, ...commands: readonly Does[]): Effects<str
   return effects;
 }
 
-describe('a machine that gathers its effects', () => {
-  it('returns NOTHING itself when there is nothing to do', () => {
+describe('BaseMachine', () => {
+  it('returns the shared NOTHING object when there are no effects', () => {
     expect(effectsOf(new Scripted({}), () => {})).toBe(NOTHING);
   });
 
-  it('hands effects over once, in their order', () => {
+  it('returns each effect once, in order', () => {
     const machine = new Scripted({});
     const { outputs } = effectsOf(machine, () => ['a', 'b', 'c'].forEach((name) => machine.output(name)));
     expect(outputs.map(({ output }) => output)).toEqual(['a', 'b', 'c']);
     expect(machine.take()).toBe(NOTHING);
   });
 
-  it('lets messages and outputs wait for a write of the same step, also for a later one', () => {
+  it('holds messages and outputs for all writes of the same step, including later writes', () => {
     const { messages, outputs } = effectsOf(new Scripted({}), (machine) => {
       machine.send('b', 'hello');
       machine.output('done');
@@ -66,7 +66,7 @@ describe('a machine that gathers its effects', () => {
     expect(outputs).toEqual([{ output: 'done', after: 2 }]);
   });
 
-  it('lets effects wait for the writes of earlier steps', () => {
+  it('holds effects for the writes of earlier steps', () => {
     const { messages } = effectsOf(
       new Scripted({}),
       (machine) => machine.write('one'),
@@ -75,7 +75,7 @@ describe('a machine that gathers its effects', () => {
     expect(messages).toEqual([{ to: 'b', message: 'hello', after: 1 }]);
   });
 
-  it('sends at once what need not wait', () => {
+  it('`sendAtOnce` does not wait for pending writes', () => {
     const { messages } = effectsOf(new Scripted({}), (machine) => {
       machine.write('one');
       machine.sendAtOnce('b', 'hello');
@@ -83,7 +83,7 @@ describe('a machine that gathers its effects', () => {
     expect(messages).toEqual([{ to: 'b', message: 'hello', after: 0 }]);
   });
 
-  it('tells its host at once what need not wait', () => {
+  it('`outputAtOnce` does not wait for pending writes', () => {
     const { outputs } = effectsOf(new Scripted({}), (machine) => {
       machine.write('one');
       machine.outputAtOnce('begin');
@@ -95,19 +95,19 @@ describe('a machine that gathers its effects', () => {
     ]);
   });
 
-  it('goes on with the numbers of writes from a copy of its state', () => {
+  it('preserves write sequence numbers when restored from a copy of its state', () => {
     const machine = new Scripted({});
     effectsOf(machine, () => machine.write('one'));
     const { outputs } = effectsOf(new Scripted(structuredClone(machine.state())), (other) => other.output('done'));
     expect(outputs).toEqual([{ output: 'done', after: 1 }]);
   });
 
-  it('wakes at the earliest of its timers, and never without any', () => {
+  it('sets `wakeAt` to the earliest timer, or to Infinity without timers', () => {
     expect(new Scripted({ timers: { beat: 30, election: 20, idle: Infinity } }).wakeAt).toBe(20);
     expect(new Scripted({}).wakeAt).toBe(Infinity);
   });
 
-  it('calls the method for each kind of input', () => {
+  it('dispatches each kind of input to its handler', () => {
     const machine = new Scripted({});
     machine.step({ type: 'message', from: 'b', message: 'hello' }, 1);
     machine.step({ type: 'peer', id: 'b', up: true }, 2);

@@ -1,7 +1,7 @@
 import { expect, it, vi } from 'vitest';
 import { readBody } from '../../../src/base/core/body.js';
 
-it('reads a body of many pieces that has exactly the limit', async () => {
+it('readBody reads a multi-chunk body whose size equals the limit', async () => {
   const body = new ReadableStream<Uint8Array>({
     start(controller) {
       for (const piece of [[1], [2, 3], [], [4, 5]]) controller.enqueue(Uint8Array.from(piece));
@@ -11,7 +11,7 @@ it('reads a body of many pieces that has exactly the limit', async () => {
   expect([...(await readBody(body, 5, ''))]).toEqual([1, 2, 3, 4, 5]);
 });
 
-it('cancels a body without an end at the limit', async () => {
+it('readBody cancels an endless body once it exceeds the limit', async () => {
   const cancel = vi.fn();
   const body = new ReadableStream<Uint8Array>({ pull: (controller) => controller.enqueue(new Uint8Array(2)), cancel });
   await expect(readBody(body, 5, 'send less')).rejects.toMatchObject({

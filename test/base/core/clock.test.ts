@@ -13,7 +13,7 @@ import { RecordingTransport } from 'quorate/testing';
 import { MemoryJournal } from 'quorate/storage/memory';
 import { MemoryNetwork } from 'quorate/transport/memory';
 
-it('is that of the platform by default', () => {
+it('the `clock` option defaults to systemClock', () => {
   expect(checkClock(undefined)).toBe(systemClock);
 });
 
@@ -42,6 +42,6 @@ it.each<[string, () => unknown]>([
   ['openRequests', () => openRequests(transport.channel('requests'), { clock })],
   ['RecordingTransport', () => new RecordingTransport(transport, { clock })],
   ['RaftNode', () => RaftNode.open({ transport, journal: new MemoryJournal(), stateMachine, clock })],
-])('%s refuses what is no clock, which would throw in a timer later', async (_, open) => {
+])('%s rejects an invalid `clock` up front instead of throwing later in a timer', async (_, open) => {
   await expect((async () => open())()).rejects.toThrow('it must be a Clock, such as systemClock of quorate/core');
 });

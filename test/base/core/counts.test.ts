@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { MAX_COUNT_BYTES, readCount, writeCount } from '../../../src/base/core/counts.js';
 
-it('reads counts back in a row, on both sides of each power of two', () => {
+it('round-trips consecutive varints on both sides of each power of two', () => {
   const counts = Array.from({ length: 53 }, (_, bits) => [2 ** bits, 2 ** (bits + 1) - 1]).flat();
   const bytes = new Uint8Array(MAX_COUNT_BYTES * counts.length);
   const end = counts.reduce((at, count) => writeCount(bytes, at, count), 0);
@@ -11,9 +11,9 @@ it('reads counts back in a row, on both sides of each power of two', () => {
 });
 
 it.each([
-  ['is cut off', '8080'],
+  ['is truncated', '8080'],
   ['is 2^53', '8080808080808010'],
   ['has nine bytes', '808080808080808000'],
-])('refuses a count that %s', (_, hex) => {
+])('readCount returns -1 for a varint that %s', (_, hex) => {
   expect(readCount(Buffer.from(hex, 'hex'), { at: 0 })).toBe(-1);
 });

@@ -3,15 +3,15 @@ import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { crc32, crc32Word } from '../../../src/entries/core.js';
 
-it('has the check value of the catalogue', () => {
+it('crc32 produces the standard check value for "123456789"', () => {
   expect(crc32(Buffer.from('123456789'))).toBe(0xcbf43926);
 });
 
-it('agrees with zlib, also where it goes on after other bytes', () => {
+it('crc32 matches zlib when continuing from a previous checksum', () => {
   const bytes = fc.uint8Array({ maxLength: 100 });
   fc.assert(fc.property(bytes, bytes, (a, b) => void expect(crc32(b, crc32(a))).toBe(zlib(b, zlib(a)))));
 });
 
-it('takes a number for its four bytes', () => {
+it('crc32Word hashes a number as four little-endian bytes', () => {
   expect(crc32Word(0x34333231, crc32(Buffer.from('0')))).toBe(crc32(Buffer.from('01234')));
 });

@@ -30,7 +30,7 @@ const endless = new AggregateError([]);
 endless.cause = endless;
 endless.errors.push(endless);
 
-describe('the meaning of an error', () => {
+describe('error classification', () => {
   it.each([
     [
       'temporary',
@@ -48,7 +48,7 @@ describe('the meaning of an error', () => {
       `closed cancelled conflict not-held session-lost unauthorized unauthenticated internal dependency-failed store-full
       database-unavailable commit-unknown sold-out constructor`,
     ],
-  ])('is %s for some codes, also when they are wrapped', (duration, codes) => {
+  ])('classifies the listed codes as %s, even when the error is wrapped', (duration, codes) => {
     for (const error of words(codes).flatMap((code) => [coded(code), wrapped(wrapped(coded(code)))])) {
       const expected = [duration === 'temporary', duration === 'final'];
       expect([isTemporary(error), isFinal(error)], causesOf(error).at(-1)!.message).toEqual(expected);
@@ -56,11 +56,11 @@ describe('the meaning of an error', () => {
   });
 
   it.each([new TypeError('x is not a function'), system('ENOENT'), 'timeout', { code: 'timeout' }, null, endless])(
-    'is neither temporary nor final, and of unknown outcome, when nobody has sorted it: %#',
+    'treats an unrecognized error as neither temporary nor final, with unknown outcome: %#',
     (error) => expect(meaningOf(error)).toMatchObject({ kind: 'other', duration: 'unsure', outcome: 'unknown' }),
   );
 
-  it('is decided by the outermost code, with its own outcome', () => {
+  it('uses the code and outcome of the outermost coded error', () => {
     expect(isTemporary(coded('dependency-failed', 'unknown', coded('overloaded')))).toBe(false);
     expect(isTemporary(coded('sold-out', 'failed', refused))).toBe(false);
     expect(meaningOf(coded('overloaded', 'unknown')).outcome).toBe('unknown');
@@ -68,17 +68,17 @@ describe('the meaning of an error', () => {
   });
 
   it.each([
-    ['a full server', coded('overloaded'), 'server'],
-    ['a full queue of this process', new OverloadedError('the queue', 1), 'caller'],
-    ['a limit of this process', new RefusedError('rate-limited', 'too many'), 'caller'],
-    ['a limit of a server', coded('rate-limited'), 'neither'],
-    ['a lack of files here', wrapped(system('EMFILE', { syscall: 'connect' })), 'caller'],
-    ['an answer that this process cannot read', new MalformedError('no JSON'), 'server'],
+    ['an overloaded server', coded('overloaded'), 'server'],
+    ['a full local queue', new OverloadedError('the queue', 1), 'caller'],
+    ['a local rate limit', new RefusedError('rate-limited', 'too many'), 'caller'],
+    ['a server rate limit', coded('rate-limited'), 'neither'],
+    ['running out of local file descriptors', wrapped(system('EMFILE', { syscall: 'connect' })), 'caller'],
+    ['an unreadable response', new MalformedError('no JSON'), 'server'],
     ['a call that the server cannot read', coded('malformed'), 'caller'],
-    ['a follower', coded('not-leader'), 'neither'],
-    ['a service behind the server', coded('dependency-failed'), 'neither'],
-    ['a code of a handler', coded('sold-out'), 'neither'],
-  ])('knows whose fault %s is', (_, error, fault) => expect(meaningOf(error).fault).toBe(fault));
+    ['calling a follower', coded('not-leader'), 'neither'],
+    ['a failed dependency of the server', coded('dependency-failed'), 'neither'],
+    ['a custom handler error', coded('sold-out'), 'neither'],
+  ])('attributes the fault for %s to the right side', (_, error, fault) => expect(meaningOf(error).fault).toBe(fault));
 
   it.each([
     [wrapped(refused), 'not-taken', 'failed'],
@@ -86,16 +86,16 @@ describe('the meaning of an error', () => {
     [system('EHOSTUNREACH', { syscall: 'read' }), 'no-answer', 'unknown'],
     [new DOMException('late', 'TimeoutError'), 'no-answer', 'unknown'],
     [AbortSignal.abort().reason, 'stopped', 'unknown'],
-  ])('is known for errors of the platform: %#', (error, kind, outcome) => {
+  ])('determines the kind and outcome of platform errors: %#', (error, kind, outcome) => {
     expect(meaningOf(error)).toMatchObject({ kind, outcome });
   });
 });
 
-describe('the statuses that releases answered with', () => {
+describe('status codes of earlier releases', () => {
   const statuses = (column: 'http' | 'inspection') =>
     Object.entries(ERRORS).flatMap(([code, row]) => (row[column] === undefined ? [] : `${code}=${row[column]}`));
 
-  it('stay the same for RPC', () => {
+  it('the HTTP statuses of RPC errors are unchanged', () => {
     const released = `invalid-input=400 malformed=400 unauthenticated=401 permission-denied=403 unknown-method=404
       not-found=404 method-not-allowed=405 too-large=413 unsupported-type=415 rate-limited=429 internal=500
       not-supported=501 dependency-failed=502 overloaded=503 unavailable=503 draining=503 timeout=504`;
@@ -104,54 +104,54 @@ describe('the statuses that releases answered with', () => {
     expect(errors.map(httpStatusOf)).toEqual([413, 422, 500, 500]);
   });
 
-  it('stay the same for an inspection', () => {
+  it('the HTTP statuses of inspection errors are unchanged', () => {
     const released = `malformed=400 invalid-option=400 unauthorized=401 read-only=403 cross-site=403 wrong-host=403
       not-found=404 unknown-command=404 wrong-method=405 not-json=415 overloaded=503 opening=503 timeout=504`;
     expect(statuses('inspection').sort()).toEqual(words(released).sort());
   });
 
-  it('stay the same for clients of etcd', () => {
+  it('the gRPC codes for etcd clients are unchanged', () => {
     const codes =
       'malformed too-large duplicate-key no-such-key session-lost lease-exists store-full compacted future-revision';
     expect(words(codes).map((code) => meaningOf(coded(code)).grpc)).toEqual([3, 3, 3, 3, 5, 9, 8, 11, 11]);
   });
 });
 
-describe('that nothing was sent', () => {
+describe('wasNotSent', () => {
   it.each(
     words(`ECONNREFUSED ENOTFOUND EAI_AGAIN EHOSTUNREACH ENETUNREACH EHOSTDOWN UND_ERR_CONNECT_TIMEOUT CONNECT_TIMEOUT
     CERT_HAS_EXPIRED CERT_NOT_YET_VALID DEPTH_ZERO_SELF_SIGNED_CERT SELF_SIGNED_CERT_IN_CHAIN INVALID_PURPOSE
     UNABLE_TO_VERIFY_LEAF_SIGNATURE UNABLE_TO_GET_ISSUER_CERT_LOCALLY ERR_TLS_CERT_ALTNAME_INVALID
     ERR_TLS_HANDSHAKE_TIMEOUT ERR_SSL_WRONG_VERSION_NUMBER ERR_SSL_TLSV1_ALERT_PROTOCOL_VERSION
     ERR_SSL_SSLV3_ALERT_HANDSHAKE_FAILURE ERR_SSL_TLSV13_ALERT_CERTIFICATE_REQUIRED ERR_SSL_TLSV1_ALERT_UNKNOWN_CA`),
-  )('follows from %s', (code) => expect(wasNotSent(wrapped(system(code)))).toBe(true));
+  )('returns true for %s', (code) => expect(wasNotSent(wrapped(system(code)))).toBe(true));
 
   it.each([
-    ['a reset', system('ECONNRESET')],
-    ['a late answer', system('UND_ERR_HEADERS_TIMEOUT')],
+    ['a connection reset', system('ECONNRESET')],
+    ['a response timeout', system('UND_ERR_HEADERS_TIMEOUT')],
     ['a route that was lost on an open connection', system('EHOSTUNREACH', { syscall: 'read' })],
-    ['a bad record of TLS', system('ERR_SSL_DECRYPTION_FAILED_OR_BAD_RECORD_MAC')],
+    ['a corrupt TLS record', system('ERR_SSL_DECRYPTION_FAILED_OR_BAD_RECORD_MAC')],
     ['a timeout whose last attempt was refused', new TimeoutError('the call', 1, { cause: refused })],
-    ['several errors, of which one came later', new AggregateError([refused, system('ECONNRESET')])],
-    ['an empty list of errors', new AggregateError([])],
+    ['an AggregateError that includes a connection reset', new AggregateError([refused, system('ECONNRESET')])],
+    ['an empty AggregateError', new AggregateError([])],
     ['an error that contains itself', endless],
-  ])('does not follow from %s', (_, error) => expect(wasNotSent(wrapped(error))).toBe(false));
+  ])('returns false for %s', (_, error) => expect(wasNotSent(wrapped(error))).toBe(false));
 
-  it('follows when all addresses of a name failed to connect, and when no server took the call', () => {
+  it('returns true when every address failed to connect or no server accepted the call', () => {
     const all = new AggregateError([refused, system('ETIMEDOUT', { syscall: 'connect' })]);
     expect(
       [wrapped(all), coded('unreachable'), coded('unavailable', 'failed', refused)].map((e) => wasNotSent(e)),
     ).toEqual([true, true, true]);
   });
 
-  it('does not follow from an error about the target of a redirect', () => {
+  it('returns false when the error concerns the target of a redirect', () => {
     const urls = ['http://127.0.0.1:81/', 'http://localhost:81', 'http://127.0.0.1/', 'http://127.0.0.2:81/'];
     expect(urls.map((url) => wasNotSent(wrapped(refused), url))).toEqual([true, true, false, false]);
     const unknownHost = system('ENOTFOUND', { hostname: 'b.test' });
     expect(['http://a.test', 'http://b.test'].map((url) => wasNotSent(unknownHost, url))).toEqual([false, true]);
   });
 
-  it('is read from the errors of real connections', async () => {
+  it('classifies the errors of real HTTP and TLS connections', async () => {
     const portOf = async (server: Server): Promise<number> => {
       await once(server.listen(0, '127.0.0.1'), 'listening');
       onTestFinished(() => void server.close());

@@ -9,7 +9,10 @@ const sources = readdirSync(src, { recursive: true, encoding: 'utf8' })
   .map((file) => readFileSync(new URL(file, src), 'utf8'))
   .join('\n');
 
-/** Where the sources name a code. Codes that are computed must be in a union type, a variable `code` or a docstring. */
+/**
+ * Patterns that find error codes in the source. A computed code must appear in a union type, a `code` variable or a doc
+ * comment.
+ */
 const PLACES = [
   /\bnew (?:Quorate|Request|Journal|Refused)Error\(\s*((?:[^,'`]*'[a-z-]+')+)/g,
   /\bsuper\(\s*('[a-z-]+')/g,
@@ -22,23 +25,26 @@ const PLACES = [
   /\b[Cc]ode (`[a-z-]+`)/g,
 ];
 
-/** `invalid-output` is put together from two words, and only handlers of users throw `permission-denied`. */
+/**
+ * Codes with no literal in the source: `invalid-output` is built from two words, and only user handlers throw
+ * `permission-denied`.
+ */
 const UNNAMED = ['invalid-input', 'invalid-output', 'permission-denied'];
 
-it('has a row for every code that the sources can throw', () => {
+it('the error table has a row for every code that the source can throw', () => {
   const places = PLACES.flatMap((place) => [...sources.matchAll(place)].map(([, text]) => text!));
   const codes = new Set(places.flatMap((text) => text.match(/(?<!== ['`])(?<=['`])[a-z-]+(?=['`])/g) ?? []));
   expect(codes.size).toBeGreaterThan(200);
   expect([...codes].filter((code) => !Object.hasOwn(ERRORS, code))).toEqual([]);
 });
 
-it('has no row that the sources do not use', () => {
+it('the error table has no unused rows', () => {
   const named = new Set([...UNNAMED, ...sources.match(/(?<=')[a-z-]+(?=')/g)!]);
   const unused = Object.keys(ERRORS).filter((code) => !named.has(code));
   expect(unused).toEqual([]);
 });
 
-it('offers its codes to an editor, and leaves room for any other', () => {
+it('the error code type autocompletes known codes and still accepts custom codes', () => {
   class SoldOutError extends QuorateError {
     declare readonly code: 'sold-out';
   }

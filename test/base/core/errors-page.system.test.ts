@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { errorsPage, PAGE } from '../../../scripts/errors-page.js';
 import { ERRORS } from '../../../src/base/core/error-table.js';
 
-it('the guide shows the table of errors, with a meaning for every code', async () => {
+it('the errors page of the guide is up to date and lists every code', async () => {
   const page = readFileSync(PAGE, 'utf8');
   expect(page === (await errorsPage()), 'run npm run docs:errors').toBe(true);
   expect(Object.keys(ERRORS).filter((code) => !page.includes(`| \`${code}\` `))).toEqual([]);

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { isErrorStatus, isUnavailable, statusIn } from '../../../src/base/core/http-status.js';
 
-it('reads status before statusCode', () => {
+it('`status` takes precedence over `statusCode`', () => {
   expect([{ status: 200, statusCode: 500 }, { statusCode: 500 }, null].map(statusIn)).toEqual([200, 500, undefined]);
 });
 
@@ -9,6 +9,6 @@ it('error statuses are the numbers from 400 to 599', () => {
   expect([399, 400, '500', 599, 600].filter(isErrorStatus)).toEqual([400, 599]);
 });
 
-it('a server is unavailable when it is busy or has failed', () => {
+it('isUnavailable is true for the statuses of a busy or failing server', () => {
   expect([404, 408, 429, 499, 500, 501, 502].filter(isUnavailable)).toEqual([408, 429, 500, 502]);
 });

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { Listeners } from '../../../src/base/core/listeners.js';
 
-it('gives all listeners the changes in one order, also those that a listener makes', () => {
+it('all listeners see events in the same order, including events emitted by a listener', () => {
   const listeners = new Listeners<[number]>();
   const seen: number[] = [];
   listeners.add((change) => {

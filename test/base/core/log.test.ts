@@ -2,7 +2,7 @@ import { format } from 'node:util';
 import { expect, it, vi } from 'vitest';
 import { consoleValues, pinoLog, toLog, winstonLog } from '../../../src/base/core/log.js';
 
-it('renames fields that would replace the level or the text of a line', () => {
+it('log adapters rename fields that would overwrite the level or the message', () => {
   const log = vi.fn();
   const fields = { level: 1, msg: 2, message: 3 };
   winstonLog({ log })('warn', 'late', fields);
@@ -11,20 +11,20 @@ it('renames fields that would replace the level or the text of a line', () => {
   expect(log).toHaveBeenLastCalledWith({ _level: 1, _msg: 2, message: 3 }, 'late');
 });
 
-it('keeps the fields of a text that looks like a format', () => {
+it('log adapters keep the fields when the message looks like a format string', () => {
   const log = vi.fn();
   winstonLog({ log })('fatal', 'GET /%d0', { id: 1 });
   expect(log.mock.calls).toEqual([[{ level: 'error', message: 'GET /%d0', id: 1 }]]);
   expect(format(...consoleValues('GET /%d0', { id: 1 }))).toBe('GET /%d0 { id: 1 }');
 });
 
-it('gives both err and error to pino', () => {
+it('pinoLog passes on both an `err` and an `error` field', () => {
   const warn = vi.fn();
   pinoLog({ warn } as never)('warn', 'late', { err: 'one', error: 'other' });
   expect(warn).toHaveBeenCalledWith({ err: 'one', error: 'other' }, 'late');
 });
 
-it('makes JSON of inner errors, also in a cycle', () => {
+it('winstonLog serializes nested errors, even cyclic ones', () => {
   const log = vi.fn();
   const inner = new Error('inner');
   inner.cause = new AggregateError([inner], 'outer');
@@ -36,6 +36,6 @@ it('makes JSON of inner errors, also in a cycle', () => {
   ]);
 });
 
-it('refuses a logger without the method error', () => {
+it('toLog rejects a logger without an `error` method', () => {
   expect(() => toLog({ warn() {} } as never)).toThrow(/^log is/);
 });

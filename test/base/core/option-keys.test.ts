@@ -28,12 +28,12 @@ it.each([
   ['colour', undefined],
   ['constructor', undefined],
   ['x', undefined],
-])('the nearest name to %s is %s', (name, meant) => {
+])('the suggested option name for %s is %s', (name, meant) => {
   expect(nearest(name, KEYS.split(/\s+/))).toBe(meant);
 });
 
 describe('checkOptionKeys', () => {
-  it('warns once, with the nearest name and without the value', () => {
+  it('warns once about an unknown option, suggesting a name and omitting the value', () => {
     const warnings = catchWarnings();
     for (let i = 0; i < 2; i++) check({ id: 'a', wiegth: 'swordfish' });
     expect(warnings).toEqual([
@@ -41,20 +41,20 @@ describe('checkOptionKeys', () => {
     ]);
   });
 
-  it('warns by the log if there is one', () => {
+  it('sends the warning to `log` if that option is set', () => {
     const [warnings, log] = [catchWarnings(), vi.fn()];
     check({ colour: 1, log });
     expect([warnings, log.mock.calls]).toEqual([[], [['warn', expect.stringMatching(/^colour /), expect.anything()]]]);
   });
 
-  it('ignores keys without a value', () => {
+  it('ignores keys whose value is undefined', () => {
     const warnings = catchWarnings();
     check({ secrett: undefined });
     expect(warnings).toEqual([]);
   });
 
   it.each(['secrets', 'secrett', 'sercet', 'SECRET', 'sharedSecret', 'ssl', 'TLS', 'tlsOptions', 'authToken', 'key'])(
-    'warns that %s protects nothing, where checkProtectedKeys throws',
+    'warns about the misnamed security option %s, for which checkProtectedKeys throws',
     (key) => {
       const warnings = catchWarnings();
       check({ [key]: 'a' });
@@ -63,25 +63,28 @@ describe('checkOptionKeys', () => {
     },
   );
 
-  it.each([{ ssl: false }, { ttlSeconds: 30 }, { authToken: '' }])('does not take %j for a protection', (options) => {
-    const warnings = catchWarnings();
-    checkProtected(options);
-    expect(warnings).toMatchObject([{ message: expect.not.stringContaining('WITHOUT') }]);
-  });
+  it.each([{ ssl: false }, { ttlSeconds: 30 }, { authToken: '' }])(
+    'does not mistake %j for a misnamed security option',
+    (options) => {
+      const warnings = catchWarnings();
+      checkProtected(options);
+      expect(warnings).toMatchObject([{ message: expect.not.stringContaining('WITHOUT') }]);
+    },
+  );
 
-  it('only warns of a near miss if the option that protects is given too', () => {
+  it('only warns about a near miss if the real security option is also set', () => {
     const warnings = catchWarnings();
     checkProtected({ secret: 'swordfish', secretName: 'fish' });
     expect(warnings).toHaveLength(1);
   });
 
-  it('only warns if the call has no such option', () => {
+  it('only warns about a security-like key if the function has no matching option', () => {
     const warnings = catchWarnings();
     checkProtected({ passwort: 'a' });
     expect(warnings).toHaveLength(1);
   });
 
-  it('compiles only with a list of exactly the keys', () => {
+  it('type-checks only if the key list matches the options type exactly', () => {
     const options: { a?: 1; b?: 2 } = {};
     expect(checkOptionKeys('open', options, 'a b')).toBe(options);
     // @ts-expect-error b is missing
@@ -91,7 +94,7 @@ describe('checkOptionKeys', () => {
   });
 });
 
-it('pickOptions leaves out what the list lacks', () => {
+it('pickOptions omits keys that are not listed', () => {
   expect(pickOptions({ id: 'a', directory: '.' }, KEYS)).toEqual({ id: 'a' });
 });
 
@@ -100,7 +103,7 @@ it('checkOptionNames throws for any unknown option', () => {
   expect(() => checkOptionNames('open', { colour: 1 }, { id: true })).toThrow('colour is not an option of open');
 });
 
-it('warns of near misses among the options of TLS, and lets the others of Node.js through', () => {
+it('checkTlsKeys warns about misspelled options, and allows other Node.js TLS options', () => {
   const log = vi.fn();
   checkTlsKeys({ ca: '', crl: '', ciphers: '', maxVersion: '', privateKeyEngine: '' }, { log });
   checkTlsKeys({ serverName: '', caFile: '', rejectUnauthorised: true }, { log });
@@ -111,7 +114,7 @@ it('warns of near misses among the options of TLS, and lets the others of Node.j
   ]);
 });
 
-it('refuses encrypted in place of encryption', () => {
+it('checkProtectedKeys rejects `encrypted` and suggests `encryption`', () => {
   expect(() => checkProtectedKeys('open', { encrypted: true }, 'encryption' as never)).toThrow(
     'did you mean encryption?',
   );

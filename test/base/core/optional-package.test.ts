@@ -4,7 +4,7 @@ import { exportsOf, notLoaded } from '../../../src/base/core/optional-package.js
 const after = (message: string) => notLoaded('yaml', 'a file in YAML', new Error(message));
 
 it.each(["Cannot find package 'yaml' imported from /app/main.js", "Cannot find module 'yaml'"])(
-  'names the command that installs the package after: %s',
+  'suggests `npm install` when loading a package fails with: %s',
   (message) =>
     expect(after(message)).toMatchObject({
       code: 'missing-package',
@@ -15,11 +15,11 @@ it.each(["Cannot find package 'yaml' imported from /app/main.js", "Cannot find m
 it.each([
   'Dynamic require of "process" is not supported',
   "Cannot find module 'other' imported from /app/yaml/main.js",
-])('names the real reason after: %s', (message) =>
+])('reports the underlying error when loading a package fails with: %s', (message) =>
   expect(after(message).message).toContain(`loading it failed: ${message}`),
 );
 
-it('unwraps a module that a bundler gave only as the default export', () => {
+it('unwraps a module that a bundler exposes only as a default export', () => {
   const exports = { parse: JSON.parse };
   expect(exportsOf({ default: exports })).toBe(exports);
 });

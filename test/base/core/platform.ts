@@ -1,7 +1,7 @@
 import type { Clock } from '../../../src/entries/core.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
 
-/** A platform that is busy: timers fire first, and what is to be done soon waits for its turn. */
+/** Simulates a busy event loop: timers fire first, and `soon` callbacks wait until the test runs them. */
 export class Platform extends VirtualClock implements Clock {
   readonly #soon: (() => void)[] = [];
 
@@ -9,12 +9,12 @@ export class Platform extends VirtualClock implements Clock {
     this.#soon.push(callback);
   }
 
-  /** What was asked for by now. */
+  /** Runs the callbacks queued so far. */
   turn(): void {
     for (const callback of this.#soon.splice(0)) callback();
   }
 
-  /** All that was asked for, and what that asks for. */
+  /** Runs callbacks until the queue is empty, including callbacks that are queued meanwhile. */
   rest(): void {
     while (this.#soon.length > 0) this.turn();
   }

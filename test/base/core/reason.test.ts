@@ -6,22 +6,26 @@ const refused = (address: string): Error => new Error(`connect ECONNREFUSED ${ad
 
 test.each([
   ['the message of an error', new Error('no route'), 'no route'],
-  ['what was thrown and is no error', 'stop', 'stop'],
+  ['a thrown string unchanged', 'stop', 'stop'],
   [
-    'all errors of one that stands for several',
+    'all inner messages of an AggregateError',
     new AggregateError([refused('::1:80'), refused('127.0.0.1:80')]),
     'connect ECONNREFUSED ::1:80; connect ECONNREFUSED 127.0.0.1:80',
   ],
-  ['the same reason once', new AggregateError([new Error('late'), new Error('late')]), 'late'],
-  ['its own message before them', new AggregateError([new Error('late')], 'all have failed'), 'all have failed: late'],
+  ['a repeated inner message only once', new AggregateError([new Error('late'), new Error('late')]), 'late'],
   [
-    'the code when nothing else is said',
+    'the message of an AggregateError before its inner messages',
+    new AggregateError([new Error('late')], 'all have failed'),
+    'all have failed: late',
+  ],
+  [
+    'the code when there is no message',
     Object.assign(new AggregateError([]), { code: 'ECONNREFUSED' }),
     'ECONNREFUSED',
   ],
-  ['the name when there is not even a code', new TypeError(), 'TypeError'],
-  ['a few words for an object without a prototype', Object.create(null), 'an object'],
-])('a reason is %s', (_, error, reason) => {
+  ['the name when there is no message or code', new TypeError(), 'TypeError'],
+  ['a placeholder for an object without a prototype', Object.create(null), 'an object'],
+])('reasonOf returns %s', (_, error, reason) => {
   expect(reasonOf(error)).toBe(reason);
 });
 
@@ -30,16 +34,16 @@ const endless = new Error('fetch failed');
 endless.cause = endless;
 
 test.each([
-  ['an error of the system', full, true],
-  ['what it led to', new TypeError('fetch failed', { cause: new Error('connect', { cause: full }) }), true],
-  ['an error of the other side', Object.assign(new Error('refused'), { code: 'ECONNREFUSED' }), false],
+  ['an EMFILE error', full, true],
+  ['an error caused by EMFILE', new TypeError('fetch failed', { cause: new Error('connect', { cause: full }) }), true],
+  ['a refused connection', Object.assign(new Error('refused'), { code: 'ECONNREFUSED' }), false],
   ['an error that is its own cause', endless, false],
-  ['what is no error', 'EMFILE', false],
+  ['a plain string', 'EMFILE', false],
   ['nothing', null, false],
-])('whether this machine was short of something is told of %s', (_, error, expected) => {
+])('isShortage determines whether %s indicates local resource exhaustion', (_, error, expected) => {
   expect(isShortage(error)).toBe(expected);
 });
 
-test('an error of another realm is read as an error', () => {
+test('reasonOf recognizes an error from another realm', () => {
   expect(reasonOf(runInNewContext('new Error("no route")'))).toBe('no route');
 });

@@ -9,7 +9,7 @@ import { checkReporting } from '../../../src/io/driver/node-options.js';
 const error = new Error('disk 1 is full');
 
 describe('reporter', () => {
-  it('gives onError the error and the details, and nothing to the log', () => {
+  it('passes the error and details to `onError` instead of the log', () => {
     const [onError, log] = [vi.fn(), vi.fn()];
     reporter<[string]>({ onError, log }, 'a load failed')(error, 'key');
     expect([onError.mock.calls, log.mock.calls]).toEqual([[[error, 'key']], []]);
@@ -28,7 +28,7 @@ describe('reporter', () => {
     expect(warnings).toEqual([{ message: 'a load failed (key: a): disk 1 is full', detail: error.stack }]);
   });
 
-  it('warns of each kind once a minute', () => {
+  it('warns about each kind of error at most once a minute', () => {
     const [warnings, clock] = [catchWarnings(), new VirtualClock()];
     const report = reporter({ clock }, 'it failed');
     const errors = [error, new Error('disk 2 is full'), new TimeoutError('a', 1), new TimeoutError('b', 1)];
@@ -39,7 +39,7 @@ describe('reporter', () => {
     expect(warnings.map(({ code }) => code)).toEqual([undefined, 'timeout', undefined, 'timeout']);
   });
 
-  it('warns of the first death although an attempt failed alike, and counts the others', () => {
+  it('warns about the first `isDead` failure despite a similar retry failure, and counts repeats', () => {
     const warnings = catchWarnings();
     const clock = new VirtualClock();
     const report = reporter({ clock }, 'it failed', (isDead: boolean) => ({ isDead }));
@@ -55,14 +55,14 @@ describe('reporter', () => {
     ]);
   });
 
-  it('remembers a hundred kinds, and forgets the oldest', () => {
+  it('tracks 100 kinds of error, and evicts the oldest', () => {
     const warnings = catchWarnings();
     const report = reporter({ clock: new VirtualClock() }, 'it failed');
     for (const code of [...Array(101).keys(), 1, 0]) report({ code: String(code) });
     expect(warnings.slice(100).map(({ code }) => code)).toEqual(['100', '0']);
   });
 
-  it('warns on the console where there is no process', () => {
+  it('falls back to `console.warn` when `process` is undefined', () => {
     const printed = vi.spyOn(console, 'warn').mockImplementation(() => {});
     onTestFinished(() => printed.mockRestore());
     vi.stubGlobal('process', undefined);
@@ -74,7 +74,7 @@ describe('reporter', () => {
     expect(printed.mock.calls).toEqual([['QuorateWarning: it failed: disk 1 is full']]);
   });
 
-  it.each(['info', { level: 'info' }, false, null])('reports to the process if log is %j', (log) => {
+  it.each(['info', { level: 'info' }, false, null])('emits a process warning if `log` is %j', (log) => {
     const warnings = catchWarnings();
     reporter({ log } as never, 'it failed')(new Error('no room'));
     expect(warnings.at(-1)!.message).toBe('it failed: no room');
@@ -86,7 +86,7 @@ describe('reporter', () => {
     expect(log.mock.calls).toEqual([['error', 'it failed', { error }]]);
   });
 
-  it.each(['ignore', true])('warns of the onError %j, and reports to the log', (onError) => {
+  it.each(['ignore', true])('warns about the invalid `onError` %j, and reports to the log', (onError) => {
     const log = vi.fn();
     reporter({ onError, log } as never, 'it failed')(error);
     expect(log.mock.calls).toEqual([
@@ -96,19 +96,19 @@ describe('reporter', () => {
   });
 });
 
-it('warn tells a log each time, and the process once', () => {
+it('`warn` writes to a log every time, but emits a process warning only once', () => {
   const [warnings, log] = [catchWarnings(), vi.fn()];
   for (const options of [{ log }, { log }, {}, {}]) warn(options, 'odd', 'this is odd');
   expect([log.mock.calls.length, warnings]).toEqual([2, [{ message: 'this is odd', code: 'odd' }]]);
 });
 
-it('each owner hears each kind of warning once', () => {
+it('each `warner` instance logs each kind of warning once', () => {
   const log = vi.fn();
   for (const own of [warner({ log }), warner({ log })]) for (const kind of 'aba') own(kind, 'odd', () => kind);
   expect(log.mock.calls.map(([, message]) => String(message)).join('')).toBe('abab');
 });
 
-it('an owner gets the warnings of a primitive only during its call, even if that throws', () => {
+it('warnings are redirected only for the duration of the call, even if it throws', () => {
   const [warnings, owner] = [catchWarnings(), vi.fn()];
   const call = () => {
     warnOnce('inside', 'odd', () => 'inside');
@@ -119,16 +119,16 @@ it('an owner gets the warnings of a primitive only during its call, even if that
   expect([owner.mock.calls.length, warnings]).toEqual([1, [{ message: 'outside', code: 'odd' }]]);
 });
 
-describe('the option log', () => {
+describe('toLog', () => {
   const methods = () => ({ warn: vi.fn(), error: vi.fn(), log: vi.fn() });
 
-  it('gives pino the fields first, and the error as err', () => {
+  it('calls pino with the fields first and the error as `err`', () => {
     const pino = { ...methods(), child: vi.fn() };
     toLog(pino)('error', 'it failed', { key: 'a', error });
     expect(pino.error.mock.calls).toEqual([[{ key: 'a', err: error }, 'it failed']]);
   });
 
-  it('gives winston an error whose message is in its JSON', () => {
+  it('passes winston an error whose message and stack survive JSON serialization', () => {
     const winston = { ...methods(), child: vi.fn(), transports: [] };
     toLog(winston)('fatal', 'it failed', { error });
     expect(JSON.parse(JSON.stringify(winston.log.mock.calls))).toMatchObject([
@@ -136,14 +136,14 @@ describe('the option log', () => {
     ]);
   });
 
-  it('gives a console the text first, and skips levels that it lacks', () => {
+  it('calls a console with the message first, and skips levels that it lacks', () => {
     const output = methods();
     for (const level of ['trace', 'info', 'fatal'] as const) toLog(output)(level, 'it failed', { error });
     expect(output.error.mock.calls).toEqual([['it failed', { error }]]);
   });
 });
 
-it('an onError that is not a function does not reach a node', () => {
+it('checkReporting drops an `onError` that is not a function', () => {
   catchWarnings();
   expect(checkReporting({ onError: 'ignore' as never })).toEqual({});
 });

@@ -2,11 +2,11 @@ import { expect, it, vi } from 'vitest';
 import { checkSync, ignoreRejection, isPromise, numberSource, readFlag } from '../../../src/base/core/returned.js';
 import { catchWarnings } from '../../support/warnings.js';
 
-it('a promise is an object with a method then', () => {
+it('isPromise accepts only objects with a `then` method', () => {
   expect([{ then() {} }, { then: 'later' }, null].map(isPromise)).toEqual([true, false, false]);
 });
 
-it('a promise that is refused or ignored cannot become an unhandled rejection', () => {
+it('checkSync and ignoreRejection attach a handler to prevent unhandled rejections', () => {
   const then = vi.fn();
   expect(() => checkSync('key', { then })).toThrow('must not be async');
   ignoreRejection({ then });
@@ -22,7 +22,7 @@ it.each([
   ['false', false],
   ['0', false],
   [null, false],
-])('the flag %j is %s', (given, flag) => {
+])('readFlag interprets %j as %s', (given, flag) => {
   expect(readFlag(given)).toBe(flag);
 });
 
@@ -30,7 +30,7 @@ it.each([
   [null, 1],
   [() => '5', 5],
   [() => new Date(7), 7],
-])('the source of numbers %s gives %i without a warning', (given, number) => {
+])('numberSource with the callback %s returns %i without a warning', (given, number) => {
   const warnings = catchWarnings();
   expect(numberSource('now', given as never, () => 1)()).toBe(number);
   expect(warnings).toEqual([]);

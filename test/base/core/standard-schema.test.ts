@@ -10,7 +10,7 @@ const text: StandardSchema<string> = {
 };
 
 describe('checkSchema', () => {
-  test('takes a schema that is a function, as those of arktype are', () => {
+  test('accepts a schema that is a function, as in arktype', () => {
     const callable = Object.assign(() => {}, text);
     expect(checkSchema('input', callable)).toBe(callable);
   });
@@ -26,7 +26,7 @@ describe('checkSchema', () => {
 });
 
 describe('describeIssues', () => {
-  test('names the field of each issue, also where a path has objects with keys', () => {
+  test('names the field of each issue, even when path segments are `{ key }` objects', () => {
     const issues = [
       { message: 'must be a number', path: ['items', { key: 2 }, 'price'] },
       { message: 'is missing', path: [{ key: 'name' }] },

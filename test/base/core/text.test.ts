@@ -17,14 +17,14 @@ describe('readText', () => {
     ['UTF-16, big-endian', utf16(TEXT, '\uFEFF').be],
     ['UTF-16 without a byte-order mark, little-endian', utf16(TEXT, '').le],
     ['UTF-16 without a byte-order mark, big-endian', utf16(TEXT, '').be],
-    ['line ends of Windows', Buffer.from(TEXT.replaceAll('\n', '\r\n'))],
-    ['line ends of old Macs', TEXT.replaceAll('\n', '\r')],
+    ['CRLF line endings', Buffer.from(TEXT.replaceAll('\n', '\r\n'))],
+    ['CR line endings', TEXT.replaceAll('\n', '\r')],
     ['a string that kept its byte-order mark', `\uFEFF${TEXT}`],
   ])('reads %s', (_, content) => {
     expect(readText(content)).toBe(TEXT);
   });
 
-  it('names the remedy for other encodings', () => {
+  it('rejects unsupported encodings, and explains the fix', () => {
     const latin = Buffer.from('a\r\nb\ngr\xf6\xdfer\n', 'latin1');
     expect(() => readText(latin)).toThrow('line 3 of the text is not UTF-8: save it as UTF-8');
     expect(() => readText(utf16(TEXT, '\uFEFF').le.toString())).toThrow('pass the bytes of the file');

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { BoundedLoads } from 'quorate/hashing';
 
-describe('bounded loads', () => {
-  it('fall back to the first preference when room is only where the placement puts nothing', () => {
-    // 0.001 of 160 points is none.
+describe('BoundedLoads', () => {
+  it('falls back to the preferred node when only a node without virtual nodes has capacity', () => {
+    // A weight of 0.001 times 160 virtual nodes rounds to zero.
     const bounded = new BoundedLoads(
       [
         ['a', 1],

@@ -26,8 +26,8 @@ const placements = [
 ];
 
 describe.each(placements)('bounded loads on $name', ({ placement }) => {
-  it('gives a key the first node with room that it prefers', () => {
-    // A number below 12 acquires for one of twelve keys, others give a lease back.
+  it('assigns a key to its most preferred node that is below capacity', () => {
+    // A number below 12 acquires a lease for one of twelve keys; any other number releases a lease.
     const step = fc.nat({ max: 20 });
     fc.assert(
       fc.property(fc.array(step, { maxLength: 120 }), fc.constantFrom(0, 0.1, 0.25, 1), (steps, epsilon) => {
@@ -55,15 +55,15 @@ describe.each(placements)('bounded loads on $name', ({ placement }) => {
     );
   });
 
-  it('spreads one key that everybody wants', () => {
+  it('spreads a hot key over several nodes', () => {
     const bounded = new BoundedLoads(names(10), { placement });
     for (let i = 0; i < 1000; i++) bounded.acquire('hot');
     expect(Math.max(...bounded.loads.values())).toBe(125);
   });
 });
 
-describe('bounded loads', () => {
-  it('keep a key where it was while there is room', () => {
+describe('BoundedLoads', () => {
+  it('keeps a key on its ring node while that node has capacity', () => {
     const bounded = new BoundedLoads(names(5));
     const ring = new HashRing(names(5));
     for (let i = 0; i < 500; i++) {
@@ -74,7 +74,7 @@ describe('bounded loads', () => {
     expect([...bounded.loads.values()]).toEqual([0, 0, 0, 0, 0]);
   });
 
-  it('sort no names while nodes are added', () => {
+  it('does not sort node names while nodes are being added', () => {
     const bounded = new BoundedLoads();
     const sort = vi.spyOn(Array.prototype, 'sort');
     for (const node of names(100)) bounded.add(node);
@@ -83,7 +83,7 @@ describe('bounded loads', () => {
     expect(sorts).toBe(0);
   });
 
-  it('bound each node by its weight', () => {
+  it('bounds the load of each node in proportion to its weight', () => {
     const nodes: [string, number][] = [
       ['light', 1],
       ['heavy', 3],
@@ -99,7 +99,7 @@ describe('bounded loads', () => {
     expect(bounded.loads.get('light')).toBe(300);
   });
 
-  it('forget the load of a node that is removed, and what its leases give back late', () => {
+  it('drops the load of a removed node, and ignores late releases of its leases', () => {
     const bounded = new BoundedLoads(['a', 'b']);
     const leases = Array.from({ length: 10 }, (_, i) => bounded.acquire(`key-${i}`)!);
     const of = (node: string): number => leases.filter((lease) => lease.node === node).length;
@@ -115,7 +115,7 @@ describe('bounded loads', () => {
     expect(Object.fromEntries(bounded.loads)).toEqual({ a: 0, b: 0 });
   });
 
-  it('count what is under way rightly after nodes were removed with leases out', () => {
+  it('keeps the total load correct after removing a node with outstanding leases', () => {
     const bounded = new BoundedLoads(['a', 'b', 'c'], { epsilon: 0 });
     const leases = Array.from({ length: 30 }, () => bounded.acquire('hot')!);
     bounded.remove('a');
@@ -127,7 +127,7 @@ describe('bounded loads', () => {
     expect(Object.fromEntries(bounded.loads)).toEqual({ a: 10, b: 10, c: 10 });
   });
 
-  it('have no place while no node has a weight', () => {
+  it('returns undefined while no node has a positive weight', () => {
     const bounded = new BoundedLoads();
     expect([bounded.acquire('key'), bounded.peek('key')]).toEqual([undefined, undefined]);
     bounded.add('idle', 0);
@@ -135,20 +135,20 @@ describe('bounded loads', () => {
     expect([...bounded.loads]).toEqual([['idle', 0]]);
   });
 
-  it('look without changing anything', () => {
+  it('`peek` does not change the loads', () => {
     const bounded = new BoundedLoads(['a', 'b']);
     const before = bounded.loads;
     for (let i = 0; i < 100; i++) bounded.peek('hot');
     expect(bounded.loads).toEqual(before);
   });
 
-  it('refuse a placement of other nodes', () => {
+  it('rejects a placement whose nodes differ from the given nodes', () => {
     const placement = (): HashRing => new HashRing(['a', 'b']);
     expect(() => new BoundedLoads(['a'], { placement })).toThrow('placement is a function; it must be a function that');
     expect(new BoundedLoads(['b', 'a', 'b'], { placement }).nodes).toEqual(['a', 'b']);
   });
 
-  it('refuse an epsilon that is none', () => {
+  it('rejects a negative epsilon', () => {
     expect(() => new BoundedLoads([], { epsilon: -0.1 })).toThrow(
       'epsilon is -0.1; it must be a number from 0 to 1000',
     );
@@ -158,8 +158,8 @@ describe('bounded loads', () => {
 it.each<[string, (loads: BoundedLoads) => unknown, Record<string, number>]>([
   ['comes', (loads) => loads.add('d', 4), { a: 3, b: 3, c: 6, d: 12 }],
   ['goes', (loads) => loads.remove('c'), { a: 12, b: 12 }],
-  ['gets another weight', (loads) => loads.add('c', 6), { a: 3, b: 3, c: 18 }],
-])('bounds follow the weights when a node %s after the first request', (_, change, expected) => {
+  ['changes weight', (loads) => loads.add('c', 6), { a: 3, b: 3, c: 18 }],
+])('load bounds are recomputed when a node %s after the first request', (_, change, expected) => {
   const loads = new BoundedLoads(['a', 'b', ['c', 2]], { epsilon: 0 });
   loads.acquire('hot')!.done();
   change(loads);
@@ -167,7 +167,7 @@ it.each<[string, (loads: BoundedLoads) => unknown, Record<string, number>]>([
   expect(Object.fromEntries(loads.loads)).toEqual(expected);
 });
 
-it('stays with the first node if only nodes without points have room', () => {
+it('BoundedLoads keeps the preferred node if only nodes without virtual nodes have capacity', () => {
   const placement = (nodes: Nodes) => new HashRing(nodes, { pointsPerNode: 1 });
   const loads = new BoundedLoads(['a'], { epsilon: 0, placement });
   loads.add('light', 0.4);

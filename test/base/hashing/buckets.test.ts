@@ -36,8 +36,8 @@ consistentHashSuite('MementoHash', {
 });
 
 /**
- * The definition that both algorithms make cheap: each removed bucket keeps a copy of the whole list of those in use just
- * after it was removed, in which the last took its place, and a key is hashed again among these.
+ * The reference model that both algorithms optimize. On removal, the last bucket in use takes the position of the
+ * removed bucket, which stores a full copy of the resulting list. Its keys are rehashed into that list.
  */
 class Naive {
   readonly #algorithm: 'anchor' | 'memento';
@@ -108,12 +108,12 @@ const algorithms = [
   },
 ];
 const someKeys = Array.from({ length: 200 }, (_, i) => `key-${i}`);
-/** Each number adds a node that is not there, or removes one that is. */
+/** Each number toggles a node: adds it if absent, removes it if present. */
 const history = fc.array(fc.nat({ max: 23 }), { maxLength: 60 });
 const all = names(24);
 
 describe.each(algorithms)('$name hashing', ({ name, make, from }) => {
-  it('places as its definition, after any history', () => {
+  it('matches the reference model after any sequence of additions and removals', () => {
     fc.assert(
       fc.property(fc.integer({ min: 0, max: 24 }), history, (count, changes) => {
         const hash = make(all.slice(0, count));
@@ -130,7 +130,7 @@ describe.each(algorithms)('$name hashing', ({ name, make, from }) => {
     );
   });
 
-  it('moves keys only to what comes and from what goes, after any history, and shares stay equal', () => {
+  it('moves keys only to added nodes or from removed nodes, and stays balanced', () => {
     fc.assert(
       fc.property(history, (changes) => {
         const hash = make(all.slice(0, 12));
@@ -154,7 +154,7 @@ describe.each(algorithms)('$name hashing', ({ name, make, from }) => {
     expect(Math.min(...counts.values()) / 5000).toBeGreaterThan(0.95);
   });
 
-  it('is as before when nodes come back in the reverse order of their removal', () => {
+  it('returns to its earlier state when nodes are re-added in reverse order of removal', () => {
     const hash = make(all.slice(0, 20));
     const before = JSON.stringify(hash);
     for (const node of all.slice(3, 20)) hash.remove(node);
@@ -163,7 +163,7 @@ describe.each(algorithms)('$name hashing', ({ name, make, from }) => {
     expect(moved(hash, make(all.slice(0, 20)))).toEqual({ needed: 0, extra: 0 });
   });
 
-  it('gives the bucket that was removed last to the next node, whatever its name', () => {
+  it('assigns the most recently removed bucket to the next node added', () => {
     const hash = make(all.slice(0, 10));
     const before = someKeys.map((key) => hash.get(key));
     hash.remove(all[4]!);
@@ -172,7 +172,7 @@ describe.each(algorithms)('$name hashing', ({ name, make, from }) => {
     expect(someKeys.map((key) => hash.get(key))).toEqual(renamed);
   });
 
-  it('places after another history as the state that it is given, and goes on alike', () => {
+  it('behaves identically after being restored from JSON, including after further changes', () => {
     fc.assert(
       fc.property(fc.integer({ min: 1, max: 24 }), history, history, (count, first, second) => {
         const hash = make(all.slice(0, count));
@@ -192,7 +192,7 @@ describe.each(algorithms)('$name hashing', ({ name, make, from }) => {
     );
   });
 
-  it('refuses as a state what is none', () => {
+  it('rejects a malformed saved state', () => {
     const hash = make(all.slice(0, 5));
     hash.remove(all[2]!);
     const state = hash.toJSON();
@@ -209,7 +209,7 @@ describe.each(algorithms)('$name hashing', ({ name, make, from }) => {
       [{ ...state, removed: state.removed.map(() => 0.5) }, 'a removed bucket does not exist'],
       [{ ...state, buckets: state.buckets + 1, removed: [...state.removed, 2] }, 'a bucket is removed twice'],
       [{ ...state, nodes: state.nodes.map(() => 'a') }, 'a node is listed twice'],
-      // Lists with holes, which come through a structured clone, at any length.
+      // Sparse arrays of any length can arrive through a structured clone.
       [{ ...state, buckets: state.removed.length + 1, nodes: new Array(1) }, 'nodes is not a list of names'],
       [{ ...state, buckets: state.nodes.length + 1, removed: new Array(1) }, 'a removed bucket does not exist'],
       [
@@ -223,7 +223,7 @@ describe.each(algorithms)('$name hashing', ({ name, make, from }) => {
     }
   });
 
-  it('takes each node once, and no weights', () => {
+  it('ignores duplicate nodes, and rejects weights', () => {
     const hash = make(['b', 'a', 'b']);
     hash.add('a');
     expect(hash.nodes).toEqual(['a', 'b']);
@@ -233,7 +233,7 @@ describe.each(algorithms)('$name hashing', ({ name, make, from }) => {
 });
 
 describe('AnchorHash', () => {
-  it('has places for as many nodes as its capacity, and says what to do about more', () => {
+  it('rejects more nodes than its capacity, and suggests a fix', () => {
     const full = new AnchorHash(names(4), { capacity: 4 });
     const message =
       'capacity is 4; it must be at least 5, the number of nodes; create a larger AnchorHash, or use MementoHash';
@@ -251,7 +251,7 @@ describe('AnchorHash', () => {
 });
 
 describe('MementoHash', () => {
-  it('is JumpHash while nothing is removed but from the end', () => {
+  it('matches JumpHash as long as nodes are removed only from the end', () => {
     const memento = new MementoHash(names(30));
     expect(moved(memento, new JumpHash(names(30)))).toEqual({ needed: 0, extra: 0 });
     memento.remove('node-0029');
@@ -260,7 +260,7 @@ describe('MementoHash', () => {
     expect(memento.toJSON()).toMatchObject({ buckets: 28, removed: [] });
   });
 
-  it('refuses a state in which the last bucket went first, since it is then no bucket any more', () => {
+  it('rejects an impossible state whose `removed` list starts with the last bucket', () => {
     const state = { algorithm: 'memento', buckets: 3, nodes: ['a', 'b'], removed: [2] };
     expect(() => MementoHash.from(state)).toThrow(
       'state of memento hashing: removed must not begin with the last bucket',
@@ -271,7 +271,7 @@ describe('MementoHash', () => {
     );
   });
 
-  it('remembers no more than the nodes that there were at once', () => {
+  it('does not grow its state when nodes are repeatedly replaced', () => {
     const memento = new MementoHash(names(10));
     for (let i = 0; i < 1000; i++) {
       memento.remove(memento.nodes[i % 10]!);
@@ -281,7 +281,7 @@ describe('MementoHash', () => {
   });
 });
 
-it.each(algorithms)('$name hashing keeps no trace of nodes that left and came back', ({ make }) => {
+it.each(algorithms)('$name hashing is unaffected by nodes that were removed and re-added', ({ make }) => {
   for (const count of [5, 6, 9]) {
     const nodes = all.slice(0, count);
     const changed = make(nodes);
@@ -306,7 +306,7 @@ it('a state with a negative bucket is refused', () => {
 it.each([
   ['MementoHash', (nodes: string[]) => new MementoHash(nodes)],
   ['AnchorHash', (nodes: string[]) => new AnchorHash(nodes, { capacity: 8 })],
-])('a saved state of %s does not change with the hash', (_, make) => {
+])('a saved state of %s is unaffected by later node removals', (_, make) => {
   const hash = make(['a', 'b', 'c', 'd']);
   hash.remove('b');
   const state = hash.toJSON();

@@ -3,19 +3,19 @@ import { describe, expect, it } from 'vitest';
 import { hashKey32, type ConsistentHash, type Key, type KeyHash, type Nodes } from 'quorate/hashing';
 import { budget } from '../../support/budget.js';
 
-/** What an algorithm promises, for {@link consistentHashSuite}. */
+/** The guarantees of an algorithm, which {@link consistentHashSuite} verifies. */
 export interface Promises {
-  /** Makes one with these nodes. */
+  /** Creates an instance with these nodes. */
   make(nodes: Nodes): ConsistentHash;
-  /** Makes one that hashes in another way, if it takes a hash. */
+  /** Creates an instance with a custom hash function, if the algorithm supports that. */
   readonly withHash?: (nodes: Nodes, hash: KeyHash) => ConsistentHash;
-  /** Only the nodes and their weights matter, not in which order they came. */
+  /** Placement depends only on the nodes and their weights, not on the order in which they were added. */
   readonly historyFree: boolean;
-  /** Keys move only to a node that came, and only from one that went. */
+  /** Keys move only to an added node or from a removed node. */
   readonly minimal: boolean;
-  /** It takes weights other than 1. */
+  /** The algorithm supports weights other than 1. */
   readonly weights: boolean;
-  /** The greatest share of a node in relation to the average, of ten equal ones. */
+  /** The maximum peak-to-average load ratio with ten equal nodes. */
   readonly peakOfTen: number;
 }
 
@@ -23,12 +23,12 @@ const names = (count: number): string[] => Array.from({ length: count }, (_, i) 
 const keys = Array.from({ length: budget(250, 2000) }, (_, i) => `user:${i}`);
 const placed = (hash: ConsistentHash): (string | undefined)[] => keys.map((key) => hash.get(key));
 
-/** What everything that places keys must do. */
+/** The tests that every consistent hash must pass. */
 export function consistentHashSuite(name: string, promises: Promises): void {
   const { make } = promises;
 
   describe(name, () => {
-    it('places no key while there are no servers', () => {
+    it('returns no node for a key when it is empty', () => {
       expect([make([]).get('key'), make([]).getN('key', 3), make([]).nodes]).toEqual([undefined, [], []]);
     });
 
@@ -36,7 +36,7 @@ export function consistentHashSuite(name: string, promises: Promises): void {
       expect(new Set(placed(make(['a'])))).toEqual(new Set(['a']));
     });
 
-    it('takes strings of all of Unicode, and bytes', () => {
+    it('accepts any Unicode string or a byte array as a key', () => {
       const hash = make(names(10));
       for (const key of ['', 'ä', '日本', '😀', '\ud800', 'x'.repeat(5000)])
         expect(hash.nodes).toContain(hash.get(key));
@@ -47,7 +47,7 @@ export function consistentHashSuite(name: string, promises: Promises): void {
       expect(make(['b', 'a', 'c']).nodes).toEqual(['a', 'b', 'c']);
     });
 
-    it('places alike in whatever order the nodes were given', () => {
+    it('places keys identically regardless of node order', () => {
       const expected = placed(make(names(8)));
       fc.assert(
         fc.property(fc.shuffledSubarray(names(8), { minLength: 8 }), (nodes) => {
@@ -61,7 +61,7 @@ export function consistentHashSuite(name: string, promises: Promises): void {
       );
     });
 
-    it('is as before when a node was added and removed again', () => {
+    it('restores the previous placement when an added node is removed', () => {
       const hash = make(names(10));
       const before = placed(hash);
       hash.add('10.0.0.99:7000');
@@ -70,13 +70,13 @@ export function consistentHashSuite(name: string, promises: Promises): void {
       expect(placed(hash)).toEqual(before);
     });
 
-    it('does not mind the removal of a node that is not there', () => {
+    it('returns false and changes nothing when an unknown node is removed', () => {
       const hash = make(names(3));
       expect(hash.remove('nobody')).toBe(false);
       expect(placed(hash)).toEqual(placed(make(names(3))));
     });
 
-    it('has as preferences different nodes, beginning with that of get', () => {
+    it('`getN` returns distinct nodes, starting with the node that `get` returns', () => {
       const hash = make(names(6));
       for (const key of keys.slice(0, budget(40, 200))) {
         const preferred = hash.getN(key, 4);
@@ -89,7 +89,7 @@ export function consistentHashSuite(name: string, promises: Promises): void {
       expect(() => hash.getN('key', -1)).toThrow('count is -1');
     });
 
-    it(`gives the fullest of ten nodes at most ${promises.peakOfTen} times the average`, () => {
+    it(`gives the busiest of ten nodes at most ${promises.peakOfTen} times the average load`, () => {
       const hash = make(names(10));
       const counts = new Map<string, number>();
       const keys = budget(40_000, 100_000);
@@ -100,7 +100,7 @@ export function consistentHashSuite(name: string, promises: Promises): void {
       expect(Math.max(...counts.values()) / (keys / 10)).toBeLessThanOrEqual(promises.peakOfTen + budget(0.02, 0));
     });
 
-    it('refuses what is no node', () => {
+    it('rejects invalid node names and weights', () => {
       expect(() => make([''])).toThrow('node is ""; it must be a name');
       expect(() => make([['a', -1]])).toThrow('weight of a is -1');
       expect(() => make([['a', Number.NaN]])).toThrow('weight of a is NaN');
@@ -108,17 +108,17 @@ export function consistentHashSuite(name: string, promises: Promises): void {
       expect(() => make([undefined] as unknown as Nodes)).toThrow('node is undefined; it must be a name');
     });
 
-    it('refuses one name in place of a list', () => {
+    it('rejects a single string instead of a list of nodes', () => {
       expect(() => make('10.0.0.1:80')).toThrow('nodes is "10.0.0.1:80"; it must be a list of names');
     });
 
-    it('takes a Map of nodes and weights', () => {
+    it('accepts a Map of nodes to weights', () => {
       expect(make(new Map([['b', 1]]).set('a', 1)).nodes).toEqual(['a', 'b']);
     });
 
     const { withHash } = promises;
     if (withHash !== undefined)
-      it('takes the bits of a hash that is negative as an unsigned number, of nodes and of keys', () => {
+      it('treats negative node and key hashes as unsigned', () => {
         const [unsigned, signed] = [hashKey32, (key: Key, seed?: number) => hashKey32(key, seed) | 0].map((hash) =>
           withHash(names(8), hash),
         ) as [ConsistentHash, ConsistentHash];
@@ -134,7 +134,7 @@ export function consistentHashSuite(name: string, promises: Promises): void {
 }
 
 function minimalSuite({ make }: Promises): void {
-  it('moves keys only to a node that comes, and only from one that goes', () => {
+  it('moves keys only to an added node or from a removed node', () => {
     const size = fc.integer({ min: 1, max: 20 });
     fc.assert(
       fc.property(size, fc.nat(), (count, which) => {
@@ -153,7 +153,7 @@ function minimalSuite({ make }: Promises): void {
 }
 
 function weightSuite({ make, peakOfTen }: Promises): void {
-  it('gives a node of weight three about three times as many keys, and one of weight 0 none', () => {
+  it('gives a node of weight 3 about three times the keys, and a node of weight 0 none', () => {
     const hash = make([...names(10).slice(0, 9), ['heavy', 3], ['idle', 0]]);
     const count = budget(15_000, 60_000);
     const nodes = Array.from({ length: count }, (_, i) => hash.get(`key-${i}`));

@@ -7,13 +7,13 @@ const weighted = (weight: number, count = 3): WeightedNode[] => names(count).map
 const keys = Array.from({ length: 5000 }, (_, i) => `key-${i}`);
 
 describe('a HashRing with heavy weights', () => {
-  it.each([65_535, 1e9, Number.MAX_SAFE_INTEGER])('places equal weights of %d as weights of 1', (weight) => {
+  it.each([65_535, 1e9, Number.MAX_SAFE_INTEGER])('treats equal weights of %d like weights of 1', (weight) => {
     const [heavy, light] = [new HashRing(weighted(weight)), new HashRing(names(3))];
     expect(heavy.points).toBe(480);
     expect(keys.map((key) => heavy.get(key))).toEqual(keys.map((key) => light.get(key)));
   });
 
-  it('gives each its share of the points', () => {
+  it('scales the weights down to an average of 160 virtual nodes per node', () => {
     const ring = new HashRing([
       ['a', 60_000],
       ['b', 30_000],
@@ -25,39 +25,39 @@ describe('a HashRing with heavy weights', () => {
     expect(ring.points).toBe(320);
   });
 
-  it.runIf(isThorough)('takes weights as they are up to 2^23 points', () => {
+  it.runIf(isThorough)('does not scale weights until the ring exceeds 2^23 virtual nodes', () => {
     const ring = new HashRing(weighted(2 ** 15, 2), { pointsPerNode: 128 });
     expect(ring.points).toBe(2 ** 23);
     ring.add('one more');
     expect(ring.points).toBe(3 * 128);
   });
 
-  it.runIf(isThorough)('takes weights of 1 and less as they are, however many nodes there are', () => {
+  it.runIf(isThorough)('never scales weights of 1 or less, however many nodes there are', () => {
     const ring = new HashRing([...names(130), ['light', 0.5]], { pointsPerNode: 65_536, hash: cheapHash() });
     expect(ring.points).toBe(130.5 * 65_536);
   });
 
-  it('has the same points for a node with many as text by text', () => {
+  it('builds the same ring with batch hashing as by hashing each virtual node separately', () => {
     const hashedApart = (key: Key): number => hashKey32(key);
     const [ring, plain] = [new HashRing(weighted(20)), new HashRing(weighted(20), { hash: hashedApart })];
     expect(keys.map((key) => ring.getN(key, 3))).toEqual(keys.map((key) => plain.getN(key, 3)));
   });
 });
 
-/** Any hash will do where only the number of points counts. */
+/** A fast stand-in hash for tests in which only the number of virtual nodes matters. */
 function cheapHash(): () => number {
   let next = 0;
   return () => (next += 2 ** 8 + 1) % 2 ** 32;
 }
 
-it('refuses more points than memory has room for, and says how many may be', () => {
+it('HashRing rejects too many virtual nodes, and states the maximum `pointsPerNode`', () => {
   const ring = new HashRing(names(1024), { pointsPerNode: 65_536 });
   expect(() => ring.add('one more')).toThrow('pointsPerNode is 65536; it must be at most 65472 for 1025 nodes');
   expect(ring.nodes).toHaveLength(1024);
 });
 
 describe('an NginxRing with heavy weights', () => {
-  it('refuses a weight with which there would be more than 2^24 points, and says what would do', () => {
+  it('rejects a weight that would exceed 2^24 virtual nodes, and states the maximum', () => {
     const ring = new NginxRing([['a', 65_535]]);
     expect(() => ring.add('b', 65_535)).toThrow(
       'weight of b is 65535; it must be at most 39322, given the other weights; divide all weights by the same number',
@@ -69,7 +69,7 @@ describe('an NginxRing with heavy weights', () => {
   });
 });
 
-it('bounds loads by heavy weights', () => {
+it('BoundedLoads spreads load evenly with very large equal weights', () => {
   const bounded = new BoundedLoads(weighted(1e9), { epsilon: 0 });
   for (let i = 0; i < 30; i++) bounded.acquire('hot');
   expect([...bounded.loads.values()]).toEqual([10, 10, 10]);

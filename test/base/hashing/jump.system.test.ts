@@ -3,15 +3,15 @@ import { JumpHash } from 'quorate/hashing';
 import { moved, names } from './moved.js';
 
 describe('JumpHash', () => {
-  it('moves the least when the node that comes or goes sorts last, and most keys otherwise', () => {
+  it('moves the minimum of keys if the last node is removed, but most keys if the first is', () => {
     const ten = new JumpHash(names(10));
     expect(moved(ten, new JumpHash(names(9)))).toMatchObject({ extra: 0 });
     const withoutFirst = moved(ten, new JumpHash(names(10).slice(1)));
     expect(withoutFirst.needed + withoutFirst.extra).toBeGreaterThan(0.8);
   });
 
-  it('completes preferences in order of name when hashes derived from a key do not find them', () => {
-    // 176 attempts miss each of the 40 with probability e^-4.4: for half of the keys one of them.
+  it('`getN` still returns every node when rehashing the key misses some nodes', () => {
+    // 176 attempts miss each of the 40 nodes with probability e^-4.4, so about half of the keys miss a node.
     const hash = new JumpHash(names(40));
     for (let i = 0; i < 300; i++) {
       const preferred = hash.getN(`key-${i}`, 40);

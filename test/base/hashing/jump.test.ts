@@ -14,7 +14,7 @@ consistentHashSuite('JumpHash', {
   peakOfTen: 1.03,
 });
 
-/** The figure in the paper, with 64-bit integers. */
+/** The algorithm as printed in the paper, with 64-bit integers. */
 function naive(key: bigint, buckets: number): number {
   let state = BigInt.asUintN(64, key);
   let b = -1;
@@ -28,8 +28,8 @@ function naive(key: bigint, buckets: number): number {
 }
 
 describe('jump', () => {
-  // The first twenty and the last six are what Guava holds itself to.
-  it('gives the published buckets', () => {
+  // These test vectors come from Guava.
+  it('matches the published test vectors', () => {
     const golden = [0, 55, 62, 8, 45, 59, 86, 97, 82, 59, 73, 37, 17, 56, 86, 21, 90, 37, 38, 83];
     expect(golden.map((_, key) => jump(key, 100))).toEqual(golden);
     expect([10863919174838991n, 2016238256797177309n, 1673758223894951030n].map((key) => jump(key, 11))).toEqual([
@@ -50,7 +50,7 @@ describe('jump', () => {
     );
   });
 
-  it('takes safe integers, also negative ones', () => {
+  it('accepts positive and negative safe integers as keys', () => {
     fc.assert(
       fc.property(fc.maxSafeInteger(), (key) => {
         expect(jump(key, 1000)).toBe(naive(BigInt(key), 1000));
@@ -59,7 +59,7 @@ describe('jump', () => {
   });
 
   // 0x87b0b0fd times this is 2^32 - 1, so that adding one carries into the upper half.
-  it('carries from the lower half into the upper', () => {
+  it('carries from the low 32 bits into the high 32 bits', () => {
     const low = BigInt.asUintN(32, -inverse(0x87b0_b0fdn));
     for (let high = 0n; high < 100n; high++) {
       const key = (high << 32n) + low;
@@ -67,7 +67,7 @@ describe('jump', () => {
     }
   });
 
-  it('moves keys to the new bucket only', () => {
+  it('moves keys only to the new bucket when a bucket is added', () => {
     fc.assert(
       fc.property(fc.bigInt(0n, 2n ** 64n - 1n), fc.integer({ min: 1, max: 10_000 }), (key, buckets) => {
         expect([jump(key, buckets), buckets]).toContain(jump(key, buckets + 1));
@@ -75,7 +75,7 @@ describe('jump', () => {
     );
   });
 
-  it('refuses what it has no bucket for', () => {
+  it('rejects out-of-range keys and bucket counts', () => {
     expect(() => jump(1, 0)).toThrow('buckets is 0');
     expect(() => jump(1, 2 ** 31)).toThrow('buckets is 2147483648');
     expect(() => jump(0.5, 10)).toThrow('key is 0.5');
@@ -85,7 +85,7 @@ describe('jump', () => {
   });
 });
 
-/** The inverse of an odd number modulo 2^32: each step doubles how many of its bits are right. */
+/** The inverse of an odd number modulo 2^32: each step doubles the number of correct bits. */
 function inverse(odd: bigint): bigint {
   let x = odd;
   for (let i = 0; i < 5; i++) x = BigInt.asUintN(32, x * (2n - odd * x));
@@ -93,7 +93,7 @@ function inverse(odd: bigint): bigint {
 }
 
 describe('JumpHash', () => {
-  it('refuses unequal weights, and says which algorithms take them', () => {
+  it('rejects weights, and names the algorithms that support them', () => {
     const hash = new JumpHash(['a']);
     expect(() => hash.add('b', 2)).toThrow(
       'weight of b is 2; it must be 1, since JumpHash has no weights; for weights use Rendezvous',

@@ -13,16 +13,16 @@ consistentHashSuite('KetamaRing', {
 });
 
 const five = [1, 2, 3, 4, 5].map((i): WeightedNode => [`10.0.1.${i}:11211`, 600]);
-/** The example that libketama brings along. */
+/** The sample configuration that ships with libketama. */
 const memory = [600, 300, 200, 350, 1000, 800, 950, 100];
 const eight = memory.map((weight, i): WeightedNode => [`10.0.1.${i + 1}:11211`, weight]);
 const equal = (count: number): WeightedNode[] =>
   Array.from({ length: count }, (_, i): WeightedNode => [`10.0.2.${i + 1}:11211`, 7]);
 
 /**
- * What libketama 18cf9a7, compiled by gcc for x86-64, answered: how many points, the last number in the addresses of the
- * nodes of key-0 to key-7, and MD5 of the addresses of key-0 to key-1999, one a line. hashring 3.2.0 answers the same but
- * for 49 nodes, to each of which it gives 39 digests, since it computes with doubles.
+ * Results from libketama 18cf9a7, compiled by gcc for x86-64: the number of virtual nodes, the last address octet of
+ * the nodes for key-0 to key-7, and the MD5 of the addresses for key-0 to key-1999, one per line. hashring 3.2.0 agrees
+ * except with 49 nodes, where it gives each node 39 digests because it computes with doubles.
  */
 const facts = [
   {
@@ -64,13 +64,13 @@ describe('KetamaRing', () => {
     expect(createHash('md5').update(placed.join('\n')).digest('hex')).toBe(all);
   });
 
-  it('has floor(40 n share) digests of four points a node', () => {
+  it('gives each node floor(40 * n * share) digests of four virtual nodes each', () => {
     const total = memory.reduce((sum, weight) => sum + weight);
     const digests = memory.map((weight) => Math.floor((weight / total) * 40 * 8));
     expect(ketamaRing(eight).points).toBe(4 * digests.reduce((sum, count) => sum + count));
   });
 
-  it('moves keys between nodes that stay when weights are unequal, since weights are shares', () => {
+  it('moves a few keys between existing nodes when a node joins a ring with unequal weights', () => {
     const ring = ketamaRing([['a', 3], 'b', 'c']);
     const keys = Array.from({ length: 5000 }, (_, i) => `key-${i}`);
     const before = keys.map((key) => ring.get(key));
@@ -80,11 +80,11 @@ describe('KetamaRing', () => {
     expect(among).toBeLessThan(500);
   });
 
-  it('takes a node of weight 0 as one that is not there', () => {
+  it('ignores a node of weight 0', () => {
     expect(ketamaRing([...five, ['idle', 0]]).points).toBe(800);
   });
 
-  it('refuses what is not MD5', () => {
+  it('rejects an `md5` option that does not return a binary MD5 digest', () => {
     const hex = (bytes: Uint8Array): unknown => createHash('md5').update(bytes).digest('hex');
     const sha1 = (bytes: Uint8Array): Uint8Array => createHash('sha1').update(bytes).digest();
     for (const wrong of [undefined, hex, sha1])
@@ -96,7 +96,7 @@ describe('md5', () => {
   it.each([
     ['', 'd41d8cd98f00b204e9800998ecf8427e'],
     ['abc', '900150983cd24fb0d6963f7d28e17f72'],
-  ])('%j (RFC 1321)', (text, digest) => {
+  ])('matches the RFC 1321 test vector for %j', (text, digest) => {
     expect(Buffer.from(md5(new TextEncoder().encode(text))).toString('hex')).toBe(digest);
   });
 });

@@ -18,17 +18,17 @@ describe('hashKey32', () => {
     ['Hello, world!', 0x9747b28c, 0x24884cba],
     [pangram, 0, 0x2e4ff723],
     [pangram, 0x9747b28c, 0x2fa826cd],
-  ])('%j with seed %i', (key, seed, hash) => {
+  ])('matches the test vector for %j with seed %i', (key, seed, hash) => {
     expect(hashKey32(key, seed)).toBe(hash);
   });
 
-  it('refuses what is not a key', () => {
+  it('rejects keys of unsupported types', () => {
     for (const key of [NaN, null, undefined, ['a'], new Uint16Array(1)]) {
       expect(() => hashKey32(key as never)).toThrow('it must be a string or bytes');
     }
   });
 
-  it('agrees with a library, on bytes anywhere in a buffer', () => {
+  it('matches a MurmurHash3 library for bytes at any buffer offset', () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 40 }), fc.nat(3), fc.nat(2 ** 32 - 1), (all, start, seed) => {
         const bytes = all.subarray(start);
@@ -38,7 +38,7 @@ describe('hashKey32', () => {
     );
   });
 
-  it("has the author's verification value", () => {
+  it('produces the 32-bit SMHasher verification value', () => {
     expect(verification((key, seed) => littleEndian(hashKey32(key, seed)))).toBe(0xb0f57ee3);
   });
 
@@ -65,11 +65,11 @@ describe('hashKey128', () => {
     ['', '00000000000000000000000000000000'],
     ['hello', 'cbd8a7b341bd9b025b1e906a48ae1d19'],
     [pangram, 'e34bbc7bbc071b6c7a433ca9c49a9347'],
-  ])('%j', (key, hash) => {
+  ])('matches the test vector for %j', (key, hash) => {
     expect(hashKey128(key)).toBe(hash);
   });
 
-  it("has the author's verification value", () => {
+  it('produces the 128-bit SMHasher verification value', () => {
     const bytes = (hex: string): number[] => hex.match(/../g)!.map((digits) => parseInt(digits, 16));
     const reference = (key: Uint8Array, seed: number): number[] => {
       const hash = bytes(hashKey128(key, seed));

@@ -2,10 +2,10 @@ import { expect, it } from 'vitest';
 import { hashKey32 } from 'quorate/hashing';
 import { lookupHash } from '../../../src/base/hashing/lookup-hash.js';
 
-it.each([42, 42n])('a hash that reads only strings gets %o as a string, from the first lookup on', (id) => {
+it.each([42, 42n])('a string-only hash function receives the key %o as a string, even on the first lookup', (id) => {
   expect(lookupHash((key) => hashKey32(key.length > 0 ? key : ''))(id)).toBe(hashKey32('42'));
 });
 
-it('a hash that reads only the high digits of a number keeps its results', () => {
+it('a hash function that uses only the high digits of a number still receives numbers', () => {
   expect(lookupHash((key: unknown) => (typeof key === 'number' ? Math.floor(key / 1e9) : 0))(7e9)).toBe(7);
 });

@@ -17,11 +17,11 @@ consistentHashSuite('Maglev', {
   peakOfTen: 1.03,
 });
 
-/** A hash that takes digits by their value, so that keys name slots; names by their own. */
+/** Hashes a numeric string to its value, so that a key selects a slot directly. Node names are hashed normally. */
 const slotHash = (key: string | Uint8Array): number => (/^\d+$/.test(key as string) ? Number(key) : hashKey32(key));
 const tableOf = (maglev: Maglev): string[] => Array.from({ length: maglev.tableSize }, (_, i) => maglev.get(`${i}`)!);
 
-/** Listing 1 of the paper, with all permutations written out, and the turns of weights as Envoy has them. */
+/** Listing 1 of the paper, with all permutations precomputed and weights applied as in Envoy. */
 function naive(nodes: readonly (readonly [string, number])[], m: number): string[] {
   const sorted = [...nodes].sort(([a], [b]) => (a < b ? -1 : 1));
   const permutation = sorted.map(([name]) => {
@@ -64,12 +64,12 @@ describe('Maglev', async () => {
       17,
       [1, 0, 0, 1, 0, 1, 1, 0, 1, 1, 1, 1, 1, 0, 1, 0, 1],
     ],
-  ])('has the tables that Envoy publishes, with %s', (_, nodes, tableSize, expected) => {
+  ])('builds the tables that Envoy publishes, with %s', (_, nodes, tableSize, expected) => {
     const maglev = new Maglev(nodes, { tableSize, permutation, hash: slotHash });
     expect(tableOf(maglev)).toEqual(expected.map((node) => maglev.nodes[node]));
   });
 
-  it('has the table of the paper’s listing, with weights by turns', () => {
+  it('builds the same table as the algorithm in the paper, with Envoy-style weights', () => {
     const size = fc.constantFrom(13, 31, 101, 251);
     const weight = fc.oneof(
       fc.constant(1),
@@ -89,7 +89,7 @@ describe('Maglev', async () => {
     );
   });
 
-  it('prefers the nodes of the slots that follow, each once', () => {
+  it('`getN` returns the distinct nodes of consecutive slots', () => {
     const maglev = new Maglev([...names(5), ['heavy', 50]], { tableSize: 101, hash: slotHash });
     const table = tableOf(maglev);
     for (let slot = 0; slot < 101; slot++) {
@@ -98,12 +98,12 @@ describe('Maglev', async () => {
     }
   });
 
-  // The reference has 0.21 % of 10 and 0.59 % of 100, measured on all keys.
+  // The reference implementation moves 0.21 % with 10 nodes and 0.59 % with 100, measured over all keys.
   it.each<[number, number, number]>([
     [10, 65_537, 0.004],
     [100, 65_537, 0.009],
     ...budget<[number, number, number][]>([], [[100, 655_373, 0.003]]),
-  ])('moves few keys between others when one of %i nodes goes from %i slots', (count, tableSize, limit) => {
+  ])('moves few keys between remaining nodes when one of %i nodes is removed (%i slots)', (count, tableSize, limit) => {
     const all = new Maglev(names(count), { tableSize });
     const { needed, extra } = moved(all, new Maglev(names(count).slice(1), { tableSize }));
     expect(needed).toBeGreaterThan(0.8 / count);
@@ -112,20 +112,20 @@ describe('Maglev', async () => {
     expect(extra).toBeGreaterThan(0);
   });
 
-  it('gives shares that are right to a slot', () => {
+  it('balances the table to within one slot per node', () => {
     const maglev = new Maglev(names(1000), { hash: slotHash });
     const counts = new Map<string, number>();
     for (const node of tableOf(maglev)) counts.set(node, (counts.get(node) ?? 0) + 1);
     expect(new Set(counts.values())).toEqual(new Set([65, 66]));
   });
 
-  it('gives every node a slot, however light or many', () => {
+  it('gives every node a slot, however small its weight', () => {
     const light: [string, number][] = names(6).map((name) => [name, 1e-9]);
     const table = tableOf(new Maglev([...light, ['heavy', 1]], { tableSize: 7, hash: slotHash }));
     expect(new Set(table).size).toBe(7);
   });
 
-  it('refuses tables that are too small or no prime, and says what would do', () => {
+  it('rejects a `tableSize` that is too small or not prime, and suggests a valid size', () => {
     expect(() => new Maglev([], { tableSize: 65_536 })).toThrow(
       'tableSize is 65536; it must be a prime; the next one is 65537',
     );
@@ -142,7 +142,7 @@ describe('Maglev', async () => {
     expect(() => full.add('idle', 1)).toThrow('tableSize is 7');
   });
 
-  it('refuses permutations that do not meet every slot', () => {
+  it('rejects a permutation with an out-of-range offset or skip', () => {
     const of = (offset: number, skip: number): Maglev =>
       new Maglev(['a'], { tableSize: 7, permutation: () => ({ offset, skip }) });
     expect(() => of(7, 1)).toThrow('offset of a is 7; it must be a whole number from 0 to 6');
@@ -150,14 +150,14 @@ describe('Maglev', async () => {
     expect(of(6, 6).get('key')).toBe('a');
   });
 
-  it('knows primes', () => {
+  it('isPrime identifies primes', () => {
     const sieve = Array.from({ length: 1000 }, (_, n) => n).filter((n) => n > 1 && !/^(11+)\1+$/.test('1'.repeat(n)));
     expect(Array.from({ length: 1000 }, (_, n) => n).filter(isPrime)).toEqual(sieve);
     expect([65_537, 655_373, 16_777_213, 65_539 * 3].map(isPrime)).toEqual([true, true, true, false]);
   });
 });
 
-it('a full Maglev table has room for one node after one has left, and not for two', () => {
+it('a full Maglev table accepts exactly one new node after a node is removed', () => {
   const hash = new Maglev(['a', 'b', 'c'], { tableSize: 3 });
   hash.add('a', 2);
   hash.remove('b');

@@ -1,12 +1,12 @@
 import type { ConsistentHash } from 'quorate/hashing';
 
-/** Names that sort as they are numbered. */
+/** Zero-padded node names, which sort in numeric order. */
 export const names = (count: number): string[] =>
   Array.from({ length: count }, (_, i) => `node-${String(i).padStart(4, '0')}`);
 
 /**
- * The shares of keys that have another node in the second than in the first: `needed` of nodes that are gone or to nodes
- * that are new, `extra` from one node to another that both have.
+ * Returns the fractions of keys that two hashes place differently. `needed` keys move from a removed node or to an
+ * added node; `extra` keys move between nodes that are in both hashes.
  */
 export function moved(
   first: ConsistentHash,

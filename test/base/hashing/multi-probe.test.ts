@@ -15,7 +15,7 @@ consistentHashSuite('MultiProbe', {
   peakOfTen: 1.4,
 });
 
-/** Names by the distance from the nearest of all probes, each computed with each. */
+/** The reference implementation: sorts nodes by their distance from the nearest probe, by brute force. */
 function naive(nodes: readonly string[], key: string, probes: number): string[] {
   const at = Array.from({ length: probes }, (_, probe) => derive32(hashKey32(key), probe));
   const distance = (node: string): number => Math.min(...at.map((p) => (hashKey32(node) - p + 2 ** 32) % 2 ** 32));
@@ -23,7 +23,7 @@ function naive(nodes: readonly string[], key: string, probes: number): string[] 
 }
 
 describe('multi-probe hashing', () => {
-  it('prefers nodes by their distance from the nearest probe', () => {
+  it('ranks nodes by their distance from the nearest probe', () => {
     const nodes = fc.uniqueArray(fc.string({ minLength: 1 }), { minLength: 1, maxLength: 12 });
     fc.assert(
       fc.property(nodes, fc.string(), fc.integer({ min: 1, max: 30 }), (list, key, probes) => {
@@ -35,7 +35,7 @@ describe('multi-probe hashing', () => {
     );
   });
 
-  it('makes the second the first when the first goes', () => {
+  it('promotes the second-choice node when the first choice is removed', () => {
     const hash = new MultiProbe(names(20));
     for (let i = 0; i < budget(20, 200); i++) {
       const [first, ...others] = hash.getN(`key-${i}`, 20);
@@ -44,7 +44,7 @@ describe('multi-probe hashing', () => {
     expect(moved(hash, new MultiProbe(names(19))).extra).toBe(0);
   });
 
-  it('gives what is equally near to the name that comes first', () => {
+  it('breaks distance ties by node name', () => {
     const hash = new MultiProbe(['c', 'b', 'a'], { hash: () => 7 });
     expect([hash.get('key'), hash.getN('key', 3)]).toEqual(['a', ['a', 'b', 'c']]);
     const [one, other] = [derive32(1, 0) + 5, derive32(1, 1) + 5];
@@ -55,7 +55,7 @@ describe('multi-probe hashing', () => {
     );
   });
 
-  it('is more even with more probes', () => {
+  it('balances load more evenly with more probes', () => {
     const peak = (probes: number): number => {
       const hash = new MultiProbe(names(100), { probes });
       const counts = new Map<string, number>();
@@ -69,7 +69,7 @@ describe('multi-probe hashing', () => {
     expect(peak(21)).toBeLessThan(1.3);
   });
 
-  it('refuses weights and probes that are none', () => {
+  it('rejects weights and a probe count of 0', () => {
     expect(() => new MultiProbe([['a', 2]])).toThrow('weight of a is 2; it must be 1, since MultiProbe has no weights');
     expect(() => new MultiProbe([], { probes: 0 })).toThrow('probes is 0; it must be a whole number from 1 to 1024');
   });

@@ -16,8 +16,8 @@ const [a, b, c, d] = ['127.0.0.1:19001', '127.0.0.1:19002', '127.0.0.1:19003', '
 const [noPort, socket, host] = ['127.0.0.3', 'unix:/tmp/a.sock', 'localhost:19004'] as const;
 
 /**
- * What nginx 1.22.1 of Debian 12 answered: upstreams `hash $arg_k consistent` of these servers, each a server on loopback
- * that returns its name, asked for key-0 to key-1999. The first ten, and MD5 of all, one a line.
+ * Results from nginx 1.22.1 on Debian 12 with `hash $arg_k consistent`, for key-0 to key-1999. Each upstream was a
+ * loopback server that returns its name. `first` is the first ten responses; `all` is the MD5 of all, one per line.
  */
 const facts: { name: string; nodes: Nodes; down?: string; first: string[]; all: string }[] = [
   {
@@ -52,7 +52,7 @@ describe('NginxRing', () => {
     expect(placed).toEqual(Array.from({ length: 2000 }, (_, i) => ring.get(`key-${i}`)));
   });
 
-  it('agrees with the layout written down plainly', () => {
+  it('matches a naive implementation of the nginx layout', () => {
     const servers = ['10.0.0.1:80', '10.0.0.2', 'UNIX:/run/x:1', '[::1]:8080', 'backend.example:', '77', 'ä:5'];
     const points = plainPoints(servers);
     const ring = new NginxRing(servers);
@@ -62,25 +62,25 @@ describe('NginxRing', () => {
     }
   });
 
-  it('keeps one of equal points, that of the name which comes first', () => {
-    const ring = new NginxRing(['h', 'h:']); // no port and an empty one: the same text
+  it('keeps only the first node by name when virtual nodes collide', () => {
+    const ring = new NginxRing(['h', 'h:']); // a missing port and an empty port hash identically
     expect(ring.points).toBe(160);
     expect([ring.get('key'), ring.getN('key', 2)]).toEqual(['h', ['h']]);
     ring.remove('h');
     expect(ring.get('key')).toBe('h:');
   });
 
-  it('places the empty key at the first point, where nginx goes round', () => {
+  it('places the empty key on the first virtual node, whereas nginx uses round robin', () => {
     expect(new NginxRing([a, b]).get('')).toBe(plainPoints([a, b])[0]!.server);
   });
 
-  it('refuses weights that nginx does not have', () => {
+  it('rejects weights that nginx does not support', () => {
     expect(() => new NginxRing([['a', 0.5]])).toThrow('weight of a is 0.5; it must be a whole number');
     expect(() => new NginxRing().add('a', 1e9)).toThrow('weight of a is 1000000000');
   });
 });
 
-/** The points as the sources of nginx describe them, with the CRC-32 of zlib. */
+/** Computes the virtual nodes as the nginx source does, with zlib's CRC-32. */
 function plainPoints(servers: readonly string[]): { readonly hash: number; readonly server: string }[] {
   const points = [...servers].sort().flatMap((server) => {
     const unix = server.toLowerCase().startsWith('unix:');

@@ -6,7 +6,7 @@ import { budget } from '../../support/budget.js';
 const COUNT = budget(1002, 10_002);
 
 it.each(['', 'a', 'ab', 'abc', 'abcd', 'abcde#', '10.0.0.1:7000#', '日本#', 'x'.repeat(5000)])(
-  'hashes %j with numbers behind it as hashKey32 does',
+  'hashSequence matches hashKey32 for the prefix %j followed by each number',
   (text) => {
     expect([...hashNumbered(text, COUNT)]).toEqual(
       Array.from({ length: COUNT }, (_, number) => hashKey32(`${text}${number}`)),

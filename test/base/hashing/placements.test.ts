@@ -12,7 +12,7 @@ import {
 } from 'quorate/hashing';
 import { ShardMap } from 'quorate/hashing/sharding';
 
-// Processes of two versions share caches and shards. A change of these sums moves keys in an upgrade.
+// Processes of different versions share caches and shards. If these checksums change, an upgrade will move keys.
 const nodes = ['a', 'b', 'c', 'd', 'e', 'f', 'g'];
 const weighted = nodes.map((node, i) => [node, 0.37 + i / 3] as const);
 const keys = Array.from({ length: 200 }, (_, i) => `user:${i}`);

@@ -8,7 +8,7 @@ function nodesOf(points: readonly (readonly [hash: number, node: number])[]): nu
   return points.map((_, point) => sorted.node(point));
 }
 
-it('tells nodes apart whose numbers are above a million', () => {
+it('PointList distinguishes node indexes above 2^20', () => {
   expect(
     nodesOf([
       [2 ** 32 - 1, 2 ** 20 + 3],
@@ -17,7 +17,7 @@ it('tells nodes apart whose numbers are above a million', () => {
   ).toEqual([2 ** 31, 2 ** 20 + 3]);
 });
 
-it('orders equal hashes by node, however they were added', () => {
+it('PointList orders equal hashes by node index, regardless of insertion order', () => {
   expect(
     nodesOf([
       [7, 3],
@@ -28,7 +28,7 @@ it('orders equal hashes by node, however they were added', () => {
   ).toEqual([2, 1, 2, 3]);
 });
 
-it('takes hashes and nodes that share a number', () => {
+it('Points accepts a hash and a node index packed into one number', () => {
   const points = new Points(Float64Array.of(5 * 2 ** 20 + 2, (2 ** 32 - 1) * 2 ** 20 + 7));
   expect([points.node(0), points.node(1), points.next(6), points.next(5)]).toEqual([2, 7, 1, 0]);
 });

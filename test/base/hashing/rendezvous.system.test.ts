@@ -7,7 +7,7 @@ import { moved, names } from './moved.js';
 import { bits, edges } from './rendezvous-fixtures.js';
 
 describe('rendezvous hashing', () => {
-  it('moves as many keys as a greater weight brings, and no others', () => {
+  it('moves keys only to a node whose weight increases, in proportion to the increase', () => {
     const before = new RendezvousHash(names(10));
     const after = new RendezvousHash(names(10));
     after.add('node-0003', 2);
@@ -23,7 +23,7 @@ describe('rendezvous hashing', () => {
   });
 });
 
-describe('the logarithm', () => {
+describe('minusLog', () => {
   it('decreases strictly, and is never below 1 - u', () => {
     const check = (b: number): void => {
       expect(minusLog(b)).toBeGreaterThanOrEqual(1 - unitOf(b));
@@ -31,6 +31,6 @@ describe('the logarithm', () => {
     };
     edges.forEach(check);
     fc.assert(fc.property(bits, check), { numRuns: budget(300, 5000) });
-    for (let b = 2 ** 32 - 5000; b < 2 ** 32; b++) check(b); // where both margins are least
+    for (let b = 2 ** 32 - 5000; b < 2 ** 32; b++) check(b); // where both margins are smallest
   });
 });

@@ -17,7 +17,7 @@ consistentHashSuite('RendezvousHash', {
   peakOfTen: 1.03,
 });
 
-/** Names by score -w / ln u, with the logarithm of the platform. */
+/** The reference implementation: sorts nodes by the score -w / ln u, using `Math.log`. */
 function naive(nodes: readonly (readonly [string, number])[], key: string): string[] {
   const score = ([name, weight]: readonly [string, number]): number => {
     const bits = mix32((hashKey32(key) ^ hashKey32(name, 0)) + hashKey32(name, 1));
@@ -28,7 +28,7 @@ function naive(nodes: readonly (readonly [string, number])[], key: string): stri
 }
 
 describe('rendezvous hashing', () => {
-  it('prefers nodes in order of score, with weights equal or not', () => {
+  it('ranks nodes by score, with equal or unequal weights', () => {
     const weight = fc.constantFrom(1, 1, 1, 2, 0.5, 1e-6, 1e6);
     const node = fc.tuple(fc.string({ minLength: 1 }), weight);
     const nodes = fc.uniqueArray(node, { selector: ([name]) => name, minLength: 1, maxLength: 12 });
@@ -45,7 +45,7 @@ describe('rendezvous hashing', () => {
     );
   });
 
-  it('makes the second the first when the first goes', () => {
+  it('promotes the second-choice node when the first choice is removed', () => {
     const hash = new RendezvousHash(names(20));
     for (let i = 0; i < 200; i++) {
       const [first, ...others] = hash.getN(`key-${i}`, 20);
@@ -54,7 +54,7 @@ describe('rendezvous hashing', () => {
     }
   });
 
-  it('gives a tie to the name that comes first', () => {
+  it('breaks ties by node name', () => {
     const same = new RendezvousHash(['b', 'a', 'c'], { hash: () => 7 });
     expect([same.get('key'), same.getN('key', 3)]).toEqual(['a', ['a', 'b', 'c']]);
     const light = new RendezvousHash(
@@ -68,8 +68,8 @@ describe('rendezvous hashing', () => {
     expect(light.get('key')).toBe(light.getN('key', 3)[0]); // all costs are infinite
   });
 
-  it('sets nodes apart whose hashes collide', () => {
-    // With seed 0 all names are one: only the second hash tells them apart.
+  it('distinguishes nodes whose first hashes collide', () => {
+    // With seed 0, all names collide: only the second hash distinguishes them.
     const hash = new RendezvousHash(['a', 'b'], {
       hash: (key, seed = 0) => (seed === 0 && key.length === 1 ? 5 : hashKey32(key, seed)),
     });
@@ -78,11 +78,11 @@ describe('rendezvous hashing', () => {
   });
 });
 
-describe('the logarithm', () => {
-  it('is that of the platform, to 15 digits', () => {
+describe('minusLog', () => {
+  it('matches `Math.log` to 15 digits', () => {
     fc.assert(
       fc.property(bits, (b) => {
-        // Near u = 1 the platform's own is taken of 1 - u, where nothing cancels.
+        // Near u = 1, use `log1p` to avoid cancellation.
         const expected = b > 2 ** 31 ? -Math.log1p(-(2 ** 32 - b - 0.5) / 2 ** 32) : -Math.log((b + 0.5) / 2 ** 32);
         expect(Math.abs(minusLog(b) / expected - 1)).toBeLessThan(1e-15);
       }),
@@ -90,7 +90,7 @@ describe('the logarithm', () => {
     );
   });
 
-  it('is one number everywhere', () => {
+  it('returns bit-identical results on every platform', () => {
     const view = new DataView(new ArrayBuffer(8));
     let digest = 0;
     for (let i = 0; i < 100_000; i++) {

@@ -25,7 +25,7 @@ const md5 = (bytes: Uint8Array): Uint8Array => {
   hashed++;
   return createHash('md5').update(bytes).digest();
 };
-/** Few different hashes, so that points of several nodes are equal. */
+/** Has few distinct outputs, so that the virtual nodes of different nodes collide. */
 const collidingHash = (key: Key): number => (hashKey32(key) % 200) * 2 ** 24;
 
 const counted: { name: string; make: (nodes: Nodes) => ConsistentHash; each: number }[] = [
@@ -35,7 +35,7 @@ const counted: { name: string; make: (nodes: Nodes) => ConsistentHash; each: num
 ];
 
 describe.each(counted)('$name', ({ make, each }) => {
-  /** How many hashes it takes to place a key after a change, without that of the key. */
+  /** Counts the hash calls for a change and the next lookup, excluding the call for the key itself. */
   const costOf = (ring: ConsistentHash, change: () => void): number => {
     ring.get('key');
     hashed = 0;
@@ -44,17 +44,17 @@ describe.each(counted)('$name', ({ make, each }) => {
     return hashed - 1;
   };
 
-  it('hashes only the points of a node that comes', () => {
+  it('hashes only the virtual nodes of an added node', () => {
     const ring = make(names(20));
     expect(costOf(ring, () => ring.add('new'))).toBe(each);
   });
 
-  it('hashes nothing when a node goes', () => {
+  it('hashes nothing when a node is removed', () => {
     const ring = make(names(20));
     expect(costOf(ring, () => ring.remove('node-0007'))).toBe(0);
   });
 
-  it('hashes nothing when a node is added again as it is', () => {
+  it('hashes nothing when a node is re-added with the same weight', () => {
     const ring = make(names(20));
     expect(costOf(ring, () => names(20).forEach((node) => ring.add(node)))).toBe(0);
   });
@@ -62,11 +62,11 @@ describe.each(counted)('$name', ({ make, each }) => {
 
 it.each<[string, (nodes: Nodes) => Ring]>([
   ['HashRing', (nodes) => new HashRing(nodes)],
-  ['HashRing with equal points', (nodes) => new HashRing(nodes, { hash: collidingHash })],
+  ['HashRing with colliding virtual nodes', (nodes) => new HashRing(nodes, { hash: collidingHash })],
   ['KetamaRing', (nodes) => new KetamaRing(nodes, { md5 })],
   ['NginxRing', (nodes) => new NginxRing(nodes)],
-])('after any changes a %s is as a new one', (_, make) => {
-  // Of each pair all points are equal in nginx.
+])('an incrementally updated %s equals a freshly built ring', (_, make) => {
+  // In nginx, `a` and `a:` have identical virtual nodes, as do `b` and `b:`.
   const node = fc.constantFrom('a', 'a:', 'b', 'b:', 'c', 'd', 'e', 'f');
   const change = fc.tuple(node, fc.constantFrom(0, 1, 1, 2, 5));
   fc.assert(
@@ -88,7 +88,7 @@ it.each<[string, (nodes: Nodes) => Ring]>([
   );
 });
 
-it('gives a ring of your own all nodes at each change, with their weights', () => {
+it('a Ring subclass receives all nodes and weights in `addPoints` after each change', () => {
   const given: [readonly string[], readonly number[]][] = [];
   class Own extends Ring {
     protected override addPoints(nodes: readonly string[], weights: readonly number[], points: PointList): void {

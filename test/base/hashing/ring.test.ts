@@ -11,7 +11,7 @@ consistentHashSuite('HashRing', {
   peakOfTen: 1.2,
 });
 
-/** The node of the first point that is not before the key, found by looking at all. */
+/** The reference implementation: finds the first virtual node at or after the key by linear search. */
 function naive(nodes: readonly string[], key: string): string {
   const points = nodes.flatMap((node) =>
     Array.from({ length: 160 }, (_, i) => ({ node, hash: hashKey32(`${node}#${i}`) })),
@@ -22,7 +22,7 @@ function naive(nodes: readonly string[], key: string): string {
 }
 
 describe('a ring', () => {
-  it('gives a key the node of the next point on the circle', () => {
+  it('assigns a key to the next virtual node on the ring', () => {
     const nodes = ['a', 'b', 'c'];
     const ring = new HashRing(nodes);
     for (let i = 0; i < 500; i++) expect(ring.get(`key-${i}`)).toBe(naive(nodes, `key-${i}`));
@@ -31,7 +31,7 @@ describe('a ring', () => {
   it.each([
     [2 ** 32 - 1, ['a', 'a', 'b', 'b']],
     [2 ** 32 - 2, ['a', 'a', 'b', 'a']],
-  ])('takes any hash, and begins anew behind the last point, at %i', (last, expected) => {
+  ])('wraps around after the last virtual node, placed at %i by a custom hash', (last, expected) => {
     const places: Record<string, number> = { 'a#0': 100, 'b#0': last, low: 50, middle: 101, at: 100 };
     const ring = new HashRing(['a', 'b'], { pointsPerNode: 1, hash: (key) => places[key as string] ?? 2 ** 32 - 1 });
     const keys = ['low', 'at', 'middle', 'high'];
@@ -41,20 +41,20 @@ describe('a ring', () => {
     );
   });
 
-  it('gives a point that two nodes have to the one whose name comes first, until that goes', () => {
+  it('gives a colliding position to the first node by name, until that node is removed', () => {
     const ring = new HashRing(['b', 'a'], { pointsPerNode: 1, hash: () => 7 });
     expect([ring.get('key'), ring.getN('key', 2)]).toEqual(['a', ['a', 'b']]);
     ring.remove('a');
     expect(ring.get('key')).toBe('b');
   });
 
-  it('takes the bits of a hash that is negative as an unsigned number, of points and of keys', () => {
+  it('treats negative hashes of virtual nodes and keys as unsigned', () => {
     const places: Record<string, number> = { 'a#0': 100, 'b#0': -100, high: -200, last: -1 };
     const ring = new HashRing(['a', 'b'], { pointsPerNode: 1, hash: (key) => places[key as string]! });
     expect(['high', 'last'].map((key) => ring.get(key))).toEqual(['b', 'a']);
   });
 
-  it('has no points when all nodes are gone, or are too light for one', () => {
+  it('has no virtual nodes when it is empty or all weights round to zero', () => {
     const ring = new HashRing([['a', 0.001]]);
     expect([ring.points, ring.get('key'), ring.getN('key', 1)]).toEqual([0, undefined, []]);
     ring.add('a');
@@ -63,7 +63,7 @@ describe('a ring', () => {
     expect(ring.points).toBe(0);
   });
 
-  it('has as many points as the weights say, whatever the weights of others', () => {
+  it('creates virtual nodes in proportion to each weight, independently of other nodes', () => {
     const ring = new HashRing([
       ['a', 2],
       ['b', 0.5],
@@ -73,7 +73,7 @@ describe('a ring', () => {
     expect(ring.points).toBe(16_400);
   });
 
-  it('refuses points that are none', () => {
+  it('rejects a `pointsPerNode` of 0', () => {
     expect(() => new HashRing([], { pointsPerNode: 0 })).toThrow('pointsPerNode is 0');
   });
 });

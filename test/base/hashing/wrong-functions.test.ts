@@ -8,7 +8,7 @@ const nodes = ['a', 'b', 'c'];
 const { HashRing, Maglev, RendezvousHash, JumpHash, AnchorHash, MementoHash, MultiProbe } = hashing;
 
 it.each([HashRing, Maglev, RendezvousHash, JumpHash, AnchorHash, MementoHash, MultiProbe])(
-  '%o says what hash must return, and does not place all keys on one node',
+  '%o throws if `hash` returns a non-number, instead of placing all keys on one node',
   (Algorithm) => {
     catchWarnings();
     for (const wrong of [undefined, 'x', Promise.resolve(1)]) {
@@ -18,17 +18,17 @@ it.each([HashRing, Maglev, RendezvousHash, JumpHash, AnchorHash, MementoHash, Mu
   },
 );
 
-it.each([undefined, 'x', {}])('ConsistentHashing says what hash must return when that is %j', (wrong) => {
+it.each([undefined, 'x', {}])('ConsistentHashing throws a helpful error when `hash` returns %j', (wrong) => {
   const make = (): unknown => new ConsistentHashing(nodes, { key: () => 'x', hash: () => wrong as never });
   expect(make).toThrow(/^the result of hash\(\) is .*; it must be a ConsistentHash .* new HashRing\(nodes\)/);
 });
 
-it.each([undefined, 1, null])('spreadOverZones says what zoneOf must return when that is %j', (wrong) => {
+it.each([undefined, 1, null])('spreadOverZones throws a helpful error when `zoneOf` returns %j', (wrong) => {
   const spread = (): unknown => hashing.spreadOverZones(new HashRing(['a']), 'key', 2, () => wrong as never);
   expect(spread).toThrow(/^zoneOf\("a"\) is .*; it must be the name of a zone/);
 });
 
-it('assignEach says what its function must return', () => {
+it('assignEach throws a helpful error when its callback does not return an array', () => {
   expect(() => ShardMap.byHash(4).assignEach(() => 'a' as never)).toThrow(
     /^nodes of a shard is "a"; it must be an array/,
   );

@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { HashRing, spreadOverZones, type ConsistentHash } from 'quorate/hashing';
 
-/** A hash whose order of preference is given. */
+/** Creates a hash with a fixed preference order. */
 const ordered = (...nodes: string[]): ConsistentHash => {
   const ring = new HashRing(nodes);
   ring.getN = (_, count) => nodes.slice(0, count);
@@ -11,14 +11,14 @@ const ordered = (...nodes: string[]): ConsistentHash => {
 const firstLetter = (node: string): string => node[0]!;
 
 describe('spreadOverZones', () => {
-  it('takes each zone once before any twice, in order of preference', () => {
+  it('uses every zone once before reusing a zone, in preference order', () => {
     const hash = ordered('a1', 'a2', 'b1', 'a3', 'c1', 'b2', 'a4');
     expect(spreadOverZones(hash, 'key', 9, firstLetter)).toEqual(['a1', 'b1', 'c1', 'a2', 'b2', 'a3', 'a4']);
     expect(spreadOverZones(hash, 'key', 3, firstLetter)).toEqual(['a1', 'b1', 'c1']);
     expect(spreadOverZones(hash, 'key', 0, firstLetter)).toEqual([]);
   });
 
-  it('takes regions before zones, and zones before racks', () => {
+  it('spreads over regions first, then zones, then racks', () => {
     const hash = ordered('eu/1/x', 'eu/1/y', 'eu/2/x', 'us/1/x', 'eu/2/y', 'us/1/y');
     expect(spreadOverZones(hash, 'key', 6, (node) => node.split('/'))).toEqual([
       'eu/1/x',
@@ -30,7 +30,7 @@ describe('spreadOverZones', () => {
     ]);
   });
 
-  it('takes paths of different lengths, and none', () => {
+  it('accepts zone paths of different lengths, including empty paths', () => {
     const paths: Record<string, string[]> = { a: ['eu', '1'], b: ['eu'], c: [], d: ['eu', '1'], e: [] };
     expect(spreadOverZones(ordered('a', 'b', 'c', 'd', 'e'), 'key', 5, (node) => paths[node]!)).toEqual([
       'a',
@@ -41,7 +41,7 @@ describe('spreadOverZones', () => {
     ]);
   });
 
-  it('gives nothing when there are no servers, and refuses a count that is none', () => {
+  it('returns no nodes for an empty ring, and rejects a fractional count', () => {
     expect(spreadOverZones(new HashRing(), 'key', 3, firstLetter)).toEqual([]);
     expect(() => spreadOverZones(new HashRing(), 'key', 1.5, firstLetter)).toThrow('count is 1.5');
   });
@@ -49,7 +49,7 @@ describe('spreadOverZones', () => {
   const nodes = fc.uniqueArray(fc.stringMatching(/^[a-d][x-z][0-9]$/), { minLength: 1, maxLength: 20 });
   const nested = (node: string): string[] => [node[0]!, node[1]!];
 
-  it('begins with the node of get, has each node once, and uses zones evenly', () => {
+  it('starts with the node from `get`, returns each node once, and uses zones evenly', () => {
     fc.assert(
       fc.property(nodes, fc.string(), (names, key) => {
         const ring = new HashRing(names, { pointsPerNode: 20 });
@@ -59,7 +59,7 @@ describe('spreadOverZones', () => {
         for (const [at, name] of all.entries()) {
           const zone = firstLetter(name);
           used.set(zone, (used.get(zone) ?? 0) + 1);
-          // No other zone that still has a node was used less often before.
+          // A zone is picked only if no other zone with nodes left has been used less often.
           for (const later of all.slice(at))
             expect(used.get(zone)! - (used.get(firstLetter(later)) ?? 0)).toBeLessThanOrEqual(1);
         }
@@ -67,7 +67,7 @@ describe('spreadOverZones', () => {
     );
   });
 
-  it('keeps the order of the nodes of other zones when a node goes', () => {
+  it('keeps the order of nodes in other zones when a node is removed', () => {
     fc.assert(
       fc.property(nodes, fc.string(), fc.nat(), (names, key, which) => {
         const gone = names[which % names.length]!;

@@ -19,12 +19,12 @@ describe('formatGpid and parseGpid', () => {
       `${LONGEST_IP}:65535:9007199254740991:4294967295-4294967295`,
     ],
     [{ ...run, ip: '1:2:3:4:5:6:7:8' }, '1:2:3:4:5:6:7:8:4100:1700000000123456:4242'],
-  ])('%j is %s', (gpid, text) => {
+  ])('converts between %j and %s', (gpid, text) => {
     expect(formatGpid(gpid)).toBe(text);
     expect(parseGpid(text)).toEqual(gpid);
   });
 
-  it('writes one text, however the address was spelled', () => {
+  it('formats equivalent spellings of an address identically', () => {
     expect(formatGpid({ ...run, ip: '2001:DB8:0::1' })).toBe(formatGpid({ ...run, ip: '2001:db8::1' }));
     expect(formatGpid({ ...run, ip: '::ffff:10.0.0.7' })).toBe(formatGpid(run));
   });
@@ -37,7 +37,7 @@ describe('formatGpid and parseGpid', () => {
     );
   });
 
-  it('accepts a text only if it is what it would write', () => {
+  it('parses only strings in canonical form', () => {
     const mutated = fc
       .tuple(gpids().map(formatGpid), fc.nat(), fc.constantFrom(...':-0 1+.%a', ''))
       .map(([text, at, insert]) => text.slice(0, at % text.length) + insert + text.slice((at % text.length) + 1));
@@ -84,7 +84,7 @@ describe('formatGpid and parseGpid', () => {
     expect(() => parseGpid(text)).toThrow(field);
   });
 
-  it('refuses what is no text', () => {
+  it('rejects non-string input', () => {
     for (const value of [undefined, null, 7, ['10.0.0.7:80:1:2'], {}])
       expect(() => parseGpid(value as string)).toThrow(MalformedError);
   });
@@ -95,7 +95,7 @@ describe('formatGpid and parseGpid', () => {
     ...[-1, 2 ** 53, 0.5, Infinity].map((at): [keyof Gpid, unknown] => ['startTimeUs', at]),
     ...[0, -1, 2 ** 32, null].map((pid): [keyof Gpid, unknown] => ['pid', pid]),
     ...[-1, 2 ** 32, null].map((nonce): [keyof Gpid, unknown] => ['nonce', nonce]),
-  ])('refuses to write %s %j', (field, value) => {
+  ])('refuses to format a gpid whose %s is %j', (field, value) => {
     const error = attempt(() => formatGpid({ ...run, [field]: value }));
     expect(error).toBeInstanceOf(InvalidOptionError);
     expect(error).toMatchObject({ option: field });
@@ -103,7 +103,7 @@ describe('formatGpid and parseGpid', () => {
 });
 
 describe('compareGpids', () => {
-  it('is a total order, 0 exactly for equal texts', () => {
+  it('is a total order that returns 0 only for gpids with equal strings', () => {
     fc.assert(
       fc.property(similarGpids(), similarGpids(), similarGpids(), (a, b, c) => {
         const sign = Math.sign(compareGpids(a, b));
@@ -115,12 +115,12 @@ describe('compareGpids', () => {
     );
   });
 
-  it('keeps order between the largest numbers', () => {
+  it('orders start times near MAX_SAFE_INTEGER correctly', () => {
     const last = { ...run, startTimeUs: Number.MAX_SAFE_INTEGER };
     expect(compareGpids({ ...last, startTimeUs: last.startTimeUs - 1 }, last)).toBeLessThan(0);
   });
 
-  it('sorts the runs at one address from old to new, whatever their pids', () => {
+  it('sorts incarnations at the same address by start time, regardless of pid', () => {
     const runs = [3, 1, 2].map((startTimeUs) => ({ ...run, startTimeUs, pid: 10 - startTimeUs }));
     expect(runs.sort(compareGpids).map(({ startTimeUs }) => startTimeUs)).toEqual([1, 2, 3]);
   });
@@ -129,12 +129,12 @@ describe('compareGpids', () => {
 describe('isRestartOf', () => {
   const later = { ...run, startTimeUs: run.startTimeUs + 1, pid: 9 };
 
-  it('knows a later run at the same address', () => {
+  it('returns true for a later incarnation at the same address', () => {
     expect(isRestartOf(later, run)).toBe(true);
     expect(isRestartOf({ ...later, pid: run.pid }, run)).toBe(true);
   });
 
-  it('says no for an earlier run, the same run, and another address', () => {
+  it('returns false for an earlier or identical incarnation, or a different address', () => {
     expect(isRestartOf(run, later)).toBe(false);
     expect(isRestartOf(run, { ...run })).toBe(false);
     expect(isRestartOf({ ...run, pid: 9 }, run)).toBe(false);

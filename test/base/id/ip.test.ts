@@ -20,7 +20,7 @@ describe('canonicalIp', () => {
     ['::ffff:a00:7', '10.0.0.7'],
     ['64:ff9b::192.0.2.33', '64:ff9b::c000:221'],
     ['255.255.255.255', '255.255.255.255'],
-  ])('%s is %s', (text, canonical) => {
+  ])('normalizes %s to %s', (text, canonical) => {
     expect(canonicalIp(text)).toBe(canonical);
   });
 
@@ -28,11 +28,11 @@ describe('canonicalIp', () => {
     ...['', ' ', '10.0.0', '10.0.0.7.', '10.0.0.07', '10.0.0.256', '10.0.0.7 ', ' 10.0.0.7', '0x7f.0.0.1', 'localhost'],
     ...[':', ':::', '1::2::3', '1:2:3:4:5:6:7', '1:2:3:4:5:6:7:8:9', '1:2:3:4:5:6:7::8', '12345::', 'g::', '[::1]'],
     ...['fe80::1%eth0', '::1.2.3', '::1.2.3.04', '1.2.3.4::', '::1.2.3.4:5', '1:2:3:4:5:6:7:1.2.3.4', '1:', ':1'],
-  ])('%j is no address', (text) => {
+  ])('returns null for the invalid address %j', (text) => {
     expect(canonicalIp(text)).toBeNull();
   });
 
-  it("agrees with the platform's parsers, and is canonical", () => {
+  it("agrees with the platform's parsers, and is idempotent", () => {
     const addressLike = fc.stringMatching(/^[0-9a-fA-F:.]{1,24}$/);
     fc.assert(
       fc.property(fc.oneof(fc.ipV4(), fc.ipV6(), addressLike), (text) => {

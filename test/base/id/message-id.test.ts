@@ -19,20 +19,20 @@ describe('messageIds', () => {
     expect([ids.next(), ids.next(), ids.next()]).toEqual([`${text}/1`, `${text}/2`, `${text}/3`]);
   });
 
-  it('shares one counter among the generators of a local gpid, in any form', () => {
+  it('shares one counter among all generators for a local gpid, whether object or string', () => {
     const gpid = localGpid({ port: 1 });
     const generators = [gpid, localGpid({ port: 1 }), formatGpid(gpid)].map((one) => messageIds(one));
     const counted = [...generators, ...generators].map((ids) => parseMessageId(ids.next()).counter);
     expect(counted).toEqual([1, 2, 3, 4, 5, 6]);
   });
 
-  it('starts at an explicit first, even if the local gpid has a counter', () => {
+  it('starts at `first` if given, even if the local gpid already has a counter', () => {
     const gpid = localGpid({ port: 2 });
     messageIds(gpid).next();
     expect(parseMessageId(messageIds(gpid, { first: 500 }).next()).counter).toBe(500);
   });
 
-  it('never repeats an id, and parses back in the order in which they were made', () => {
+  it('generates unique ids that sort in creation order', () => {
     const ids = messageIds({ ...run, ip: '::1', nonce: 7 });
     const made = Array.from({ length: 1000 }, () => ids.next());
     expect(new Set(made).size).toBe(1000);
@@ -40,14 +40,14 @@ describe('messageIds', () => {
     expect([...parsed].reverse().sort(compareMessageIds)).toEqual(parsed);
   });
 
-  it('refuses to go on after the last safe integer, again and again', () => {
+  it('throws `exhausted` on every call after the last safe integer', () => {
     const ids = messageIds(run, { first: Number.MAX_SAFE_INTEGER });
     expect(ids.next()).toMatch(/\/9007199254740991$/);
     for (let i = 0; i < 2; i++)
       expect(() => ids.next()).toThrow(expect.toSatisfy((error) => isQuorateError(error, 'exhausted')));
   });
 
-  it('checks its gpid and its options', () => {
+  it('rejects an invalid gpid or `first` option', () => {
     expect(() => messageIds({ ...run, port: -1 })).toThrow(InvalidOptionError);
     for (const first of [0, 1.5, 2 ** 53, NaN]) expect(() => messageIds(run, { first })).toThrow(InvalidOptionError);
   });
@@ -66,18 +66,18 @@ describe('parseMessageId', () => {
     expect(() => parseMessageId(text)).toThrow(MalformedError);
   });
 
-  it('refuses what is no text', () => {
+  it('rejects non-string input', () => {
     for (const value of [undefined, null, 7, {}]) expect(() => parseMessageId(value as string)).toThrow(MalformedError);
   });
 
-  it('refuses to write a counter that no source makes', () => {
+  it('formatMessageId rejects an out-of-range counter', () => {
     for (const counter of [0, -1, 0.5, 2 ** 53])
       expect(() => formatMessageId({ gpid: run, counter })).toThrow(InvalidOptionError);
   });
 });
 
 describe('compareMessageIds', () => {
-  it('is a total order, 0 exactly for equal texts', () => {
+  it('is a total order that returns 0 only for ids with equal strings', () => {
     const ids = fc.record({ gpid: similarGpids(), counter: fc.constantFrom(1, 2, 10) });
     fc.assert(
       fc.property(ids, ids, ids, (a, b, c) => {

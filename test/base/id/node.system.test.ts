@@ -9,7 +9,7 @@ import { bundledForTests } from '../../e2e/process/bundle.js';
 const program = bundledForTests(['test/base/id/print-gpid.ts', 'test/base/id/thread-ids.ts']);
 const address = { ip: '10.0.0.7', port: 4100 };
 
-it('the gpid differs in each run, and the later run is a restart', () => {
+it('each process gets a different gpid, and the later process counts as a restart', () => {
   const [first, second] = [startedProcess(), startedProcess()].map(parseGpid);
   expect(isRestartOf(second!, first!)).toBe(true);
   expect(isRestartOf(parseGpid(formatGpid(localGpid({ ...address, nonce: false }))), second!)).toBe(false);
@@ -23,7 +23,7 @@ it.each([false, true])(
   },
 );
 
-/** Starts a process that prints its gpid, waits for its end, and returns what it printed. */
+/** Runs a child process that prints its gpid, and returns the output. */
 function startedProcess(): string {
   return execFileSync(process.execPath, [program('print-gpid')], { encoding: 'utf8' }).trim();
 }

@@ -11,14 +11,14 @@ afterEach(() => {
 describe('localGpid', () => {
   const address = { ip: '10.0.0.7', port: 4100 };
 
-  it('names this process', () => {
+  it('contains the pid and start time of this process', () => {
     const gpid = localGpid(address);
     expect(gpid).toMatchObject({ ...address, pid: process.pid });
     expect(gpid.startTimeUs / 1000).toBeLessThanOrEqual(Date.now());
     expect(gpid.startTimeUs / 1000).toBeGreaterThan(Date.now() - process.uptime() * 1000 - 1000);
   });
 
-  it('is the same in every call, also after the clock was set', () => {
+  it('returns the same gpid on every call, even after the clock is changed', () => {
     const first = localGpid({ ...address, nonce: true });
     vi.useFakeTimers({ now: 0 });
     expect(localGpid({ ...address, nonce: true })).toEqual(first);
@@ -29,7 +29,7 @@ describe('localGpid', () => {
     ['2001:db8::1', ['fe80::1', '2001:db8::1']],
     ['169.254.3.4', ['fe80::1', '169.254.3.4']],
     ['127.0.0.1', ['fe80::1']],
-  ])('finds %s among %j, and keeps it when the network changes', async (ip, addresses) => {
+  ])('picks the address %s from %j, and keeps it when the network changes', async (ip, addresses) => {
     const eth0 = addresses.map((address) => ({ address, family: address.includes(':') ? 'IPv6' : 'IPv4' }));
     const lo = [{ address: '127.0.0.1', family: 'IPv4', internal: true }];
     const interfaces = vi.spyOn(os, 'networkInterfaces').mockReturnValue({ lo, eth0 } as never);
@@ -48,7 +48,7 @@ describe('localGpid', () => {
     expect(localGpid({ ip: '2001:DB8::0:1' })).toMatchObject({ ip: '2001:db8::1', port: 0 });
   });
 
-  it('takes a nonce, draws one, or leaves it out', () => {
+  it('uses a given nonce, generates a random nonce, or omits it, as configured', () => {
     expect(localGpid({ ...address, nonce: 5 }).nonce).toBe(5);
     expect(localGpid({ ...address, nonce: false })).not.toHaveProperty('nonce');
     expect(localGpid({ ...address, nonce: true }).nonce).toBeTypeOf('number');
@@ -60,7 +60,7 @@ describe('localGpid', () => {
     [299, true],
     [300, false],
     [4242, false],
-  ])('as process %d draws a nonce by itself: %s', (pid, draws) => {
+  ])('adds a nonce by default only for low pids (pid %d: %s)', (pid, draws) => {
     const own = Object.getOwnPropertyDescriptor(process, 'pid')!;
     onTestFinished(() => void Object.defineProperty(process, 'pid', own));
     Object.defineProperty(process, 'pid', { ...own, value: pid });

@@ -14,12 +14,12 @@ import {
   type QuorumSystem,
 } from '../../../src/entries/quorum.js';
 
-/** A system, with what it is called in the name of a test. */
+/** A quorum system with its name for test titles. */
 export type NamedSystem = readonly [name: string, system: QuorumSystem];
 
 const letters = (count: number): string[] => [...'abcdefghijklmnopqrstuvwxyz'.slice(0, count)];
 
-/** The ways to write a number as a sum of numbers from 1, in every order. */
+/** All ordered ways to write `total` as a sum of positive integers. */
 function compositions(total: number): number[][] {
   if (total === 0) return [[]];
   return letters(total).flatMap((_, i) => compositions(total - i - 1).map((rest) => [i + 1, ...rest]));
@@ -65,7 +65,7 @@ function* mixed(members: readonly string[]): Iterable<NamedSystem> {
   }
 }
 
-/** Systems of every kind that the library makes, in every shape of up to `most` members, and their duals. */
+/** Yields every kind of system that the library builds, in every shape up to `maxMembers` members, with its dual. */
 export function* allSystems(most: number): Iterable<NamedSystem> {
   for (let length = 1; length <= most; length++) {
     const members = letters(length);

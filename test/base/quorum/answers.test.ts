@@ -9,7 +9,7 @@ it.each([302, 400, 422])('a write with status %i succeeds with a warning', (stat
 });
 
 it.each([new Response(), { ok: false, status: 500 }, null])(
-  'a good response or plain data passes silently (%#)',
+  'checkResponse does not warn about an OK response or plain data (%#)',
   (answer) => {
     const warnings = catchWarnings();
     checkResponse('write', answer);
@@ -17,8 +17,11 @@ it.each([new Response(), { ok: false, status: 500 }, null])(
   },
 );
 
-it.each([304, 404, 409, 410, 412])('status %i, which a healthy replica answers, passes silently', (status) => {
-  const warnings = catchWarnings();
-  checkResponse('write', new Response(null, { status }));
-  expect(warnings).toEqual([]);
-});
+it.each([304, 404, 409, 410, 412])(
+  'checkResponse does not warn about status %i, which a healthy replica may return',
+  (status) => {
+    const warnings = catchWarnings();
+    checkResponse('write', new Response(null, { status }));
+    expect(warnings).toEqual([]);
+  },
+);

@@ -23,7 +23,7 @@ import { publishedCommits, publishedVotes } from './published-cases.js';
 /** Yes, no, or not voted yet. */
 type Vote = boolean | undefined;
 
-/** What is decided, found by trying every way in which the missing votes may still fall. */
+/** Decides the result by trying every outcome of the missing votes. */
 function naiveTally(system: QuorumSystem, votes: readonly Vote[]): VoteResult {
   const missing = votes.findIndex((vote) => vote === undefined);
   if (missing < 0) return holds(system, new Set(system.members.filter((_, i) => votes[i]))) ? 'won' : 'lost';
@@ -31,13 +31,13 @@ function naiveTally(system: QuorumSystem, votes: readonly Vote[]): VoteResult {
   return results[0] === results[1] ? results[0]! : 'pending';
 }
 
-/** The highest index whose reachers are a quorum; -Infinity cannot be, since all members are one. */
+/** The highest index that a quorum has reached. Never -Infinity, since the set of all members is a quorum. */
 function naiveCommitted(system: QuorumSystem, indexes: readonly number[]): number {
   const reachers = (index: number): Set<string> => new Set(system.members.filter((_, i) => indexes[i]! >= index));
   return Math.max(...indexes.filter((index) => holds(system, reachers(index))));
 }
 
-/** Reads a published case: its groups, what each member has, and the result. */
+/** Parses a published test case into its system, the value of each member, and the expected result. */
 function published(text: string): { system: QuorumSystem; values: string[]; result: string } {
   const groups = Array.from(text.matchAll(/\[([^\]]*)\]/g), ([, ids]) => ids!.split(',').filter(Boolean));
   const [values, result] = text.split(' ').slice(-2) as [string, string];
@@ -55,25 +55,25 @@ function* everyVote(members: number): Iterable<Vote[]> {
 const letters = (count: number): string[] => Array.from({ length: count }, (_, i) => String.fromCharCode(97 + i));
 
 describe('tally', () => {
-  it.each(publishedVotes)('of %s', (text) => {
+  it.each(publishedVotes)("matches etcd's vote test case %s", (text) => {
     const { system, values, result } = published(text);
     const cast = system.members.map((id, i) => [id, values[i]] as const).filter(([, vote]) => vote !== '_');
     const votes = Object.fromEntries(cast.map(([id, vote]) => [id, vote === 'y']));
     expect(tally(system, votes)).toBe(result);
   });
 
-  it('does not count the votes of strangers', () => {
+  it('ignores votes from non-members', () => {
     expect(tally(majority(['a', 'b', 'c']), { a: true, x: true, y: true })).toBe('pending');
     expect(tally(majority(['a', 'b', 'c']), { a: false, x: false, y: false })).toBe('pending');
   });
 
-  it('knows that a vote is lost in one half of a joint decision before the other has begun', () => {
+  it('reports a joint vote as lost once one group rejects it, before the other has voted', () => {
     const system = joint(majority(['a', 'b', 'c']), majority(['x', 'y', 'z']));
     expect(tally(system, { x: false, y: false })).toBe('lost');
     expect(tally(system, { a: true, b: true, x: false })).toBe('pending');
   });
 
-  it('is what every way to complete the votes leads to, in every small system of the library', () => {
+  it('matches a brute-force tally for every small built-in system', () => {
     for (const [name, system] of allSystems(budget(4, 5))) {
       for (const votes of everyVote(system.members.length)) {
         const cast = Object.fromEntries(system.members.map((id, i) => [id, votes[i]])) as Record<string, boolean>;
@@ -82,7 +82,7 @@ describe('tally', () => {
     }
   });
 
-  it('is what every way to complete the votes leads to, in every system', () => {
+  it('matches a brute-force tally for random systems', () => {
     const votes = fc.array(fc.constantFrom(true, false, undefined), { minLength: 7, maxLength: 7 });
     fc.assert(
       fc.property(anySystem(7), votes, (system, all) => {
@@ -96,7 +96,7 @@ describe('tally', () => {
 });
 
 describe('isQuorum', () => {
-  it('says of every set what the definition says, in every small system of the library', () => {
+  it('matches the definition for every subset of every small built-in system', () => {
     let compared = 0;
     for (const [name, system] of allSystems(budget(5, 7))) {
       for (const set of subsets(system.members)) {
@@ -107,7 +107,7 @@ describe('isQuorum', () => {
     expect(compared).toBeGreaterThan(budget(5000, 50_000));
   });
 
-  it('says of every set what the definition says, in every system', () => {
+  it('matches the definition for every subset of random systems', () => {
     fc.assert(
       fc.property(anySystem(6), (system) => {
         for (const set of subsets(system.members)) expect(isQuorum(system, set)).toBe(holds(system, set));
@@ -116,20 +116,20 @@ describe('isQuorum', () => {
     );
   });
 
-  it('does not count strangers', () => {
+  it('ignores non-members', () => {
     expect(isQuorum(majority(['a', 'b', 'c']), ['a', 'x', 'y'])).toBe(false);
     expect(isQuorum(or('a', 'b'), ['x', 'b'])).toBe(true);
   });
 });
 
 describe('committedIndex', () => {
-  it.each(publishedCommits)('of %s', (text) => {
+  it.each(publishedCommits)("matches etcd's commit test case %s", (text) => {
     const { system, values, result } = published(text);
     const indexes = system.members.map((_, i) => (values[i] === '_' ? 0 : Number(values[i])));
     expect(committedIndex(system, indexes)).toBe(Number(result));
   });
 
-  it('is the highest index whose reachers are a quorum, in every system', () => {
+  it('returns the highest index that a quorum has reached, for random systems', () => {
     const indexes = fc.array(fc.nat({ max: 9 }), { minLength: 7, maxLength: 7 });
     fc.assert(
       fc.property(anySystem(7), indexes, (system, all) => {
@@ -140,19 +140,19 @@ describe('committedIndex', () => {
     );
   });
 
-  it('remembers nothing of the group before', () => {
+  it('keeps no state between calls with different groups', () => {
     expect(committedIndex(majority(letters(7)), [9, 9, 9, 9, 9, 9, 9])).toBe(9);
     expect(committedIndex(majority(letters(3)), [1, 2, 3])).toBe(2);
     expect(committedIndex(majority(letters(1)), [0])).toBe(0);
   });
 
-  it('leaves what it is given as it is', () => {
+  it('does not mutate its input', () => {
     const indexes = Float64Array.of(3, 1, 2);
     committedIndex(majority(letters(3)), indexes);
     expect([...indexes]).toEqual([3, 1, 2]);
   });
 
-  it('takes more indexes than members, and looks at the first only', () => {
+  it('ignores extra indexes beyond the number of members', () => {
     expect(committedIndex(majority(letters(3)), Float64Array.of(5, 6, 7, 100, 100, 100))).toBe(6);
   });
 
@@ -162,18 +162,18 @@ describe('committedIndex', () => {
     );
   });
 
-  it('holds indexes beyond 32 bits', () => {
+  it('supports indexes beyond 32 bits', () => {
     const indexes = [Number.MAX_SAFE_INTEGER, 2 ** 40, 2 ** 33];
     expect(committedIndex(majority(letters(3)), indexes)).toBe(2 ** 40);
   });
 
-  it('is infinite where everything is a quorum, and neutral in a joint decision', () => {
+  it('is Infinity for an empty system, which therefore does not affect a joint quorum', () => {
     expect(committedIndex(and(), [])).toBe(Infinity);
     expect(committedIndex(joint(majority([]), majority(['a'])), [7])).toBe(7);
   });
 });
 
-describe('what is no quorum system, or no vote', () => {
+describe('invalid systems and votes', () => {
   const names = ['a', 'b', 'c'] as never;
   it.each([
     ['tally', () => tally(names, { a: true })],
@@ -182,15 +182,15 @@ describe('what is no quorum system, or no vote', () => {
     ['formatSystem', () => formatSystem(names)],
     ['disjointQuorums', () => disjointQuorums(majority(['a']), names)],
     ['minimalQuorums', () => minimalQuorums(names)],
-  ])('%s refuses a list of members', (_, call) => {
+  ])('%s rejects an array of members in place of a quorum system', (_, call) => {
     expect(call).toThrow("is an array; it must be a quorum system, such as majority(['a', 'b', 'c'])");
   });
 
-  it('tally refuses votes by number, which would count as none', () => {
+  it('tally rejects a numeric vote instead of ignoring it', () => {
     expect(() => tally(majority(['a']), { a: 1 as never })).toThrow('the vote of a is 1; it must be true or false');
   });
 });
 
-it('a vote of null is still to come', () => {
+it('tally treats a null vote as not yet cast', () => {
   expect(tally(majority(['a', 'b', 'c']), { a: true, b: false, c: null as never })).toBe('pending');
 });

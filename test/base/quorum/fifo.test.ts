@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { expect, it, vi } from 'vitest';
 import { Fifo } from '../../../src/base/quorum/hints.js';
 
-it('is as an array whose first values are shifted out', () => {
+it('Fifo behaves like an array used with `push` and `shift`', () => {
   fc.assert(
     fc.property(fc.array(fc.boolean(), { maxLength: 60 }), (pushes) => {
       const fifo = new Fifo<number>();
@@ -21,7 +21,7 @@ it('is as an array whose first values are shifted out', () => {
   );
 });
 
-it('moves the others a few times in all, not for each value that leaves', () => {
+it('Fifo compacts its array only occasionally, not on every removal', () => {
   const fifo = new Fifo<number>();
   for (let value = 0; value < 10_000; value++) fifo.push(value);
   const splice = vi.spyOn(Array.prototype, 'splice');

@@ -29,7 +29,7 @@ interface Run extends Watched<Gathered<string>> {
   readonly notReached: QuorumNotReachedError;
 }
 
-/** Gathers from members that behave as scripted, for so long. */
+/** Runs `gather` against scripted members for `ms` of virtual time. */
 async function run(text: string, system: QuorumSystem, options: Options = {}, ms = 10_000): Promise<Run> {
   const members = new Members(script(text));
   const { clock, request, accepts } = members;
@@ -39,7 +39,7 @@ async function run(text: string, system: QuorumSystem, options: Options = {}, ms
 }
 
 describe('gather', () => {
-  it('resolves with the answers of a quorum as soon as it has one', async () => {
+  it('resolves as soon as a quorum has agreed', async () => {
     const { value, at, members } = await run('a:y30 b:y10 c:y20', three);
     expect(at).toBe(20);
     expect([...value!.yes]).toEqual([
@@ -54,7 +54,7 @@ describe('gather', () => {
     ]);
   });
 
-  it('shows what comes later in `settled`, and changes nothing that it gave before', async () => {
+  it('reports late responses through `settled`, without mutating the earlier result', async () => {
     const { value, members } = await run('a:f30 b:y10 c:y20', three, {}, 25);
     expect([value!.no.size, value!.pending]).toEqual([0, ['a']]);
     const later = watch(value!.settled, members.clock);
@@ -67,7 +67,7 @@ describe('gather', () => {
     expect(members.clock.armed).toBe(0);
   });
 
-  it('rejects as soon as no quorum is possible, and tells the three results apart', async () => {
+  it('rejects once no quorum is possible, sorting members into yes, no and unknown', async () => {
     const { notReached, at } = await run('a:n10 b:f20 c:b15 d:y5 e:-', five);
     expect(at).toBe(20);
     expect(notReached).toBeInstanceOf(QuorumNotReachedError);
@@ -90,12 +90,12 @@ describe('gather', () => {
     ['a:n1 b:f1 c:n9', 'unknown', 'c is pending'],
     ['a:n1 b:y1 c:f2', 'unknown', 'b did it'],
     ['a:b1 b:f2 c:f2', 'unknown', 'of a nobody knows'],
-  ])('says of %s that the outcome is %s: %s', async (text, outcome) => {
+  ])('with responses %s, reports the outcome %s: %s', async (text, outcome) => {
     const system = text.endsWith('n2') ? or('a', 'b', 'c') : three;
     expect((await run(text, system)).notReached.outcome).toBe(outcome);
   });
 
-  it('takes an error that is none of this library for an unknown result', async () => {
+  it('treats an error that is not a QuorateError as an unknown outcome', async () => {
     const { clock } = new Members({});
     const request = (): never => {
       throw new TypeError('a bug');
@@ -111,7 +111,7 @@ describe('gather', () => {
     });
   });
 
-  it('takes what a request or `accepts` throws for the error of that member', async () => {
+  it("records an exception from the request or `accepts` as that member's error", async () => {
     const { value } = await run('a:t b:y1 c:y1', three);
     expect([...value!.no]).toEqual([['a', failed]]);
     const accepts = (_: string, member: NodeId): boolean => {
@@ -121,12 +121,12 @@ describe('gather', () => {
     expect([...(await run('a:y1 b:y1 c:y2', three, { accepts })).value!.unknown]).toEqual([['b', broken]]);
   });
 
-  it('asks all that are to be asked at once, whatever the first of them throws', async () => {
+  it('keeps sending requests when the first members throw synchronously', async () => {
     const { members } = await run('a:t b:t c:y1 d:y1 e:y1', five, { first: ['a', 'b', 'c'] });
     expect(members.asked.map(([member]) => member)).toEqual(['a', 'b', 'c', 'd', 'e']);
   });
 
-  it('works with anything that can be awaited, also when it answers at once', async () => {
+  it('accepts a thenable that resolves synchronously', async () => {
     const { clock } = new Members({});
     const request = (member: NodeId): PromiseLike<string> =>
       ({ then: (answer: (text: string) => unknown) => answer(member) }) as unknown as PromiseLike<string>;
@@ -136,7 +136,7 @@ describe('gather', () => {
   });
 
   it.each([and(), and(and(), and()), or(majority([]), and())])(
-    'succeeds at once for all of no members (%#)',
+    'resolves immediately for an empty `and` (%#)',
     async (system) => {
       const { value, at } = await run('', system);
       expect([value?.yes.size, at]).toEqual([0, 0]);
@@ -144,7 +144,7 @@ describe('gather', () => {
   );
 
   it.each([majority([]), and(majority([]), and())])(
-    'rejects at once for a majority of no members (%#)',
+    'rejects immediately for a majority of zero members (%#)',
     async (system) => {
       const { error, at, members } = await run('', system);
       expect(error).toMatchObject({ code: 'quorum-not-reached', outcome: 'failed' });
@@ -153,8 +153,8 @@ describe('gather', () => {
   );
 });
 
-describe('the time limit of gather', () => {
-  it('makes those who have not answered unknown', async () => {
+describe('the gather timeout', () => {
+  it('marks members that have not responded as unknown, and aborts their requests', async () => {
     const { notReached, at, members } = await run('a:y10 b:- c:-', three, { timeoutMs: 700 });
     expect(at).toBe(700);
     expect(notReached.cause).toBeInstanceOf(TimeoutError);
@@ -175,7 +175,7 @@ describe('the time limit of gather', () => {
     expect((await run('a:- b:- c:-', three)).at).toBe(5000);
   });
 
-  it('ends `settled` after the decision', async () => {
+  it('resolves `settled` if a member is still silent after the quorum was reached', async () => {
     const { value, members } = await run('a:y1 b:y2 c:-', three, { timeoutMs: 50 }, 10);
     const later = watch(value!.settled, members.clock);
     await members.clock.run(100);
@@ -183,7 +183,7 @@ describe('the time limit of gather', () => {
     expect(members.aborted).toEqual([['c', 50]]);
   });
 
-  it('ignores what comes later still', async () => {
+  it('discards responses that arrive after the deadline', async () => {
     const clock = new Members({}).clock;
     const deaf = (): Promise<string> => new Promise((resolve) => clock.after(100, () => resolve('late')));
     const watched = watch(gather(deaf, three, { clock, timeoutMs: 50 }), clock);
@@ -192,8 +192,8 @@ describe('the time limit of gather', () => {
   });
 });
 
-describe('whom gather asks', () => {
-  it('asks `first`, and one more each time that the delay passes', async () => {
+describe('member selection in gather', () => {
+  it('contacts the `first` members, then one more every `hedgeAfterMs`', async () => {
     const { members, at } = await run('a:- b:- c:- d:y5 e:y5', majority(['a', 'b', 'c', 'd', 'e']), {
       first: ['b', 'c', 'd'],
       hedgeAfterMs: 100,
@@ -210,12 +210,12 @@ describe('whom gather asks', () => {
     expect(members.clock.armed).toBe(0);
   });
 
-  it('asks nobody more once it is decided', async () => {
+  it('contacts no more members once the result is decided', async () => {
     const { members, at } = await run('a:y99 b:y10 c:y1', three, { first: ['a', 'b'], hedgeAfterMs: 100 });
     expect([at, members.asked.length, members.clock.armed]).toEqual([99, 2, 0]);
   });
 
-  it('asks the next at once when those who were asked can make no quorum', async () => {
+  it('contacts another member as soon as the contacted members cannot form a quorum', async () => {
     const { members, at } = await run('a:y50 b:f10 c:b20 d:y5 e:y7', five, {
       first: ['a', 'b', 'c'],
       hedgeAfterMs: 400,
@@ -227,12 +227,12 @@ describe('whom gather asks', () => {
     expect(at).toBe(50);
   });
 
-  it('begins with as few as make a quorum possible when nobody is to be first', async () => {
+  it('starts with a minimal quorum when `first` is empty', async () => {
     const { members } = await run('a:f10 b:y5 c:y5 d:y5 e:y5', five, { first: [] });
     expect(members.asked.map(([member]) => member)).toEqual(['a', 'b', 'c', 'd']);
   });
 
-  it('leaves out who would not help', async () => {
+  it('skips members that would not help to form a quorum', async () => {
     const square = grid([
       ['a', 'b', 'c'],
       ['d', 'e', 'f'],
@@ -241,12 +241,12 @@ describe('whom gather asks', () => {
     const { members, value } = await run('a:y9 b:f1 c:y9 d:y9 e:y9 f:y9 g:y9 h:y9 i:y9', square, { first: [] });
     expect(members.asked).toEqual([
       ...['a', 'b', 'c', 'd', 'g'].map((member) => [member, 0]),
-      ...['e', 'f'].map((member) => [member, 1]), // a row without b; the column is there
+      ...['e', 'f'].map((member) => [member, 1]), // a row without b; the column is already covered
     ]);
     expect(value!.yes.size).toBe(6);
   });
 
-  it('does not ask those who may not be asked', async () => {
+  it('skips members for which `mayAsk` returns false', async () => {
     const mayAsk = (member: NodeId): boolean => member !== 'b';
     const { members, at } = await run('a:y1 b:y1 c:y2', three, { first: ['a', 'b'], mayAsk });
     expect([members.asked.map(([member]) => member), at]).toEqual([['a', 'c'], 2]);
@@ -255,7 +255,7 @@ describe('whom gather asks', () => {
     expect((await run('a:y1', or('a'), { mayAsk: () => false })).notReached.outcome).toBe('failed');
   });
 
-  it('rejects with what `mayAsk` throws, also when it is asked by a timer, and leaves nothing armed', async () => {
+  it('rejects and clears its timers if `mayAsk` throws, even from the hedge timer', async () => {
     const mistake = new Error('a mistake');
     const mayAsk = (member: NodeId): boolean => {
       if (member === 'b') throw mistake;
@@ -268,7 +268,7 @@ describe('whom gather asks', () => {
     }
   });
 
-  it('looks at the system a few times for each member, however many fail', async () => {
+  it('evaluates the system only a few times per member when many members fail', async () => {
     let looks = 0;
     const system = majority(Array.from({ length: 500 }, (_, i) => `m${i}`));
     const counted = {
@@ -286,7 +286,7 @@ describe('whom gather asks', () => {
     expect(looks).toBeLessThan(20 * 500);
   });
 
-  it('takes an answer that has arrived when the time is up', async () => {
+  it('counts responses that are already queued when the timeout fires', async () => {
     const platform = new Platform();
     const answers: (() => void)[] = [];
     const request = (member: NodeId): Promise<NodeId> => new Promise((answer) => answers.push(() => answer(member)));
@@ -300,21 +300,21 @@ describe('whom gather asks', () => {
   });
 });
 
-describe('gather, called in a wrong way', () => {
+describe('gather with invalid arguments', () => {
   const request = async (): Promise<string> => 'yes';
   const clock = new VirtualClock();
 
   it.each([
-    ['no system', null, { clock }, 'system is null; it must be a quorum system'],
-    ['a list of members', ['a'], { clock }, 'system is an array; it must be a quorum system'],
-    ['one name for those to ask first', three, { clock, first: 'a' }, 'first is "a"; it must be a list of members'],
-  ])('says what is wrong with %s', async (_, system, options, message) => {
+    ['a null system', null, { clock }, 'system is null; it must be a quorum system'],
+    ['an array as the system', ['a'], { clock }, 'system is an array; it must be a quorum system'],
+    ['a string as `first`', three, { clock, first: 'a' }, 'first is "a"; it must be a list of members'],
+  ])('rejects %s with a descriptive error', async (_, system, options, message) => {
     await expect(gather(request, system as QuorumSystem, options as GatherOptions<string>)).rejects.toThrow(message);
   });
 });
 
-describe('the signals of gather', () => {
-  it('rejects with the reason, and aborts the members', async () => {
+describe('aborting gather', () => {
+  it('rejects with the abort reason, and aborts the pending requests', async () => {
     const controller = new AbortController();
     const members = new Members(script('a:y5 b:- c:-'));
     const { clock, request } = members;
@@ -327,16 +327,16 @@ describe('the signals of gather', () => {
     expect(members.aborted.map(([member]) => member)).toEqual(['b', 'c']);
   });
 
-  it('asks nobody when it is aborted before', async () => {
+  it('sends no requests if the signal is already aborted', async () => {
     const { error, members } = await run('a:y1 b:y1 c:y1', three, { signal: AbortSignal.abort('no') });
     expect([error, members.asked, members.clock.armed]).toEqual(['no', [], 0]);
   });
 
   it.each([
-    ['at once', {}, ['a', 'b']],
-    ['in place of another', { first: ['a'], mayAsk: (member: NodeId) => member !== 'a' }, ['b']],
-    ['after the delay', { first: ['a', 'c'], hedgeAfterMs: 5 }, ['a', 'c', 'b']],
-  ])('asks nobody more when a request that is made %s aborts it', async (_, options, expected) => {
+    ['at the start', {}, ['a', 'b']],
+    ['as a substitute', { first: ['a'], mayAsk: (member: NodeId) => member !== 'a' }, ['b']],
+    ['by the hedge timer', { first: ['a', 'c'], hedgeAfterMs: 5 }, ['a', 'c', 'b']],
+  ])('sends no more requests after a request made %s aborts the signal', async (_, options, expected) => {
     const controller = new AbortController();
     const { clock } = new Members({});
     const asked: NodeId[] = [];
@@ -353,7 +353,7 @@ describe('the signals of gather', () => {
     expect([watched.error, asked, clock.armed]).toEqual(['stop', expected, 0]);
   });
 
-  it('ends `settled` too when it is aborted after the decision', async () => {
+  it('resolves `settled` when aborted after the quorum was reached', async () => {
     const controller = new AbortController();
     const { value, members } = await run('a:y1 b:y2 c:-', three, { signal: controller.signal }, 10);
     controller.abort('enough');
@@ -362,7 +362,7 @@ describe('the signals of gather', () => {
     expect([members.aborted.length, members.clock.armed]).toEqual([1, 0]);
   });
 
-  it('stops the rest only when told to', async () => {
+  it('aborts the remaining requests only if `stopRest` is set', async () => {
     expect((await run('a:y1 b:y2 c:y9', three)).members.aborted).toEqual([]);
     const { members, value } = await run('a:y1 b:y2 c:y9', three, { stopRest: true });
     expect(members.aborted).toEqual([['c', 2]]);
@@ -371,7 +371,7 @@ describe('the signals of gather', () => {
     expect(no.members.aborted).toEqual([['c', 2]]);
   });
 
-  it('leaves no listener behind', async () => {
+  it('removes its abort listener when finished', async () => {
     const { signal } = new AbortController();
     const listeners = new Set<unknown>();
     const add = signal.addEventListener.bind(signal);
@@ -406,7 +406,7 @@ describe('the options of gather', () => {
   });
 });
 
-/** What the naive twin says: how it ends, when, and who was asked when. */
+/** The reference model's prediction: the result, its time, and when each member is contacted. */
 interface Expected {
   readonly result: 'won' | 'lost' | 'late';
   readonly at: number;
@@ -414,8 +414,8 @@ interface Expected {
 }
 
 /**
- * The twin: from event to event, and after each it looks at every set of members. Delays are chosen so that no two events
- * fall on the same time.
+ * The reference model: steps from event to event, and checks every subset of members after each. Delays are chosen so
+ * that no two events coincide.
  */
 function naive(
   system: QuorumSystem,
@@ -432,7 +432,7 @@ function naive(
     holds(system, new Set([...of].filter((member) => !no.has(member))));
   const askMore = (now: number): void => {
     if (possible(asked.keys())) return;
-    // Of the sets that suffice without a spare one the first, by who is not in it from behind.
+    // Among the sufficient sets, pick the set that best avoids members late in the list. It is always minimal.
     const enough = [...subsets(open())].filter((set) => possible([...asked.keys(), ...set]));
     const best = enough.reduce((a, b) => (rank(members, b) < rank(members, a) ? b : a));
     for (const member of open()) if (best.has(member)) asked.set(member, now);
@@ -464,7 +464,7 @@ function naive(
 
 const LIMIT_MS = 900.0005;
 
-/** A set as a number that is smaller when members from the end are missing. */
+/** Encodes a set as a bit mask, so that sets without the later members rank lower. */
 function rank(members: readonly NodeId[], set: ReadonlySet<NodeId>): number {
   return members.reduce((sum, member, i) => sum + (set.has(member) ? 2 ** i : 0), 0);
 }
@@ -474,8 +474,8 @@ const behaviour = fc.record({
   says: fc.constantFrom<Behaviour['says']>('yes', 'yes', 'refuses', 'fails', 'breaks', 'never'),
 });
 
-describe('a gathering in any system', () => {
-  it('ends as, when and after asking whom the naive twin says', async () => {
+describe('gather with random systems', () => {
+  it('matches the reference model in result, timing and members contacted', async () => {
     const cases = fc.record({
       system: anySystem(6),
       behaviours: fc.array(behaviour, { minLength: 6, maxLength: 6 }),
@@ -485,7 +485,7 @@ describe('a gathering in any system', () => {
     await fc.assert(
       fc.asyncProperty(cases, async ({ system, behaviours, first, hedge }) => {
         const { members: ids } = system;
-        // Fractions keep events apart: each member has its own, which also tells apart when it was asked.
+        // A distinct fraction per member keeps event times unique, whenever the member is contacted.
         const entries = ids.map((id, i): [NodeId, Behaviour] => [
           id,
           { ...behaviours[i]!, ms: behaviours[i]!.ms + 2 ** -(i + 2) },

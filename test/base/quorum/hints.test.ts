@@ -13,7 +13,7 @@ function receiver(failAt?: number): { readonly got: number[]; deliver: (value: n
 }
 
 describe('Hints', () => {
-  it('hands off what it keeps for a home, in order, and leaves the others', async () => {
+  it('hands off the hints for one member in order, and keeps the hints for other members', async () => {
     const hints = new Hints<number>();
     for (const value of [1, 2, 3]) hints.add('a', value);
     hints.add('b', 9);
@@ -25,7 +25,7 @@ describe('Hints', () => {
     expect(await hints.handOff('nobody', deliver)).toBe(0);
   });
 
-  it('stops at the first failure, keeping that one and the rest', async () => {
+  it('stops at the first failed delivery, keeping that hint and all later hints', async () => {
     const hints = new Hints<number>();
     for (const value of [1, 2, 3]) hints.add('a', value);
     const first = receiver(2);
@@ -47,7 +47,7 @@ describe('Hints', () => {
     expect(hints.status().hints).toBe(1);
   });
 
-  it('removes a hint only when its delivery resolved, and delivers what is added meanwhile', async () => {
+  it('removes a hint only after delivery, and also delivers hints added during the handoff', async () => {
     const hints = new Hints<number>();
     hints.add('a', 1);
     const seen: number[] = [];
@@ -59,7 +59,7 @@ describe('Hints', () => {
     expect([seen, hints.status().hints]).toEqual([[2, 2, 1], 0]);
   });
 
-  it('hands off to one home once at a time, and to several at the same time', async () => {
+  it('allows one handoff per member at a time, but concurrent handoffs to different members', async () => {
     const hints = new Hints<number>({
       entries: [
         ['a', 1],
@@ -97,7 +97,7 @@ describe('Hints', () => {
     expect(hints.status().hints).toBe(1);
   });
 
-  it('keeps no more than it may, in all and for each home', async () => {
+  it('enforces `maxHints` and `maxHintsPerMember`', async () => {
     const hints = new Hints<number>({ maxHints: 3, maxHintsPerMember: 2 });
     hints.add('a', 1);
     hints.add('a', 2);
@@ -120,7 +120,7 @@ describe('Hints', () => {
     ]);
   });
 
-  it('keeps half of all for one home by default', () => {
+  it('defaults `maxHintsPerMember` to half of `maxHints`', () => {
     const hints = new Hints<number>({ maxHints: 5 });
     for (const value of [1, 2, 3]) hints.add('a', value);
     expect(() => hints.add('a', 4)).toThrow('limit of 3');
@@ -129,7 +129,7 @@ describe('Hints', () => {
     expect(() => many.add('a', 0)).toThrow('limit of 5000');
   });
 
-  it('goes on from what it was exported to', () => {
+  it('can be restored from its exported entries', () => {
     const hints = new Hints<number>({
       entries: [
         ['a', 1],
@@ -153,7 +153,7 @@ describe('Hints', () => {
   });
 });
 
-it('hints have room for as many as were delivered, after each hand-off that broke off', async () => {
+it('an interrupted handoff frees capacity for exactly the hints that it delivered', async () => {
   const hints = new Hints<number>({ maxHints: 5, maxHintsPerMember: 9 });
   for (let value = 0; value < 5; value++) hints.add('a', value);
   for (const first of [2, 4, 6]) {

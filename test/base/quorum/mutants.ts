@@ -1,6 +1,6 @@
 import type { Mutant } from '../../support/mutants.js';
 
-/** Bugs that implementations of quorums have had. Each must be found by its suite. */
+/** Known bugs of quorum implementations. Each must be caught by its suite. */
 export const quorumMutants: readonly Mutant[] = [
   {
     name: 'half of an even number is a majority',
@@ -31,14 +31,14 @@ export const quorumMutants: readonly Mutant[] = [
     replace: 'choose(majoritySize(groups.length)',
   },
   {
-    name: 'two quorums may share only members that lie',
+    name: 'two quorums may share only Byzantine members',
     suite: 'test/base/quorum/systems.test.ts',
     file: 'base/quorum/systems.ts',
     find: '(times - 2) * faults + 1) / 2)',
     replace: '(times - 2) * faults) / 2)',
   },
   {
-    name: 'the proof that quorums meet skips pairs',
+    name: 'the quorum intersection check skips pairs',
     suite: 'test/base/quorum/pairs.system.test.ts',
     file: 'base/quorum/intersection.ts',
     find: 'const key = `${from} ${one.key} ${other.key}`;',
@@ -59,49 +59,49 @@ export const quorumMutants: readonly Mutant[] = [
     replace: 'deliver(values.first, signal).then(null, () => {})',
   },
   {
-    name: 'leaves an older version with a write quorum',
+    name: 'read repair picks the first response instead of the newest',
     suite: 'test/base/quorum/read-repair.',
     file: 'base/quorum/read-repair.ts',
     find: '[...yes.values()].reduce((newest, answer) => (order(answer, newest) < 0 ? newest : answer))',
     replace: '[...yes.values()][0]!',
   },
   {
-    name: 'returns what it read before a write quorum has it',
+    name: 'read repair returns a value before a write quorum has it',
     suite: 'test/base/quorum/read-repair.',
     file: 'base/quorum/read-repair.ts',
     find: 'if (isQuorum(systems.write, holders)) return { value, repaired: [] };',
     replace: 'if (isQuorum(systems.read, holders)) return { value, repaired: [] };',
   },
   {
-    name: 'cuts writes off once it has a quorum',
+    name: 'read repair aborts the remaining writes once it has a quorum',
     suite: 'test/base/quorum/read-repair.',
     file: 'base/quorum/read-repair.ts',
     find: 'first: members.filter((member) => yes.has(member)),',
     replace: 'first: members.filter((member) => yes.has(member)), stopRest: true,',
   },
   {
-    name: 'gives up before it has read what has arrived',
+    name: 'gather times out before reading responses that have already arrived',
     suite: 'test/base/quorum/gather.test.ts',
     file: 'base/quorum/gather.ts',
     find: 'onDeadline(clock, timeoutMs,',
     replace: 'clock.after(timeoutMs,',
   },
   {
-    name: 'leaves an error of mayAsk to whoever runs the timers',
+    name: 'an error from mayAsk escapes into the timer callback',
     suite: 'test/base/quorum/gather.test.ts',
     file: 'base/quorum/gather.ts',
     find: 'this.#giveUp(error); // rethrowing would be an uncaught exception in the hedge timer\n      return false;',
     replace: 'throw error;',
   },
   {
-    name: 'takes a request whose effect is unknown for one that failed',
+    name: 'gather treats an unknown outcome as a failure',
     suite: 'test/base/quorum/gather.test.ts',
     file: 'base/quorum/gather.ts',
     find: 'isRefusal(error) ? this.#no : this.#unknown',
     replace: 'this.#no',
   },
   {
-    name: 'the write back ignores the signal',
+    name: 'the write-back ignores the signal',
     suite: 'test/base/quorum/read-repair.',
     file: 'base/quorum/read-repair.ts',
     find: '    ...shared,\n',
@@ -115,7 +115,7 @@ export const quorumMutants: readonly Mutant[] = [
     replace: 'take(isYes !== false ?',
   },
   {
-    name: 'a write to nobody succeeds',
+    name: 'a write to zero members succeeds',
     suite: 'test/conventions/mistakes.test.ts',
     file: 'base/quorum/gather.ts',
     find: 'if (lacksMembers(system))',

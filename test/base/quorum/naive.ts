@@ -16,7 +16,7 @@ export function* subsets(members: readonly NodeId[]): Iterable<Set<NodeId>> {
   }
 }
 
-/** All quorums without another one in them. */
+/** All quorums that contain no smaller quorum. */
 export function minimalQuorums(system: QuorumSystem): Set<NodeId>[] {
   const quorums = [...subsets(system.members)].filter((set) => holds(system, set));
   return quorums.filter((set) => [...set].every((member) => !holds(system, without(set, member))));

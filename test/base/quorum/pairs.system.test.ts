@@ -33,7 +33,7 @@ function naiveDisjoint(first: QuorumSystem, second: QuorumSystem): boolean {
 }
 
 describe('disjointQuorums', () => {
-  it('finds two, both minimal, exactly when there are some', () => {
+  it('returns two disjoint minimal quorums if and only if such a pair exists', () => {
     fc.assert(
       fc.property(anySystem(7), anySystem(7), (first, second) => {
         const found = disjointQuorums(first, second);
@@ -51,7 +51,7 @@ describe('disjointQuorums', () => {
   it.each([
     [and(or('a', 'b'), 'c'), or('a', 'c')],
     [choose(2, 'a', 'b', 'c'), or('a', and('b', 'c'))],
-  ])('takes nothing for tried that is alike for one of both only (%#)', (first, second) => {
+  ])('does not prune a search state that repeats in only one of the two systems (%#)', (first, second) => {
     expect(disjointQuorums(first, second)).toEqual([['b', 'c'], ['a']]);
     expect(disjointQuorums(second, first)).toEqual([['a'], ['b', 'c']]);
   });
@@ -60,19 +60,19 @@ describe('disjointQuorums', () => {
     ['a majority of 101', majority(letters(101))],
     ['a grid of 8 by 8', grid(Array.from({ length: 8 }, (_, i) => letters(64).slice(8 * i, 8 * i + 8)))],
     ['a tree of 63', tree(letters(63))],
-    ['weights of 60', weighted(Object.fromEntries(letters(60).map((id, i) => [id, 1 + (i % 7)])))],
-  ])('answers for %s and its dual', (_name, system) => {
+    ['60 weighted members', weighted(Object.fromEntries(letters(60).map((id, i) => [id, 1 + (i % 7)])))],
+  ])('scales to %s and its dual', (_name, system) => {
     expect(disjointQuorums(system, dual(system))).toBeNull();
   });
 });
 
 describe('readWrite', () => {
-  it('takes the dual for what is missing', () => {
+  it('defaults a missing read or write system to the dual of the other', () => {
     expect(formatSystem(readWrite({ read: or(and('a', 'b'), and('c', 'd')) }).write)).toBe('and(or(a, b), or(c, d))');
     expect(formatSystem(readWrite({ write: and('a', 'b') }).read)).toBe('or(a, b)');
   });
 
-  it('refuses a pair that does not meet, and names two quorums', () => {
+  it('rejects systems that do not intersect, and names two disjoint quorums', () => {
     const pair = { read: or('a', and('b', 'c')), write: and('a', 'b') };
     expect(readWrite(pair)).toEqual(pair);
     const broken = { read: or('a', 'c'), write: and('a', 'b') };
@@ -85,7 +85,7 @@ describe('readWrite', () => {
     );
   });
 
-  it('says whether writes meet each other, asked in the same way', () => {
+  it('requireIntersection detects disjoint write quorums in one system', () => {
     const { write } = readWriteGrid([
       ['a', 'b'],
       ['c', 'd'],
@@ -111,7 +111,7 @@ describe('readWriteCounts', () => {
 });
 
 describe('flexible', () => {
-  it('takes phases that meet, though neither meets itself', () => {
+  it('accepts phases that intersect each other, even if quorums within a phase do not', () => {
     const rows = or(and('a', 'b'), and('c', 'd'));
     const system = flexible({ phase2: rows });
     expect(formatSystem(system.phase1)).toBe('and(or(a, b), or(c, d))');
@@ -120,7 +120,7 @@ describe('flexible', () => {
     );
   });
 
-  it('refuses phases that do not, and names two quorums', () => {
+  it('rejects phases that do not intersect, and names two disjoint quorums', () => {
     expect(() => flexible({ phase1: choose(2, 'a', 'b', 'c'), phase2: or('a', 'b', 'c') })).toThrow(
       'phase 1 {a, b} and phase 2 {c} are quorums without a common member',
     );
@@ -134,11 +134,11 @@ describe('fastPaxosSizes', () => {
     [5, 3, 4],
     [7, 4, 6],
     [9, 5, 7],
-  ])('of %i members: %i and %i', (size, classic, fast) => {
+  ])('with %i members, returns a classic size of %i and a fast size of %i', (size, classic, fast) => {
     expect(fastPaxosSizes(size)).toEqual({ classic, fast });
   });
 
-  it('are the least that meet as they must, whatever the classic size', () => {
+  it('returns the smallest safe fast quorum for any classic size', () => {
     for (let size = 1; size <= 20; size++) {
       for (let classic = Math.floor(size / 2) + 1; classic <= size; classic++) {
         const { fast } = fastPaxosSizes(size, classic);
@@ -148,11 +148,11 @@ describe('fastPaxosSizes', () => {
     }
   });
 
-  it('refuses a classic size that is no majority', () => {
+  it('rejects a classic size below a majority', () => {
     expect(() => fastPaxosSizes(5, 2)).toThrow('classic is 2; it must be a whole number from 3 to 5');
   });
 
-  it('make systems', () => {
+  it('fastPaxos builds systems with the classic and fast sizes as thresholds', () => {
     const { classic, fast } = fastPaxos(['a', 'b', 'c', 'd', 'e']);
     expect([classic.threshold, fast.threshold]).toEqual([3, 4]);
   });

@@ -1,6 +1,6 @@
 /**
- * The published cases of the quorums of etcd's raft (quorum/testdata, Apache-2.0), as facts: the members of one group or
- * of two that decide together, what each has reached or voted in the order of the groups (`_`: nothing), and the result.
+ * Test cases from etcd's raft (quorum/testdata, Apache-2.0). Each lists the members of one group or two joint groups,
+ * then each member's index or vote in that order (`_` for none), then the expected result.
  */
 export const publishedCommits: readonly string[] = [
   '[] - Infinity',

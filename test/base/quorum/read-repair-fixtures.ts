@@ -13,7 +13,7 @@ import { CountingClock } from './scripted.js';
 
 export const three = readWrite({ read: majority(['a', 'b', 'c']), write: majority(['a', 'b', 'c']) });
 
-/** A version of a register: writers number theirs above all they have read, and ids break ties. */
+/** A register version. A writer picks a number above every number it has read; writer ids break ties. */
 interface Version {
   readonly number: number;
   readonly writer: number;
@@ -33,7 +33,7 @@ const registers: readonly (readonly [systems: ReadWriteSystem, crashes: number])
   [readWriteGrid([ids.slice(0, 2), ids.slice(2, 4), ids.slice(4)]), 1],
 ];
 
-/** In-memory replicas behind a network with random delays; some crash, each at some time. */
+/** In-memory replicas behind a network with random delays. Some replicas crash at random times. */
 class Cluster {
   readonly clock = new CountingClock();
   readonly #random: () => number;
@@ -68,7 +68,7 @@ class Cluster {
     return value;
   }
 
-  /** Quick or slow: so writes are half done for a while. */
+  /** Delays are either short or long, so that writes stay partially applied for a while. */
   #travel(slowMs: number): Promise<void> {
     return this.sleep(this.#random() < 0.4 ? slowMs : 10);
   }
@@ -83,7 +83,7 @@ async function writeOnce(cluster: Cluster, { read, write }: ReadWriteSystem, wri
   await gather((member) => cluster.write(member, { number, writer, value }), write, { clock, timeoutMs: 1000 });
 }
 
-/** What two writers and three readers saw. */
+/** Runs two writers and three readers, and returns the recorded history. */
 export async function history(seed: number, reader: Reader): Promise<History<RegisterInput, unknown>> {
   const random = seededRandom(seed);
   const [system, crashes] = registers[seed % registers.length]!;

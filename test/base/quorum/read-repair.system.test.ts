@@ -4,7 +4,7 @@ import { checkLinearizability, registerModel } from '../../../src/entries/testin
 import { budget, seedsFor } from '../../support/budget.js';
 import { compare, history, type Reader } from './read-repair-fixtures.js';
 
-/** The same without the second half. */
+/** A quorum read without the write-back phase. */
 const plain: Reader = async ({ clock, read }, { read: system }) => {
   const { yes } = await gather(read, system, { clock, timeoutMs: 1000, hedgeAfterMs: 40, stopRest: true });
   return [...yes.values()].sort(compare).at(-1)!;
@@ -16,7 +16,7 @@ const repairing: Reader = async (cluster, systems) => {
 };
 
 describe('a register that is read with readRepair', () => {
-  it('is atomic: the history of its clients is linearizable', async () => {
+  it('produces a linearizable history', async () => {
     const seeds = seedsFor(4, 150);
     let reads = 0;
     for (const seed of seeds) {
@@ -29,7 +29,7 @@ describe('a register that is read with readRepair', () => {
     expect(reads).toBeGreaterThan(0.9 * 18 * seeds.length);
   });
 
-  it('is not without the write back: a second read finds what is older', async () => {
+  it('loses linearizability without the write-back, because a later read can be older', async () => {
     let violations = 0;
     for (let seed = 0; seed < budget(12, 150); seed++) {
       const operations = await history(seed, plain);

@@ -12,7 +12,7 @@ import {
 import { broken, CountingClock, failed, watch, type Watched } from './scripted.js';
 import { three } from './read-repair-fixtures.js';
 
-/** What one replica does: its version, after how long it answers reads and writes, and how writes end. */
+/** A replica's behaviour: its version, its read and write delays, and whether writes fail or hang. */
 type Line = readonly [version: number, readMs: number, writeMs: number, writes?: 'fails' | 'never'];
 
 interface Run extends Watched<{ readonly value: number; readonly repaired: readonly NodeId[] }> {
@@ -55,7 +55,7 @@ async function run(
 }
 
 describe('readRepair', () => {
-  it('writes nothing when the answers show the newest at a write quorum', async () => {
+  it('writes nothing when a write quorum already has the newest version', async () => {
     const { value, at, written, clock } = await run({ a: [7, 1, 1], b: [7, 5, 1], c: [3, 9, 1] }, three);
     expect([value, at, written, clock.armed]).toEqual([{ value: 7, repaired: [] }, 5, [], 0]);
   });
@@ -64,19 +64,19 @@ describe('readRepair', () => {
     expect((await run({ a: [7, 1, 1], b: [7, 5, 1], c: [7, 9, 1] }, three)).aborted).toEqual(['c']);
   });
 
-  it('writes the newest to those who have an older one, before it returns', async () => {
+  it('writes the newest version to stale replicas before returning', async () => {
     const { value, at, written, clock } = await run({ a: [3, 1, 4], b: [7, 5, 1], c: [3, 9, 1] }, three);
     expect([value, at, written]).toEqual([{ value: 7, repaired: ['a'] }, 9, [['a', 7, 5]]]);
     expect(clock.armed).toBe(0);
   });
 
-  it('writes back also when all who answered agree, if they are no write quorum', async () => {
+  it('writes back even when all responses agree, if they do not form a write quorum', async () => {
     const systems = readWriteCounts(['a', 'b', 'c'], { read: 1, write: 3 });
     const { written } = await run({ a: [2, 1, 1], b: [1, 50, 1], c: [1, 50, 1] }, systems);
     expect(written.map(([member, version]) => `${member} ${version}`)).toEqual(['b 2', 'c 2']);
   });
 
-  it('writes to others when those do not suffice, or fail, or are slow', async () => {
+  it('writes to more replicas when the stale responders are too few, fail or are slow', async () => {
     const systems = readWriteCounts(['a', 'b', 'c', 'd'], { read: 2, write: 3 });
     const few = await run({ a: [3, 1, 4], b: [7, 5, 1], c: [3, 9, 6], d: [3, 9, 1] }, systems);
     expect([few.value!.repaired, few.written]).toEqual([
@@ -94,7 +94,7 @@ describe('readRepair', () => {
     expect(slow.clock.armed).toBe(0);
   });
 
-  it('lets those writes go on that it does not wait for', async () => {
+  it('lets the remaining writes continue after it returns', async () => {
     const systems = readWriteCounts(['a', 'b', 'c', 'd', 'e'], { read: 4, write: 2 });
     const replicas = { a: [7, 1, 1], b: [3, 1, 4], c: [3, 1, 9], d: [3, 1, 5], e: [3, 20, 1] } as const;
     const { value, at, written, aborted, clock } = await run(replicas, systems);
@@ -102,7 +102,7 @@ describe('readRepair', () => {
     expect(written.map(([member]) => member)).toEqual(['b', 'c', 'd']);
   });
 
-  it('does not count those who can be read from only', async () => {
+  it('does not count read-only members toward the write quorum', async () => {
     const read = majority(['a', 'b', 'x']);
     const systems = readWrite({ read, write: majority(['a', 'b', 'x']) });
     const narrow = { read, write: readWrite({ read: majority(['a', 'b']) }).write };
@@ -112,7 +112,7 @@ describe('readRepair', () => {
     expect([value, written.map(([member]) => member)]).toEqual([{ value: 5, repaired: ['a'] }, ['a']]);
   });
 
-  it('has one time limit for both halves', async () => {
+  it('applies one timeout to the read and the write-back together', async () => {
     const options = { timeoutMs: 100 };
     const { error, at, clock } = await run({ a: [3, 60, 99], b: [7, 60, 1], c: [3, 99, 1, 'never'] }, three, options);
     expect([at, clock.armed]).toEqual([100, 0]);
@@ -120,7 +120,7 @@ describe('readRepair', () => {
     expect([...(error as QuorumNotReachedError).yes.keys()]).toEqual(['b']);
   });
 
-  it('passes on why it could not read, and the reason of the signal', async () => {
+  it('propagates read failures and the abort reason', async () => {
     const read = (): never => {
       throw broken;
     };
@@ -141,7 +141,7 @@ describe('readRepair', () => {
   });
 });
 
-it('readRepair refuses to take any answer for the newest when compare gives no number', async () => {
+it('readRepair rejects when `compare` returns NaN', async () => {
   const systems = readWriteCounts(['a', 'b'], { read: 2, write: 1 });
   const read = (member: NodeId): Promise<{ version: string }> => Promise.resolve({ version: `of ${member}` });
   const compare = (a: { version: string }, b: { version: string }): number => Number(a.version) - Number(b.version);
@@ -149,7 +149,7 @@ it('readRepair refuses to take any answer for the newest when compare gives no n
   await expect(readRepair(options)).rejects.toThrow('compare(a, b) is NaN');
 });
 
-it('readRepair orders versions by compare, and not as texts', async () => {
+it('readRepair orders versions with `compare`, not as strings', async () => {
   const versions: Record<string, number> = { a: 9, b: 100, c: 20 };
   const result = await readRepair({
     systems: readWriteCounts(['a', 'b', 'c'], { read: 3, write: 3 }),

@@ -1,7 +1,7 @@
 import { QuorateError, type Cancel, type NodeId } from '../../../src/entries/core.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
 
-/** A virtual clock that knows how many timers are armed. */
+/** A virtual clock that counts its armed timers. */
 export class CountingClock extends VirtualClock {
   armed = 0;
 
@@ -23,7 +23,7 @@ export class CountingClock extends VirtualClock {
   }
 }
 
-/** How a member answers: after how long, and what. `never`: not at all. */
+/** A member's response and its delay. With `never`, the member does not respond. */
 export interface Behaviour {
   readonly ms: number;
   readonly says: 'yes' | 'refuses' | 'fails' | 'breaks' | 'never' | 'throws';
@@ -32,12 +32,12 @@ export interface Behaviour {
 export const failed = new QuorateError('disk-full', 'no room');
 export const broken = new QuorateError('connection-lost', 'gone', { outcome: 'unknown' });
 
-/** Members that behave as the script says, and what was asked of them. */
+/** Fake members that respond according to a script, and record the requests. */
 export class Members {
   readonly clock: CountingClock;
-  /** Who was asked, and when. */
+  /** The member and time of each request. */
   readonly asked: (readonly [NodeId, number])[] = [];
-  /** Whose signal aborted before they answered, and when. */
+  /** The member and time of each request that was aborted before its response. */
   readonly aborted: (readonly [NodeId, number])[] = [];
   readonly signals = new Map<NodeId, AbortSignal>();
   readonly #script: Readonly<Record<NodeId, Behaviour>>;
@@ -71,7 +71,7 @@ export class Members {
   readonly accepts = (answer: string): boolean => answer !== 'no';
 }
 
-/** A promise that can be looked at: what became of it, and when. */
+/** The outcome of a promise and the time at which it settled, for synchronous inspection. */
 export interface Watched<Value> {
   value?: Value;
   error?: unknown;

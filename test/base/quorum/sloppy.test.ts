@@ -16,7 +16,7 @@ const homes = majority(['a', 'b', 'c']);
 
 interface Run extends Watched<Gathered<Held<string>>> {
   readonly members: Members;
-  /** Of each fallback that was asked, the home that it stands in for. */
+  /** Maps each contacted fallback to the home node that it stands in for. */
   readonly hints: Readonly<Record<NodeId, NodeId>>;
 }
 
@@ -44,14 +44,14 @@ async function run(
 const held = ({ value }: Run): unknown => Object.fromEntries([...value!.yes].map(([home, { by }]) => [home, by]));
 
 describe('sloppyQuorum', () => {
-  it('asks the homes only while they are well', async () => {
+  it('contacts no fallbacks while the home nodes are healthy', async () => {
     const sloppy = await run('a:y10 b:y5 c:y20', { hedgeAfterMs: 50 });
     expect([sloppy.at, held(sloppy), sloppy.hints]).toEqual([10, { a: 'a', b: 'b' }, {}]);
     expect(sloppy.value!.yes.get('b')).toEqual({ by: 'b', answer: 'b yes' });
     expect(sloppy.members.clock.armed).toBe(0);
   });
 
-  it('asks a fallback in the place of each home that fails, refuses or is unknown', async () => {
+  it('contacts a fallback for each home node that fails, refuses or has an unknown outcome', async () => {
     const sloppy = await run('a:f10 b:b5 c:n20 x:y10 y:y3 z:y9');
     expect(sloppy.members.asked.slice(3)).toEqual([
       ['x', 5],
@@ -63,12 +63,12 @@ describe('sloppyQuorum', () => {
     expect(late.yes.get('c')).toEqual({ by: 'z', answer: 'z yes' });
   });
 
-  it('asks the next when a fallback fails too', async () => {
+  it('tries the next fallback when a fallback fails', async () => {
     const sloppy = await run('a:f1 b:- c:y5 x:f10 y:b10 z:y10');
     expect([sloppy.at, held(sloppy), sloppy.hints]).toEqual([31, { c: 'c', a: 'z' }, { x: 'a', y: 'a', z: 'a' }]);
   });
 
-  it('asks a fallback as well when a home is slow, and takes whichever is first', async () => {
+  it('hedges a slow home node with a fallback, and uses the first response', async () => {
     const options = { hedgeAfterMs: 100 };
     const slow = await run('a:y130 b:- c:y5 x:y20 y:y50 z:y1', options);
     expect(slow.members.asked.slice(3)).toEqual([
@@ -76,13 +76,13 @@ describe('sloppyQuorum', () => {
       ['y', 100],
     ]);
     expect([slow.at, held(slow), slow.hints]).toEqual([120, { c: 'c', a: 'x' }, { x: 'a', y: 'b' }]);
-    expect(slow.members.aborted).toEqual([['b', 5000]]); // what was replaced goes on
+    expect(slow.members.aborted).toEqual([['b', 5000]]); // a hedged request keeps running
 
     const home = await run('a:y110 b:- c:y5 x:y20 y:y50 z:y1', options);
     expect([home.at, held(home)]).toEqual([110, { c: 'c', a: 'a' }]);
   });
 
-  it('has each fallback stand in for one home, and fails when there are not enough', async () => {
+  it('uses each fallback for only one home node, and fails when there are too few', async () => {
     const { error, at, members, hints } = await run('a:f1 b:f2 c:b3 x:y5 y:y6', { fallbacks: ['x'] });
     expect([at, hints, members.asked.length]).toEqual([3, { x: 'a' }, 4]);
     const { no, unknown, pending, outcome } = error as QuorumNotReachedError;
@@ -92,19 +92,19 @@ describe('sloppyQuorum', () => {
     expect([...(unknown.get('c') as QuorumNotReachedError).unknown]).toEqual([['c', broken]]);
   });
 
-  it('says that nothing happened when everybody failed', async () => {
+  it('reports the outcome `failed` when every home node and fallback fails', async () => {
     const { error, hints } = await run('a:f1 b:n1 x:f1 y:f1 z:n1', {}, 100, or('a', 'b'));
     expect(error).toMatchObject({ outcome: 'failed', code: 'quorum-not-reached' });
     expect(hints).toEqual({ x: 'a', y: 'b', z: 'a' });
   });
 
-  it('gives up in time, and leaves no timer', async () => {
+  it('times out after `timeoutMs`, and leaves no timers', async () => {
     const { error, at, members } = await run('a:- b:- c:- x:- y:- z:-', { timeoutMs: 500, hedgeAfterMs: 100 });
     expect([at, (error as QuorumNotReachedError).outcome, members.clock.armed]).toEqual([500, 'unknown', 0]);
     expect(members.aborted.length).toBe(6);
   });
 
-  it('aborts homes and fallbacks with the signal, and with `stopRest`', async () => {
+  it('aborts requests to home nodes and fallbacks on the signal, and with `stopRest`', async () => {
     const controller = new AbortController();
     const members = new Members(script('a:- b:- c:f1 x:-'));
     const { clock, request } = members;
@@ -120,7 +120,7 @@ describe('sloppyQuorum', () => {
     expect(stopped.members.aborted).toEqual([['x', 2]]);
   });
 
-  it('refuses a fallback that is a home, or is named twice', async () => {
+  it('rejects a fallback that is a home node or is listed twice', async () => {
     for (const fallbacks of [
       ['x', 'a'],
       ['x', 'x'],
@@ -129,7 +129,7 @@ describe('sloppyQuorum', () => {
     }
   });
 
-  it('breaks strict reads until the hints were handed off', async () => {
+  it('leaves a quorum of home nodes stale until the hints are handed off', async () => {
     const stores = new Map(['a', 'b', 'c', 'x', 'y'].map((id): [NodeId, Set<number>] => [id, new Set()]));
     const hints = new Hints<number>();
     const down = new Set(['b', 'c']);
@@ -141,7 +141,7 @@ describe('sloppyQuorum', () => {
     };
     const { yes } = await sloppyQuorum(write, homes, { clock, fallbacks: ['x', 'y'] });
     expect([...yes.values()].some(({ by }) => by === 'x')).toBe(true);
-    expect([stores.get('b')!.size, stores.get('c')!.size]).toEqual([0, 0]); // a quorum of homes knows nothing
+    expect([stores.get('b')!.size, stores.get('c')!.size]).toEqual([0, 0]); // a quorum of home nodes lacks the write
     down.clear();
     for (const home of hints.status().perMember.keys()) {
       await hints.handOff(home, async (value) => void stores.get(home)!.add(value));

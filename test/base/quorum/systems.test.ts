@@ -27,7 +27,7 @@ import {
 import { budget } from '../../support/budget.js';
 import { anySystem, holds, minimalQuorums, subsets } from './naive.js';
 
-/** The minimal quorums as texts, sorted. */
+/** The minimal quorums as sorted strings. */
 function quorumsOf(system: QuorumSystem): string[] {
   return minimalQuorums(system)
     .map((set) => [...set].sort().join(''))
@@ -45,45 +45,45 @@ describe('majority', () => {
     [4, 3],
     [5, 3],
     [64, 33],
-  ])('of %i members needs %i', (size, needed) => {
+  ])('a majority of %i members is %i', (size, needed) => {
     expect(majoritySize(size)).toBe(needed);
   });
 
-  it('has all sets of that size as its minimal quorums', () => {
+  it('has every majority-sized subset as a minimal quorum', () => {
     expect(quorumsOf(majority(['a', 'b', 'c']))).toEqual(['ab', 'ac', 'bc']);
     expect(minimalQuorums(majority([...'abcde']))).toHaveLength(10);
   });
 
-  it('refuses a member that is named twice, and what is no id', () => {
+  it('rejects duplicate members and invalid ids', () => {
     expect(() => majority(['a', 'b', 'a'])).toThrow('members is "a,b,a"; it must be a list without duplicates');
     expect(() => majority(['a b'])).toThrow('member is "a b"');
     expect(() => majority([null as unknown as string])).toThrow('member is null');
   });
 });
 
-describe('an expression', () => {
+describe('a quorum expression', () => {
   it('names each member once, in order of first appearance', () => {
     expect(and('c', or('a', 'c'), choose(2, 'b', 'a', 'd')).members).toEqual(['c', 'a', 'b', 'd']);
   });
 
-  it('is written as people write it', () => {
+  it('is formatted with the names of the functions that built it', () => {
     const system = and('a', or('b', 'c'), choose(2, 'd', 'e', 'f'), weighted({ g: 2, h: 1 }, 2));
     expect(formatSystem(system)).toBe('and(a, or(b, c), choose(2, d, e, f), weighted(2, g: 2, h: 1))');
   });
 
-  it('refuses what has no quorum', () => {
+  it('rejects an empty `or` and an out-of-range threshold', () => {
     expect(() => or()).toThrow('parts is an array; it must be at least one member or system');
     expect(() => choose(3, 'a', 'b')).toThrow('threshold is 3; it must be a whole number from 1 to 2');
     expect(() => choose(0, 'a', 'b')).toThrow('threshold is 0; it must be a whole number from 1 to 2');
   });
 
-  it(`takes ${MAX_QUORUM_PARTS} parts and refuses one more`, () => {
+  it(`accepts ${MAX_QUORUM_PARTS} parts and rejects one more`, () => {
     const members = (count: number): string[] => Array.from({ length: count }, (_, i) => `node-${i}`);
     expect(isQuorum(majority(members(MAX_QUORUM_PARTS)), members(MAX_QUORUM_PARTS / 2 + 1))).toBe(true);
     expect(() => majority(members(MAX_QUORUM_PARTS + 1))).toThrow('parts is 1025; it must be at most 1024');
   });
 
-  it('is not changed by who made it', () => {
+  it("is unaffected by later changes to the caller's array", () => {
     const parts = ['a', 'b'];
     const system = choose(1, ...parts);
     parts[0] = 'x';
@@ -92,12 +92,12 @@ describe('an expression', () => {
 });
 
 describe('dual', () => {
-  it('of choose(k of n) is choose(n - k + 1 of n), inside too', () => {
+  it('turns k of n into n - k + 1 of n, recursively', () => {
     expect(formatSystem(dual(choose(2, 'a', 'b', 'c', 'd')))).toBe('choose(3, a, b, c, d)');
     expect(formatSystem(dual(or(and('a', 'b'), 'c')))).toBe('and(or(a, b), c)');
   });
 
-  it('has as quorums exactly the sets that meet every quorum', () => {
+  it('accepts exactly the sets that intersect every quorum of the original system', () => {
     fc.assert(
       fc.property(anySystem(6), (system) => {
         const quorums = [...subsets(system.members)].filter((set) => holds(system, set));
@@ -109,7 +109,7 @@ describe('dual', () => {
     );
   });
 
-  it('of the dual is the system itself', () => {
+  it('returns the original system when applied twice', () => {
     fc.assert(
       fc.property(anySystem(7), (system) => {
         expect(formatSystem(dual(dual(system)))).toBe(formatSystem(system));
@@ -117,22 +117,22 @@ describe('dual', () => {
     );
   });
 
-  it('does not exist where everything is a quorum', () => {
+  it('throws for a system without members', () => {
     expect(() => dual(and())).toThrow('a system with at least one member');
   });
 });
 
 describe('weighted', () => {
-  it('needs more than half of the weight, unless told otherwise', () => {
+  it('requires more than half of the total weight unless a threshold is given', () => {
     expect(quorumsOf(weighted({ a: 3, b: 1, c: 1, d: 1 }))).toEqual(['ab', 'ac', 'ad']);
     expect(quorumsOf(weighted({ a: 2, b: 1, c: 1 }, 2))).toEqual(['a', 'bc']);
   });
 
-  it('never needs a member without weight', () => {
+  it('leaves a member of weight 0 out of the minimal quorums', () => {
     expect(quorumsOf(weighted({ a: 1, b: 0 }))).toEqual(['a']);
   });
 
-  it('weighs systems too', () => {
+  it('accepts nested systems as weighted parts', () => {
     const system = weighted([
       [majority(['a', 'b', 'c']), 2],
       ['d', 1],
@@ -159,7 +159,7 @@ describe('grid', () => {
     expect(quorums).toContain('abcdg');
   });
 
-  it('refuses rows that are no grid', () => {
+  it('rejects empty, ragged or overlapping rows', () => {
     expect(() => grid([])).toThrow('at least one row');
     expect(() => grid([['a'], []])).toThrow('at least one row');
     expect(() => grid([['a', 'b'], ['c']])).toThrow('rows is "[c]"; it must be rows of equal length');
@@ -168,7 +168,7 @@ describe('grid', () => {
 });
 
 describe('tree', () => {
-  it('has the path from the root to a leaf, or both subtrees', () => {
+  it('accepts a root-to-leaf path, or a quorum of both subtrees', () => {
     expect(quorumsOf(tree(['a', 'b', 'c']))).toEqual(['ab', 'ac', 'bc']);
     // With seven: root a, children b and c, leaves d e and f g.
     const quorums = quorumsOf(tree([...'abcdefg']));
@@ -176,22 +176,22 @@ describe('tree', () => {
     expect(Math.min(...quorums.map((quorum) => quorum.length))).toBe(3);
   });
 
-  it('with more children needs the root and one of them, or all', () => {
+  it('requires the root and one child, or all children, at degree 3', () => {
     expect(quorumsOf(tree([...'abcd'], 3))).toEqual(['ab', 'ac', 'ad', 'bcd']);
   });
 
-  it('of one member is that member', () => {
+  it('has its only member as the quorum when there is one member', () => {
     expect(quorumsOf(tree(['a']))).toEqual(['a']);
   });
 
-  it('refuses no members, and a degree below two', () => {
+  it('rejects an empty member list, and a degree below two', () => {
     expect(() => tree([])).toThrow('at least one member');
     expect(() => tree(['a', 'b'], 1)).toThrow('degree is 1');
   });
 });
 
 describe('wall', () => {
-  it('has a full row and one of each row below', () => {
+  it('requires one full row and one member of each row below it', () => {
     expect(quorumsOf(wall([['a'], ['b', 'c'], ['d', 'e', 'f']]))).toEqual([
       ...['abd', 'abe', 'abf', 'acd', 'ace', 'acf'],
       ...['bcd', 'bce', 'bcf', 'def'],
@@ -200,26 +200,26 @@ describe('wall', () => {
 });
 
 describe('hierarchical', () => {
-  it('needs more than half of more than half of the groups', () => {
+  it('requires a majority within a majority of the groups', () => {
     const quorums = quorumsOf(hierarchical(nine));
     expect(quorums).toHaveLength(27);
     expect(new Set(quorums.map((quorum) => quorum.length))).toEqual(new Set([4]));
   });
 
-  it('goes by weight within a group, and leaves out groups without', () => {
+  it('uses weights within a group, and omits groups of zero weight', () => {
     const system = hierarchical([{ a: 2, b: 1 }, { f: 0, g: 0 }, ['c', 'd', 'e'], { h: 0 }]);
     expect(system.members).toEqual(['a', 'b', 'c', 'd', 'e']);
     expect(quorumsOf(system)).toEqual(['acd', 'ace', 'ade']);
   });
 
-  it('refuses groups without weight, and a member of two', () => {
+  it('throws if no group has weight, or if a member is in two groups', () => {
     expect(() => hierarchical([{ a: 0 }])).toThrow('at least one group with a weight above 0');
     expect(() => hierarchical([['a'], { a: 1 }])).toThrow('groups is "a,a"; it must be a list without duplicates');
   });
 });
 
 describe('joint', () => {
-  it('needs a quorum of each', () => {
+  it('requires a quorum of each system', () => {
     const system = joint(majority(['a', 'b', 'c']), majority(['c', 'd', 'e']));
     expect(quorumsOf(system)).toEqual(['abde', 'acd', 'ace', 'bcd', 'bce']);
   });
@@ -229,7 +229,7 @@ describe.each([
   { name: 'dissemination', system: dissemination, times: 3, shared: 1 },
   { name: 'masking', system: masking, times: 4, shared: 2 },
 ])('$name', ({ system, times, shared }) => {
-  it.each([0, 1, 2])(`has quorums that share ${shared} times the faults and one more, with %i faults`, (faults) => {
+  it.each([0, 1, 2])(`any two quorums share at least ${shared} * f + 1 members, with f = %i faults`, (faults) => {
     for (const spare of [0, 1, 2]) {
       const members = [...'abcdefghijk'].slice(0, times * faults + 1 + spare);
       const quorums = minimalQuorums(system(members, faults));
@@ -238,11 +238,11 @@ describe.each([
         for (const other of quorums) least = Math.min(least, [...one].filter((id) => other.has(id)).length);
       }
       expect(least).toBeGreaterThanOrEqual(shared * faults + 1);
-      expect(least).toBeLessThanOrEqual(shared * faults + 2); // no larger than they must be
+      expect(least).toBeLessThanOrEqual(shared * faults + 2); // quorums are no larger than necessary
     }
   });
 
-  it('goes on when those that lie keep silent', () => {
+  it('still has a quorum when the faulty members do not respond', () => {
     const members = [...'abcdefghi'].slice(0, times * 2 + 1);
     expect(isQuorum(system(members, 2), members.slice(2))).toBe(true);
   });
@@ -263,12 +263,12 @@ it.each<[string, QuorumSystem]>([
   ['hierarchical', hierarchical(nine)],
   ['dissemination', dissemination([...'abcd'], 1)],
   ['masking', masking([...'abcde'], 1)],
-])('any two quorums of %s meet', (_name, system) => {
+])('any two quorums of %s intersect', (_name, system) => {
   const quorums = minimalQuorums(system);
   for (const one of quorums) for (const other of quorums) expect([...one].some((id) => other.has(id))).toBe(true);
 });
 
-describe('input of another shape', () => {
+describe('arguments of the wrong type', () => {
   const refused: Record<string, () => unknown> = {
     'a text for members': () => majority('abc' as unknown as string[]),
     'a Set for a group': () => hierarchical([new Set(['a', 'b', 'c']), ['d']] as unknown as string[][]),
@@ -287,11 +287,11 @@ describe('input of another shape', () => {
       ),
   };
 
-  it.each(Object.keys(refused))('is refused: %s', (name) => {
+  it.each(Object.keys(refused))('throws InvalidOptionError when given %s', (name) => {
     expect(refused[name]).toThrow(InvalidOptionError);
   });
 
-  it('is taken where it means the same: a Set of members', () => {
+  it('accepts a Set of members in place of an array', () => {
     expect(formatSystem(majority(new Set(['a', 'b', 'c']) as unknown as string[]))).toBe('choose(2, a, b, c)');
   });
 });

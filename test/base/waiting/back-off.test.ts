@@ -8,19 +8,19 @@ const pauses = { backoffMs: 100, maxBackoffMs: 500 };
 const temporary = new TimeoutError('the server', 1);
 const final = new InvalidOptionError('key', 1, 'a string');
 
-it('a pause is from half to all of a time that doubles up to its limit', () => {
+it('backOffMs doubles up to `maxBackoffMs`, with jitter between 50% and 100%', () => {
   const range = (failures: number): number[] => [0, 1].map((random) => backOffMs(pauses, failures, () => random));
   expect([1, 2, 3, 4, 10_000].flatMap(range)).toEqual([50, 100, 100, 200, 200, 400, 250, 500, 250, 500]);
 });
 
-it('no time stays no time, however often it doubles', () => {
+it('a zero backoff stays zero however often it doubles', () => {
   expect(doubled(0, 10_000, 500)).toBe(0);
 });
 
 it.each([
   ['retryTemporary', retryTemporary],
   ['retryForever', retryForever],
-])('%s pauses longer after each failure, until an attempt succeeds', async (_, retry) => {
+])('%s backs off exponentially until an attempt succeeds', async (_, retry) => {
   const clock = new VirtualClock();
   const times: number[] = [];
   const attempt = (): Promise<string> =>
@@ -31,13 +31,13 @@ it.each([
 });
 
 describe('retryTemporary', () => {
-  it.each([final, new TypeError('a bug')])('does not repeat after %s', async (error) => {
+  it.each([final, new TypeError('a bug')])('does not retry after %s', async (error) => {
     await expect(retryTemporary({ ...pauses, clock: new VirtualClock() }, () => Promise.reject(error))).rejects.toBe(
       error,
     );
   });
 
-  it('lets the limit around it name the last error', async () => {
+  it('makes its last error the `cause` of an enclosing withLimit timeout', async () => {
     const clock = new VirtualClock();
     const call = withLimit({ clock, timeoutMs: 1000, what: 'the call' }, (signal) =>
       retryTemporary({ ...pauses, clock, signal }, () => Promise.reject(temporary)),
@@ -48,7 +48,7 @@ describe('retryTemporary', () => {
 });
 
 describe('retryForever', () => {
-  it('reports each error, and ends only when its part is closed', async () => {
+  it('reports each error, and stops only on a ClosedError', async () => {
     const [clock, report, closed] = [new VirtualClock(), vi.fn(), new ClosedError('the store')];
     const errors = [final, temporary, closed];
     const ended = retryForever({ ...pauses, clock }, () => Promise.reject(errors.shift()!), report).catch(String);
@@ -58,9 +58,9 @@ describe('retryForever', () => {
 });
 
 it.each([
-  ['retryTemporary holds', 1, retryTemporary],
-  ['retryForever does not hold', 0, retryForever],
-])('%s the process during a pause, which its signal ends', async (_, more, retry) => {
+  ['retryTemporary keeps', 1, retryTemporary],
+  ['retryForever does not keep', 0, retryForever],
+])('%s the process alive during a backoff, and stops on abort', async (_, more, retry) => {
   const [holds, controller] = [processHolds(), new AbortController()];
   const options = { backoffMs: 1e6, maxBackoffMs: 1e6, clock: systemClock, signal: controller.signal };
   const attempt = vi.fn(() => Promise.reject(temporary));

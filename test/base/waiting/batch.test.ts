@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { VirtualClock } from 'quorate/testing';
 import { Batch, pause } from '../../../src/base/waiting/index.js';
 
-it('fills each batch up to its limit, in order, and sends a heavier item alone', async () => {
+it('Batch fills each batch up to the weight limit in order, and sends an oversized item alone', async () => {
   const batches: (readonly number[])[] = [];
   const options = { clock: new VirtualClock(), weightOf: (item: number) => item };
   const batch = new Batch<number>(7, async (items) => void batches.push(items), options);
@@ -10,7 +10,7 @@ it('fills each batch up to its limit, in order, and sends a heavier item alone',
   expect(batches).toEqual([[3, 4], [1], [9], [2, 2], [4]]);
 });
 
-it('works on one batch at a time, and resolves each item when its own is done, also after a rest', async () => {
+it('Batch runs one batch at a time, and resolves each item when its batch completes', async () => {
   const clock = new VirtualClock();
   const batch = new Batch<string>(2, () => pause(clock, 10));
   const doneAt: number[] = [];

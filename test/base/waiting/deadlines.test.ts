@@ -3,13 +3,13 @@ import { Deadlines } from '../../../src/base/waiting/index.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
 import { CountingClock } from '../../io/driver/counting-clock.js';
 
-/** Calls by number, each open until its deadline or until it is answered. */
+/** Numbered fake calls. Each stays open until its deadline or until it is answered. */
 class Calls {
   readonly clock = new VirtualClock();
   readonly counting = new CountingClock(this.clock);
   readonly open = new Map<number, number>();
   readonly expired: number[] = [];
-  /** How often it was asked whether a call is still open: the work. */
+  /** The number of `isOpen` checks, as a measure of work. */
   looks = 0;
   readonly deadlines = new Deadlines<number>({
     clock: this.counting,
@@ -27,7 +27,7 @@ class Calls {
   }
 }
 
-it('ends each call at its own deadline, in whatever order they were added', () => {
+it('Deadlines expires each call at its own deadline, regardless of insertion order', () => {
   const calls = new Calls();
   for (const deadline of [50, 20, 80, 20]) calls.add(calls.open.size, deadline);
   calls.clock.advance(19);
@@ -39,7 +39,7 @@ it('ends each call at its own deadline, in whatever order they were added', () =
   expect(calls.counting.armed).toBe(0);
 });
 
-it('does not look at all others when one is over', () => {
+it('Deadlines does not scan all open calls when one expires', () => {
   const calls = new Calls();
   for (let call = 0; call < 10_000; call++) calls.add(call, 1_000_000);
   for (let call = 10_000; call < 10_100; call++) calls.add(call, call - 9_999);
@@ -49,7 +49,7 @@ it('does not look at all others when one is over', () => {
   expect(calls.looks - before).toBeLessThan(500);
 });
 
-it('holds no more of those that were answered than of those that are open, and looks at each of them a few times at most', () => {
+it('Deadlines purges answered calls in amortized constant time', () => {
   const calls = new Calls();
   for (let call = 0; call < 10_000; call++) {
     calls.add(call, 1_000_000);
@@ -61,7 +61,7 @@ it('holds no more of those that were answered than of those that are open, and l
   expect(calls.looks - before).toBeLessThan(100);
 });
 
-it('is not woken for what was answered', () => {
+it('Deadlines does not re-arm its timer for answered calls', () => {
   const calls = new Calls();
   for (let call = 1; call <= 50; call++) calls.add(call, 1000 + call);
   for (let call = 1; call < 50; call++) calls.open.delete(call);
@@ -70,7 +70,7 @@ it('is not woken for what was answered', () => {
   expect(calls.counting.total).toBe(2);
 });
 
-it('does not end a call by the deadline of another one that had its name', () => {
+it('Deadlines does not expire a call at the deadline of an earlier call with the same id', () => {
   const calls = new Calls();
   calls.add(1, 100);
   calls.add(1, 200);
@@ -80,14 +80,14 @@ it('does not end a call by the deadline of another one that had its name', () =>
   expect(calls.expired).toEqual([1]);
 });
 
-it('has no timer when it is closed', () => {
+it('Deadlines cancels its timer on close', () => {
   const calls = new Calls();
   calls.add(1, 100);
   calls.deadlines.close();
   expect(calls.counting.armed).toBe(0);
 });
 
-it('drops answered calls that are behind an open one, and keeps the open ones', () => {
+it('Deadlines purges answered calls queued behind an open call, and keeps the open calls', () => {
   const calls = new Calls();
   for (let call = 0; call < 1000; call++) {
     calls.add(call, 100 + call);

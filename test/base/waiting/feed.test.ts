@@ -13,21 +13,21 @@ function open(signal?: AbortSignal) {
   return { feed, set, stop };
 }
 
-it('waits for the first value', async () => {
+it('Feed.next waits for the first value', async () => {
   const { feed, set } = open();
   const first = feed.next();
   set('a');
   expect(await first).toEqual({ done: false, value: ['a'] });
 });
 
-it('gives a slow reader only the newest value', async () => {
+it('Feed yields only the newest value to a slow reader', async () => {
   const { feed, set } = open();
   set('a');
   set('b');
   expect((await feed.next()).value).toEqual(['b']);
 });
 
-it('does not repeat an equal value, but gives one that came back', async () => {
+it('Feed skips a value only if it equals the previous value', async () => {
   const { feed, set } = open();
   const read: unknown[] = [];
   const reading = (async () => {
@@ -42,7 +42,7 @@ it('does not repeat an equal value, but gives one that came back', async () => {
   expect(read).toEqual(['a', 'b', 'a']);
 });
 
-it('ends at once for a reader that waits, and stops its source once', async () => {
+it('Feed.return ends a pending read immediately, and stops the source once', async () => {
   const { signal } = new AbortController();
   const { feed, stop } = open(signal);
   const next = feed.next();
@@ -52,7 +52,7 @@ it('ends at once for a reader that waits, and stops its source once', async () =
   expect([stop.mock.calls.length, getEventListeners(signal, 'abort')]).toEqual([1, []]);
 });
 
-it('throws the reason of its signal', async () => {
+it('Feed.next rejects with the abort reason', async () => {
   const controller = new AbortController();
   const next = open(controller.signal).feed.next();
   controller.abort('given up');

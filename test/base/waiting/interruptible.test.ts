@@ -3,7 +3,7 @@ import { Interruptible } from '../../../src/base/waiting/index.js';
 
 const never = (): Promise<never> => new Promise(() => {});
 
-it('lets through what it waits for: results, and errors however they come', async () => {
+it('Interruptible.wait passes through results, rejections and synchronous errors', async () => {
   const waiting = new Interruptible();
   expect(await waiting.wait(() => 1)).toBe(1);
   expect(await waiting.wait(() => Promise.resolve(2))).toBe(2);
@@ -14,7 +14,7 @@ it('lets through what it waits for: results, and errors however they come', asyn
   await expect(waiting.wait(throwing)).rejects.toThrow('at once');
 });
 
-it('rejects what is awaited when it is ended, and begins nothing after that', async () => {
+it('Interruptible.end rejects the pending wait, and prevents new work from starting', async () => {
   const waiting = new Interruptible();
   const open = waiting.wait(never);
   waiting.end(new Error('over'));

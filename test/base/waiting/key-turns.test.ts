@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { deferred, KeyTurns, pause } from '../../../src/base/waiting/index.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
 
-it('a call that stops waiting lets no later one start early', async () => {
+it('aborting a queued call does not let later calls start early', async () => {
   const clock = new VirtualClock();
   const turns = new KeyTurns('calls');
   const caller = new AbortController();
@@ -13,7 +13,7 @@ it('a call that stops waiting lets no later one start early', async () => {
   expect(await Promise.all(ends)).toEqual([10, 'left', 20, 30]);
 });
 
-it('a call that stops waiting as its turn comes passes the turn on', async () => {
+it('a call aborted just as it acquires the key passes the key to the next call', async () => {
   const clock = new VirtualClock();
   const turns = new KeyTurns('calls');
   const caller = new AbortController();
@@ -27,7 +27,7 @@ it('a call that stops waiting as its turn comes passes the turn on', async () =>
   expect((await ends).map(({ status }) => status)).toEqual(['fulfilled', 'rejected', 'fulfilled']);
 });
 
-it('a call that times out before its turn is known to have failed', async () => {
+it('a call that times out while queued has the outcome `failed`', async () => {
   const clock = new VirtualClock();
   const turns = new KeyTurns('calls');
   const ends = Promise.allSettled(
@@ -37,7 +37,7 @@ it('a call that times out before its turn is known to have failed', async () => 
   expect((await ends)[2]).toMatchObject({ reason: { code: 'timeout', outcome: 'failed' } });
 });
 
-it('a third request waits for the second, also when the first has ended', async () => {
+it('a third call for a key waits for the second, even after the first has finished', async () => {
   const clock = new VirtualClock();
   const turns = new KeyTurns('calls');
   const first = turns.run('t', undefined, async () => {});
@@ -49,13 +49,13 @@ it('a third request waits for the second, also when the first has ended', async 
   expect(await third).toBe(10);
 });
 
-it('limits the waiting calls of each key', async () => {
+it('rejects with `overloaded` when too many calls are queued for one key', async () => {
   const turns = new KeyTurns('calls', 2);
   const ends = Array.from('aaaab', (key) => turns.run(key, undefined, async () => key).catch(({ code }) => code));
   expect(await Promise.all(ends)).toEqual(['a', 'a', 'a', 'overloaded', 'b']);
 });
 
-it('starts no work for an aborted signal', async () => {
+it('does not start the work if the signal is already aborted', async () => {
   let runs = 0;
   await expect(new KeyTurns('calls').run('k', AbortSignal.abort('no'), async () => runs++)).rejects.toBe('no');
   expect(runs).toBe(0);

@@ -18,7 +18,7 @@ const errorOf = (call: Promise<unknown>): Promise<unknown> => call.catch((error:
 const reason = new Error('given up');
 
 describe('withLimit', () => {
-  it('rejects at the limit though the action goes on, and aborts its signal with the same error', async () => {
+  it('rejects at the timeout without awaiting the action, and aborts it with the same error', async () => {
     const clock = new VirtualClock();
     const action = vi.fn((_: AbortSignal) => never());
     const ended = errorOf(withLimit({ clock, timeoutMs: 100, what: 'the server' }, action));
@@ -29,7 +29,7 @@ describe('withLimit', () => {
     expect(action.mock.calls[0]![0].reason).toBe(await ended);
   });
 
-  it('counts an answer that came while the process was busy', async () => {
+  it('accepts a result that arrived while the event loop was blocked', async () => {
     const [virtual, answer] = [new VirtualClock(), deferred<string>()];
     const clock = busyClock(virtual, () => answer.resolve('in time'));
     const ended = withLimit({ clock, timeoutMs: 100, what: 'the server' }, () => answer.promise);
@@ -37,7 +37,7 @@ describe('withLimit', () => {
     expect(await ended).toBe('in time');
   });
 
-  it('does not begin with a signal that has aborted', async () => {
+  it('does not start the action if the signal is already aborted', async () => {
     const action = vi.fn();
     const limit = { clock: systemClock, what: 'it', signal: AbortSignal.abort(reason) };
     await expect(withLimit(limit, action)).rejects.toBe(reason);
@@ -47,8 +47,8 @@ describe('withLimit', () => {
   it.each([
     ['succeeds', () => 1],
     ['throws', () => JSON.parse('') as unknown],
-    ['is given up', never],
-  ])('holds the process until the action %s, and leaves no listener', async (_, action) => {
+    ['is aborted', never],
+  ])('keeps the process alive until the action %s, and leaves no listener', async (_, action) => {
     const [holds, controller] = [processHolds(), new AbortController()];
     let during = 0;
     const limit = { clock: systemClock, what: 'it', signal: controller.signal };
@@ -59,12 +59,12 @@ describe('withLimit', () => {
     expect(getEventListeners(controller.signal, 'abort')).toEqual([]);
   });
 
-  it('lets the process end if told so', async () => {
+  it('does not keep the process alive with `letsProcessEnd`', async () => {
     const limit = { clock: systemClock, what: 'it', letsProcessEnd: true };
     expect(processHolds()).toBe(await withLimit(limit, processHolds));
   });
 
-  it('with awaitsAction, holds the process while the action cleans up, and gives its result', async () => {
+  it('with `awaitsAction`, waits for an aborted action to clean up, and returns its result', async () => {
     const [holds, controller, cleaned] = [processHolds(), new AbortController(), deferred<string>()];
     const limit = { clock: systemClock, what: 'it', signal: controller.signal, awaitsAction: true };
     const ended = withLimit(limit, () => cleaned.promise);
@@ -74,7 +74,7 @@ describe('withLimit', () => {
     expect(await ended).toBe('clean');
   });
 
-  describe('names in its timeout', () => {
+  describe('the timeout error', () => {
     const refused = new Error('refused');
     async function timeoutAfter(action: (signal: AbortSignal, clock: VirtualClock) => unknown): Promise<unknown> {
       const clock = new VirtualClock();
@@ -84,7 +84,7 @@ describe('withLimit', () => {
       return ended;
     }
 
-    it('the last error', async () => {
+    it('has the last recorded error as its cause', async () => {
       expect(await timeoutAfter((signal) => noteError(signal, refused))).toMatchObject({
         message: 'the lock had no answer within 100 ms; the last error was: refused',
         cause: refused,
@@ -92,18 +92,18 @@ describe('withLimit', () => {
       });
     });
 
-    it('no error that a success followed', async () => {
+    it('has no cause if a success followed the last error', async () => {
       const error = await timeoutAfter((signal) => (noteError(signal, refused), noteError(signal)));
       expect(error).not.toHaveProperty('cause');
     });
 
-    it('an error within a linked signal', async () => {
+    it('includes an error recorded on a linked signal', async () => {
       const part = new AbortController();
       const error = await timeoutAfter((signal) => (linkAbort(part, [signal]), noteError(part.signal, refused)));
       expect(error).toHaveProperty('cause', refused);
     });
 
-    it('an error within an inner limit', async () => {
+    it('includes an error recorded in a nested withLimit', async () => {
       const error = await timeoutAfter((signal, clock) =>
         withLimit({ clock, signal, what: 'inner' }, (inner) => noteError(inner, refused)),
       );
@@ -113,14 +113,14 @@ describe('withLimit', () => {
 });
 
 describe('waitAtMost', () => {
-  it('gives the value, or undefined when the time is up', async () => {
+  it('resolves with the value, or with undefined on timeout', async () => {
     const clock = new VirtualClock();
     const both = [Promise.resolve(1), never()].map((promise) => waitAtMost({ clock, timeoutMs: 5 }, promise));
     await clock.run(5);
     expect(await Promise.all(both)).toEqual([1, undefined]);
   });
 
-  it('lets the process end after the promise has failed', async () => {
+  it('stops keeping the process alive after the promise rejects', async () => {
     const holds = processHolds();
     await expect(waitAtMost({ clock: systemClock }, Promise.reject(reason))).rejects.toBe(reason);
     expect(processHolds()).toBe(holds);
@@ -141,21 +141,21 @@ describe.each([
     await expect(ended).rejects.toBe(reason);
   });
 
-  it('rejects when the signal has aborted before, and handles a later failure of the promise', async () => {
+  it('rejects if the signal is already aborted, and handles a later rejection of the promise', async () => {
     const [signal, late] = [AbortSignal.abort(reason), deferred()];
     await expect(wait(late.promise, signal)).rejects.toBe(reason);
     late.reject(new Error('unhandled'));
     expect(getEventListeners(signal, 'abort')).toEqual([]);
   });
 
-  it('leaves no listener', async () => {
+  it('removes its abort listener when the promise resolves', async () => {
     const { signal } = new AbortController();
     await wait(Promise.resolve(), signal);
     expect(getEventListeners(signal, 'abort')).toEqual([]);
   });
 });
 
-it('leaves no rejection unhandled when an action aborts its own limit, and throws at once', async () => {
+it('withLimit leaves no unhandled rejection when the action aborts and then throws synchronously', async () => {
   const controller = new AbortController();
   const action = (): never => {
     controller.abort(new Error('lost'));

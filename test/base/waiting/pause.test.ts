@@ -2,7 +2,7 @@ import { expect, it, vi } from 'vitest';
 import { pauseInBackground, WakeablePause } from '../../../src/base/waiting/index.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
 
-it('puts one listener on a signal that many pauses share, and ends all of them when it aborts', async () => {
+it('pauses that share a signal add only one listener, and all end on abort', async () => {
   const clock = new VirtualClock();
   const controller = new AbortController();
   const listening = vi.spyOn(controller.signal, 'addEventListener');
@@ -14,7 +14,7 @@ it('puts one listener on a signal that many pauses share, and ends all of them w
   expect(clock.now()).toBe(0);
 });
 
-it('lasts for longer than the longest timer of the platform', async () => {
+it("a pause can exceed the platform's maximum timer delay", async () => {
   const clock = new VirtualClock();
   const after = clock.after.bind(clock);
   vi.spyOn(clock, 'after').mockImplementation((ms, callback) => after(Math.min(ms, 0x7fff_ffff), callback));
@@ -27,7 +27,7 @@ it('lasts for longer than the longest timer of the platform', async () => {
   expect(ended).toHaveBeenCalledTimes(1);
 });
 
-it('a wake ends the pause that is under way, and not the next one', async () => {
+it('`wake` ends the current pause, but not the next', async () => {
   const clock = new VirtualClock();
   const [pause, ended] = [new WakeablePause(clock), vi.fn()];
   const first = pause.wait(Infinity);
@@ -38,7 +38,7 @@ it('a wake ends the pause that is under way, and not the next one', async () => 
   expect(ended).not.toHaveBeenCalled();
 });
 
-it('wakes that come while the loop works skip one pause', async () => {
+it('several `wake` calls between pauses skip only one pause', async () => {
   const clock = new VirtualClock();
   const [pause, ended] = [new WakeablePause(clock), vi.fn()];
   pause.wake();

@@ -4,7 +4,7 @@ import { FinalError, RetryLaterError, verdictOf } from '../../../src/base/waitin
 
 const rules = { backoffMs: 10, maxBackoffMs: 10 };
 
-it('starts handlers in order, for 10 ms of each turn of the event loop', async () => {
+it('Runner starts handlers in order, and yields to the event loop every 10 ms', async () => {
   const events: unknown[] = [];
   let now = 0;
   const soon = (call: () => void) => void setImmediate(() => (events.push('turn'), call()));
@@ -16,21 +16,21 @@ it('starts handlers in order, for 10 ms of each turn of the event loop', async (
   expect(events).toEqual([1, 2, 'turn', 3, 4, 'turn', 5]);
 });
 
-it('holds a key for ten timeouts by default, and at least ten minutes', () => {
+it('the limit for a stuck handler defaults to ten timeouts, and at least ten minutes', () => {
   expect([1, 70_000, Infinity].map((ms) => checkMaxStuck(undefined, ms))).toEqual([600_000, 700_000, Infinity]);
 });
 
-it('does not count logging an argument as reading its signal', () => {
+it("serializing a handler's argument does not create its lazy `signal`", () => {
   const attempt = new Attempt();
   expect([JSON.stringify(attempt.addSignalTo({ id: 7 })), attempt.hasSignal]).toEqual(['{"id":7}', false]);
 });
 
-it('repeats the last fixed pause, and gives up at maxAttempts', () => {
+it('decideRetry reuses the last delay in `pausesMs`, and gives up at `maxAttempts`', () => {
   const verdicts = [1, 2, 3].map((attempt) => verdictOf(null, attempt, { ...rules, pausesMs: [3, 7], maxAttempts: 3 }));
   expect(verdicts.map(({ pauseMs, isDead }) => `${pauseMs} ${isDead}`)).toEqual(['3 false', '7 false', '7 true']);
 });
 
-it('puts work off for at least 1 ms, unless the error is final', () => {
+it('a RetryLaterError postpones work by at least 1 ms, unless wrapped in a FinalError', () => {
   const cause = new RetryLaterError({ delayMs: 0 });
   const errors = [
     new Error('wrapped', { cause }),
@@ -41,7 +41,7 @@ it('puts work off for at least 1 ms, unless the error is final', () => {
   expect(() => new RetryLaterError({ delayMs: NaN })).toThrow('delayMs');
 });
 
-it('retries an error whose cause cannot be read', () => {
+it('decideRetry retries an error whose `cause` getter throws', () => {
   const error = Object.defineProperty(new Error('odd'), 'cause', { get: () => JSON.parse('') as never });
   expect(verdictOf(error, 1, rules).isDead).toBe(false);
 });

@@ -54,13 +54,13 @@ describe.each(['on', 'once'] as const)('a process with a signal handler added by
     [30_000, [{}, {}, {}]],
     [50, [{}, { exitAfterMs: 50 }, {}]],
     [45_000, [{ exitAfterMs: 1 }, { exitAfterMs: 45_000 }, { exitAfterMs: 2 }]],
-  ])('is ended %d ms after the parts %j have stopped', async (ms, parts) => {
+  ])('exits %d ms after components with the options %j have stopped', async (ms, parts) => {
     const exitsWithin = await signalled(parts, listen);
     expect(await exitsWithin(3 * STOP_MS + ms - 1)).toBe(false);
     expect(await exitsWithin(1)).toBe(true);
   });
 
-  it('is left to that handler with exitAfterMs: Infinity', async () => {
+  it('does not exit automatically with `exitAfterMs: Infinity`', async () => {
     const exitsWithin = await signalled([{ exitAfterMs: Infinity }], listen);
     expect(await exitsWithin(2 ** 32)).toBe(false);
   });
@@ -70,7 +70,7 @@ describe('a process without a signal handler of its own', () => {
   it.each([
     ['SIGINT', 130],
     ['SIGTERM', 143],
-  ])('stops its parts in reverse order at %s, and exits with %i', async (signal, code) => {
+  ])('stops its components in reverse order on %s, and exits with code %i', async (signal, code) => {
     const { stopOnSignals, events, exit, exitsWithin, stopSlowly } = await mockProcess();
     const stopped: string[] = [];
     for (const name of 'abc') stopOnSignals(() => stopSlowly().then(() => stopped.push(name)));
@@ -80,7 +80,7 @@ describe('a process without a signal handler of its own', () => {
     expect([stopped.join(''), exit.mock.calls, events.listenerCount(signal)]).toEqual(['cba', [[code]], 0]);
   });
 
-  it('reports parts that fail or are late, stops the others, and waits for all', async () => {
+  it('reports components that fail or time out, stops the others, and waits for all', async () => {
     const { stopOnSignals, terminate, exitsWithin, stopSlowly } = await mockProcess();
     const onError = vi.fn();
     const last = vi.fn();
@@ -94,7 +94,7 @@ describe('a process without a signal handler of its own', () => {
     expect(await exitsWithin(1)).toBe(true);
   });
 
-  it('drains work for an engine that a stop function closes, but not for one that other code closes', async () => {
+  it('drains work before an engine closes only if a stop function is closing it', async () => {
     const { stopOnSignals, terminate, exitsWithin, stopSlowly } = await mockProcess();
     const seen: string[] = [];
     const close = (name: string) => afterOtherWork(null, async () => void seen.push(name));
@@ -106,22 +106,22 @@ describe('a process without a signal handler of its own', () => {
     expect(seen).toEqual(['outside', 'drain', 'inside']);
   });
 
-  it('exits at once at a second signal', async () => {
+  it('exits immediately on a second signal', async () => {
     const { stopOnSignals, terminate, exit, stopSlowly } = await mockProcess();
     const cancel = stopOnSignals(stopSlowly);
     terminate();
-    cancel(); // as a part does when it closes
+    cancel(); // as a component does when it closes
     terminate();
     expect(exit).toHaveBeenCalledOnce();
   });
 
-  it('listens until the last part is cancelled, also if another is cancelled twice', async () => {
+  it('keeps its listener until the last registration is cancelled, despite a double cancel', async () => {
     const { stopOnSignals, events } = await mockProcess();
     const cancels = [0, 1, 2].map(() => stopOnSignals(() => {}));
     expect([0, 0, 1, 2].map((at) => (cancels[at]!(), events.listenerCount('SIGTERM')))).toEqual([1, 1, 1, 0]);
   });
 
-  it('ignores only the errors of closed parts while it stops', async () => {
+  it('ignores an uncaught ClosedError during shutdown, but no other error', async () => {
     const { stopOnSignals, terminate, events, stopSlowly } = await mockProcess();
     stopOnSignals(stopSlowly);
     terminate();
@@ -129,7 +129,7 @@ describe('a process without a signal handler of its own', () => {
     expect(() => events.emit('uncaughtException', new Error('a bug'))).toThrow('a bug');
   });
 
-  it('does not wait for the handler of the package signal-exit', async () => {
+  it('does not wait for the handler of the signal-exit package', async () => {
     const { stopOnSignals, terminate, events, exitsWithin, stopSlowly } = await mockProcess();
     vi.stubGlobal(Symbol.for('signal-exit emitter'), { count: 1 });
     onTestFinished(() => void vi.unstubAllGlobals());
@@ -140,7 +140,7 @@ describe('a process without a signal handler of its own', () => {
   });
 });
 
-it('a handler that removes itself and raises the signal again does not cut the stop short', async () => {
+it('a handler that removes itself and re-raises the signal does not cut the shutdown short', async () => {
   const { stopOnSignals, terminate, events, exitsWithin, stopSlowly } = await mockProcess();
   events.on('SIGTERM', function raiseAgain() {
     events.off('SIGTERM', raiseAgain);

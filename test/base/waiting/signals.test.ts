@@ -1,7 +1,7 @@
 import { expect, it, vi } from 'vitest';
 import { checkSignal, onAbort } from '../../../src/base/waiting/index.js';
 
-it('hears each time that a signal is given to a call, with one listener on the signal', () => {
+it('onAbort runs every callback that is still registered, using one listener per signal', () => {
   const controller = new AbortController();
   const listening = vi.spyOn(controller.signal, 'addEventListener');
   const heard: number[] = [];
@@ -12,7 +12,7 @@ it('hears each time that a signal is given to a call, with one listener on the s
   expect(listening).toHaveBeenCalledTimes(1);
 });
 
-it('lets one call end another while it aborts', () => {
+it('an onAbort callback can unregister another callback during the abort', () => {
   const controller = new AbortController();
   const second = vi.fn();
   onAbort(controller.signal, () => end());
@@ -21,7 +21,7 @@ it('lets one call end another while it aborts', () => {
   expect(second).not.toHaveBeenCalled();
 });
 
-it('leaves no listener on a signal that nobody waits for, which would keep some signals in memory', () => {
+it('onAbort removes its listener with the last callback, so that the signal can be collected', () => {
   const controller = new AbortController();
   const { signal } = controller;
   const [added, removed] = [vi.spyOn(signal, 'addEventListener'), vi.spyOn(signal, 'removeEventListener')];
@@ -33,17 +33,17 @@ it('leaves no listener on a signal that nobody waits for, which would keep some 
   expect(removed.mock.calls).toEqual([added.mock.calls[0]!.slice(0, 2)]);
   const heard = vi.fn();
   onAbort(signal, heard);
-  second(); // harmless
+  second(); // unregistering twice is harmless
   controller.abort();
   expect(heard).toHaveBeenCalledTimes(1);
 });
 
-it('takes no signal, null as `fetch` does, and one that has not aborted', () => {
+it('checkSignal accepts undefined, null and a signal that is not aborted', () => {
   const { signal } = new AbortController();
   expect([undefined, null, signal].map((each) => checkSignal(each))).toEqual([undefined, undefined, signal]);
 });
 
-it('refuses a whole controller where its signal is wanted, and begins nothing whose signal has aborted', () => {
+it('checkSignal throws for an AbortController, and for an aborted signal', () => {
   expect(() => checkSignal(new AbortController() as never)).toThrow(
     'signal is a value of type AbortController; it must be an AbortSignal, such as controller.signal',
   );

@@ -3,8 +3,8 @@ import { onDeadline } from '../../../src/base/waiting/index.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
 import { Platform } from '../core/platform.js';
 
-describe('a deadline', () => {
-  it('is judged when what has arrived was read, and worked on by those who do that soon', () => {
+describe('onDeadline', () => {
+  it('runs the callback only after input that has already arrived is processed', () => {
     const platform = new Platform();
     const done: string[] = [];
     onDeadline(platform, 100, () => done.push('judged'));
@@ -16,7 +16,7 @@ describe('a deadline', () => {
     expect(done).toEqual(['worked on', 'judged']);
   });
 
-  it('is judged by the time at which it was due, not by that at which its turn comes', () => {
+  it('passes the time at which the timer fired, not the time at which the callback runs', () => {
     const platform = new Platform();
     let judgedAt = 0;
     onDeadline(platform, 100, (now) => (judgedAt = now));
@@ -27,7 +27,7 @@ describe('a deadline', () => {
     expect(judgedAt).toBe(100);
   });
 
-  it('that is cancelled is not judged, also when its timer has fired', () => {
+  it('skips the callback when cancelled, even after the timer has fired', () => {
     const platform = new Platform();
     let judged = 0;
     const cancel = onDeadline(platform, 100, () => judged++);
@@ -40,7 +40,7 @@ describe('a deadline', () => {
     expect(judged).toBe(0);
   });
 
-  it('is judged at once by a clock on which nothing arrives meanwhile', () => {
+  it('runs the callback immediately on a virtual clock', () => {
     const clock = new VirtualClock();
     let judged = false;
     onDeadline(clock, 100, () => (judged = true));

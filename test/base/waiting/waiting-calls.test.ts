@@ -5,7 +5,7 @@ import { VirtualClock } from '../../../src/entries/testing.js';
 
 const clock = new VirtualClock();
 
-it('a call that has ended leaves no listener at the signal', async () => {
+it('a finished wait removes its abort listener', async () => {
   const { signal } = new AbortController();
   const waiters = new WaitingCalls();
   const waiting = waiters.until({ clock, signal }, () => true);
@@ -18,7 +18,7 @@ it('a call that has ended leaves no listener at the signal', async () => {
 it.each([
   ['fulfilled', (waiters: WaitingCalls) => waiters.check()],
   ['rejected', (waiters: WaitingCalls) => waiters.rejectAll(new Error('closed'))],
-])('all waits are %s, also after one was given up', async (status, end) => {
+])('all remaining waits are %s after one wait was aborted', async (status, end) => {
   const waiters = new WaitingCalls();
   const controller = new AbortController();
   const others = Promise.allSettled([1, 2, 3].map(() => waiters.until({ clock }, () => true)));

@@ -2,18 +2,20 @@ import fc from 'fast-check';
 import { budget } from '../../support/budget.js';
 import { events, type play } from './balancer-suite.js';
 
-/** Many things that happen, a few thousand at most: what is carried over a change must survive many of them. */
+/**
+ * Long event sequences, of up to a few thousand events: state carried across node changes must survive many changes.
+ */
 export const longEvents = fc.array(events, { minLength: 5, maxLength: 40 }).map((lists) => lists.flat());
 
-/** A node as a pick finds it. */
+/** A node's state at the time of a pick. */
 export interface ActiveNode {
-  /** The name, and when it came: one that was removed and comes again is another. */
+  /** The name plus the time it was added, so that a removed and re-added node gets a new id. */
   readonly id: string;
   readonly node: string;
   readonly weight: number;
 }
 
-/** The nodes that could be picked at each pick, in the order in which they came, by a plain list: for naive twins. */
+/** The eligible nodes at each pick, in insertion order. Computed naively, for reference models. */
 export function activeAtPicks(list: Parameters<typeof play>[1]): ActiveNode[][] {
   const nodes: { id: string; node: string; weight: number; available: boolean }[] = [];
   const found: ActiveNode[][] = [];
@@ -32,12 +34,12 @@ export function activeAtPicks(list: Parameters<typeof play>[1]): ActiveNode[][] 
   return found;
 }
 
-/** The next picks, as a string when names are letters. */
+/** The names of the next `count` picked nodes, concatenated. */
 export function sequence(balancer: { pick(): { readonly node: string } }, count: number): string {
   return Array.from({ length: count }, () => balancer.pick().node).join('');
 }
 
-/** How often each node is among the next picks. */
+/** Counts how often each node is chosen in the next `count` picks. */
 export function tally(balancer: { pick(): { readonly node: string } }, count: number): Map<string, number> {
   const counts = new Map<string, number>();
   for (let i = 0; i < count; i++) {
@@ -47,6 +49,6 @@ export function tally(balancer: { pick(): { readonly node: string } }, count: nu
   return counts;
 }
 
-/** A thousand nodes of weights from 1 to 100, or to 10 in the quick run, and how much that is together. */
+/** A thousand nodes with weights from 1 to 100 (1 to 10 in the quick run), and their total weight. */
 export const thousand = Array.from({ length: 1000 }, (_, i) => [`n${i}`, 1 + ((i * 37) % budget(10, 100))] as const);
 export const thousandTotal = thousand.reduce((sum, [, weight]) => sum + weight, 0);

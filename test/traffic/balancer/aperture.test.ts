@@ -6,7 +6,7 @@ const names = (count: number): string[] =>
   Array.from({ length: count }, (_, i) => `node-${String(i).padStart(4, '0')}`);
 
 describe('deterministicAperture', () => {
-  it('all clients together load all nodes equally', () => {
+  it('spreads the combined load of all clients equally over the nodes', () => {
     fc.assert(
       fc.property(
         fc.integer({ min: 1, max: 40 }),
@@ -26,7 +26,7 @@ describe('deterministicAperture', () => {
     );
   });
 
-  it('uses as many nodes as asked for at least, and at most as many client arcs more as round up', () => {
+  it('covers at least `minNodes` nodes, and at most one client arc more', () => {
     fc.assert(
       fc.property(
         fc.integer({ min: 1, max: 40 }),
@@ -45,7 +45,7 @@ describe('deterministicAperture', () => {
     );
   });
 
-  it('is the same whatever the order of nodes, and however often one is named', () => {
+  it('ignores node order and duplicates', () => {
     const options = { client: 3, clients: 10, minNodes: 4 };
     const nodes = names(50);
     expect(deterministicAperture([...nodes, ...nodes].reverse(), options)).toEqual(
@@ -53,14 +53,14 @@ describe('deterministicAperture', () => {
     );
   });
 
-  it('needs a twelfth of the connections of 100 clients with 1,000 nodes', () => {
+  it('gives each of 100 clients at most 20 of 1,000 nodes', () => {
     const sizes = Array.from({ length: 100 }, (_, client) =>
       deterministicAperture(names(1000), { client, clients: 100 }),
     );
     expect(Math.max(...sizes.map(({ length }) => length))).toBe(20); // two client arcs of ten nodes
   });
 
-  it('has nothing of no nodes', () => {
+  it('returns an empty list when there are no nodes', () => {
     expect(deterministicAperture([], { client: 0, clients: 1 })).toEqual([]);
   });
 
@@ -68,7 +68,7 @@ describe('deterministicAperture', () => {
     ['client is 5; it must be a whole number from 0 to 4', { client: 5, clients: 5 }],
     ['clients is 0; it must be a whole number at least 1', { client: 0, clients: 0 }],
     ['minNodes is 0; it must be a whole number at least 1', { client: 0, clients: 1, minNodes: 0 }],
-  ])('%s', (message, options) => {
+  ])('throws "%s"', (message, options) => {
     expect(() => deterministicAperture(['a'], options)).toThrow(message);
   });
 });

@@ -3,22 +3,21 @@ import { describe, expect, it } from 'vitest';
 import { isQuorateError, seededRandom } from 'quorate/core';
 import { NoNodeError, type Balancer, type Lease, type Nodes } from 'quorate/balancer';
 
-/** What a strategy promises beyond what all do. */
+/** The properties in which balancing strategies differ. */
 export interface BalancerTraits<Context> {
-  /** Equal seeds, equal balancers. */
+  /** Creates a balancer. The same seed must produce the same behaviour. */
   make(nodes: Nodes, random: () => number): Balancer<Context>;
   /** The context of the i-th request. */
   context(i: number): Context;
-  /** Whether shares are in proportion to weights when requests end at once, or equal; or what they are. */
-  readonly weighted: boolean | ((weight: number, weights: readonly number[]) => number);
   /**
-   * How many picks a node may be away from its share, in any number of them, after whatever has happened, once all requests
-   * are done.
+   * The shares when requests finish immediately: proportional to weights (true), equal (false), or given by a function.
    */
+  readonly weighted: boolean | ((weight: number, weights: readonly number[]) => number);
+  /** The maximum deviation of a node from its share, in picks, after any history and once all requests are done. */
   readonly lag: (picks: number, share: number) => number;
 }
 
-/** Something that happens to a balancer. */
+/** An operation on a balancer. */
 type Event =
   | { readonly type: 'add'; readonly node: string; readonly weight: number }
   | { readonly type: 'remove'; readonly node: string }
@@ -41,7 +40,7 @@ export const events: fc.Arbitrary<readonly Event[]> = fc.array(
   { maxLength: 80 },
 );
 
-/** Plays events; what was picked, `null` for a refusal. Leaves in `open` what is not done. */
+/** Applies the events and returns the picked nodes, with `null` for a NoNodeError. Unfinished leases stay in `open`. */
 export function play<Context>(
   balancer: Balancer<Context>,
   list: readonly Event[],
@@ -63,7 +62,7 @@ export function play<Context>(
       case 'done':
         for (const { done } of open.splice(event.which % Math.max(1, open.length), 1)) {
           done();
-          done({ failed: true }); // once more is harmless
+          done({ failed: true }); // a second call is harmless
         }
         break;
       case 'pick':
@@ -83,12 +82,12 @@ function pickOrNull<Context>(balancer: Balancer<Context>, context: Context, open
   }
 }
 
-/** The nodes that could be picked at each pick, by a plain list. */
+/** The eligible nodes at each pick, computed naively. */
 export function pickable(list: readonly Event[]): string[][] {
   return list.flatMap((event, i) => (event.type === 'pick' ? [[...weightsAfter(list.slice(0, i)).keys()]] : []));
 }
 
-/** The weights of those that can be picked. */
+/** The weights of the eligible nodes after these events. */
 function weightsAfter(list: readonly Event[]): Map<string, number> {
   const nodes = new Map<string, { weight: number; available: boolean }>();
   for (const event of list)
@@ -105,12 +104,12 @@ function shareOf(weighted: BalancerTraits<unknown>['weighted'], weight: number, 
   return weighted ? weight / weights.reduce((a, b) => a + b, 0) : 1 / weights.length;
 }
 
-/** What every strategy must do. */
+/** The tests that every balancing strategy must pass. */
 export function balancerSuite<Context>(name: string, traits: BalancerTraits<Context>): void {
   const make = (nodes: Nodes, seed = 1): Balancer<Context> => traits.make(nodes, seededRandom(seed));
   const { context } = traits;
 
-  /** How often each node is among the next picks, each of which is done at once. */
+  /** Counts the picks per node, finishing each request immediately. */
   const tallyOf = (balancer: Balancer<Context>, count: number): Map<string, number> => {
     const picks = new Map<string, number>();
     for (let i = 0; i < count; i++) {
@@ -130,8 +129,8 @@ export function balancerSuite<Context>(name: string, traits: BalancerTraits<Cont
     }
   };
 
-  describe(`${name}, as every balancer`, () => {
-    it('picks only nodes that are there, available and have a weight, and refuses when none is', () => {
+  describe(`${name}: common balancer behaviour`, () => {
+    it('picks only available nodes with a positive weight, and throws if there are none', () => {
       fc.assert(
         fc.property(events, fc.nat(), (list, seed) => {
           const picks = play(make([], seed), list, context);
@@ -143,7 +142,7 @@ export function balancerSuite<Context>(name: string, traits: BalancerTraits<Cont
       );
     });
 
-    it('does the same for the same events and the same seed', () => {
+    it('is deterministic for the same events and seed', () => {
       fc.assert(
         fc.property(events, fc.nat(), (list, seed) => {
           expect(play(make([], seed), list, context)).toEqual(play(make([], seed), list, context));
@@ -151,7 +150,7 @@ export function balancerSuite<Context>(name: string, traits: BalancerTraits<Cont
       );
     });
 
-    it('gives each node its share, whatever has happened before', () => {
+    it('gives each node its share after any sequence of events', () => {
       fc.assert(
         fc.property(events, fc.integer({ min: 1, max: 400 }), fc.nat(), (list, count, seed) => {
           const balancer = make([['z', 3]], seed);
@@ -164,7 +163,7 @@ export function balancerSuite<Context>(name: string, traits: BalancerTraits<Cont
       );
     });
 
-    it('changes nothing when it is looked at', () => {
+    it('picks the same nodes whether or not `nodes` is read in between', () => {
       fc.assert(
         fc.property(events, fc.nat(), (list, seed) => {
           const watched = make([], seed);
@@ -180,7 +179,7 @@ export function balancerSuite<Context>(name: string, traits: BalancerTraits<Cont
       );
     });
 
-    it('refuses with a typed error that says how many nodes there are', () => {
+    it('throws NoNodeError with the node count when no node is eligible', () => {
       const empty = make([]);
       expect(() => empty.pick(context(0))).toThrow(NoNodeError);
       const down = make(['a', ['b', 0]]);
@@ -194,7 +193,7 @@ export function balancerSuite<Context>(name: string, traits: BalancerTraits<Cont
       }
     });
 
-    it('has its nodes in the order in which they came, and says whether one was removed', () => {
+    it('lists nodes in insertion order, and `remove` returns whether the node existed', () => {
       const balancer = make(['b', ['a', 2]]);
       balancer.add('c');
       balancer.add('b', 3);
@@ -203,7 +202,7 @@ export function balancerSuite<Context>(name: string, traits: BalancerTraits<Cont
       expect(balancer.nodes).toEqual(['a', 'c']);
     });
 
-    it('goes on with a node that is available again', () => {
+    it('picks a node again once it becomes available', () => {
       const balancer = make(['a']);
       balancer.setAvailable('a', false);
       balancer.setAvailable('nobody', true);
@@ -213,7 +212,7 @@ export function balancerSuite<Context>(name: string, traits: BalancerTraits<Cont
       expect(balancer.nodes).toEqual(['a']);
     });
 
-    it('bears a done that comes twice, late, or after its node was removed', () => {
+    it('tolerates `done` being called twice, late, or after the node was removed', () => {
       const balancer = make(['a', 'b']);
       const { done } = balancer.pick(context(0));
       const late = balancer.pick(context(1));
@@ -227,7 +226,7 @@ export function balancerSuite<Context>(name: string, traits: BalancerTraits<Cont
       expect(balancer.pick(context(2)).node).toBe('a');
     });
 
-    it('lets a node that is drained finish what it holds', () => {
+    it('lets an unavailable node finish its requests in flight', () => {
       const balancer = make(['a']);
       const lease = balancer.pick(context(0));
       balancer.setAvailable('a', false);
@@ -236,7 +235,7 @@ export function balancerSuite<Context>(name: string, traits: BalancerTraits<Cont
       expect(balancer.pick(context(1)).node).toBe('a');
     });
 
-    it('gives a request for a given node while it is available, also with a weight of 0, and none for others', () => {
+    it('`pickNode` leases any available node, even at weight 0, and otherwise returns undefined', () => {
       const balancer = make(['a', ['b', 0], 'c']);
       balancer.setAvailable('c', false);
       expect(['a', 'b', 'c', 'd'].map((name) => balancer.pickNode(name)?.node)).toEqual([
@@ -250,44 +249,44 @@ export function balancerSuite<Context>(name: string, traits: BalancerTraits<Cont
       expect([balancer.pickNode('c')?.node, balancer.pickNode('a')]).toEqual(['c', undefined]);
     });
 
-    it('has requests for a given node in flight like those that it picked, until they are done', () => {
+    it('counts `pickNode` requests as in flight until they are done', () => {
       const picks = (balancer: Balancer<Context>): string =>
         Array.from({ length: 6 }, (_, i) => balancer.pick(context(i)).node).join('');
       const picked = make(['a', 'b']);
       picked.setAvailable('b', false);
       for (let i = 0; i < 8; i++) picked.pick(context(i));
       picked.setAvailable('b', true);
-      if (picks(picked) !== 'bbbbbb') return; // it does not look at requests in flight
+      if (picks(picked) !== 'bbbbbb') return; // this strategy ignores requests in flight
 
       const given = make(['a', 'b']);
       const open = Array.from({ length: 8 }, () => given.pickNode('a')!);
       expect(picks(given)).toBe('bbbbbb');
       for (const { done } of open) {
         done();
-        done(); // once more is harmless
+        done(); // a second call is harmless
       }
       expect(picks(given)).toBe('aaaaaa');
     });
 
-    it('counts what a node still holds when it is removed and comes back', () => {
+    it('keeps counting the requests in flight of a node that is removed and re-added', () => {
       const picksOf = (balancer: Balancer<Context>): string[] =>
         Array.from({ length: 6 }, (_, i) => balancer.pick(context(i)).node);
       const held = make(['a', 'b']);
       for (let i = 0; i < 8; i++) held.pickNode('a');
-      if (picksOf(held).includes('a')) return; // it does not look at requests in flight
+      if (picksOf(held).includes('a')) return; // this strategy ignores requests in flight
 
       const back = make(['a', 'b']);
       const open = Array.from({ length: 8 }, () => back.pickNode('a')!);
       back.remove('a');
       back.add('a');
-      expect(picksOf(back).filter((name) => name === 'a').length).toBeLessThanOrEqual(1); // to try it, where latency counts
+      expect(picksOf(back).filter((name) => name === 'a').length).toBeLessThanOrEqual(1); // latency-based strategies may probe it once
       back.remove('b');
       for (const { done } of open) done();
-      back.add('b'); // which holds 5 or 6
+      back.add('b'); // b has 5 or 6 requests in flight
       expect(picksOf(back).filter((name) => name === 'a').length).toBeGreaterThanOrEqual(1);
     });
 
-    it('gives each node its share of picks, whatever was given besides', () => {
+    it('gives each node its share of picks regardless of earlier `pickNode` calls', () => {
       fc.assert(
         fc.property(events, fc.array(node), fc.integer({ min: 1, max: 200 }), fc.nat(), (list, given, count, seed) => {
           const balancer = make([['z', 3]], seed);

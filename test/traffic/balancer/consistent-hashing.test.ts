@@ -31,7 +31,7 @@ const hashing = (nodes: Iterable<string | readonly [string, number]>, options: O
 const KEYS = Array.from({ length: budget(100, 300) }, (_, i) => `key-${i}`);
 const NAMES = ['a', 'b', 'c', 'd', 'e'];
 
-/** Shares of a few hundred keys are as even as chance has it, and as the points of a ring. */
+/** The tolerance for the shares of a few hundred keys: sampling error plus the unevenness of the virtual nodes. */
 const chance = (unevenness: number) => (picks: number, share: number) =>
   5 * Math.sqrt(picks * share * (1 - share)) + unevenness * picks * share + 3;
 
@@ -70,13 +70,13 @@ const algorithms: { readonly name: string; readonly hash: (nodes: Nodes) => Cons
 const UNWEIGHTED = ['JumpHash', 'MultiProbe', 'AnchorHash', 'MementoHash'];
 
 describe.each(algorithms)('ConsistentHashing on $name', ({ name, hash }) => {
-  it('places keys as the hash does', () => {
+  it('routes keys like the underlying hash', () => {
     const plain = hash(NAMES);
     const balancer = hashing(NAMES, { hash });
     for (const key of KEYS) expect(balancer.pick(key).node).toBe(plain.get(key));
   });
 
-  it('goes to the first node in the order of preference that is available and has room', () => {
+  it('picks the most preferred node that is available and below `maxInFlight`', () => {
     const plain = hash(NAMES);
     fc.assert(
       fc.property(fc.array(fc.nat({ max: 40 }), { maxLength: 80 }), fc.integer({ min: 1, max: 4 }), (steps, limit) => {
@@ -84,7 +84,8 @@ describe.each(algorithms)('ConsistentHashing on $name', ({ name, hash }) => {
         const loads = new Map(NAMES.map((node) => [node, 0]));
         const down = new Set<string>();
         const leases: Lease[] = [];
-        // Below 20 a request for one of 20 keys, below 30 a node goes down or comes back, else a request is done.
+        // Steps below 20 request one of 20 keys, steps below 30 toggle a node's availability, and the rest finish a
+        // request.
         for (const step of steps) {
           if (step < 20) {
             const expected = plain
@@ -115,7 +116,7 @@ describe.each(algorithms)('ConsistentHashing on $name', ({ name, hash }) => {
     );
   });
 
-  it('moves no keys of other nodes when one is down or has weight 0, and gives it its own back', () => {
+  it('moves only the keys of a node that is down or has weight 0, and restores them on recovery', () => {
     const balancer = hashing(NAMES, { hash });
     const before = KEYS.map((key) => balancer.pick(key).node);
     const expectMovedFrom = (...gone: string[]) =>
@@ -154,12 +155,12 @@ describe.each(algorithms)('ConsistentHashing on $name', ({ name, hash }) => {
 });
 
 describe('ConsistentHashing', () => {
-  it('takes bytes as keys, too', () => {
+  it('accepts byte arrays as keys', () => {
     const balancer = new ConsistentHashing(NAMES, { key: (text: string) => new TextEncoder().encode(text) });
     for (const key of KEYS) expect(balancer.pick(key).node).toBe(hashing(NAMES).pick(key).node);
   });
 
-  it.each([undefined, ''])('deals requests with the key %j by turns', (key) => {
+  it.each([undefined, ''])('uses round robin for requests whose key is %j', (key) => {
     const balancer = hashing(NAMES);
     const picks = (count: number): string => Array.from({ length: count }, () => balancer.pick(key).node).join('');
     expect(picks(7)).toBe('abcdeab');
@@ -172,7 +173,7 @@ describe('ConsistentHashing', () => {
     expect(picks(4)).toBe('cega');
   });
 
-  it('deals them by another balancer, which is told what is down and what is full, and when a request is over', () => {
+  it('routes keyless requests through `fallback`, passing on availability, limits and results', () => {
     const results: unknown[] = [];
     class Watched extends RoundRobin {
       override pick(): Lease {
@@ -188,13 +189,13 @@ describe('ConsistentHashing', () => {
     expect(results).toEqual([{ failed: true }]);
     balancer.setAvailable('b', false);
     expect(() => balancer.pick(undefined)).toThrow('every available server reached its limit of 2; try again later');
-    held[3]!.done(); // of one that is down
+    held[3]!.done(); // a request on the unavailable node
     expect(() => balancer.pick(undefined)).toThrow(OverloadedError);
     balancer.setAvailable('b', true);
     expect([balancer.pick(undefined).node, balancer.pick(undefined).node]).toEqual(['b', 'b']);
   });
 
-  it('counts requests for a given node towards its limit, and gives none above it', () => {
+  it('counts `pickNode` requests toward `maxInFlight`, and returns undefined at the limit', () => {
     const balancer = hashing(['a', 'b'], { maxInFlight: 2 });
     const open = [balancer.pickNode('a')!, balancer.pickNode('a')!];
     expect(balancer.pickNode('a')).toBeUndefined();
@@ -213,7 +214,7 @@ describe('ConsistentHashing', () => {
     expect(balancer.pick(undefined).node).toBe('a');
   });
 
-  it('holds a node to its limit that is removed and comes back while it is busy', () => {
+  it('enforces `maxInFlight` on a busy node that is removed and re-added', () => {
     const balancer = hashing(['a'], { maxInFlight: 1 });
     const lease = balancer.pick('key');
     balancer.remove('a');
@@ -226,13 +227,13 @@ describe('ConsistentHashing', () => {
     expect(balancer.pick(undefined).node).toBe('a');
   });
 
-  it('allocates nothing without a limit', () => {
+  it('reuses lease objects when `maxInFlight` is not set', () => {
     const balancer = hashing(['a']);
     expect(balancer.pick('key')).toBe(balancer.pick('key'));
     expect(balancer.pick(undefined)).toBe(balancer.pick(undefined));
   });
 
-  it('serves 100 requests for one key at once, although its node has room for 20', () => {
+  it('spills a hot key over to the next preferred nodes when its node is full', () => {
     const balancer = hashing(NAMES, { maxInFlight: 20 });
     const counts = new Map<string, number>();
     for (let i = 0; i < 100; i++) {
@@ -243,7 +244,7 @@ describe('ConsistentHashing', () => {
     expect([...counts.keys()]).toEqual(new HashRing(NAMES).getN('hot', 5));
   });
 
-  it('reaches a node that is too light for a point of the ring when no other is left', () => {
+  it('uses a node too light to have a virtual node when no other node is available', () => {
     const balancer = hashing([
       ['a', 1],
       ['light', 0.001],
@@ -253,7 +254,7 @@ describe('ConsistentHashing', () => {
     expect(balancer.pick('key-1').node).toBe('light');
   });
 
-  it('places by nodes and weights alone, with weight 0 as well', () => {
+  it('places keys independently of history, even with a node of weight 0', () => {
     const hash = (nodes: Nodes) => new Maglev(nodes, { tableSize: 251 });
     const came = hashing([['a', 5], 'b', 'c'], { hash });
     came.add('a', 0);
@@ -261,7 +262,7 @@ describe('ConsistentHashing', () => {
     for (const key of KEYS) expect(came.pick(key).node).toBe(begun.pick(key).node);
   });
 
-  it('gives the hash all nodes at once, and tells it nothing that it knows', () => {
+  it('builds the hash with all nodes at once, and skips redundant updates', () => {
     const calls: string[] = [];
     class Watched extends HashRing {
       override add(node: string, weight?: number): void {
@@ -287,7 +288,7 @@ describe('ConsistentHashing', () => {
     expect(calls).toEqual(['b 2']);
   });
 
-  it('names the option that is wrong', () => {
+  it('names the invalid option in its errors', () => {
     // @ts-expect-error a key is needed
     expect(() => new ConsistentHashing(['a'], {})).toThrow('key is undefined; it must be a function');
     for (const maxInFlight of [0, 1.5, NaN])
@@ -300,14 +301,14 @@ describe('ConsistentHashing', () => {
     );
   });
 
-  it('refuses a hash that is none', () => {
+  it('rejects a `hash` factory that does not return a ConsistentHash', () => {
     expect(() => new ConsistentHashing(['a'], { key: () => 'k', hash: () => ({}) as never })).toThrow(
       'the result of hash()',
     );
   });
 });
 
-it('a place that a draining server frees is no room for new requests', () => {
+it('a slot freed on a draining server is not available to new requests', () => {
   const balancer = new ConsistentHashing(['a', 'b', 'c'], { key: (key: string) => key, maxInFlight: 1 });
   const leases = [...'xyz'].map((key) => balancer.pick(key));
   balancer.add(leases[0]!.node, 0);
@@ -316,7 +317,7 @@ it('a place that a draining server frees is no room for new requests', () => {
   expect(() => balancer.pick('x')).toThrow('every available server');
 });
 
-it('a new weight moves keys as in a balancer that was made with it', () => {
+it('changing a weight gives the same placement as constructing with that weight', () => {
   const options = { key: (key: string) => key };
   const changed = new ConsistentHashing(['a', 'b', 'c'], options);
   changed.pick('x');
@@ -325,12 +326,15 @@ it('a new weight moves keys as in a balancer that was made with it', () => {
   expect(KEYS.map((key) => changed.pick(key).node)).toEqual(KEYS.map((key) => made.pick(key).node));
 });
 
-it.each(['removed', 'down'])('a request that ends on a server that is %s makes no room on the others', (state) => {
-  const balancer = hashing(['a', 'b', 'c'], { maxInFlight: 1 });
-  const leases = balancer.nodes.map((node) => balancer.pickNode(node)!);
-  if (state === 'removed') balancer.remove('a');
-  else balancer.setAvailable('a', false);
-  expect(() => balancer.pick('key')).toThrow(OverloadedError);
-  leases[0]!.done();
-  expect(() => balancer.pick('key')).toThrow(OverloadedError);
-});
+it.each(['removed', 'down'])(
+  'a request that ends on a server that is %s frees no capacity on other servers',
+  (state) => {
+    const balancer = hashing(['a', 'b', 'c'], { maxInFlight: 1 });
+    const leases = balancer.nodes.map((node) => balancer.pickNode(node)!);
+    if (state === 'removed') balancer.remove('a');
+    else balancer.setAvailable('a', false);
+    expect(() => balancer.pick('key')).toThrow(OverloadedError);
+    leases[0]!.done();
+    expect(() => balancer.pick('key')).toThrow(OverloadedError);
+  },
+);

@@ -14,7 +14,7 @@ import {
 import { followEndpoints, SessionTable } from 'quorate/balancer/layers';
 import { sequence, tally } from './active-nodes.js';
 
-/** Notes what a balancer is told. */
+/** A fake balancer that records weights and availability. */
 class Recorded {
   readonly weights = new Map<string, number>();
   readonly available = new Map<string, boolean>();
@@ -39,7 +39,7 @@ class Recorded {
 describe('parseAgentReport', () => {
   it.each([
     ['75%', { weight: 0.75 }],
-    ['\ufeffdown\r\n', { up: false }], // with the byte-order mark of programs on Windows
+    ['\ufeffdown\r\n', { up: false }], // with the byte-order mark that Windows programs write
     ['up ready 50% maxconn:30\n', { up: true, admitted: true, weight: 0.5, maxInFlight: 30 }],
     ['drain', { admitted: false, keepsSessions: true }],
     ['drain maint', { admitted: false }],
@@ -54,7 +54,7 @@ describe('parseAgentReport', () => {
     ['', {}],
     ['hello', {}],
     ['0%', { weight: 0 }],
-  ])('%j', (text, report) => {
+  ])('parses %j', (text, report) => {
     expect(parseAgentReport(text)).toEqual(report);
   });
 
@@ -73,7 +73,7 @@ describe('parseAgentReport', () => {
     expect(() => parseAgentReport(text)).toThrow(MalformedError);
   });
 
-  it('takes any text, or refuses it as malformed', () => {
+  it('either parses a random string or throws MalformedError', () => {
     fc.assert(
       fc.property(fc.string(), (text) => {
         try {
@@ -89,7 +89,7 @@ describe('parseAgentReport', () => {
 });
 
 describe('AgentWeights', () => {
-  it('takes parts of the configured weight', () => {
+  it('applies a reported percentage to the configured weight', () => {
     const balancer = new Recorded();
     const agents = new AgentWeights(balancer);
     agents.add('a', 20);
@@ -101,7 +101,7 @@ describe('AgentWeights', () => {
     expect(balancer.weights.get('a')).toBe(30);
   });
 
-  it('keeps a node out until the agent takes back what it said', () => {
+  it('keeps a node unavailable after `down` until the agent reports `up`', () => {
     const balancer = new Recorded();
     const agents = new AgentWeights(balancer);
     agents.add('a');
@@ -112,7 +112,7 @@ describe('AgentWeights', () => {
     expect(states).toEqual([undefined, undefined, false, false, false, true]); // drain is a weight of 0
   });
 
-  it('keeps sessions on a node that drains, and takes them from one in maintenance', () => {
+  it('keeps sessions on a draining node, and moves them off a node in maintenance', () => {
     const balancer = new SessionTable(new LeastConnections(), { key: (user: string) => user });
     const agents = new AgentWeights(balancer);
     replaceNodes(agents, ['a', 'b']);
@@ -123,7 +123,7 @@ describe('AgentWeights', () => {
     expect(balancer.pick('ann').node).toBe('b');
   });
 
-  it('gives a node the weight that its agent names, until it wants a part of its own again', () => {
+  it('uses a reported absolute weight until the agent reports a percentage again', () => {
     const balancer = new Recorded();
     const agents = new AgentWeights(balancer);
     agents.add('a', 20);
@@ -134,7 +134,7 @@ describe('AgentWeights', () => {
     expect(weights).toEqual([50, 50, 10, 20 * 256]);
   });
 
-  it('keeps what agents said through lists that say the same, change weights, or miss a node', async () => {
+  it('keeps agent reports across endpoint lists that repeat, change weights or omit a node', async () => {
     const balancer = new SmoothWeightedRoundRobin();
     const agents = new AgentWeights(balancer);
     const lists = [
@@ -164,7 +164,7 @@ describe('AgentWeights', () => {
     }
   });
 
-  it('keeps a node out that is removed from the balancer and added again', () => {
+  it('keeps a node in maintenance after it is removed from the balancer and re-added', () => {
     const balancer = new RoundRobin();
     const agents = new AgentWeights(balancer);
     replaceNodes(agents, ['a', 'b']);
@@ -183,7 +183,7 @@ describe('AgentWeights', () => {
     expect(balancer.nodes).toEqual(['b']);
   });
 
-  it('takes parts of a weight that somebody else has given the balancer meanwhile', () => {
+  it('applies the percentage to a weight that was changed directly on the balancer', () => {
     const balancer = new SmoothWeightedRoundRobin();
     const agents = new AgentWeights(balancer);
     replaceNodes(agents, ['a', 'b']);
@@ -196,7 +196,7 @@ describe('AgentWeights', () => {
     expect(tally(balancer, 100).get('a')).toBe(50);
   });
 
-  it('does not make a node available that somebody else keeps out', () => {
+  it('does not re-enable a node that another caller marked unavailable', () => {
     const balancer = new RoundRobin();
     const agents = new AgentWeights(balancer);
     replaceNodes(agents, ['a', 'b', 'c']);
@@ -208,7 +208,7 @@ describe('AgentWeights', () => {
     expect(sequence(balancer, 3)).toBe('ccc');
   });
 
-  it('takes a node out whose agent says so in a report with a weight that the balancer refuses', () => {
+  it('applies `down` even if the balancer rejects the weight in the same report', () => {
     const balancer = new StaticRoundRobin();
     const agents = new AgentWeights(balancer);
     replaceNodes(agents, ['a', 'b']);
@@ -216,7 +216,7 @@ describe('AgentWeights', () => {
     expect(sequence(balancer, 3)).toBe('bbb');
   });
 
-  it('changes nothing for a report that is malformed, or of a node that is not there', () => {
+  it('changes nothing for a malformed report or an unknown node', () => {
     const balancer = new Recorded();
     const agents = new AgentWeights(balancer);
     agents.add('a', 2);
@@ -228,7 +228,7 @@ describe('AgentWeights', () => {
     expect(balancer.available.size).toBe(0);
   });
 
-  it('keeps what the agent said when the configured weight changes', () => {
+  it("keeps the agent's reported state when the configured weight changes", () => {
     const balancer = new Recorded();
     const agents = new AgentWeights(balancer);
     agents.add('a', 2);
@@ -239,7 +239,7 @@ describe('AgentWeights', () => {
     expect(balancer.available.get('a')).toBe(false);
   });
 
-  it('ignores a server that it does not have', () => {
+  it('ignores a server that it does not manage', () => {
     const balancer = new RoundRobin(['other']);
     const agents = new AgentWeights(balancer);
     agents.setAvailable('other', false);
@@ -255,7 +255,7 @@ describe('ReportedWeights', () => {
     errorsPerSecond,
   });
 
-  it('weighs nodes by what they could take', () => {
+  it('weights nodes by their request rate divided by their utilization', () => {
     const balancer = new Recorded(['a', 'b', 'c']);
     const weights = new ReportedWeights(balancer);
     for (const now of [0, 10_000]) {
@@ -268,7 +268,7 @@ describe('ReportedWeights', () => {
     expect(c / a).toBeCloseTo(1.5, 12); // the mean of the others
   });
 
-  it('takes failures for utilization', () => {
+  it('adds the error rate to the utilization', () => {
     const balancer = new Recorded(['a', 'b']);
     const weights = new ReportedWeights(balancer, { blackoutMs: 0 });
     weights.report('a', load(100, 0.5, 50), 0); // half of its requests fail: 100 / (0.5 + 0.5)
@@ -277,7 +277,7 @@ describe('ReportedWeights', () => {
     expect(balancer.weights.get('b')! / balancer.weights.get('a')!).toBeCloseTo(2, 12);
   });
 
-  it('waits until a node has reported for the time of its blackout', () => {
+  it("ignores a node's reports until it has been reporting for `blackoutMs`", () => {
     const balancer = new Recorded(['a', 'b']);
     const weights = new ReportedWeights(balancer);
     weights.report('a', load(100, 0.5), 0);
@@ -288,7 +288,7 @@ describe('ReportedWeights', () => {
     expect(balancer.weights.get('b')).toBeGreaterThan(balancer.weights.get('a')!);
   });
 
-  it('forgets reports that are too old, and begins the blackout anew', () => {
+  it('expires old reports, and restarts the blackout period', () => {
     const balancer = new Recorded(['a', 'b']);
     const weights = new ReportedWeights(balancer);
     weights.report('a', load(100, 0.5), 0);
@@ -303,7 +303,7 @@ describe('ReportedWeights', () => {
     expect([...balancer.weights.values()]).toEqual([1, 1]);
   });
 
-  it('ignores what is no load', () => {
+  it('ignores reports with invalid numbers', () => {
     const balancer = new Recorded(['a', 'b']);
     const weights = new ReportedWeights(balancer, { blackoutMs: 0 });
     weights.report('a', load(100, 0.5), 0);
@@ -323,7 +323,7 @@ describe('ReportedWeights', () => {
     expect([...balancer.weights.values()]).toEqual([1, 1]);
   });
 
-  it('keeps weights through a list that says others, or misses a node, and drains one by a weight of 0', () => {
+  it('keeps reported weights across node list changes, but honours a weight of 0', () => {
     const balancer = new SmoothWeightedRoundRobin();
     const weights = new ReportedWeights(balancer, { blackoutMs: 0 });
     replaceNodes(weights, ['a', 'b']);
@@ -340,7 +340,7 @@ describe('ReportedWeights', () => {
     expect(tally(balancer, 100).get('a')).toBe(75);
   });
 
-  it('leaves a node drained that somebody else has given a weight of 0', () => {
+  it('leaves a node drained if its weight was set to 0 on the balancer', () => {
     const balancer = new SmoothWeightedRoundRobin(['a', 'b', ['c', 0]]);
     const weights = new ReportedWeights(balancer, { blackoutMs: 0 });
     for (const node of ['a', 'b', 'c']) weights.report(node, load(100, 0.5), 0);
@@ -348,7 +348,7 @@ describe('ReportedWeights', () => {
     expect(sequence(balancer, 4)).toBe('abab');
   });
 
-  it('gives no node a weight of 0, whatever others report', () => {
+  it('never assigns a weight of 0, however extreme the reports are', () => {
     const balancer = new SmoothWeightedRoundRobin(['a', 'b', 'c']);
     const weights = new ReportedWeights(balancer, { blackoutMs: 0 });
     for (const [node, rate] of [
@@ -361,7 +361,7 @@ describe('ReportedWeights', () => {
     expect(['a', 'b', 'c'].every((node) => balancer.stateOf(node)!.weight > 0)).toBe(true);
   });
 
-  it('remembers 65,536 that report at most, and forgets at an update who is no node', () => {
+  it('tracks at most 65,536 reporters, and evicts unknown nodes on `update`', () => {
     const balancer = new Recorded(['a', 'b']);
     const weights = new ReportedWeights(balancer, { blackoutMs: 0 });
     const report = (): void => {
@@ -369,7 +369,7 @@ describe('ReportedWeights', () => {
       weights.report('b', load(100, 0.25), 0);
     };
     for (let i = 0; i < 65_535; i++) weights.report(`stranger-${i}`, load(1, 1), 0);
-    report(); // there is room for one of them
+    report(); // only one of the two fits
     weights.update(0);
     expect([...balancer.weights.values()]).toEqual([1, 1]);
     report();
@@ -378,7 +378,7 @@ describe('ReportedWeights', () => {
   });
 });
 
-describe('what an agent has said', () => {
+describe('an agent report', () => {
   it('gives no weight to a server that was configured with 0', () => {
     const balancer = new Recorded();
     const agents = new AgentWeights(balancer);
@@ -389,7 +389,7 @@ describe('what an agent has said', () => {
     expect(balancer.weights.get('a')).toBe(50);
   });
 
-  it('is remembered for the last 10,000 servers that were removed', () => {
+  it('is retained for the 10,000 most recently removed servers', () => {
     const balancer = new Recorded();
     const agents = new AgentWeights(balancer);
     for (let i = 0; i <= 10_000; i++) {

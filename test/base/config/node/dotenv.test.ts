@@ -7,7 +7,7 @@ import { budget } from '../../../support/budget.js';
 const read = (text: string): Record<string, string> =>
   Object.fromEntries(parseDotenv(text).map(({ name, text }) => [name, text]));
 
-describe('a .env file', () => {
+describe('parseDotenv', () => {
   it.each([
     ['A=x#y', 'x'],
     ['A="a\\nb"', 'a\nb'],
@@ -19,7 +19,7 @@ describe('a .env file', () => {
     ['A="#x" # y', '#x'],
     ['A="x\ny"', 'x\ny'],
     ['A=', ''],
-  ])('with %j says %j, as in Node.js', (text, value) => {
+  ])('parses %j as %j, like Node.js', (text, value) => {
     expect(read(text)).toEqual({ A: value });
     expect(parseEnv(text)).toEqual({ A: value });
   });
@@ -29,11 +29,11 @@ describe('a .env file', () => {
     ['A: b', 'a line is not of the form NAME=value'],
     ['A="b', 'a string lacks its closing "'],
     ['A="b"c', 'unexpected text after the closing "'],
-  ])('with %j is refused, since programs differ', (text, message) => {
+  ])('rejects %j, on which dotenv parsers disagree', (text, message) => {
     expect(() => read(`B=1\n${text}\nC=1`)).toThrow(message);
   });
 
-  it('has the line of each variable', () => {
+  it('reports the line number of each variable', () => {
     const lines = Array.from(parseDotenv('\n# a\nA="x\ny"\n\nB=1 # b\nC=2'), ({ name, line }) => [name, line]);
     expect(lines).toEqual([
       ['A', 3],
@@ -42,7 +42,7 @@ describe('a .env file', () => {
     ]);
   });
 
-  it('is refused, or read as Node.js reads it', () => {
+  it('either rejects random input or parses it like Node.js', () => {
     const part = fc.constantFrom('A', 'B', '=', ' ', '"', "'", '#', '\n', '\\n', 'x', 'export ', '$');
     fc.assert(
       fc.property(fc.array(part, { maxLength: 12 }), (parts) => {
@@ -54,7 +54,7 @@ describe('a .env file', () => {
         } catch {
           return;
         }
-        expect(variables['A']).toBe(parseEnv(text)['A']); // Node.js may take a line end for a part of the next name
+        expect(variables['A']).toBe(parseEnv(text)['A']); // Node.js may treat a newline as part of the next name
       }),
       { numRuns: budget(500, 2000) },
     );

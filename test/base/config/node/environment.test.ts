@@ -21,8 +21,8 @@ async function read(...sources: readonly ConfigSource[]): Promise<unknown> {
   return config.value;
 }
 
-describe('the environment', () => {
-  it('counts also where a setting has no default', async () => {
+describe('the environment source', () => {
+  it('maps prefixed variables to settings, including settings without a default', async () => {
     const variables = { SHOP_DATABASE__MAX_SIZE: '5', SHOP_DATABASE__POOL_NAME: 'p', shop_port: '80', PORT: '1' };
     expect(await read(environment({ prefix: 'SHOP_', variables }))).toEqual({
       port: 80,
@@ -30,7 +30,7 @@ describe('the environment', () => {
     });
   });
 
-  it('has other variables by their names', async () => {
+  it('maps unprefixed variables to settings through `names`', async () => {
     const variables = { DATABASE_URL: 'u', PORT: '80', HOSTS: 'x' };
     expect(await read(environment({ names: { DATABASE_URL: 'database.url', PORT: 'port' }, variables }))).toEqual({
       port: 80,
@@ -38,7 +38,7 @@ describe('the environment', () => {
     });
   });
 
-  describe('in Kubernetes, beside a service of the same name', () => {
+  describe('with a Kubernetes service whose name equals the prefix', () => {
     const variables = {
       SHOP_PORT: 'tcp://10.0.0.1:80',
       SHOP_PORT_80_TCP: 'tcp://10.0.0.1:80',
@@ -59,29 +59,29 @@ describe('the environment', () => {
       return config.value;
     };
 
-    it('does not take the variables of the service for settings', async () => {
+    it('ignores the service variables that Kubernetes injects', async () => {
       expect(await readStrictly({ variables })).toEqual({ verbose: true });
     });
 
-    it('has settings that another program made, and variables that are asked for', async () => {
+    it('still reads variables that the user has overridden or listed in `names`', async () => {
       const names = { SHOP_SERVICE_HOST: 'host' };
       const given = { variables: { ...variables, SHOP_PORT: '8080' }, names };
       expect(await readStrictly(given)).toEqual({ port: 8080, verbose: true, host: '10.0.0.1' });
     });
   });
 
-  it('is there for references', async () => {
+  it('makes variables available to references', async () => {
     const low = defaults({ database: { url: 'pg://${USER}@db' } });
     expect(await read(low, environment({ variables: { USER: 'ann' } }))).toEqual({ database: { url: 'pg://ann@db' } });
     expect(await read(defaults({ port: '${PORT:1}' }), environment({ variables: { PORT: '2' } }))).toEqual({ port: 2 });
   });
 
-  it('is that of the process', async () => {
+  it('reads `process.env` by default', async () => {
     const [name, text] = Object.entries(process.env).find(([, value]) => value !== undefined && !value.includes('${'))!;
     expect(await read(environment({ names: { [name]: 'database.url' } }))).toEqual({ database: { url: text } });
   });
 
-  it('is refused with the name of the variable, and without its value', async () => {
+  it('names an invalid variable in the error without revealing its value', async () => {
     const refused = read(environment({ prefix: 'SHOP_', variables: { SHOP_PORT: 'hunter2' } }));
     await expect(refused).rejects.toThrow(/port \(SHOP_PORT\): .*expected number/);
     await expect(refused).rejects.not.toThrow('hunter2');
@@ -91,11 +91,11 @@ describe('the environment', () => {
     { SHOP_PORT: '1', shop_port: '2' },
     { SHOP_DATABASE: 'x', SHOP_DATABASE__URL: 'y' },
     { SHOP_DATABASE__URL: 'y', SHOP_DATABASE: 'x' },
-  ])('is refused when two variables exclude each other: %j', async (variables) => {
+  ])('rejects conflicting variables: %j', async (variables) => {
     await expect(read(environment({ prefix: 'SHOP_', variables }))).rejects.toThrow('is set twice, or');
   });
 
-  it('cannot change what all objects have', async () => {
+  it('prevents prototype pollution through `__proto__`', async () => {
     const variables = { SHOP___PROTO____X: '1', EVIL: '1' };
     await expect(read(environment({ prefix: 'SHOP_', names: { EVIL: '__proto__.x' }, variables }))).rejects.toThrow(
       '__proto__ (environment): cannot be the name of a setting',
@@ -103,7 +103,7 @@ describe('the environment', () => {
     expect({}).not.toHaveProperty('x');
   });
 
-  it('may be above a .env file with the same names', async () => {
+  it('overrides the same variables in a .env file', async () => {
     const env = write('.env', 'SHOP_PORT=1\nSHOP_DATABASE__URL=u\nOTHER=x');
     const sources = [file(env, { prefix: 'SHOP_' }), environment({ prefix: 'SHOP_', variables: { SHOP_PORT: '2' } })];
     expect(await read(...sources)).toEqual({ port: 2, database: { url: 'u' } });
@@ -119,17 +119,17 @@ describe('flags', () => {
     [['--hosts', 'a', '--hosts', 'b'], { hosts: ['a', 'b'] }],
     [['--hosts', 'a'], { hosts: ['a'] }],
     [['--database.url=a=b', '-x'], { database: { url: 'a=b' } }],
-  ])('%j are settings', async (args, value) => {
+  ])('parses %j into settings', async (args, value) => {
     expect(await read(flags(args))).toEqual(value);
   });
 
-  it('that are wrong are named', async () => {
+  it('rejects an invalid flag with a descriptive error', async () => {
     await expect(read(flags(['--port', 'x']))).rejects.toThrow('port (--port): ');
     await expect(read(flags(['--__proto__.x', '1']))).rejects.toThrow('cannot be the name of a setting');
   });
 });
 
-it('refuses a prefix and names that are not texts', () => {
+it('`environment` rejects a non-string prefix and an empty setting name', () => {
   expect(() => environment({ prefix: 1 as never })).toThrow('prefix is 1');
   expect(() => environment({ names: { PORT: '' } })).toThrow('names.PORT is ""');
 });
@@ -144,7 +144,7 @@ it('two variables for one nested setting are refused', async () => {
   await expect(read(environment({ prefix: 'S_', variables }))).rejects.toThrow('is set twice');
 });
 
-it('variables with the names of a Kubernetes service, but other values, are settings', async () => {
+it("variables named like a Kubernetes service's are read as settings if their values differ", async () => {
   const variables = { S_PORT_80_TCP_ADDR: '10.0.0.1', S_SERVICE_HOST: 'mine', S_SERVICE_PORT: '81' };
   await using config = await openConfig({ schema: z.unknown(), sources: [environment({ prefix: 'S_', variables })] });
   expect(config.value).toEqual({ serviceHost: 'mine', servicePort: '81' });
@@ -163,7 +163,7 @@ it('an unclosed reference in an environment variable is literal', async () => {
   expect(config.value.password).toBe('a${b');
 });
 
-it('a variable with one _ between nested names gets a warning', async () => {
+it('warns about a variable that separates nested names with `_` instead of `__`', async () => {
   const logged: string[] = [];
   await using _ = await openConfig({
     schema: z.object({ database: z.object({ host: z.string() }).default({ host: 'local' }) }),

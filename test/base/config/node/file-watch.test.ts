@@ -34,7 +34,7 @@ afterEach(async () => {
 const at = (...names: readonly string[]): string => join(folder, ...names);
 const write = (path: string, port: number): void => writeFileSync(path, JSON.stringify({ port }));
 
-/** Opens a config, and resolves with what waits until it has a port. */
+/** Opens a config that watches `path`. Returns a function that waits until the config has a given port. */
 async function follow(path: string): Promise<(port: number) => Promise<void>> {
   const opened = await openConfig({ schema, sources: [file(path, { optional: true })], settleMs: 5 });
   config = opened;
@@ -48,8 +48,8 @@ async function follow(path: string): Promise<(port: number) => Promise<void>> {
     });
 }
 
-describe('a change of a watched file is noticed', () => {
-  it('when it is written again, removed and made', async () => {
+describe('watching a config file', () => {
+  it('detects that the file is rewritten, deleted and recreated', async () => {
     write(at('a.json'), 1);
     const until = await follow(at('a.json'));
     write(at('a.json'), 2);
@@ -60,7 +60,7 @@ describe('a change of a watched file is noticed', () => {
     await until(3);
   });
 
-  it('when an editor renames a new file to its name, twice', async () => {
+  it('detects repeated atomic saves, which rename a temporary file over the file', async () => {
     write(at('a.json'), 1);
     const until = await follow(at('a.json'));
     for (const port of [2, 3]) {
@@ -70,7 +70,7 @@ describe('a change of a watched file is noticed', () => {
     }
   });
 
-  it('when Kubernetes turns the link to its folder', async () => {
+  it('detects a Kubernetes-style swap of the `..data` symlink', async () => {
     const publish = (version: string, port: number): void => {
       mkdirSync(at(version));
       write(at(version, 'a.json'), port);
@@ -87,7 +87,7 @@ describe('a change of a watched file is noticed', () => {
     await until(3);
   });
 
-  it('when a deployment turns a link above it', async () => {
+  it('detects that a deployment swaps a symlinked ancestor directory', async () => {
     for (const port of [1, 2]) {
       mkdirSync(at(`release-${port}`, 'etc'), { recursive: true });
       write(at(`release-${port}`, 'etc', 'a.json'), port);
@@ -101,7 +101,7 @@ describe('a change of a watched file is noticed', () => {
     await until(3);
   });
 
-  it('when another folder takes the place of its own', async () => {
+  it('detects that the parent directory is replaced by a rename', async () => {
     for (const port of [1, 2]) {
       mkdirSync(at(`etc-${port}`));
       write(at(`etc-${port}`, 'a.json'), port);
@@ -115,7 +115,7 @@ describe('a change of a watched file is noticed', () => {
     await until(3);
   });
 
-  it('when its folder is deleted and made again at once', async () => {
+  it('detects that the parent directory is deleted and immediately recreated', async () => {
     const until = await follow(at('etc', 'a.json'));
     for (const port of [1, 2, 3, 4, 5]) {
       rmSync(at('etc'), { recursive: true, force: true });
@@ -125,7 +125,7 @@ describe('a change of a watched file is noticed', () => {
     }
   });
 
-  it('when its folder is made later, and replaced', async () => {
+  it('detects a parent directory that is created later and then replaced', async () => {
     const until = await follow(at('x', 'y', 'a.json'));
     for (const port of [1, 2]) {
       mkdirSync(at('x', 'y'), { recursive: true });
@@ -138,8 +138,8 @@ describe('a change of a watched file is noticed', () => {
   });
 });
 
-describe('a config of files', () => {
-  it('hears nothing after closing', async () => {
+describe('a config file watcher', () => {
+  it('emits no changes after it is closed', async () => {
     const heard: string[] = [];
     const watches: FileWatch[] = [];
     const told = new Promise<void>((resolve) => {
@@ -165,7 +165,7 @@ describe('a config of files', () => {
     expect(process.getActiveResourcesInfo()).not.toContain('FSEventWrap');
   });
 
-  it('is left alone by what else happens in the folder', async () => {
+  it('ignores changes to other files in the directory', async () => {
     write(at('a.json'), 1);
     const until = await follow(at('a.json'));
     const first = config!.value;

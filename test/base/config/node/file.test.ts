@@ -60,7 +60,7 @@ async function read(source: ConfigSource): Promise<unknown> {
   return config.value;
 }
 
-/** Why a file is refused, with its name and not its path. */
+/** Returns the message with which a file is rejected, with the file's path shortened to its base name. */
 async function refusal(name: string, content: string | Uint8Array, options?: FileOptions): Promise<string> {
   const path = write(name, content);
   const reason: unknown = await read(file(path, options)).catch((error: unknown) => error);
@@ -72,22 +72,25 @@ describe.each(names)('%s', (name) => {
   const utf16 = Buffer.from(`\uFEFF${text}`, 'utf16le');
 
   it.each<[string, string | Uint8Array]>([
-    ['as it is', text],
+    ['unmodified', text],
     ['with a byte-order mark', `\uFEFF${text}`],
     ['in UTF-16', utf16],
     ['in UTF-16, big-endian', Buffer.from(utf16).swap16()],
-    ['with line ends of Windows', text.replaceAll('\n', '\r\n')],
-    ['without its last line end', text.trimEnd()],
+    ['with CRLF line endings', text.replaceAll('\n', '\r\n')],
+    ['without a trailing newline', text.trimEnd()],
     ['with blank lines', `\n  \n${text}\n \n`],
     ['with comments', name.endsWith('json') ? `// a\n/* b\n */${text}// c` : `# a\n${text}# c`],
-    ['with names in another case', text.replace('maxSize', 'MaxSize').replace('port', 'Port').replace('MAX', 'max')],
+    [
+      'with names in a different case',
+      text.replace('maxSize', 'MaxSize').replace('port', 'Port').replace('MAX', 'max'),
+    ],
     ['with a number in quotes', text.replace('8080', '"8080"')],
     ['with tabs', text.replace(/([:=,]) /g, '$1\t').replace('PORT=', 'PORT=\t')],
-  ])('is read %s', async (_, content) => {
+  ])('reads the file %s', async (_, content) => {
     expect(await read(file(write(name, content)))).toEqual(SHOP);
   });
 
-  it('is refused with file, line and field for a value that the schema refuses', async () => {
+  it('reports the file, line and field of a value that fails validation', async () => {
     expect(await refusal(name, text.replace('8080', '"many"'))).toMatch(
       new RegExp(`port \\(${name}:${name.endsWith('json') ? 2 : 1}\\): .*expected number`),
     );
@@ -95,7 +98,7 @@ describe.each(names)('%s', (name) => {
     expect(await refusal(name, text.replace(/5\n/, '"many"\n'))).toContain(`database.maxSize (${name}:${line}): `);
   });
 
-  it('is refused with the line of a damaged byte', async () => {
+  it('reports the line of an invalid UTF-8 byte', async () => {
     const bytes = Buffer.from(text);
     bytes[bytes.indexOf('ö')] = 0xff;
     const line = text.split('\n').findIndex((each) => each.includes('ö')) + 1;
@@ -103,7 +106,7 @@ describe.each(names)('%s', (name) => {
   });
 });
 
-describe('a file that is not what its ending says', () => {
+describe('syntax errors', () => {
   it.each([
     ['a.json', '{\n "a": "hunter2\n}', 'a.json:2: a string lacks its closing "'],
     ['a.json', '{\n "a": hunter2\n}', 'a.json:2: a value is missing, or a string lacks its double quotes'],
@@ -147,15 +150,15 @@ describe('a file that is not what its ending says', () => {
     ['a.toml', 'a = 1\na = 2', 'a.toml:2: trying to redefine'],
     ['a.toml', 'a = 12345678901234567890', 'a.toml:1: integer value cannot be represented losslessly'],
     ['.env', 'A=1\nhunter2', '.env:2: a line is not of the form NAME=value'],
-  ])('%s with %j is refused with its line, and without its text', async (name, content, message) => {
+  ])('rejects %s containing %j, naming the line without quoting it', async (name, content, message) => {
     const reason = await refusal(name, content);
     expect(reason).toContain(`the settings are refused: ${message}`);
     expect(reason).not.toContain('hunter2');
   });
 });
 
-describe('a file', () => {
-  it('that is missing is refused, unless it is optional', async () => {
+describe('the file source', () => {
+  it('rejects a missing file unless it is optional', async () => {
     const path = join(write('shop.json', FILES['shop.json']), '../none.yaml');
     await expect(read(file(path))).rejects.toThrow(
       'none.yaml: the file does not exist; create it, or pass optional: true',
@@ -165,19 +168,19 @@ describe('a file', () => {
     await config.close();
   });
 
-  it('may be given by its URL, and with its format', async () => {
+  it('accepts a file URL and an explicit format', async () => {
     const path = write('settings', FILES['shop.yaml']);
     expect(await read(file(pathToFileURL(path), { format: 'yaml' }))).toEqual(SHOP);
     expect(() => file(path)).toThrow('it must be a file that ends in .json,');
   });
 
-  it('that is no file of settings, by its size, is refused', async () => {
+  it('rejects a file larger than 1 MiB', async () => {
     const large = `{"port": 1}${' '.repeat(1_048_566)}`;
     expect(await refusal('large.json', large)).toContain('large.json: the file has more than 1048576 bytes');
     expect(await refusal('large.json', large.slice(0, -1))).toContain('debug');
   });
 
-  it('in YAML may leave a section empty, share groups, and say no', async () => {
+  it('supports empty YAML sections and merge keys, and keeps `no` as a string', async () => {
     const path = write('a.yaml', 'base: &base { a: 1, b: 2 }\nx:\n  <<: *base\n  b: no\n  # c: 3\ny:\n  # z: 1\n');
     const free = z.record(z.string(), z.unknown());
     const config = await openConfig({
@@ -188,20 +191,20 @@ describe('a file', () => {
     await config.close();
   });
 
-  it('in YAML may have an alias of an empty value', async () => {
+  it('accepts a YAML alias of an empty value', async () => {
     const sources = [file(write('a.yaml', 'a: &none\nb: *none\n'))];
     await using config = await openConfig({ schema: z.record(z.string(), z.null()), sources });
     expect(config.value).toEqual({ a: null, b: null });
   });
 
-  it('in YAML cannot grow by its aliases', async () => {
+  it('rejects YAML aliases that expand exponentially', async () => {
     const levels = Array.from({ length: 30 }, (_, i) => `a${i + 1}: &a${i + 1} [*a${i}, *a${i}]`);
     expect(await refusal('a.yaml', ['a0: &a0 [x, x]', ...levels].join('\n'))).toContain(
       'aliases (*) expand to too much data',
     );
   });
 
-  it('in TOML has lines in tables of all kinds', async () => {
+  it('reports line numbers in inline, array and nested TOML tables', async () => {
     const text = 'a = { x = 1, y = "b" }\n[[s]]\np = 1\n[[s]]\np = """\n[[s]]\n"""\n[s.t]\nu = "b"\n[d.e]\nf.g = "b"\n';
     const path = write('a.toml', text);
     const number = z.number();
@@ -225,14 +228,14 @@ it.each([
   ['# nothing yet', {}],
   ['a: null\nb: ~\nc:\nd: &unused\n? e', { a: null, b: null }],
   ['a: 0.25\nb: 1e30', { a: 0.25, b: 1e30 }],
-])('the YAML %j has the settings %o', async (text, settings) => {
+])('parses the YAML %j as %o', async (text, settings) => {
   await using config = await openConfig({ schema: z.unknown(), sources: [file(write('a.yaml', text))] });
   expect(config.value).toEqual(settings);
 });
 
 const anyRecord = z.record(z.string(), z.unknown());
 
-it('an optional file that is there and broken is refused', async () => {
-  const sources = [file(new URL(import.meta.url), { optional: true, format: 'json' })]; // this test is no JSON
+it('an optional file that exists but is malformed is rejected', async () => {
+  const sources = [file(new URL(import.meta.url), { optional: true, format: 'json' })]; // this test file is not valid JSON
   await expect(openConfig({ schema: anyRecord, sources })).rejects.toMatchObject({ code: 'invalid-config' });
 });

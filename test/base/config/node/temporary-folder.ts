@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach } from 'vitest';
 
-/** Returns what writes a file into a folder of the test, and returns its path. The folder is gone after the test. */
+/** Returns a function that writes a temporary file and returns its path. The files are deleted after each test. */
 export function temporaryFiles(): (name: string, content: string | Uint8Array) => string {
   let folder: string | null = null;
   afterEach(() => {

@@ -12,22 +12,27 @@ const ENCODINGS: Readonly<Record<string, (text: string) => Uint8Array>> = {
 };
 
 describe('readTextFile', () => {
-  it.each(Object.entries(ENCODINGS))('reads %s with any line ends, with or without a mark', async (_, encode) => {
-    for (const mark of ['', '\uFEFF'])
-      for (const end of ['\n', '\r\n', '\r'])
-        expect(await readTextFile(write('a', encode(`${mark}a: größer${end}b: 🎉${end}`)))).toBe('a: größer\nb: 🎉\n');
-  });
+  it.each(Object.entries(ENCODINGS))(
+    'reads %s with any line endings, with or without a byte-order mark',
+    async (_, encode) => {
+      for (const mark of ['', '\uFEFF'])
+        for (const end of ['\n', '\r\n', '\r'])
+          expect(await readTextFile(write('a', encode(`${mark}a: größer${end}b: 🎉${end}`)))).toBe(
+            'a: größer\nb: 🎉\n',
+          );
+    },
+  );
 
-  it('reads characters and line ends that lie across the blocks of a large file', async () => {
+  it('reads characters and line endings that span chunk boundaries', async () => {
     const text = await readTextFile(write('a', '€\r\n'.repeat(100_000)));
     expect(text === '€\n'.repeat(100_000)).toBe(true);
   });
 
-  it('reads an empty file, by its URL', async () => {
+  it('reads an empty file given as a URL', async () => {
     expect(await readTextFile(pathToFileURL(write('a', '')))).toBe('');
   });
 
-  it('reads as many bytes as its limit, and refuses one more', async () => {
+  it('accepts a file at the size limit, and rejects a file one byte over', async () => {
     const path = write('a', 'ääääa');
     expect(await readTextFile(path, 9)).toBe('ääääa');
     await expect(readTextFile(path, 8)).rejects.toMatchObject({
@@ -36,7 +41,7 @@ describe('readTextFile', () => {
     });
   });
 
-  it('names the file and the line of another encoding, and shows nothing of it', async () => {
+  it('reports the file and line of non-UTF-8 text without quoting the content', async () => {
     const path = write('a', Buffer.from('a\r\nswordfish ä', 'latin1'));
     await expect(readTextFile(path)).rejects.toMatchObject({
       code: 'malformed',
@@ -44,7 +49,7 @@ describe('readTextFile', () => {
     });
   });
 
-  it('passes on the errors of the file system', async () => {
+  it('propagates file system errors', async () => {
     const path = write('a', '');
     await expect(readTextFile(`${path}.missing`)).rejects.toMatchObject({ code: 'ENOENT' });
     await expect(readTextFile(dirname(path))).rejects.toMatchObject({ code: 'EISDIR' });

@@ -11,14 +11,14 @@ import {
 } from 'quorate/hashing/sharding';
 
 describe('checkEpoch', () => {
-  it('lets equal epochs pass', () => {
+  it('accepts equal epochs', () => {
     expect(() => checkEpoch(7, 7)).not.toThrow();
   });
 
   it.each([
     [6, 7, 'stale-epoch'],
     [8, 7, 'unknown-epoch'],
-  ])('refuses %i where %i is ours', (theirs, ours, code) => {
+  ])('rejects epoch %i when the local epoch is %i', (theirs, ours, code) => {
     const error = thrownBy(() => checkEpoch(theirs, ours));
     expect(error).toBeInstanceOf(EpochMismatchError);
     expect(error).toMatchObject({ code, theirs, ours, outcome: 'failed' });
@@ -33,7 +33,7 @@ describe('newerMap', () => {
   const history = [ShardMap.byHash(4)];
   for (let i = 0; i < 5; i++) history.push(history[i]!.assign(i % 4, [`node-${i}`]));
 
-  it('ends with the newest, in whatever order maps arrive, and never goes back', () => {
+  it('keeps the map with the highest epoch, in whatever order maps arrive', () => {
     fc.assert(
       fc.property(fc.shuffledSubarray(history, { minLength: 1 }), (arriving) => {
         let mine = arriving[0]!;
@@ -46,7 +46,7 @@ describe('newerMap', () => {
     );
   });
 
-  it('keeps ours when both are equal, and notices when they are not', () => {
+  it('keeps the local map if both are equal, and throws if maps of the same epoch differ', () => {
     const ours = history[2]!;
     expect(newerMap(ours, ShardMap.from(ours.toJSON()))).toBe(ours);
     expect(thrownBy(() => newerMap(ours, history[1]!.assign(0, ['other'])))).toMatchObject({ code: 'epoch-conflict' });
@@ -62,7 +62,7 @@ function thrownBy(call: () => void): unknown {
   throw new Error('nothing was thrown');
 }
 
-describe('the JSON of a map in place of a map', () => {
+describe('plain JSON passed instead of a ShardMap', () => {
   const map = ShardMap.byHash(4).assignEach(() => ['a']);
   const json = JSON.parse(JSON.stringify(map.assign(0, ['b']))) as ShardMap;
 
@@ -71,17 +71,17 @@ describe('the JSON of a map in place of a map', () => {
     ['planMoves', () => planMoves(map, json)],
     ['rebalance', () => rebalance(json, ['a'])],
     ['Rebalancer', () => new Rebalancer(json, [])],
-  ])('is refused by %s, which says how to make one of it', (_, call) => {
+  ])('%s rejects plain JSON, and suggests ShardMap.from', (_, call) => {
     expect(call).toThrow('it must be a ShardMap; to parse JSON, use ShardMap.from(json)');
   });
 
-  it('is taken by ShardMap.from, as is a map', () => {
+  it('ShardMap.from accepts both JSON and an existing map', () => {
     expect(newerMap(map, ShardMap.from(json)).shards[0]!.nodes).toEqual(['b']);
     expect(ShardMap.from(map)).toBe(map);
   });
 });
 
-it('a string is no list of split keys, and nothing no zone', () => {
+it('rejects a string as `splitKeys`, and a `zoneOf` that returns undefined', () => {
   expect(() => ShardMap.byRange('gp')).toThrow('splitKeys is "gp"; it must be a list of keys, such as an array');
   const options = { replicas: 1, zoneOf: () => undefined as never };
   expect(() => rebalance(ShardMap.byHash(4), ['a'], options)).toThrow(

@@ -12,7 +12,9 @@ interface Edge {
 
 const VERTICES = 12;
 
-/** The greatest flow from vertex 0 to vertex 1 and its least cost: one unit at a time along a cheapest path (Bellman-Ford). */
+/**
+ * Computes the min-cost max-flow from vertex 0 to vertex 1, one unit at a time along a cheapest path (Bellman-Ford).
+ */
 function naive(edges: readonly Edge[]): { readonly sent: number; readonly cost: number } {
   const arcs = edges.flatMap(({ from, to, capacity, cost }) => [
     { from, to, capacity, cost },
@@ -37,11 +39,11 @@ function naive(edges: readonly Edge[]): { readonly sent: number; readonly cost: 
   }
 }
 
-/** Anything goes between anything. */
+/** An edge between any two distinct vertices. */
 const anyEdge = fc
   .record({ from: fc.nat(6), to: fc.nat(6), capacity: fc.nat(3), cost: fc.nat(4) })
   .filter(({ from, to }) => from !== to);
-/** As plans have it: from the source to some, from these to others, and from those to the sink. */
+/** A bipartite assignment network, as in rebalancing plans: source, left side, right side, sink. */
 const assignment = fc
   .record({
     capacities: fc.array(fc.integer({ min: 1, max: 2 }), { minLength: 10, maxLength: 10 }),
@@ -56,9 +58,9 @@ const assignment = fc
 
 describe('a flow network', () => {
   it.each([
-    ['any edges', fc.array(anyEdge, { minLength: 8, maxLength: 24, size: 'max' })],
-    ['an assignment', assignment],
-  ])('sends as much as can be sent, at the least cost, through %s', (_, networks) => {
+    ['a random graph', fc.array(anyEdge, { minLength: 8, maxLength: 24, size: 'max' })],
+    ['an assignment network', assignment],
+  ])('finds the min-cost max-flow of %s', (_, networks) => {
     fc.assert(
       fc.property(networks, (edges) => {
         const network = new FlowNetwork(VERTICES, edges.length);
@@ -76,7 +78,7 @@ describe('a flow network', () => {
           surplus[from]! -= flows[i]!;
           surplus[to]! += flows[i]!;
         });
-        expect(surplus.filter((left) => left !== 0)).toEqual([]); // what comes to a vertex goes on
+        expect(surplus.filter((left) => left !== 0)).toEqual([]); // flow conservation
       }),
       { numRuns: budget(80, 2000) },
     );

@@ -1,12 +1,12 @@
 import { expect, it } from 'vitest';
 import { HashPartition, RangePartition } from '../../../../src/base/hashing/sharding/partition.js';
 
-it('shards by hash have only the whole ids below their count', () => {
+it('a HashPartition contains only the integer ids below its shard count', () => {
   const partition = new HashPartition(3, 0);
   expect([-1, 0, 1.5, 2, 3].filter((id) => partition.indexOfId(id) !== undefined)).toEqual([0, 2]);
 });
 
-it('ranges are equal only with the same starts and ids', () => {
+it('range partitions are equal only if their start keys and ids match', () => {
   const whole = new RangePartition([''], [0], 1);
   const halves = whole.split(0, 'm');
   const others = [halves.split(1, 't'), whole.split(0, 'n'), halves.merge(0).split(0, 'm'), new HashPartition(2, 0)];

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { rebalance, ShardMap } from 'quorate/hashing/sharding';
 
-it('plans fairly, over zones and with few moves, where there are too many choices to try all', () => {
+it('rebalance is fair, zone-aware and minimal on a cluster too large for exhaustive search', () => {
   const nodes = Array.from({ length: 2052 }, (_, i) => `n${i}`);
   const zoneOf = (node: string): string => `${Number(node.slice(1)) % 2}`;
   const first = ShardMap.byHash(2052).move(

@@ -15,7 +15,7 @@ const loads = (map: ShardMap): Map<string, number> => {
   return counts;
 };
 
-/** All choices of so many of these. */
+/** Yields every combination of `count` items. */
 function* choices<T>(items: readonly T[], count: number): Generator<T[]> {
   if (count === 0) yield [];
   else
@@ -23,7 +23,7 @@ function* choices<T>(items: readonly T[], count: number): Generator<T[]> {
       for (const rest of choices(items.slice(i + 1), count - 1)) yield [item, ...rest];
 }
 
-/** The fewest copies of all assignments that are allowed, by trying each. */
+/** Finds by brute force the fewest replica copies needed to reach an allowed, fair assignment. */
 function fewestCopies(
   map: ShardMap,
   nodes: readonly string[],
@@ -51,7 +51,7 @@ function fewestCopies(
   return fewest;
 }
 
-/** Floor or ceil of the share of each node, which is an equal part of that of its zone. */
+/** Returns a check that each node's load is the floor or ceiling of an equal part of its zone's share. */
 function fairWithin(
   nodes: readonly string[],
   zoneOf: (node: string) => string,
@@ -72,7 +72,7 @@ function fairWithin(
     });
 }
 
-/** Maps of up to five shards on up to five nodes, in whatever state, of which up to four are to hold them. */
+/** Arbitrary maps of up to five shards on up to five nodes, to be rebalanced onto up to four of the nodes. */
 const cases = fc.record({
   current: fc.array(fc.uniqueArray(fc.constantFrom(...names(5)), { maxLength: 3 }), { minLength: 1, maxLength: 5 }),
   weights: fc.array(fc.constantFrom(1, 1, 1, 2, 3, 0.5, 0), { minLength: 4, maxLength: 4 }),
@@ -81,7 +81,7 @@ const cases = fc.record({
 });
 
 describe('rebalance', () => {
-  it('moves the least for fair loads, of all assignments there are', () => {
+  it('reaches fair loads with the fewest possible copies', () => {
     fc.assert(
       fc.property(cases, ({ current, weights, replicas }) => {
         const nodes = names(4).filter((_, i) => weights[i]! > 0);
@@ -108,7 +108,7 @@ describe('rebalance', () => {
     );
   });
 
-  it('moves the least for fair loads with replicas spread over zones', () => {
+  it('reaches fair loads with the fewest possible copies when replicas are spread over zones', () => {
     fc.assert(
       fc.property(cases, ({ current, zones, replicas }) => {
         const nodes = names(4);
@@ -138,7 +138,7 @@ describe('rebalance', () => {
     );
   });
 
-  it('moves to a node that comes only what it must get, and away from one that goes what it had', () => {
+  it('gives a new node only its fair share, and moves every replica off a removed node', () => {
     const zoneOf = (node: string): string => String(Number(node.slice(5)) % 3);
     const nodes = names(9);
     const map = ShardMap.byHash(256).move(...rebalance(ShardMap.byHash(256), nodes, { replicas: 3, zoneOf }));
@@ -153,7 +153,7 @@ describe('rebalance', () => {
     expect(evicted).toEqual(nodes.slice(1));
   });
 
-  it('is the same for the same inputs, in whatever order nodes come', () => {
+  it('returns the same plan regardless of node order', () => {
     const map = ShardMap.byHash(40).move(...rebalance(ShardMap.byHash(40), names(5), { replicas: 2 }));
     const weighted = names(7).map((node, i) => [node, 1 + (i % 3)] as const);
     const expected = rebalance(map, weighted);
@@ -165,7 +165,7 @@ describe('rebalance', () => {
     );
   });
 
-  it('makes different nodes the first, and gives each many partners', () => {
+  it('spreads first replicas over all nodes, and pairs a node with many different nodes', () => {
     const map = ShardMap.byHash(300).move(...rebalance(ShardMap.byHash(300), names(10), { replicas: 3 }));
     const first = new Map<string, number>();
     const partners = new Set<string>();
@@ -177,21 +177,18 @@ describe('rebalance', () => {
     expect(partners.size).toBeGreaterThan(7);
   });
 
-  it.runIf(isThorough)(
-    'gives fair plans with the fewest copies for hundreds of nodes with a hundred shards each',
-    () => {
-      const nodes = names(300);
-      const empty = ShardMap.byHash(30_000);
-      const map = empty.move(rebalance(empty, nodes, { replicas: 2 }));
-      expect(new Set(loads(map).values())).toEqual(new Set([200]));
-      expect(map.shards.every((shard) => new Set(shard.nodes).size === 2)).toBe(true);
-      const plan = rebalance(map, nodes.slice(1));
-      expect(copies(plan)).toBe(200);
-      expect(new Set(loads(map.move(plan)).values())).toEqual(new Set([200, 201]));
-    },
-  );
+  it.runIf(isThorough)('makes fair plans with the fewest copies for 300 nodes and 30,000 shards', () => {
+    const nodes = names(300);
+    const empty = ShardMap.byHash(30_000);
+    const map = empty.move(rebalance(empty, nodes, { replicas: 2 }));
+    expect(new Set(loads(map).values())).toEqual(new Set([200]));
+    expect(map.shards.every((shard) => new Set(shard.nodes).size === 2)).toBe(true);
+    const plan = rebalance(map, nodes.slice(1));
+    expect(copies(plan)).toBe(200);
+    expect(new Set(loads(map.move(plan)).values())).toEqual(new Set([200, 201]));
+  });
 
-  it('keeps the number of replicas that there is unless told, and needs as many nodes', () => {
+  it('defaults to the current replica count, and requires at least that many nodes', () => {
     const map = onNodes([['a'], ['a', 'b'], []]);
     expect(map.move(...rebalance(map, ['a', 'b', 'c'])).shards.map(({ nodes }) => nodes.length)).toEqual([2, 2, 2]);
     expect(map.move(...rebalance(map, ['a'], { replicas: 1 })).shards.map(({ nodes }) => nodes)).toEqual([
@@ -207,7 +204,7 @@ describe('rebalance', () => {
   });
 
   const failure: RebalanceOptions = { replicas: 2, zoneOf: (node) => node[0]! };
-  it('uses a small zone for one replica of each shard, though its node then holds more than others', () => {
+  it('puts a replica of every shard in a small zone, even if that unbalances the load', () => {
     const map = ShardMap.byHash(10);
     const counts = loads(map.move(...rebalance(map, ['a1', 'b1', 'b2', 'b3', 'b4', 'b5'], failure)));
     expect([counts.get('a1'), counts.get('b1'), counts.get('b5')]).toEqual([10, 2, 2]);
@@ -215,7 +212,7 @@ describe('rebalance', () => {
 });
 
 describe('planMoves', () => {
-  it('leads from one map to the other', () => {
+  it('returns moves that turn the source map into the target map', () => {
     const nodes = fc.array(fc.uniqueArray(fc.constantFrom(...names(6)), { maxLength: 4 }), {
       minLength: 8,
       maxLength: 8,
@@ -230,7 +227,7 @@ describe('planMoves', () => {
     );
   });
 
-  it('pairs those that go with those that come, and does not mind another order', () => {
+  it('pairs removed replicas with added replicas, and ignores replica order', () => {
     const [from, to] = [
       onNodes([
         ['a', 'b', 'c'],
@@ -247,18 +244,18 @@ describe('planMoves', () => {
     ]);
   });
 
-  it('refuses maps with other shards', () => {
+  it('rejects maps with different shards', () => {
     expect(() => planMoves(ShardMap.byHash(2), ShardMap.byHash(3))).toThrow('a map with the same shards');
     expect(() => planMoves(ShardMap.byRange(['a']), ShardMap.byRange(['b']))).toThrow('a map with the same shards');
     expect(() => planMoves(ShardMap.byHash(1), ShardMap.byRange())).toThrow('a map with the same shards');
   });
 });
 
-describe('shares', () => {
+describe('fairShares and zoneLimits', () => {
   const claims = (...weights: number[]): Parameters<typeof fairShares>[1] =>
     weights.map((weight) => ({ weight, min: 0, max: 10 }));
 
-  it('are in proportion to weights, within limits', () => {
+  it('shares are proportional to weights, within their limits', () => {
     expect(fairShares(12, claims(1, 2, 3))).toEqual([2, 4, 6]);
     expect(fairShares(16, claims(1, 1, 100))).toEqual([3, 3, 10]);
     expect(fairShares(10, [...claims(1, 1), { weight: 1, min: 6, max: 10 }])).toEqual([2, 2, 6]);
@@ -266,7 +263,7 @@ describe('shares', () => {
     expect(fairShares(30, claims(0.1, 0.2, 0.7))).toEqual([10, 10, 10]);
   });
 
-  it('add up to the amount, and only limits are a reason for not being on the level', () => {
+  it('shares sum to the total, and deviate from proportional only at a limit', () => {
     const limited = fc.record({
       weight: fc.double({ min: 0.01, max: 100, noNaN: true }),
       min: fc.nat(5),
@@ -292,7 +289,7 @@ describe('shares', () => {
     );
   });
 
-  it('of zones take each once before any twice', () => {
+  it('zoneLimits uses every zone once before using any zone twice', () => {
     expect(zoneLimits(3, [5, 5, 5, 5]).map(({ min, max }) => [min, max])).toEqual([
       [0, 1],
       [0, 1],

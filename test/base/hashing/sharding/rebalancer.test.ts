@@ -10,7 +10,7 @@ const onNodes = (replicas: readonly (readonly string[])[]): ShardMap =>
 const sets = (map: ShardMap): string[][] => map.shards.map(({ nodes }) => [...nodes].sort());
 
 describe('a rebalancer', () => {
-  it('adds the new replica, in the place of the old one, before it takes that off', () => {
+  it('adds the new replica next to the old replica before removing the old one', () => {
     const map = onNodes([['a', 'b']]);
     const rebalancer = new Rebalancer(map, [{ shard: 0, from: 'a', to: 'c' }]);
     const [add] = rebalancer.next();
@@ -25,7 +25,7 @@ describe('a rebalancer', () => {
     expect(rebalancer.status()).toEqual({ waiting: 0, running: [], finished: 1, abandoned: [] });
   });
 
-  it('gives replicas that are only added or only given up', () => {
+  it('supports moves that only add or only remove a replica', () => {
     const rebalancer = new Rebalancer(onNodes([['a'], ['a', 'b']]), [
       { shard: 0, from: null, to: 'b' },
       { shard: 1, from: 'a', to: null },
@@ -44,11 +44,11 @@ describe('a rebalancer', () => {
     }),
     maxConcurrentMoves: fc.integer({ min: 1, max: 5 }),
     maxMovesPerNode: fc.integer({ min: 1, max: 3 }),
-    /** Which of the steps under way is reported next, and how. */
+    /** Chooses which running step completes next, and whether it succeeds. */
     reports: fc.infiniteStream(fc.tuple(fc.nat(), fc.boolean())),
   });
 
-  it('reaches the target, within the limits, and no shard ever has fewer replicas than before or after', () => {
+  it('reaches the target within the concurrency limits, without under-replicating a shard', () => {
     fc.assert(
       fc.property(scenario, ({ before, reports, ...limits }) => {
         const start = onNodes(before);
@@ -68,7 +68,7 @@ describe('a rebalancer', () => {
           rebalancer.map.shards.forEach(({ nodes }, i) => {
             const least = Math.min(start.shards[i]!.nodes.length, target.shards[i]!.nodes.length);
             expect(nodes.length).toBeGreaterThanOrEqual(least);
-            // What was there and stays is never gone.
+            // A replica that is in both the start map and the target map is never removed.
             for (const node of start.shards[i]!.nodes)
               if (target.shards[i]!.nodes.includes(node)) expect(nodes).toContain(node);
           });
@@ -80,7 +80,7 @@ describe('a rebalancer', () => {
     );
   });
 
-  it('goes on after a crash from the last map', () => {
+  it('resumes from the last saved map after a crash', () => {
     catchWarnings();
     fc.assert(
       fc.property(scenario, fc.nat(30), ({ before, ...limits }, steps) => {
@@ -97,7 +97,7 @@ describe('a rebalancer', () => {
     );
   });
 
-  it('tries again behind the others, and abandons a move after the last attempt', () => {
+  it('requeues a failed move at the back, and abandons it after `maxAttempts`', () => {
     const map = onNodes([['a'], ['a']]);
     const moves = [
       { shard: 0, from: 'a', to: 'b' },
@@ -118,14 +118,14 @@ describe('a rebalancer', () => {
     expect([rebalancer.done, rebalancer.map]).toEqual([true, map]);
   });
 
-  it('keeps both replicas when the old one cannot be taken off', () => {
+  it('keeps both replicas when removing the old replica fails', () => {
     const rebalancer = new Rebalancer(onNodes([['a']]), [{ shard: 0, from: 'a', to: 'b' }], { maxAttempts: 1 });
     rebalancer.finished(rebalancer.next()[0]!);
     rebalancer.failed(rebalancer.next()[0]!);
     expect([rebalancer.done, rebalancer.map.shard(0)!.nodes]).toEqual([true, ['a', 'b']]);
   });
 
-  it('takes reports of steps that were sent as data, once each', () => {
+  it('accepts a step that went through JSON, but only once', () => {
     const rebalancer = new Rebalancer(onNodes([['a']]), [{ shard: 0, from: 'a', to: 'b' }]);
     const sent = JSON.parse(JSON.stringify(rebalancer.next()[0]));
     expect(rebalancer.finished(sent).epoch).toBe(3);
@@ -147,7 +147,7 @@ describe('a rebalancer', () => {
     [{ maxConcurrentMoves: 0 }, [], 'maxConcurrentMoves is 0'],
     [{ maxMovesPerNode: 0.5 }, [], 'maxMovesPerNode is 0.5'],
     [{ maxAttempts: 0 }, [], 'maxAttempts is 0'],
-  ])('refuses options and moves that do not fit (%#)', (options, moves, message) => {
+  ])('rejects invalid options and moves (%#)', (options, moves, message) => {
     expect(() => new Rebalancer(onNodes([['a']]), moves, options)).toThrow(message);
   });
 });
@@ -162,7 +162,7 @@ function checkLimits(
     expect(busy.filter((other) => other === node).length).toBeLessThanOrEqual(limits.maxMovesPerNode);
 }
 
-it('the removal of a replica has all its attempts, however many the copy needed', () => {
+it('the removal step gets a fresh set of attempts after the copy step was retried', () => {
   const map = ShardMap.byHash(1).assign(0, ['a']);
   const rebalancer = new Rebalancer(map, [{ shard: 0, from: 'a', to: 'b' }]);
   for (const report of ['failed', 'failed', 'finished', 'failed', 'failed', 'finished'] as const)

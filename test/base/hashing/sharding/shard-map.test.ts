@@ -12,8 +12,8 @@ const splitKeys = fc
   .uniqueArray(fc.string({ unit: codePoint, minLength: 1, maxLength: 6 }), { maxLength: 12 })
   .map((keys) => keys.sort((a, b) => Buffer.compare(Buffer.from(a), Buffer.from(b))));
 
-describe('a shard map by hash', () => {
-  it('has equal parts of the hashes, each in one shard', () => {
+describe('ShardMap.byHash', () => {
+  it('divides the hash space into equal ranges, one per shard', () => {
     const map = ShardMap.byHash(1000, { seed: 7 });
     fc.assert(
       fc.property(anyKey, (key) => {
@@ -25,7 +25,7 @@ describe('a shard map by hash', () => {
     expect([map.epoch, map.by, map.shards.length, map.nodes]).toEqual([1, 'hash', 1000, []]);
   });
 
-  it('places keys evenly, and apart from a ring within a shard', () => {
+  it('distributes the keys of a shard independently of a HashRing', () => {
     const map = ShardMap.byHash(16);
     const ring = new HashRing(['a', 'b', 'c', 'd']);
     const counts = new Map<string, number>();
@@ -34,25 +34,25 @@ describe('a shard map by hash', () => {
         const node = ring.get(`key-${i}`)!;
         counts.set(node, (counts.get(node) ?? 0) + 1);
       }
-    for (const node of ring.nodes) expect(counts.get(node)).toBeGreaterThan(300); // of some 2500
+    for (const node of ring.nodes) expect(counts.get(node)).toBeGreaterThan(300); // out of about 2500
   });
 
-  it('takes nodes from whatever places them', () => {
+  it('can be assigned nodes from a hash ring through `assignEach`', () => {
     const ring = new HashRing(['a', 'b', 'c']);
     const map = ShardMap.byHash(8).assignEach(({ id }) => ring.getN(`shard-${id}`, 2));
     expect(map.shards.every(({ id, nodes }) => nodes.join() === ring.getN(`shard-${id}`, 2).join())).toBe(true);
     expect([map.epoch, map.nodes]).toEqual([2, ['a', 'b', 'c']]);
   });
 
-  it('neither splits nor merges', () => {
+  it('rejects `split` and `merge`', () => {
     const map = ShardMap.byHash(2);
     expect(() => map.split(0, 'm')).toThrow('by is "hash"; it must be "range"');
     expect(() => map.merge(0)).toThrow('by is "hash"; it must be "range"');
   });
 });
 
-describe('a shard map by range', () => {
-  it('has each key in one shard, in the order of UTF-8', () => {
+describe('ShardMap.byRange', () => {
+  it('places each key in exactly one shard, by UTF-8 byte order', () => {
     fc.assert(
       fc.property(splitKeys, anyKey, (splits, key) => {
         const map = ShardMap.byRange(splits);
@@ -66,7 +66,7 @@ describe('a shard map by range', () => {
     );
   });
 
-  it('has what is above the basic plane after what is in it, unlike the order of strings', () => {
+  it('orders astral characters after BMP characters, unlike JavaScript strings', () => {
     expect('\u{1f600}' < '\uffee').toBe(true);
     const map = ShardMap.byRange(['\uffee', '\u{1f600}']);
     expect(['\uffed', '\uffee', '\u{1f600}', '\u{1f601}'].map((key) => map.locate(key).id)).toEqual([0, 1, 2, 2]);
@@ -77,7 +77,7 @@ describe('a shard map by range', () => {
     );
   });
 
-  it('splits a range in two on the same nodes, and merges them to what was before', () => {
+  it('splits a range in two, and restores the original shards by merging the halves', () => {
     fc.assert(
       fc.property(splitKeys, fc.string({ unit: codePoint, minLength: 1, maxLength: 6 }), anyKey, (splits, at, key) => {
         const map = ShardMap.byRange(splits).assignEach(() => ['a', 'b']);
@@ -94,13 +94,13 @@ describe('a shard map by range', () => {
         const merged = split.merge(id);
         expect([merged.epoch, merged.shards]).toEqual([4, map.shards]);
         expect(merged.hasSameShards(map)).toBe(true);
-        // The id of the shard that is gone is not given to another.
+        // The id of the merged shard is not reused.
         expect([merged.shard(fresh.id), merged.split(id, at).locate(at).id]).toEqual([undefined, fresh.id + 1]);
       }),
     );
   });
 
-  it('refuses splits outside of the shard or at its first key, and merges of what is apart', () => {
+  it('rejects a split key that is not strictly inside the shard, and invalid merges', () => {
     const map = ShardMap.byRange(['g', 'p']).assign(0, ['a', 'b']).assign(1, ['b', 'a']).assign(2, ['a']);
     for (const at of ['g', 'f', 'p', 'z'])
       expect(() => map.split(1, at)).toThrow(`at is "${at}"; it must be a key within`);
@@ -112,14 +112,14 @@ describe('a shard map by range', () => {
   });
 
   it.each([[['a']], [['a', 'b', 'c']], [['a', 'c']], [[]]])(
-    'refuses to merge what is on a, b with what is on %j',
+    'refuses to merge a shard on nodes a, b with a shard on %j',
     (other) => {
       const map = ShardMap.byRange(['g']).assign(0, ['a', 'b']).assign(1, other);
       expect(() => map.merge(0)).toThrow('on the same nodes as shard 1; move the replicas first');
     },
   );
 
-  it('gives no shard an id that another has or had, in whatever order ranges split and merge', () => {
+  it('never reuses a shard id, in any sequence of splits and merges', () => {
     const step = fc.tuple(fc.boolean(), fc.nat());
     /** A key in the middle of a range, where keys are numbers of ten digits. */
     const middleOf = ({ start, end }: KeyRange): string =>
@@ -145,7 +145,7 @@ describe('a shard map by range', () => {
     );
   });
 
-  it('keeps the shards that a split or a merge does not touch', () => {
+  it('reuses the shard objects that a split or merge does not affect', () => {
     const map = ShardMap.byRange(['g', 'p']);
     const split = map.split(1, 'k');
     expect([split.shards[0], split.shards[3]]).toEqual([map.shards[0], map.shards[2]]);
@@ -154,16 +154,16 @@ describe('a shard map by range', () => {
     expect(split.merge(1).shards[2]).toBe(map.shards[2]);
   });
 
-  it('refuses split keys that do not ascend', () => {
+  it('rejects split keys that are not strictly ascending', () => {
     for (const splits of [['b', 'a'], ['a', 'a'], [''], ['\u{1f600}', '\uffee']])
       expect(() => ShardMap.byRange(splits)).toThrow('split key is');
   });
 });
 
-describe('changes', () => {
+describe('updating a shard map', () => {
   const map = ShardMap.byHash(3).assign(0, ['a', 'b']);
 
-  it('give a new map with the next epoch, and leave the old one', () => {
+  it('returns a new map with the next epoch, and leaves the original unchanged', () => {
     const next = map.move(
       { shard: 0, from: 'a', to: 'c' },
       { shard: 1, from: null, to: 'c' },
@@ -174,7 +174,7 @@ describe('changes', () => {
     expect(next.shards[2]).toBe(map.shards[2]);
   });
 
-  it('takes a plan as a list, of any length', () => {
+  it('accepts a very long plan as an array', () => {
     const count = budget(2048, 65_536);
     const empty = ShardMap.byHash(count);
     const plan = ['a', 'b'].flatMap((to) => empty.shards.map(({ id }) => ({ shard: id, from: null, to })));
@@ -182,17 +182,17 @@ describe('changes', () => {
     expect(new Rebalancer(empty, plan).status().waiting).toBe(2 * count);
   });
 
-  it('cannot be made in place', () => {
+  it('throws on in-place mutation', () => {
     expect(() => (map.shards as unknown[]).push(1)).toThrow(TypeError);
     expect(() => (map.locate('key').nodes as string[]).push('z')).toThrow(TypeError);
   });
 
   it.each([
-    ['a shard that is not there', () => map.assign(3, ['a']), 'id is 3'],
-    ['a node twice', () => map.assign(0, ['a', 'a']), 'replicas must be on different nodes'],
-    ['no name', () => map.assign(0, ['']), 'node is ""'],
+    ['an unknown shard', () => map.assign(3, ['a']), 'id is 3'],
+    ['a duplicate node', () => map.assign(0, ['a', 'a']), 'replicas must be on different nodes'],
+    ['an empty node name', () => map.assign(0, ['']), 'node is ""'],
     [
-      'too many',
+      'too many replicas',
       () =>
         map.assign(
           0,
@@ -200,24 +200,24 @@ describe('changes', () => {
         ),
       'number of replicas is 65',
     ],
-    ['a move from a node without it', () => map.move({ shard: 0, from: 'z', to: 'c' }), 'from is "z"'],
-    ['a move to a node that has it', () => map.move({ shard: 0, from: 'a', to: 'b' }), 'to is "b"'],
-    ['no shards', () => ShardMap.byHash(0), 'count is 0'],
-    ['more shards than there may be', () => ShardMap.byHash(65_537), 'count is 65537'],
-    ['a seed that is none', () => ShardMap.byHash(1, { seed: -1 }), 'seed is -1'],
-  ])('are refused: %s', (_, change, message) => {
+    ['a move from a node that lacks the shard', () => map.move({ shard: 0, from: 'z', to: 'c' }), 'from is "z"'],
+    ['a move to a node that already has the shard', () => map.move({ shard: 0, from: 'a', to: 'b' }), 'to is "b"'],
+    ['a shard count of 0', () => ShardMap.byHash(0), 'count is 0'],
+    ['too many shards', () => ShardMap.byHash(65_537), 'count is 65537'],
+    ['a negative seed', () => ShardMap.byHash(1, { seed: -1 }), 'seed is -1'],
+  ])('rejects %s', (_, change, message) => {
     expect(change).toThrow(message);
   });
 });
 
-describe('JSON', () => {
+describe('shard map JSON', () => {
   const replicas = fc.uniqueArray(fc.constantFrom('a', 'b', 'c', 'ä'), { maxLength: 3 });
   const maps = fc.oneof(
     fc.tuple(fc.integer({ min: 1, max: 20 }), fc.nat()).map(([count, seed]) => ShardMap.byHash(count, { seed })),
     splitKeys.map((splits) => ShardMap.byRange(splits)),
   );
 
-  it('comes back as it went', () => {
+  it('round-trips any map', () => {
     fc.assert(
       fc.property(maps, fc.infiniteStream(replicas), anyKey, (empty, nodes, key) => {
         const map = empty.assignEach(() => nodes.next().value as string[]);
@@ -232,7 +232,7 @@ describe('JSON', () => {
     );
   });
 
-  it('has each name once', () => {
+  it('stores each node name only once', () => {
     expect(ShardMap.byHash(2).assign(0, ['b', 'a']).assign(1, ['b']).toJSON()).toEqual({
       epoch: 3,
       by: 'hash',
@@ -242,7 +242,7 @@ describe('JSON', () => {
     } satisfies ShardMapJson);
   });
 
-  it('may have fields that are not known', () => {
+  it('ShardMap.from ignores unknown fields', () => {
     expect(ShardMap.from({ ...ShardMap.byHash(2).toJSON(), later: true }).shards).toHaveLength(2);
   });
 
@@ -285,11 +285,11 @@ describe('JSON', () => {
     { ...range, shards: [...range.shards, { id: 2, start: 'b', nodes: [] }] },
     { ...range, shards: [shard, null] },
     { ...range, shards: [[0]] },
-  ])('is refused when it is wrong (%#)', (value) => {
+  ])('ShardMap.from rejects malformed input (%#)', (value) => {
     expect(() => ShardMap.from(value)).toThrow(expect.toSatisfy((error) => isQuorateError(error, 'malformed')));
   });
 
-  it('throws nothing else, whatever it is', () => {
+  it('ShardMap.from throws only `malformed` errors on arbitrary input', () => {
     const seeds = [hash, range].map((map) => JSON.stringify(map));
     const damaged = fc
       .tuple(fc.constantFrom(...seeds), fc.nat(), fc.nat(), fc.string({ maxLength: 3 }))
@@ -318,7 +318,7 @@ function parsed(text: string): unknown {
   }
 }
 
-it('a map from JSON gives no new shard the id of one that was merged away', () => {
+it('a map restored from JSON does not reuse the id of a merged shard', () => {
   const merged = ShardMap.byRange(['g', 'p']).split(2, 't').merge(2);
   expect(
     ShardMap.from(merged.toJSON())
@@ -334,7 +334,7 @@ it('a map from JSON keeps its seed and the order of replicas', () => {
   expect(keys.map((key) => copy.locate(key))).toEqual(keys.map((key) => map.locate(key)));
 });
 
-it('maps have other shards if only a seed, a bound or an id differs', () => {
+it('hasSameShards is false if just a seed, a boundary or an id differs', () => {
   const ranges = ShardMap.byRange(['g', 'p']);
   expect(ShardMap.byHash(3).hasSameShards(ShardMap.byHash(3, { seed: 2 }))).toBe(false);
   expect(ranges.hasSameShards(ShardMap.byRange(['g', 'q']))).toBe(false);

@@ -20,7 +20,7 @@ const letters = (count: number): string[] => Array.from({ length: count }, (_, i
 const square = (size: number): string[][] =>
   Array.from({ length: size }, (_, i) => letters(size * size).slice(size * i, size * i + size));
 
-/** The least failures after which no quorum is left, less one. */
+/** By brute force: one less than the fewest failures that leave no quorum. */
 function naiveResilience(system: QuorumSystem): number {
   const without = (failed: ReadonlySet<string>): Set<string> =>
     new Set(system.members.filter((member) => !failed.has(member)));
@@ -38,7 +38,7 @@ function naiveFailure(system: QuorumSystem, probability: Readonly<Record<string,
 }
 
 describe('resilience', () => {
-  it('is one less than the least failures that leave no quorum, for any system', () => {
+  it('is one less than the fewest failures that leave no quorum, for any system', () => {
     fc.assert(
       fc.property(anySystem(7), (system) => {
         expect(resilience(system)).toBe(naiveResilience(system));
@@ -51,7 +51,7 @@ describe('resilience', () => {
 
   it.each([
     ['reads of the grid abc + def', rows.read, 1],
-    ['its writes', rows.write, 2],
+    ['writes of the grid abc + def', rows.write, 2],
     ['both', rows, 1],
     ['(a + a + c)(d + e + f)', and(or('a', 'a', 'c'), or('d', 'e', 'f')), 1],
     ['choose 2 of ab, ac, d', choose(2, and('a', 'b'), and('a', 'c'), 'd'), 0],
@@ -61,11 +61,11 @@ describe('resilience', () => {
     ['majority of 5', majority(letters(5)), 2],
     ['grid of 3 by 3', grid(square(3)), 2],
     ['3 groups of 3', hierarchical(square(3)), 3],
-  ])('published: of %s', (_name, system, expected) => {
+  ])('matches the published value for %s', (_name, system, expected) => {
     expect(resilience(system)).toBe(expected);
   });
 
-  it('has no end where everything is a quorum, and is -1 where nothing is', () => {
+  it('is Infinity if every set is a quorum, and -1 if no set is', () => {
     expect(resilience(and())).toBe(Infinity);
     expect(resilience({ ...majority(['a', 'b']), threshold: 3 })).toBe(-1);
   });
@@ -75,12 +75,12 @@ describe('resilience', () => {
     ['a tree of 63', tree(letters(63)), 5],
     ['7 groups of 7', hierarchical(square(7)), 15],
     ['a grid of 6 by 6', grid(square(6)), 5],
-    ['weights of 60', weighted(Object.fromEntries(letters(60).map((id, i) => [id, 1 + (i % 7)]))), 18],
-  ])('answers for %s', (_name, system, expected) => {
+    ['60 weighted members', weighted(Object.fromEntries(letters(60).map((id, i) => [id, 1 + (i % 7)]))), 18],
+  ])('scales to %s', (_name, system, expected) => {
     expect(resilience(system)).toBe(expected);
   });
 
-  it('answers for a thousand members of unequal weight, however many sums their weights have', () => {
+  it('scales to 1000 members with many distinct weights', () => {
     const weights = letters(1000).map((_, i) => 1 + ((i * 7919) % 1009));
     const system = weighted(Object.fromEntries(letters(1000).map((id, i) => [id, weights[i]!])));
     let left = weights.reduce((sum, weight) => sum + weight, 0);
@@ -91,7 +91,7 @@ describe('resilience', () => {
 });
 
 describe('failureProbability', () => {
-  it('is the sum over all sets without a quorum, for any system and any probabilities', () => {
+  it('equals the total probability of all non-quorum sets, for any system', () => {
     const chance = fc.double({ min: 0, max: 1, noNaN: true });
     fc.assert(
       fc.property(anySystem(7), fc.array(chance, { minLength: 7, maxLength: 7 }), (system, chances) => {
@@ -107,22 +107,22 @@ describe('failureProbability', () => {
     ['majority of 5', majority(letters(5)), 0.00856],
     ['grid of 3 by 3', grid(square(3)), 0.033309],
     ['3 groups of 3', hierarchical(square(3)), 0.002308],
-  ])('published at 0.1: of %s', (_name, system, expected) => {
+  ])('matches the published value at p = 0.1 for %s', (_name, system, expected) => {
     expect(Math.abs(failureProbability(system, 0.1) - expected)).toBeLessThan(1e-6);
   });
 
-  it('of a pair is that reads or writes have no quorum', () => {
+  it('counts a read/write system as failed if either reads or writes lack a quorum', () => {
     const pair = readWrite({ read: or('a', 'b') });
     expect(failureProbability(pair.read, 0.1)).toBeCloseTo(0.01, 12);
     expect(failureProbability(pair, 0.1)).toBeCloseTo(0.19, 12);
   });
 
-  it('at the ends is 0 and 1', () => {
+  it('is 0 if members never fail, and 1 if they always fail', () => {
     expect([0, 1].map((p) => failureProbability(majority(letters(5)), p))).toEqual([0, 1]);
     expect(failureProbability(and(), 1)).toBe(0);
   });
 
-  it('answers for dozens of members', () => {
+  it('scales to dozens of members', () => {
     expect(failureProbability(majority(letters(101)), 0.5)).toBeCloseTo(0.5, 10);
     expect(failureProbability(tree(letters(63)), 0.1)).toBeCloseTo(5.1371866834e-5, 12);
   });
@@ -130,17 +130,17 @@ describe('failureProbability', () => {
   it('is exact for weights whose sums are all different', () => {
     const ids = letters(16);
     const system = weighted(Object.fromEntries(ids.map((id, i) => [id, 2 ** i])));
-    expect(failureProbability(system, 0.5)).toBeCloseTo(0.5, 12); // the heaviest decides alone
+    expect(failureProbability(system, 0.5)).toBeCloseTo(0.5, 12); // the heaviest member alone is a quorum
     expect(failureProbability(system, 0.1)).toBeCloseTo(0.1, 12);
   });
 
-  it('refuses a Map of probabilities, and what is no system', () => {
+  it('rejects a Map of probabilities, and an invalid system', () => {
     const map = new Map([['a', 0.1]]) as unknown as Record<string, number>;
     expect(() => failureProbability(majority(['a']), map)).toThrow('use Object.fromEntries(map)');
     expect(() => failureProbability(null as unknown as QuorumSystem, 0.1)).toThrow('system is null');
   });
 
-  it('refuses what is no probability, and a member without one', () => {
+  it('rejects an out-of-range or missing probability', () => {
     expect(() => failureProbability(majority(['a']), 1.5)).toThrow('probability of a is 1.5');
     expect(() => failureProbability(majority(['a', 'b']), { a: 0.1 })).toThrow('probability of b is undefined');
   });

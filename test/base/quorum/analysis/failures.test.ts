@@ -5,7 +5,7 @@ import { choose, weighted, type Part, type QuorumSystem } from '../../../../src/
 import { holds, subsets } from '../naive.js';
 import { budget } from '../../../support/budget.js';
 
-/** Groups of weighted members in a weighted system, each member once. */
+/** Generates weighted systems of weighted groups, in which each member appears once. */
 const groups = fc
   .array(
     fc.tuple(fc.integer({ min: 1, max: 4 }), fc.array(fc.integer({ min: 1, max: 4 }), { minLength: 1, maxLength: 3 })),
@@ -22,7 +22,7 @@ const groups = fc
     return weighted(parts);
   });
 
-it('are as few as a look at all sets of failures finds', () => {
+it('fatalFailures matches a brute-force search for the smallest fatal set of failures', () => {
   fc.assert(
     fc.property(groups, fc.array(fc.boolean(), { minLength: 9, maxLength: 9 }), (system, isThere) => {
       const { members } = system;
@@ -38,6 +38,6 @@ it('are as few as a look at all sets of failures finds', () => {
   );
 });
 
-it('are one more than asked for where nothing is fatal', () => {
+it('fatalFailures returns its limit plus one when no set of failures is fatal', () => {
   expect(fatalFailures(choose(0), [], 3)).toBe(4);
 });

@@ -11,11 +11,11 @@ const texts = (sets: Iterable<Iterable<string>>): string[] =>
   Array.from(sets, (set) => [...set].sort().join('')).sort();
 
 describe('minimalQuorums', () => {
-  it('lists them in the order of the members', () => {
+  it('lists quorums in member order', () => {
     expect(minimalQuorums(or(and('c', 'a'), 'b', and('a', 'd'))).map((set) => set.join(''))).toEqual(['ca', 'ad', 'b']);
   });
 
-  it('has exactly the minimal quorums of any system, each once, without a member twice', () => {
+  it('returns exactly the minimal quorums of any system, without duplicates', () => {
     fc.assert(
       fc.property(anySystem(7), (system) => {
         const found = minimalQuorums(system);
@@ -28,7 +28,7 @@ describe('minimalQuorums', () => {
     );
   });
 
-  it.each([1, 2, 3])('has exactly the minimal sets of any system that survive %i failures', (resilience) => {
+  it.each([1, 2, 3])('returns exactly the minimal quorums that survive %i failures, for any system', (resilience) => {
     fc.assert(
       fc.property(anySystem(6), (system) => {
         fc.pre(resilience <= system.members.length);
@@ -39,7 +39,7 @@ describe('minimalQuorums', () => {
     );
   });
 
-  it('of a system in which everything is a quorum is the empty one', () => {
+  it('returns the empty quorum for a system in which every set is a quorum', () => {
     expect(minimalQuorums(and())).toEqual([[]]);
     expect(minimalQuorums(and(), { resilience: 1 })).toEqual([[]]);
     expect(minimalQuorums(choose(2, and(), 'a', 'b'))).toEqual([['a'], ['b']]);
@@ -54,13 +54,13 @@ describe('minimalQuorums', () => {
     ['hierarchical', hierarchical(['abc', 'def', 'ghi'].map((row) => [...row])), 27, 4],
     ['majority of 3', majority(letters(3)), 3, 2],
     ['majority of 5', majority(letters(5)), 10, 3],
-  ])('%s has as many as published, and as large', (_name, system, count, size) => {
+  ])('matches the published number and size of quorums for %s', (_name, system, count, size) => {
     const quorums = minimalQuorums(system);
     expect(quorums).toHaveLength(count);
     expect(new Set(quorums.map((quorum) => quorum.length))).toEqual(new Set([size]));
   });
 
-  it('stops with an error at the limit', () => {
+  it('throws `quorums-too-many` when there are more than `limit` quorums', () => {
     expect(minimalQuorums(majority(letters(5)), { limit: 10 })).toHaveLength(10);
     const error = expect.objectContaining({ code: 'quorums-too-many' });
     expect(() => minimalQuorums(majority(letters(5)), { limit: 9 })).toThrow(error);
@@ -69,7 +69,7 @@ describe('minimalQuorums', () => {
     expect(minimalQuorums(majority(letters(9)), { resilience: 1, limit: 84 })).toHaveLength(84);
   });
 
-  it.runIf(isThorough)('stops with an error where most of what is tried is no quorum', () => {
+  it.runIf(isThorough)('throws `quorums-too-many` even when most candidate sets are not quorums', () => {
     const pairs = or(...Array.from({ length: 12 }, (_, i) => and(`a${i}`, `b${i}`)), weighted({ c: 1 }));
     const error = expect.objectContaining({ code: 'quorums-too-many' });
     expect(() => minimalQuorums(pairs, { resilience: 2, limit: 10 })).toThrow(error);

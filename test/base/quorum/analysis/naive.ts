@@ -2,7 +2,7 @@ import type { NodeId } from '../../../../src/entries/core.js';
 import type { QuorumSystem } from '../../../../src/entries/quorum.js';
 import { holds, subsets } from '../naive.js';
 
-/** Whether a set is a quorum whichever `failures` of its members fail, by trying all failures. */
+/** Checks by brute force that a set remains a quorum after any `failures` of its members fail. */
 function isResilient(system: QuorumSystem, set: ReadonlySet<NodeId>, failures: number): boolean {
   for (const failed of subsets([...set])) {
     if (failed.size > failures) continue;
@@ -11,17 +11,17 @@ function isResilient(system: QuorumSystem, set: ReadonlySet<NodeId>, failures: n
   return true;
 }
 
-/** All sets that are quorums whichever `failures` of their members fail, also those that are not minimal. */
+/** All sets, minimal or not, that remain quorums after any `failures` of their members fail. */
 export function resilientQuorums(system: QuorumSystem, failures: number): Set<NodeId>[] {
   return [...subsets(system.members)].filter((set) => isResilient(system, set, failures));
 }
 
-/** The sets that have no other one of them in them. */
+/** Keeps only the sets that contain no other set in the list. */
 export function minimal(sets: readonly ReadonlySet<NodeId>[]): ReadonlySet<NodeId>[] {
   return sets.filter((set) => !sets.some((other) => other !== set && [...other].every((id) => set.has(id))));
 }
 
-/** When the members of a set that answered first are a quorum, by adding one after the other. */
+/** The time until the fastest members of a set form a quorum, found by adding members in latency order. */
 export function latencyMs(
   system: QuorumSystem,
   set: Iterable<NodeId>,

@@ -10,7 +10,7 @@ export const letters = (count: number): string[] => Array.from({ length: count }
 
 export const near = (found: number, expected: number): void => expect(Math.abs(found - expected)).toBeLessThan(1e-6);
 
-/** A pair of any system, and what its members can do. */
+/** Generates a read/write system, with a capacity and latency for each member. */
 export function anyPair(
   size: number,
   capacities = 9,
@@ -36,9 +36,9 @@ interface Bounded {
 }
 
 /**
- * A lower bound of the load that any strategy within a limit on the network load can have, by weak duality: weigh the
- * members by y, adding up to 1, and each message by z; no quorum costs less than the cheapest. Whatever y and z are, what
- * this returns is a bound; the linear program only finds some for which it is high.
+ * A lower bound on the load of any strategy within a network load limit, by weak duality. Weight the members by y
+ * (summing to 1) and each message by z; no quorum costs less than the cheapest quorum. The result is a valid bound for
+ * any y and z; the linear program only chooses values that make the bound tight.
  */
 export function lowerBound({ system, members, fraction, network }: Bounded): number {
   const ids = [...new Set([...system.read.members, ...system.write.members])];

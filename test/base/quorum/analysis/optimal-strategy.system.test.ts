@@ -7,7 +7,7 @@ import { budget } from '../../../support/budget.js';
 import { anyPair, letters, lowerBound, near } from './optimal-strategy-fixtures.js';
 
 describe('optimalStrategy of any system', () => {
-  it('has the least load: no less is possible, by a bound of its own', async () => {
+  it('achieves an independently computed lower bound on the load', async () => {
     await fc.assert(
       fc.asyncProperty(anyPair(6), fc.constantFrom(0, 0.25, 0.5, 0.9, 1), async (pair, fraction) => {
         const strategy = await optimalStrategy({ ...pair, readFraction: fraction });
@@ -21,7 +21,7 @@ describe('optimalStrategy of any system', () => {
     );
   });
 
-  it('of one system keeps the bounds of Naor and Wool, and a majority their equation', async () => {
+  it('satisfies the Naor-Wool load bounds, and their exact formula for majorities', async () => {
     await fc.assert(
       fc.asyncProperty(anySystem(7), async (system) => {
         fc.pre(minimalQuorums(system).every((one) => one.length * 2 > system.members.length));

@@ -26,7 +26,7 @@ import { anyPair, letters, lowerBound, near } from './optimal-strategy-fixtures.
 const nearly = (found: number, expected: number): void => near(found / expected, 1);
 const rows = readWrite({ read: or(and('a', 'b', 'c'), and('d', 'e', 'f')) });
 
-/** a, c and e do twice as much as b, d and f, and answer after 1 to 6 s. */
+/** Members a, c and e have twice the capacity of b, d and f. Latencies range from 1 to 6 s. */
 function six(read: number, write: number): MembersFigures {
   const figures = (i: number): MembersFigures[string] => {
     const factor = i % 2 === 0 ? 1 : 0.5;
@@ -35,8 +35,8 @@ function six(read: number, write: number): MembersFigures {
   return Object.fromEntries([...'abcdef'].map((id, i) => [id, figures(i)]));
 }
 
-describe('published for the grid of rows abc and def', () => {
-  it('load 3/8 and capacity 8/3 at a read fraction of 1/4', async () => {
+describe('published results for the grid with rows abc and def', () => {
+  it('the load is 3/8 and the capacity 8/3 at a read fraction of 1/4', async () => {
     near(await load({ system: rows, readFraction: 0.25 }), 3 / 8);
     near(await capacity({ system: rows, readFraction: 0.25 }), 8 / 3);
     const strategy = await optimalStrategy({ system: rows, readFraction: 0.25 });
@@ -45,7 +45,7 @@ describe('published for the grid of rows abc and def', () => {
     near(strategy.load(1), 1 / 2);
   });
 
-  it('load 97/240 at a tenth half of the time and three quarters the other half', async () => {
+  it('the load is 97/240 when read fractions of 0.1 and 0.75 are equally likely', async () => {
     const readFraction = [
       [0.1, 1],
       [0.75, 1],
@@ -53,7 +53,7 @@ describe('published for the grid of rows abc and def', () => {
     near(await load({ system: rows, readFraction }), 97 / 240);
   });
 
-  it('load 0.00075 and capacity 1333.33 with capacities of 1000 and 500', async () => {
+  it('the load is 0.00075 and the capacity 1333.33 with member capacities of 1000 and 500', async () => {
     const options = { system: rows, readFraction: 0.75, members: six(1000, 1000) };
     nearly(await load(options), 0.00075);
     nearly(await capacity(options), 4000 / 3);
@@ -65,9 +65,12 @@ describe('published for the grid of rows abc and def', () => {
     [1, 10_000],
     [0.5, 90_000 / 23],
     [0, 2000],
-  ])('reads ten times as fast as writes: capacity at %d is %d', async (readFraction, expected) => {
-    nearly(await capacity({ system: rows, readFraction, members }), expected);
-  });
+  ])(
+    'with reads ten times as fast as writes, the capacity at read fraction %d is %d',
+    async (readFraction, expected) => {
+      nearly(await capacity({ system: rows, readFraction, members }), expected);
+    },
+  );
 
   it.each([
     ['the grid', 0, 2000, rows],
@@ -82,12 +85,12 @@ describe('published for the grid of rows abc and def', () => {
     [1, 3000],
     [0, 4000],
     [0.5, 3500],
-  ])('the least latency at %d is %d ms', async (readFraction, expected) => {
+  ])('the lowest latency at read fraction %d is %d ms', async (readFraction, expected) => {
     const strategy = await optimalStrategy({ system: rows, readFraction, members, optimize: 'latencyMs' });
     nearly(strategy.latencyMs(readFraction), expected);
   });
 
-  it('the least latency with a capacity of 1500 is 3666.67 ms', async () => {
+  it('the lowest latency with a capacity of 1500 is 3666.67 ms', async () => {
     const limits = { load: 1 / 1500 };
     const strategy = await optimalStrategy({
       system: rows,
@@ -107,7 +110,7 @@ describe('published for the grid of rows abc and def', () => {
     expect(strategy.latencyMs(0.5)).toBeLessThan(4000.001);
   });
 
-  it('the least network load is 2.5, also with a load of at most 1/2000 and 4000 ms', async () => {
+  it('the lowest network load is 2.5, even with load limited to 1/2000 and latency to 4000 ms', async () => {
     const network = { system: rows, readFraction: 0.5, members, optimize: 'network' } as const;
     near((await optimalStrategy(network)).networkLoad(0.5), 2.5);
     const strategy = await optimalStrategy({ ...network, limits: { load: 1 / 2000, latencyMs: 4000 } });
@@ -116,7 +119,7 @@ describe('published for the grid of rows abc and def', () => {
   });
 });
 
-describe('published for ab + cd, reads of capacity 2 and writes of 1', () => {
+describe('published results for ab + cd, with read capacity 2 and write capacity 1', () => {
   const members = Object.fromEntries(
     [...'abcd'].map((id, i) => [id, { capacity: { read: 2, write: 1 }, latencyMs: 1000 * (i + 1) }]),
   );
@@ -131,10 +134,13 @@ describe('published for ab + cd, reads of capacity 2 and writes of 1', () => {
     [{ latencyMs: 4000 }, 0, 0, 0.5],
     [{}, 1, 1, 0.5],
     [{}, 0, 1, 1],
-  ])('limits %j, read fraction %d, resilience %i: load %d', async (limits, readFraction, resilience, expected) => {
-    near(await load({ ...options, limits, readFraction, resilience }), expected);
-    near(await capacity({ ...options, limits, readFraction, resilience }), 1 / expected);
-  });
+  ])(
+    'with limits %j, read fraction %d and resilience %i, the optimal load is %d',
+    async (limits, readFraction, resilience, expected) => {
+      near(await load({ ...options, limits, readFraction, resilience }), expected);
+      near(await capacity({ ...options, limits, readFraction, resilience }), 1 / expected);
+    },
+  );
 
   it.each<[StrategyLimits, number, number, number]>([
     [{}, 1, 0, 2],
@@ -145,10 +151,13 @@ describe('published for ab + cd, reads of capacity 2 and writes of 1', () => {
     [{ latencyMs: 3000 }, 0, 0, 2],
     [{}, 1, 1, 4],
     [{}, 0, 1, 4],
-  ])('limits %j, read fraction %d, resilience %i: network %d', async (limits, readFraction, resilience, expected) => {
-    const strategy = await optimalStrategy({ ...options, limits, readFraction, resilience, optimize: 'network' });
-    near(strategy.networkLoad(readFraction), expected);
-  });
+  ])(
+    'with limits %j, read fraction %d and resilience %i, the optimal network load is %d',
+    async (limits, readFraction, resilience, expected) => {
+      const strategy = await optimalStrategy({ ...options, limits, readFraction, resilience, optimize: 'network' });
+      near(strategy.networkLoad(readFraction), expected);
+    },
+  );
 
   it.each<[StrategyLimits, number, number, number]>([
     [{}, 1, 0, 2000],
@@ -159,10 +168,13 @@ describe('published for ab + cd, reads of capacity 2 and writes of 1', () => {
     [{ network: 2 }, 0, 0, 3000],
     [{}, 1, 1, 2000],
     [{}, 0, 1, 3000],
-  ])('limits %j, read fraction %d, resilience %i: latency %d', async (limits, readFraction, resilience, expected) => {
-    const strategy = await optimalStrategy({ ...options, limits, readFraction, resilience, optimize: 'latencyMs' });
-    nearly(strategy.latencyMs(readFraction), expected);
-  });
+  ])(
+    'with limits %j, read fraction %d and resilience %i, the optimal latency is %d',
+    async (limits, readFraction, resilience, expected) => {
+      const strategy = await optimalStrategy({ ...options, limits, readFraction, resilience, optimize: 'latencyMs' });
+      nearly(strategy.latencyMs(readFraction), expected);
+    },
+  );
 
   it.each([
     [{ readFraction: 0, limits: { network: 1.5 } }, 'network', 'limits.network is 1.5; it must be at least 2'],
@@ -174,14 +186,14 @@ describe('published for ab + cd, reads of capacity 2 and writes of 1', () => {
       'no strategy meets limits.load 0.25 and limits.latencyMs 2000 together',
     ],
     [{ readFraction: 1, resilience: 2 }, 'resilience', 'resilience is 2; it must be at most 1'],
-  ])('no strategy: %j', async (change, limit, message) => {
+  ])('throws NoStrategyError for the infeasible options %j', async (change, limit, message) => {
     const error: unknown = await optimalStrategy({ ...options, ...change }).catch((reason: unknown) => reason);
     expect(error).toBeInstanceOf(NoStrategyError);
     expect(error).toMatchObject({ code: 'no-strategy', limit, message: expect.stringContaining(message) });
   });
 });
 
-describe('published in the paper', () => {
+describe('results published in the paper', () => {
   const members = (latencies: readonly number[]): MembersFigures =>
     Object.fromEntries(
       [...'abcd'].map((id, i) => {
@@ -192,7 +204,7 @@ describe('published in the paper', () => {
   const system = readWrite({ read: or(and('a', 'b'), and('c', 'd')) });
   const options = { system, members: members([4, 4, 1, 1]) };
 
-  it('capacities 300, 200 and 100 at read fractions 1, 1/2 and 0', async () => {
+  it('the capacity is 300, 200 and 100 at read fractions 1, 1/2 and 0', async () => {
     for (const [readFraction, expected] of [
       [1, 300],
       [0.5, 200],
@@ -201,14 +213,14 @@ describe('published in the paper', () => {
       nearly(await capacity({ ...options, readFraction }), expected);
   });
 
-  it('with one failure 100 for the grid and 200 for 2 of 4', async () => {
+  it('with resilience 1, the capacity is 100 for the grid and 200 for 2 of 4', async () => {
     nearly(await capacity({ ...options, readFraction: 1, resilience: 1 }), 100);
     const two = { ...options, system: readWrite({ read: choose(2, ...'abcd') }), readFraction: 1 };
     nearly(await capacity(two), 300);
     nearly(await capacity({ ...two, resilience: 1 }), 200);
   });
 
-  it('the fastest with a capacity of 150 reads ab a third of the time', async () => {
+  it('the fastest strategy with a capacity of 150 reads from ab a third of the time', async () => {
     const limits = { load: 1 / 150, network: 2 };
     const { reads } = await optimalStrategy({ ...options, readFraction: 1, optimize: 'latencyMs', limits });
     expect(reads.map(({ quorum }) => quorum.join(''))).toEqual(['ab', 'cd']);
@@ -223,13 +235,13 @@ it.each<[string, number, QuorumSystem]>([
   ['a majority of 5', 3 / 5, majority(letters(5))],
   ['a grid of 3 by 3', 5 / 9, grid(nine)],
   ['3 groups of 3', 4 / 9, hierarchical(nine)],
-])('published: the load of %s is %d', async (_name, expected, system) => {
+])('the load of %s matches the published value %d', async (_name, expected, system) => {
   near(await load({ system }), expected);
   near(await capacity({ system }), 1 / expected);
 });
 
 describe('optimalStrategy of any system', () => {
-  it('has it also where capacities differ by factors of thousands', async () => {
+  it('minimizes the load even when capacities differ by factors of thousands', async () => {
     await fc.assert(
       fc.asyncProperty(anyPair(6, 10_000), async (pair) => {
         const found = await load({ ...pair, readFraction: 0.5 });
@@ -239,7 +251,7 @@ describe('optimalStrategy of any system', () => {
     );
   });
 
-  it('has the least load within a limit on the network load', async () => {
+  it('minimizes the load within a network load limit', async () => {
     await fc.assert(
       fc.asyncProperty(anyPair(6), fc.double({ min: 0, max: 1, noNaN: true }), async (pair, place) => {
         const least = (await optimalStrategy({ ...pair, readFraction: 0.5, optimize: 'network' })).networkLoad(0.5);
@@ -253,7 +265,7 @@ describe('optimalStrategy of any system', () => {
     );
   });
 
-  it.each([0, 1, 2])('has the least latency of all sets that survive %i failures', async (resilience) => {
+  it.each([0, 1, 2])('minimizes latency over all quorums that survive %i failures', async (resilience) => {
     await fc.assert(
       fc.asyncProperty(anyPair(5), async ({ system: { read }, members }) => {
         const latencies = Object.fromEntries(Object.entries(members).map(([id, one]) => [id, one.latencyMs!]));
@@ -266,7 +278,7 @@ describe('optimalStrategy of any system', () => {
     );
   });
 
-  it('is the same each time', async () => {
+  it('is deterministic', async () => {
     const options = { system: rows, readFraction: 0.5, members: six(10_000, 1000), limits: { latencyMs: 4000 } };
     const [one, other] = [await optimalStrategy(options), await optimalStrategy(options)];
     expect([one.reads, one.writes]).toEqual([other.reads, other.writes]);
@@ -287,19 +299,19 @@ describe('options of optimalStrategy', () => {
     await expect(optimalStrategy({ system: rows, readFraction: 1, ...change })).rejects.toThrow(message);
   });
 
-  it('maxQuorums is a limit on each kind', async () => {
+  it('`maxQuorums` limits read and write quorums separately', async () => {
     await optimalStrategy({ system: rows, readFraction: 1, maxQuorums: 9 });
     await expect(optimalStrategy({ system: rows, readFraction: 1, maxQuorums: 8 })).rejects.toMatchObject({
       code: 'quorums-too-many',
     });
   });
 
-  it('a system that needs nobody has no load', async () => {
+  it('a system with an empty quorum has zero load', async () => {
     expect(await load({ system: and() })).toBe(0);
   });
 });
 
-it('a limit that is undefined is no limit', async () => {
+it('optimalStrategy ignores a limit that is undefined', async () => {
   const limits = { network: undefined as never };
   expect((await optimalStrategy({ system: majority(['a', 'b', 'c']), limits })).load()).toBeCloseTo(2 / 3, 6);
 });

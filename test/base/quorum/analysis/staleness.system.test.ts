@@ -27,19 +27,22 @@ describe('staleProbability', () => {
     [1, 2, 5, 0.9959],
     [2, 1, 1, 0.6667],
     [2, 1, 5, 0.9959],
-  ])('published: N = 3, R = %i, W = %i is consistent within %i versions with %d', (read, write, versions, expected) => {
-    expect(1 - staleProbability({ members: 3, read, write, versions })).toBeCloseTo(expected, 4);
-  });
+  ])(
+    'with N = 3, R = %i, W = %i, a read is within %i versions with the published probability %d',
+    (read, write, versions, expected) => {
+      expect(1 - staleProbability({ members: 3, read, write, versions })).toBeCloseTo(expected, 4);
+    },
+  );
 });
 
 describe('distributions', () => {
-  /** How much of a large sample is at most `limit`. */
+  /** The fraction of a large sample that is at most `limit`. */
   function share(distribution: Distribution, limit: number): number {
     const random = seededRandom(1);
     return Array.from({ length: 100_000 }, () => distribution(random)).filter((ms) => ms <= limit).length / 100_000;
   }
 
-  it('have the shares that their formulas say', () => {
+  it('samples match the cumulative distribution functions', () => {
     for (const ms of [1, 5, 20]) expect(share(exponential(0.2), ms)).toBeCloseTo(1 - Math.exp(-0.2 * ms), 2);
     for (const ms of [2, 3, 10]) expect(share(pareto(2, 1.5), ms)).toBeCloseTo(1 - (2 / ms) ** 1.5, 2);
     const mixed = mixture([
@@ -60,7 +63,7 @@ describe('sampleStaleness', () => {
   ] as const;
 
   it.each(published.slice(0, budget(1, 5)))(
-    'published: with N = 3, R = W = 1, %s, %d ms after',
+    'matches the published visibility for %s, %d ms after a write (N = 3, R = W = 1)',
     (_name, afterMs, percent, delays) => {
       const staleness = sampleStaleness({ ...one, delays, random: seededRandom(1) });
       expect(Math.abs(100 * staleness.visibleProbability(afterMs) - percent)).toBeLessThan(0.7);

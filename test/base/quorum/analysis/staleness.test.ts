@@ -13,7 +13,7 @@ import {
 import { one } from './staleness-fixtures.js';
 
 describe('staleProbability', () => {
-  it('is what counting all quorums gives', () => {
+  it('matches a brute-force count over all quorums', () => {
     const masks = Array.from({ length: 64 }, (_, mask) => mask);
     const size = (mask: number): number => [...mask.toString(2)].filter((bit) => bit === '1').length;
     for (const read of [1, 2, 3, 6])
@@ -24,7 +24,7 @@ describe('staleProbability', () => {
       }
   });
 
-  it('is 0 where reads and writes meet', () => {
+  it('is 0 when read and write quorums intersect', () => {
     expect(staleProbability({ members: 3, read: 2, write: 2 })).toBe(0);
   });
 
@@ -36,7 +36,7 @@ describe('staleProbability', () => {
 });
 
 describe('distributions', () => {
-  it('refuse what is none', () => {
+  it('constructors reject invalid parameters', () => {
     expect(() => exponential(0)).toThrow('rate is 0');
     expect(() => pareto(-1, 1)).toThrow('minMs is -1');
     expect(() => pareto(1, 0)).toThrow('shape is 0');
@@ -46,7 +46,7 @@ describe('distributions', () => {
 });
 
 describe('sampleStaleness', () => {
-  /** Delays that come from a list, in the order in which they are drawn: write, acknowledge, read, respond of each. */
+  /** Replays fixed delays in the order in which they are drawn: write, acknowledge, read and respond, per replica. */
   function listed(of: readonly (readonly number[])[]): {
     random: () => number;
     delays: Parameters<typeof sampleStaleness>[0]['delays'];
@@ -56,8 +56,8 @@ describe('sampleStaleness', () => {
     return { random: () => 0, delays: { write: next, acknowledge: next, read: next, respond: next } };
   }
 
-  // The write reaches the replicas at 10, 30 and 50; it is acknowledged at 11, 31 and 51. Reads are answered in the order
-  // third, second, first, and reach them after 1, 2 and 3.
+  // The write reaches the replicas at 10, 30 and 50; it is acknowledged at 11, 31 and 51. Reads are answered in the
+  // order third, second, first, and reach those replicas after 1, 2 and 3.
   const replicas = [
     [10, 1, 3, 30],
     [30, 1, 2, 20],
@@ -71,14 +71,14 @@ describe('sampleStaleness', () => {
     [1, 2, 50 - 1 - 31],
     [2, 2, 30 - 2 - 31],
     [1, 3, 50 - 1 - 51],
-  ])('with R = %i and W = %i goes by the R-th answer and the W-th acknowledgement', (read, write, from) => {
+  ])('with R = %i and W = %i, uses the R-th response and the W-th acknowledgement', (read, write, from) => {
     const staleness = sampleStaleness({ members: 3, read, write, trials: 1, ...listed(replicas) });
     expect(staleness.visibleProbability(from)).toBe(1);
     expect(staleness.visibleProbability(from - 0.001)).toBe(0);
     expect(staleness.visibleAfterMs(1)).toBe(Math.max(0, from));
   });
 
-  it('has reads that never miss a write where R + W > N', () => {
+  it('finds no stale reads when R + W > N', () => {
     const random = seededRandom(3);
     const { visibleProbability } = sampleStaleness({
       members: 3,
@@ -91,7 +91,7 @@ describe('sampleStaleness', () => {
     expect(visibleProbability(0)).toBe(1);
   });
 
-  it('tells how long to wait for a probability', () => {
+  it('`visibleAfterMs` returns the shortest wait that reaches a given probability', () => {
     const staleness = sampleStaleness({ ...one, trials: 20_000, delays: linkedInDisk(), random: seededRandom(2) });
     for (const probability of [0.5, 0.9, 0.99]) {
       const ms = staleness.visibleAfterMs(probability);
@@ -102,15 +102,15 @@ describe('sampleStaleness', () => {
     expect(() => staleness.visibleAfterMs(2)).toThrow('probability is 2');
   });
 
-  it('is the same for the same seed', () => {
+  it('is deterministic for a given seed', () => {
     const sample = (): number =>
       sampleStaleness({ ...one, trials: 1000, delays: yammer(), random: seededRandom(5) }).visibleAfterMs(0.95);
     expect(sample()).toBe(sample());
   });
 });
 
-describe('a number of members that nobody has', () => {
-  it('is answered at once, or refused', () => {
+describe('very large member counts', () => {
+  it('staleness functions either return quickly or reject the input', () => {
     expect(staleProbability({ members: 1e9, read: 9e8, write: 2 })).toBeCloseTo(0.01, 8);
     expect(staleProbability({ members: 1e9, read: 4e8, write: 5e8 })).toBe(0);
     expect(() => staleProbability({ members: 1e15, read: 1, write: 1 })).toThrow('members is 1000000000000000');

@@ -12,7 +12,7 @@ const sets = (text: string): string[][] => text.split(' ').map((set) => [...set]
 const weigh = (text: string, weights: readonly number[]): [string[], number][] =>
   sets(text).map((set, i) => [set, weights[i]!]);
 
-describe('a strategy made by hand', () => {
+describe('a Strategy with explicit weights', () => {
   const strategy = new Strategy({
     system: rows,
     reads: weigh('abc def', [2, 1]),
@@ -23,12 +23,12 @@ describe('a strategy made by hand', () => {
     [1, 2 / 3],
     [0, 1 / 3],
     [0.25, 5 / 12],
-  ])('published: rows 2:1 and columns 1:1:1 at a read fraction of %d have a load of %d', (readFraction, expected) => {
+  ])('with rows 2:1 and columns 1:1:1, read fraction %d gives the published load %d', (readFraction, expected) => {
     expect(strategy.load(readFraction)).toBeCloseTo(expected, 12);
     expect(strategy.capacity(readFraction)).toBeCloseTo(1 / expected, 12);
   });
 
-  it('knows the load of each member', () => {
+  it('reports the load of each member', () => {
     const loads = [...'abcdefx'].map((member) => strategy.loadOf(member, 0.25));
     for (const [i, load] of [5, 5, 5, 4, 4, 4, 0].entries()) expect(loads[i]).toBeCloseTo(load / 12, 12);
   });
@@ -51,14 +51,14 @@ describe('a strategy made by hand', () => {
     (fr / 80) * 0.25 + ((1 - fr) / 40) * 0.6,
   ];
 
-  it('divides by the capacity of each kind', () => {
+  it("divides read and write load by each member's read and write capacity", () => {
     for (const fr of [0.8, 0.5]) {
       for (const [i, load] of loads(fr).entries()) expect(unequal.loadOf('abcd'[i]!, fr)).toBeCloseTo(load, 12);
       expect(unequal.load(fr)).toBeCloseTo(Math.max(...loads(fr)), 12);
     }
   });
 
-  it('over several read fractions has the mean of the loads and the mean of the capacities', () => {
+  it('averages load and capacity separately over a distribution of read fractions', () => {
     const [one, other] = [Math.max(...loads(0.8)), Math.max(...loads(0.5))];
     const readFraction = [
       [0.8, 7],
@@ -79,20 +79,20 @@ describe('a strategy made by hand', () => {
     members: seconds,
   });
 
-  it('counts who is asked, and how long that takes', () => {
+  it('computes the expected network load and latency', () => {
     expect(slow.networkLoad(0.8)).toBeCloseTo(0.8 * (0.2 + 0.6 + 0.9 + 1.6) + 0.2 * 2, 12);
     const writes = 0.05 * 3 + 0.1 * 4 + 0.15 * 5 + 0.2 * 3 + 0.25 * 4 + 0.25 * 5;
     expect(slow.latencyMs(0.8)).toBeCloseTo(1000 * (0.8 * (0.3 * 2 + 0.7 * 5) + 0.2 * writes), 9);
   });
 
-  it('needs latencies only of whom it asks', () => {
+  it('requires latencies only for members of the quorums that it uses', () => {
     const { system, reads } = strategy;
     const one = new Strategy({ system: system.read, reads: [[reads[0]!.quorum, 1]], members: seconds });
     expect(one.latencyMs()).toBe(3000);
     expect(() => strategy.latencyMs(0.5)).toThrow('latencyMs of a is undefined');
   });
 
-  it('with one system for all requests needs no read fraction, with a pair it does', () => {
+  it('requires a read fraction only with separate read and write systems', () => {
     const one = new Strategy({ system: majority(['a', 'b', 'c']), reads: weigh('ab bc', [1, 3]) });
     expect([one.load(), one.capacity(), one.networkLoad()]).toEqual([1, 1, 2]);
     expect([one.loadOf('a'), one.loadOf('c')]).toEqual([0.25, 0.75]);
@@ -100,7 +100,7 @@ describe('a strategy made by hand', () => {
     expect(() => strategy.load()).toThrow('readFraction is NaN; it must be a number from 0 to 1');
   });
 
-  it('picks quorums as often as it says', () => {
+  it('picks quorums according to their probabilities', () => {
     const random = seededRandom(1);
     const picks = Array.from({ length: 30_000 }, () => strategy.pickRead(random).join(''));
     expect(picks.filter((set) => set === 'abc').length / 30_000).toBeCloseTo(2 / 3, 2);
@@ -142,14 +142,14 @@ describe('uniformStrategy', () => {
     expect(writes).toHaveLength(9);
   });
 
-  it('published: of ab + cd + ef with one failure', () => {
+  it('matches the published quorums of ab + cd + ef with resilience 1', () => {
     const system = readWrite({ read: or(and('a', 'b'), and('c', 'd'), and('e', 'f')) });
     const { reads, writes } = uniformStrategy({ system, resilience: 1 });
     expect(reads.map(({ quorum }) => quorum.join(''))).toEqual(['abcd', 'abef', 'cdef']);
     expect(writes).toEqual([{ quorum: [...'abcdef'], probability: 1 }]);
   });
 
-  it('refuses more resilience than there is', () => {
+  it('rejects a resilience that the system cannot provide', () => {
     expect(() => uniformStrategy({ system: rows, resilience: 2 })).toThrow(
       expect.objectContaining({ code: 'no-strategy', limit: 'resilience' }),
     );
@@ -158,7 +158,7 @@ describe('uniformStrategy', () => {
 });
 
 describe('quorumLatencyMs', () => {
-  it('is when those that answered first are a quorum, for any system and any set', () => {
+  it('returns the time until the fastest members form a quorum, for any system and set', () => {
     const latency = fc.nat(5);
     fc.assert(
       fc.property(anySystem(6), fc.array(latency, { minLength: 6, maxLength: 6 }), (system, values) => {
@@ -173,7 +173,7 @@ describe('quorumLatencyMs', () => {
     );
   });
 
-  it('is shorter where more than needed are asked', () => {
+  it('is lower when more members than necessary are contacted', () => {
     const latencies = { a: 1, b: 20, c: 3 };
     expect(quorumLatencyMs(majority(['a', 'b', 'c']), ['a', 'b'], latencies)).toBe(20);
     expect(quorumLatencyMs(majority(['a', 'b', 'c']), ['a', 'b', 'c'], latencies)).toBe(3);
