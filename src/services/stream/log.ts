@@ -11,13 +11,13 @@ import { Tail } from './tail.js';
 
 export type StreamLink = Link<StreamEngine>;
 
-/** What a program says of a stream. What it leaves out is as it is stored. */
+/** The stream settings that the user specified. Omitted settings keep their stored values. */
 export type Wanted = Partial<Omit<StreamLayout, 'hash'> & StreamRetention>;
 
 /** Where reading begins: at the oldest record, after the newest, at a time, or after a record or an append. */
 export type From = 'start' | 'end' | Date | (Position & {});
 
-/** A stream that exists, with what its readers and writers in this process share. */
+/** An open stream, with the state that its readers and writers in this process share. */
 export interface Opened {
   readonly info: StreamInfo;
   readonly tail: Tail;
@@ -37,7 +37,7 @@ export class Log {
   readonly name: string;
   /** Merges equal requests, so that a thousand readers in a process cost the engine about as much as one reader. */
   readonly shared = new SharedRequests();
-  /** How many pages its readers have fetched ahead; see `ReadAhead`. */
+  /** How many pages the stream's readers have prefetched; see `ReadAhead`. */
   pagesAhead = 0;
   readonly #wanted: Wanted;
   readonly #reportTrimmed: Report;
@@ -72,8 +72,8 @@ export class Log {
   }
 
   /**
-   * Whether the stream does not exist, and this handle has no options that define it. Calls that only look or remove ask
-   * this first: opening the stream would give it the default layout for ever.
+   * Whether the stream does not exist, and this handle has no options that define it. Calls that only read or delete
+   * check this first, since opening the stream would permanently give it the default layout.
    */
   async isMissing(given: AbortSignal | undefined): Promise<boolean> {
     if (this.#opened !== undefined || Object.keys(this.#wanted).length > 0) return false;
@@ -103,12 +103,13 @@ export class Log {
   async useIn<Result>(query: DriverQuery, request: (info: StreamInfo) => Promise<Result>): Promise<Result> {
     if (this.#opened !== undefined) return this.noticing(this.#opened, request(this.#opened.info));
     const result = await request(await this.#define({ query }));
-    // A rollback would take a new stream back, so only an answer from outside is kept. The next append says it if this fails.
+    // A rollback would undo a new stream, so cache only an open from outside the transaction. If that fails, the next
+    // append reports it.
     this.link.attempt(this.link.closed, (signal) => this.open(signal)).catch(() => null);
     return result;
   }
 
-  /** Forgets the stream if a request finds that it was deleted. */
+  /** Awaits `request`, and drops the cached stream if the request finds that it was deleted. */
   async noticing<Result>(opened: Opened, request: Promise<Result>): Promise<Result> {
     try {
       return await request;
@@ -118,7 +119,7 @@ export class Log {
     }
   }
 
-  /** Forgets the opened stream, so that the next call opens it again. */
+  /** Drops the cached stream, so that the next call opens it again. */
   forget(): void {
     this.#opened?.sweeper.stop();
     this.#opened = undefined;
@@ -188,7 +189,7 @@ export class Log {
     );
   }
 
-  /** Like `offsetsOf`, for a reader. Reports it if `from` is a time, and records since then were trimmed. */
+  /** Like `offsetsOf`, for a reader. Reports an error if `from` is a time, and records since then were trimmed. */
   async startsOf(info: StreamInfo, from: From, signal: AbortSignal, partitions?: readonly number[]): Promise<Offsets> {
     const offsets = await this.offsetsOf(info, from, signal, partitions);
     if (typeof from === 'string') return offsets;
@@ -209,7 +210,7 @@ export class Log {
     const { name, link } = this;
     const { partitions = 1, versioned = false, ...limits } = this.#wanted;
     const layout = { name, id: link.newId(), hash: HASH, partitions, versioned };
-    // The limits come second, since those of a program that is refused must remove no record.
+    // Set the limits only after the layout check, so that a program with the wrong layout cannot remove records.
     const info = this.#requireLayout(await link.engine.open(layout, options));
     const hasLimits = Object.entries(limits).every(([limit, value]) => info[limit as keyof StreamRetention] === value);
     return hasLimits ? info : this.#requireLayout(await link.engine.open({ ...layout, ...limits }, options));
@@ -241,7 +242,7 @@ function deletedOutside({ name }: StreamInfo, partition: number, from: number, p
   return new QuorateError('trimmed', `${what} at offsets ${from} to ${page.next - 1}: ${why}`);
 }
 
-/** A reader would skip the records that get the offsets up to its own. */
+/** The error for a position beyond the end. Accepting it would make the reader skip new records below that offset. */
 export function beyondEnd(info: StreamInfo, partition: number, offset: number): QuorateError {
   const position = toPosition(info, new Map([[partition, offset]]));
   return foreignPosition(

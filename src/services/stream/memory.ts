@@ -23,14 +23,14 @@ export function memoryStreams(options: StreamsOptions = {}): Streams {
   return new Streams(new MemoryStreamEngine(checkClock(options.clock), store), pickOptions(options, LINK_KEYS));
 }
 
-/** One partition, kept in the plainest way. */
+/** One partition, stored as a plain array. */
 class Partition {
   start = 0;
   end = 0;
   bytes = 0;
   trimmedTime: number | null = null;
   records: Seam.StoredRecord[] = [];
-  /** The oldest first. */
+  /** The recent record ids for deduplication, oldest first. */
   readonly known = new Map<string, Pick<Seam.StoredRecord, 'time' | 'version'>>();
   /** The records of each key of a versioned stream; `null` once it is erased. */
   readonly keys = new Map<string, Seam.StoredRecord[] | null>();
@@ -103,7 +103,7 @@ type Answer<Name extends 'open' | 'list' | 'append' | 'read' | 'bounds' | 'readK
   Seam.StreamEngine[Name]
 >;
 
-/** What each call of a `StreamEngine` means, without files or servers. */
+/** The in-memory reference implementation of `StreamEngine`. */
 export class MemoryStreamEngine implements Seam.StreamEngine {
   readonly name = 'memory';
   readonly caps = {
@@ -121,7 +121,7 @@ export class MemoryStreamEngine implements Seam.StreamEngine {
   readonly #watchers = new Set<(id: string, partition: number | null) => void>();
   #isClosed = false;
 
-  /** @param store - keeps the groups, and is closed with the engine */
+  /** @param store - stores the consumer groups, and is closed with the engine */
   constructor(clock: Clock, store: CoordinationStore) {
     this.#clock = clock;
     this.#store = store;

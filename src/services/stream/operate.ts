@@ -17,8 +17,8 @@ export interface StreamCounts extends StreamInfo, Pick<StreamStatus, 'bounds'> {
 }
 
 /**
- * Counts all streams, or one. Streams of dead letters count as a part of their groups. It lists the streams once, creates nothing, and
- * does not try again.
+ * Collects the counts of all streams, or of the stream `only`. Dead-letter streams are counted with their groups. Lists
+ * the streams once, creates nothing, and does not retry.
  */
 export async function countStreams(engine: StreamEngine, signal: AbortSignal, only?: string): Promise<StreamCounts[]> {
   const all = new Map((await engine.list({ signal })).map((info) => [info.name, info]));
@@ -35,7 +35,7 @@ export async function countStreams(engine: StreamEngine, signal: AbortSignal, on
     return { ...info, bounds, records, bytes, groups };
   };
   const [counted, ofDead] = [[] as StreamCounts[], new Set<string>()];
-  // By name, a stream comes before its dead letters.
+  // The list is sorted by name, so a stream precedes its dead-letter streams.
   for (const info of all.values()) {
     signal.throwIfAborted();
     if (info.name !== (only ?? info.name) || ofDead.has(info.name)) continue;
@@ -51,7 +51,7 @@ export function isTrimmed({ partitions }: GroupStatus): boolean {
   return partitions.some((partition) => partition.isTrimmed);
 }
 
-/** The stream that an operator names. A misspelt name must not create one. @throws QuorateError with code `not-found` */
+/** Looks up an existing stream, so that a misspelt name creates nothing. @throws QuorateError with code `not-found` */
 export async function knownStream(streams: Streams, name: string, options?: CallOptions): Promise<Stream> {
   const stream = streams.stream(name);
   const names = (await streams.streams(options)).map((info) => info.name);
@@ -59,7 +59,7 @@ export async function knownStream(streams: Streams, name: string, options?: Call
   throw notListed(`there is no stream ${name}`, names);
 }
 
-/** The group that an operator names. A misspelt name must not create one. @throws QuorateError with code `not-found` */
+/** Looks up an existing group, so that a misspelt name creates nothing. @throws QuorateError with code `not-found` */
 export async function knownGroup(
   stream: Stream,
   name: string,

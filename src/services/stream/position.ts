@@ -7,7 +7,7 @@ import type { StreamInfo } from './engine.js';
  */
 export type Position = string;
 
-/** By partition, where reading goes on. */
+/** The next offset to read, by partition. */
 export type Offsets = ReadonlyMap<number, number>;
 
 const FORM = /^([\w-]{1,64}):(\d{1,3}\.\d{1,16}(?:,\d{1,3}\.\d{1,16}){0,255})$/;
@@ -18,7 +18,10 @@ export function toPosition({ id }: StreamInfo, offsets: Offsets): Position {
   return `${id}:${list}`;
 }
 
-/** A position without its last number, which is the offset of one partition. So a page needs one join for all its records. */
+/**
+ * Returns a position string up to the offset of `partition`. All records of a page share this prefix, and append their
+ * own offset.
+ */
 export function positionHead({ id }: StreamInfo, partition: number, offsets: Offsets = new Map()): string {
   const others = [...offsets].filter(([other]) => other !== partition);
   return `${id}:${others.map(([other, offset]) => `${other}.${offset},`).join('')}${partition}.`;

@@ -2,16 +2,18 @@ import { unlessAborted, withAnySignal } from '../../base/waiting/index.js';
 import { MAX_RECORDS, type RecordPage, type StreamInfo } from './engine.js';
 import type { Log } from './log.js';
 
-/** How many pages are fetched ahead for one partition of a reader, and for all readers of a stream in a process. */
+/**
+ * The maximum number of prefetched pages: per partition of a reader, and across all of a stream's readers in a process.
+ */
 const DEPTH = 2;
 const MOST_PAGES = 16;
 
-/** Reads the pages of one reader. While it catches up, the engine works on its next pages. */
+/** Reads pages for one reader, and prefetches the next pages while the reader is catching up. */
 export class ReadAhead {
   readonly #log: Log;
   readonly #info: StreamInfo;
   readonly #closed = new AbortController();
-  /** By partition, in the order of their offsets. A request that failed gives `null`. */
+  /** The prefetched pages of each partition, in offset order. A failed request resolves to `null`. */
   readonly #queues = new Map<number, { readonly from: number; readonly page: Promise<RecordPage | null> }[]>();
 
   constructor(log: Log, info: StreamInfo) {
@@ -22,7 +24,7 @@ export class ReadAhead {
   /** Makes one attempt, as `Log.read` does. */
   async read(partition: number, from: number, signal: AbortSignal): Promise<RecordPage> {
     const early = await unlessAborted(this.#take(partition, from), signal);
-    // Only a fresh page may say that the reader has reached the end.
+    // A prefetched page may be stale, so only a fresh read can show that the reader is at the end.
     const isUsable = early !== null && early.next < early.end;
     const page = isUsable ? early : await this.#log.read(this.#info, partition, from, signal);
     this.#fetchAfter(partition, from, page);
@@ -52,12 +54,12 @@ export class ReadAhead {
   #fetchAfter(partition: number, from: number, { records, next, end }: RecordPage): void {
     const log = this.#log;
     const { caps } = log.link.engine;
-    const first = caps.reusesOffsets === true ? (records.at(-1)?.offset ?? from) : next; // see `Trail`
+    const first = caps.reusesOffsets === true ? (records.at(-1)?.offset ?? from) : next; // see `TruncationCheck`
     const step = first - from;
     if (step <= 0 || caps.fetchesAhead === true || this.#closed.signal.aborted) return;
     const queue = this.#queues.get(partition) ?? [];
     this.#queues.set(partition, queue);
-    // Only after a full page without gaps is it likely where the second next one begins.
+    // The start of the page after next is predictable only after a full page without gaps.
     const depth = records.length === MAX_RECORDS && next - from === MAX_RECORDS ? DEPTH : 1;
     while (queue.length < depth && log.pagesAhead < MOST_PAGES && next + (queue.length + 1) * step < end) {
       const offset = first + queue.length * step;

@@ -105,7 +105,10 @@ async function* untilEnd(log: Log, opened: Opened, from: Offsets, signal: AbortS
   }
 }
 
-/** Yields pages until there is none. With `fetchesAhead`, the engine works on the next page while the reader works on this one. */
+/**
+ * Yields pages until none is left. With `fetchesAhead`, fetches the next page while the caller processes the current
+ * page.
+ */
 async function* pagesOf<Page>(
   nextPage: () => Promise<Page | undefined>,
   fetchesAhead: boolean,
@@ -113,14 +116,17 @@ async function* pagesOf<Page>(
 ): AsyncGenerator<Page> {
   for (let page = await nextPage(); page !== undefined;) {
     const ahead = fetchesAhead ? nextPage() : undefined;
-    ahead?.catch(() => null); // the reader gets the error, unless it stops before
+    ahead?.catch(() => null); // the error is thrown when the reader reaches this page
     yield page;
     signal?.throwIfAborted();
     page = await (ahead ?? nextPage());
   }
 }
 
-/** The option `query` of a read. An engine outside the user's database has nothing in the transaction, and reads as usual. */
+/**
+ * Returns a read's `query` option. It is ignored for an engine outside the user's database, which has no data in the
+ * transaction.
+ */
 export function queryOf({ link }: Log, { query }: InTransaction): DriverQuery | undefined {
   return query !== undefined && link.engine.caps.transactions ? checkFunction('query', query) : undefined;
 }
@@ -149,12 +155,15 @@ export async function* readKey(
     hasMore = afterVersion < page.version;
     return page;
   };
-  // A request that the reader does not await could outlive its transaction.
+  // No prefetching in a transaction: the request could outlive it.
   for await (const { records, partition, head } of pagesOf(nextPage, query === undefined, given))
     yield* decoded(log, records, partition, head, decoding);
 }
 
-/** One batch, or none for no records. The records before a wrong one come before its error. */
+/**
+ * Decodes records into one batch, or none if there are no records. If a record is invalid, yields the earlier records
+ * and then throws.
+ */
 async function* decoded(
   log: Log,
   stored: readonly StoredRecord[],

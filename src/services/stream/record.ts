@@ -61,7 +61,7 @@ export interface StreamRecord<Data = unknown> {
   readonly position: Position;
 }
 
-/** Engines hold 16 KiB more, for the headers of traces and dead letters. */
+/** Engines accept 16 KiB more than this, for the headers of traces and dead letters. */
 const MAX_RECORD_BYTES = 512 * 1024;
 const [MAX_HEADERS, MAX_HEADER_BYTES] = [32, 8192];
 
@@ -75,7 +75,7 @@ export type Content = Pick<StreamRecord, 'key' | 'data' | 'json' | 'headers'>;
 
 /** Converts between the user's records and the strings that engines store. */
 export interface Format {
-  /** The key as engines know it. @throws InvalidOptionError */
+  /** Converts a key to the form that engines store. @throws InvalidOptionError */
   keyOf(key: string): string;
   encode(draft: RecordDraft, id: string): NewRecord;
   /** @throws SyntaxError */
@@ -119,7 +119,7 @@ export function checkRounding({ json }: StreamRecord, stream: string, warnOnce: 
 
 /** Whether JSON has a number with 16 or more digits before the point that JavaScript would write differently. */
 function hasLongNumber(json: string): boolean {
-  // The first pattern is a fast filter: V8 skips ahead only over digits that are written out.
+  // The first pattern is a fast filter: V8 skips ahead only for a repeated `\d`, not for a counted one.
   if (!/\d\d\d\d\d\d\d\d\d{8}/.test(json) || !/(?:^|[\s:,[-])\d{16}/.test(json)) return false;
   return json.match(JSON_TOKENS)!.some((token) => /^-?\d{16}/.test(token) && String(Number(token)) !== token);
 }
@@ -168,7 +168,10 @@ export function checkHeaderSize(headers: NewRecord['headers']): NewRecord['heade
   );
 }
 
-/** @param head - of `positionHead` @throws MalformedError for data that another program wrote */
+/**
+ * @param head - the result of `positionPrefix`
+ * @throws MalformedError if another program wrote data that is not JSON
+ */
 export function toRecord(stored: StoredRecord, partition: number, head: string, format = JSON_FORMAT): StreamRecord {
   const { id, time, version, offset } = stored;
   const position = head + (offset + 1);
@@ -182,7 +185,11 @@ export function toRecord(stored: StoredRecord, partition: number, head: string, 
   }
 }
 
-/** What a schema makes of data. @param which - names the record @throws QuorateError with code `invalid-input` */
+/**
+ * Parses data with a schema.
+ * @param which - names the record in the error
+ * @throws QuorateError with code `invalid-input`
+ */
 export async function parseData(schema: StandardSchema, data: unknown, which: string): Promise<unknown> {
   const result = await schema['~standard'].validate(data);
   if (result.issues === undefined) return result.value;
@@ -192,7 +199,7 @@ export async function parseData(schema: StandardSchema, data: unknown, which: st
   );
 }
 
-/** A record with what a schema makes of its data. @throws QuorateError with code `invalid-input` */
+/** Returns the record with its data parsed by a schema. @throws QuorateError with code `invalid-input` */
 export async function parseRecord(schema: StandardSchema, record: StreamRecord): Promise<StreamRecord> {
   return { ...record, data: await parseData(schema, record.data, `the record before ${record.position}`) };
 }

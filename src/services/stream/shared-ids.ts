@@ -11,8 +11,9 @@ const NO_VERSION = Number.MAX_SAFE_INTEGER;
 export const GIVEN_ID = /* @__PURE__ */ Symbol('given id');
 
 /**
- * Engines deduplicate by partition and id. With `expected`, an id that another key has used is no duplicate, so such a
- * record gets an id derived from both. Doing this above the engines keeps their formats and replicated logs unchanged.
+ * Engines deduplicate by partition and id. With `expected`, an id that another key has used must not count as a
+ * duplicate, so such a record gets a new id, derived from its id and key. Doing this above the engines keeps their
+ * formats and replicated logs unchanged.
  */
 export class SharedIds {
   readonly #engine: StreamEngine;
@@ -25,7 +26,7 @@ export class SharedIds {
     this.#options = options;
   }
 
-  /** As `append` of the engine. */
+  /** Like `StreamEngine.append`, but resolves id collisions between keys. */
   append(appends: readonly Append[]): Promise<readonly Appended[]> {
     return appends.some((append) => this.#mayShare(append)) ? this.#inRounds(appends) : this.#send(appends);
   }
@@ -71,12 +72,13 @@ export class SharedIds {
     return round;
   }
 
-  /** Appends again if the engine took records for those of another key. */
+  /** Repeats an append with new ids if the engine mistook its records for duplicates of another key's records. */
   async #corrected(append: Append, answer: Appended): Promise<Appended> {
     if (!this.#mayShare(append)) return answer;
     const { records, expected } = append;
     if ('refused' in answer) {
-      // It may repeat a renamed append, after the engine has forgotten the other key's id. This cannot write.
+      // This may be a retry of a renamed append, after the other key's id has expired. The resend can succeed only as a
+      // duplicate.
       if ((answer.refused.actualVersion ?? 0) <= expected!) return answer;
       return (await this.#send([renamed(append, records)]))[0]!;
     }
@@ -100,7 +102,7 @@ export class SharedIds {
     return new Map(answers.map((one, at) => [probes[at]!.records[0]!, 'refused' in one ? undefined : one.version!]));
   }
 
-  /** The records that have a version, but that their key does not have. */
+  /** Returns the records whose ids the engine knows, but which are not stored under their own key. */
   async #missing(
     { partition, records }: Append,
     versionOf: (record: NewRecord, at: number) => number | undefined,
@@ -120,7 +122,7 @@ export class SharedIds {
   }
 
   #mayShare({ expected, records, mayBePassed }: Append): boolean {
-    // An aggregate, whose appends may be passed, generates its ids.
+    // Only aggregates set `mayBePassed`, and they generate unique ids.
     return expected !== null && mayBePassed !== true && records.some((record) => GIVEN_ID in record);
   }
 

@@ -1,9 +1,12 @@
 import { unlessAborted } from '../../base/waiting/index.js';
 
-/** Its signal aborts when all callers have left. It gets the partitions that they have named. */
+/**
+ * A shared request. `signal` aborts when all callers have given up, and `partitions` is the union of the callers'
+ * partitions.
+ */
 type Request<Answer> = (signal: AbortSignal, partitions: readonly number[]) => Promise<Answer>;
 
-/** One request, and those who wait for it. */
+/** One request and its waiting callers. */
 interface Flight {
   readonly answer: Promise<unknown>;
   readonly left: AbortController;
@@ -13,14 +16,14 @@ interface Flight {
 }
 
 /**
- * Lets callers with the same question share a request. Nobody joins one that was sent, whose answer may be older than the call: those who
- * come meanwhile share the next one.
+ * Coalesces identical requests (single flight). A caller never joins a request that was already sent, since its
+ * response could predate the call. Such callers share the next request.
  */
 export class SharedRequests {
-  /** The newest for each question. */
+  /** The newest request for each `question`. */
   readonly #flights = new Map<string, Flight>();
 
-  /** @throws what the request throws; the reason of the signal */
+  /** @throws the request's error; the signal's abort reason */
   async ask<Answer>(
     question: string,
     signal: AbortSignal,

@@ -5,19 +5,19 @@ import { disconnectAfter } from './connection.js';
 import { fromKafka } from './errors.js';
 import type { Topics } from './topics.js';
 
-/** The shortest session that a broker allows by default, in milliseconds. */
+/** The shortest session timeout that a broker allows by default, in milliseconds. */
 export const MIN_TTL_MS = 6000;
 
 /** How long a fetch waits. The client obeys a seek, a resume and a stop only between two fetches. */
 const FETCH_MS = 100;
 
-/** The events of a consumer of kafkajs, with what is used of them. */
+/** The events of a kafkajs consumer, with the payload fields that we use. */
 interface Events {
   readonly group_join: { readonly memberId: string; readonly memberAssignment: Readonly<Record<string, number[]>> };
   readonly rebalancing: unknown;
   readonly heartbeat: unknown;
   readonly commit_offsets: { readonly topics: readonly { readonly partitions: readonly { partition: number }[] }[] };
-  /** Also for a batch that has only markers of transactions or aborted records, which `eachBatch` does not get. */
+  /** Emitted even for a batch with only transaction markers or aborted records, which `eachBatch` does not receive. */
   readonly end_batch_process: {
     readonly partition: number;
     readonly firstOffset: string | null;
@@ -27,7 +27,7 @@ interface Events {
   readonly crash: { readonly error: unknown };
 }
 
-/** One consumer of the client, from its start until it crashes or is closed. It never starts again by itself. */
+/** One kafkajs consumer, from its start until it crashes or is closed. It never restarts by itself. */
 export class Session {
   readonly consumer: KafkaConsumer;
   readonly heartbeatMs: number;
@@ -46,7 +46,7 @@ export class Session {
       rebalanceTimeout: Math.ceil(ttlMs),
       heartbeatInterval: this.heartbeatMs,
       maxWaitTimeInMs: FETCH_MS,
-      // A join needs retries. They come at once, since the client would repeat a commit under a later generation.
+      // A join needs retries. They have almost no backoff, or the client could retry a commit under a later generation.
       retry: { retries: 5, initialRetryTime: 1, restartOnFailure: async () => false },
     });
     this.on('crash', ({ error }) => this.fail(error));

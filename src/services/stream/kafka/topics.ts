@@ -16,13 +16,13 @@ import { findKafkaError, fromKafka, layoutChanged, unlessKafka } from './errors.
 import { GroupIds } from './group-ids.js';
 import { EARLIEST, LATEST, Leaders } from './leaders.js';
 
-/** For how long the number of partitions of a topic is believed, in milliseconds. */
+/** How long a topic's partition count is cached, in milliseconds. */
 const BELIEVED_MS = 5000;
 
-/** How long a call waits for that number to be checked again, in milliseconds. */
+/** How long a call waits for the partition count to be refreshed, in milliseconds. */
 const RECHECK_MS = 1000;
 
-/** Kafka's number for this type of resource. */
+/** Kafka's resource type code for topics. */
 const TOPIC = 2;
 
 const HIDDEN_POLICY =
@@ -30,26 +30,26 @@ const HIDDEN_POLICY =
 
 const NO_TOPIC = /^UNKNOWN_TOPIC_OR_PARTITION/;
 
-/** A topic of dead letters has them in partition 0, also if the broker has given it more. */
+/** False for a dead-letter topic, which uses only partition 0 even if the broker created more. */
 export function isUsedWhole(name: string): boolean {
   return !/.\.[\w-]{1,48}\.dead$/.test(name);
 }
 
-/** Clients of kafkajs's shape do not show the id of a topic, so its name stands for it. */
+/** kafkajs-compatible clients do not expose topic ids, so the stream's id is derived from the topic name. */
 function infoOf(name: string, partitions: number): StreamInfo {
   const layout = { partitions: isUsedWhole(name) ? partitions : 1, hash: 'murmur2', versioned: false };
   return { name, id: `kafka-${hashKey128(name).slice(0, 20)}`, ...layout, maxBytes: null, maxAgeMs: null };
 }
 
-/** The topics of a cluster, by its admin. */
+/** Manages the topics of a cluster through its admin client. */
 export class Topics {
   readonly kafka: KafkaClient;
   readonly clock: Clock;
   readonly groupIds: GroupIds;
   readonly admin: Connection<KafkaAdmin>;
-  /** Whether a reader has met a tombstone, so that a `null` which is appended may be its copy. */
+  /** Whether a reader has seen a tombstone, in which case an appended `null` may be a copy of it. */
   hasReadTombstone = false;
-  /** When each was last seen with its partitions, the oldest first. */
+  /** The cached metadata of each topic and the time when it was fetched, oldest first. */
   readonly #seen = new Map<
     string,
     { readonly partitions: number; readonly at: number; isCompacted?: boolean | null }
@@ -107,7 +107,8 @@ export class Topics {
   }
 
   /**
-   * Makes a request for a stream that has its layout. That is checked now and then, and after each failure.
+   * Makes a request after verifying the stream's partition count. The count is refreshed periodically, and after each
+   * failure.
    *
    * @throws QuorateError with code `stream-deleted` or `layout-differs`
    */
@@ -132,7 +133,7 @@ export class Topics {
     const all = await this.ask(stream, signal, (admin) => admin.fetchTopicOffsets(stream.name));
     return Array.from({ length: stream.partitions }, (_, partition) => {
       const { low, high } = entryOf(all, partition);
-      // The start is asked for after the end.
+      // The client fetches the start after the end, so the start may be higher.
       return { start: Number(low), end: Math.max(Number(low), Number(high)) };
     });
   }
@@ -146,7 +147,7 @@ export class Topics {
   }
 
   async offsetAt(stream: StreamInfo, partition: number, time: number, signal?: AbortSignal): Promise<number> {
-    const since = Math.max(0, time); // negative times are orders to Kafka
+    const since = Math.max(0, time); // negative timestamps have special meanings in Kafka
     const { leaders } = this;
     if (leaders !== null) {
       const { end } = await this.boundsOf(stream, partition, signal);
@@ -170,7 +171,10 @@ export class Topics {
     this.#seen.delete(name);
   }
 
-  /** `null` if the brokers have no such request. Believed as long as the number of partitions. */
+  /**
+   * Whether a topic is compacted; `null` if the brokers do not support the request. Cached as long as the partition
+   * count.
+   */
   async isCompacted(name: string, signal?: AbortSignal): Promise<boolean | null> {
     const seen = this.#seen.get(name);
     if (seen?.isCompacted !== undefined) return seen.isCompacted;
@@ -188,13 +192,13 @@ export class Topics {
     return isCompacted;
   }
 
-  /** Gives a warning once for each topic. */
+  /** Warns once per topic. */
   warnAbout(topic: string, code: string, problem: string): void {
     const message = `in the topic ${topic}, ${problem}`;
     this.#warnOnce(message, code, () => message);
   }
 
-  /** A request of the admin for a stream. */
+  /** Makes an admin request for a stream. */
   ask<Result>(
     stream: StreamInfo,
     signal: AbortSignal | undefined,
@@ -203,7 +207,10 @@ export class Topics {
     return this.checked(stream, signal, () => this.admin.use(request, signal));
   }
 
-  /** Keeps the last number of partitions if Kafka cannot tell: kafkajs gives none while one partition lacks a leader. */
+  /**
+   * Refreshes the partition count, or keeps the cached count if Kafka does not respond. kafkajs returns no metadata
+   * while any partition lacks a leader.
+   */
   async #recheck({ name }: StreamInfo, signal: AbortSignal | undefined): Promise<number | null> {
     const last = this.#seen.get(name);
     if (last === undefined) return this.#look(name, signal);
@@ -217,7 +224,7 @@ export class Topics {
     return last.partitions;
   }
 
-  /** How many partitions a topic has; `null` if it is not there. */
+  /** Fetches a topic's partition count; `null` if the topic does not exist. */
   async #look(name: string, signal: AbortSignal | undefined): Promise<number | null> {
     const at = this.clock.now();
     const looking = this.admin.use((admin) => admin.fetchTopicMetadata({ topics: [name] }), signal);
@@ -233,7 +240,7 @@ export class Topics {
     const topic = { topic: name, numPartitions: partitions, configEntries: [{ name: 'retention.ms', value: '-1' }] };
     const creating = this.#askController((admin) => admin.createTopics({ topics: [topic] }), signal);
     if ((await unlessKafka(/DoesNotSupportApiKey/, creating)) !== null) return;
-    // A broker without that call may create a topic that a consumer asks for.
+    // A broker without `CreateTopics` may auto-create a topic when a consumer subscribes to it.
     const consumer = this.kafka.consumer({ groupId: name, allowAutoTopicCreation: true });
     const asking = connected(consumer)
       .then(() => consumer.subscribe({ topics: [name], fromBeginning: true }).finally(() => consumer.disconnect()))
@@ -241,7 +248,10 @@ export class Topics {
     await unlessAborted(unlessKafka(NO_TOPIC, asking), signal);
   }
 
-  /** A cluster without a controller is electing one, or has no admin calls at all. Listing groups tells which. */
+  /**
+   * Makes a request to the controller. A cluster without one is either in an election, or supports no admin calls.
+   * Listing groups distinguishes the two cases.
+   */
   #askController<Result>(
     request: (admin: KafkaAdmin) => Promise<Result>,
     signal: AbortSignal | undefined,
@@ -255,7 +265,10 @@ export class Topics {
   }
 }
 
-/** The client answers for the partitions in its metadata, which may lack some for a moment. */
+/**
+ * Finds a partition in a response. The client returns only the partitions in its metadata, which may briefly be
+ * incomplete.
+ */
 export function entryOf<Entry extends { readonly partition: number }>(all: readonly Entry[], partition: number): Entry {
   const entry = all.find((one) => one.partition === partition);
   if (entry === undefined) throw unavailableError('Kafka', `its answer lacks partition ${partition}`);

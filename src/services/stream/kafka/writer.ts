@@ -9,7 +9,10 @@ import { unlessKafka } from './errors.js';
 import { lacksExactKey, mayDelete, toMessage } from './record.js';
 import type { Topics } from './topics.js';
 
-/** Why a cluster gives out no producer id: it names no controller, is too old, or the user lacks `IdempotentWrite`. */
+/**
+ * Errors that mean no producer id is available: the cluster has no controller or is too old, or the user lacks
+ * `IdempotentWrite`.
+ */
 const NO_PRODUCER_ID = /BrokerNotFound|DoesNotSupportApiKey|^CLUSTER_AUTHORIZATION_FAILED/;
 
 const UNKNOWN_POLICY =
@@ -17,14 +20,18 @@ const UNKNOWN_POLICY =
 const WRITTEN_AS_TEXT =
   "a key such as base64:... or hash:... is written to Kafka as that text; to copy binary or long keys, open both streams with format: 'bytes'";
 
-/** Appends. A topic has one request under way, also after its caller has given up, so that a late one overtakes nothing. */
+/**
+ * Appends records. Each topic has at most one request in flight, even after its caller has given up, so a late request
+ * cannot reorder records.
+ */
 export class Writer {
   readonly #topics: Topics;
   readonly #producer: Connection<KafkaProducer>;
   readonly #turns = new KeyTurns<string>('appends to one stream');
 
   constructor(topics: Topics, logging: LogOptions) {
-    // Both kinds wait for all replicas that are in sync. Without a partitioner kafkajs prints a warning.
+    // Idempotent and plain producers both wait for all in-sync replicas. Without a partitioner kafkajs prints a
+    // warning.
     const connect = (idempotent: boolean): Promise<KafkaProducer> =>
       connected(topics.kafka.producer({ idempotent, allowAutoTopicCreation: false, createPartitioner }));
     this.#topics = topics;
@@ -62,7 +69,7 @@ export class Writer {
     return this.#producer.close();
   }
 
-  /** Some appends may stay without an answer: kafkajs leaves out a partition that moves to a broker which has answered already. */
+  /** Some appends may get no result: kafkajs omits a partition that moves to a broker which has already responded. */
   #send(
     topic: string,
     appends: readonly Append[],
@@ -90,7 +97,7 @@ function createPartitioner(): (args: { message: { partition?: number } }) => num
   return ({ message }) => message.partition!;
 }
 
-/** The first appends of each partition that fit into one batch. A broker takes 1 MiB by default. */
+/** The first appends of each partition that fit into one batch. A broker accepts 1 MiB by default. */
 function nextRequest(appends: readonly Append[]): Append[] {
   const sizes = new Map<number, number>();
   return appends.filter(({ partition, records }) => {

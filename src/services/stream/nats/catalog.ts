@@ -11,17 +11,17 @@ import { findDeleted } from './keys.js';
 import { describeLimits, hasLimits, type Partition } from './partition.js';
 import { damaged, NANOS_PER_MS, type Server, type Signal } from './server.js';
 
-/** What a {@link Catalog} is made with. */
+/** Options of {@link Catalog}. */
 export interface CatalogOptions {
   readonly server: Server;
   readonly store: CoordinationStore;
   readonly replicas: number;
-  /** Gets settings that put records at risk and, with a code, signs of lost records. */
+  /** Called with warnings about unsafe settings and, with a `code`, about signs of lost records. */
   readonly warn: (message: string, code?: string) => void;
   readonly partitionsOf: (stream: StreamInfo) => readonly Partition[];
 }
 
-/** A stream in the store. Any process finishes what another has begun. */
+/** A stream's entry in the store. Any process can finish a creation or deletion that another process began. */
 interface Listed {
   readonly info: StreamInfo;
   readonly state: 'creating' | 'ready' | 'deleting';
@@ -36,7 +36,10 @@ const AT_ONCE = 16;
 /** The longest `max_age` whose nanoseconds NATS can hold: about 250 years. */
 const MAX_AGE_MS = 8e12;
 
-/** Creates and deletes streams. One key of the store decides which id and layout a name has, since its partitions come one by one. */
+/**
+ * Creates and deletes streams. Partitions are created separately, so a single store key is authoritative for a stream's
+ * id and layout.
+ */
 export class Catalog {
   readonly #options: CatalogOptions;
 
@@ -67,7 +70,7 @@ export class Catalog {
     return entries.map(parse).flatMap(({ info, state }) => (state === 'ready' ? [info] : []));
   }
 
-  /** Also finds a stream that is partly created or deleted, so that the caller opens it and finishes that. */
+  /** Also finds a stream that is partly created or deleted, so that the caller opens it and completes the operation. */
   async find(name: string, signal: Signal): Promise<StreamInfo | undefined> {
     return (await this.#get(name, signal))?.info;
   }
@@ -97,11 +100,11 @@ export class Catalog {
         });
     });
     if (await this.#put({ ...listed, state: 'ready' }, signal)) return;
-    // It may have been deleted meanwhile, and what was made here would hold its subjects.
+    // The stream may have been deleted meanwhile, and the partitions created here would keep its subjects occupied.
     if ((await this.#get(info.name, signal))?.info.id !== info.id) await this.#drop(info, signal);
   }
 
-  /** Reads the settings of the partitions back, and sets their limits. Says whether there was nothing to do. */
+  /** Checks the settings of all partitions, and updates their limits. Returns true if nothing had to change. */
   async #verify(listed: Listed, signal: Signal): Promise<boolean> {
     const { info } = listed;
     const missing: string[] = [];
@@ -113,7 +116,7 @@ export class Catalog {
       if (found === undefined) return void missing.push(partition.name);
       requireSafe(partition, found.config);
       for (const risk of risksOf(found.config, this.#options.replicas)) this.#options.warn(risk);
-      // NATS cannot unset it, so for an existing partition that is the user's choice.
+      // NATS cannot unset `deny_purge`, so setting it on an existing partition is left to the user.
       if (info.versioned && !found.config.deny_purge)
         this.#options.warn(
           `a purge of the stream ${partition.name} would make its keys look new; set deny_purge in NATS`,
@@ -124,7 +127,7 @@ export class Catalog {
       isChanged = true;
     });
     if (missing.length === 0) return !isChanged;
-    // Made again under the old id, it would give old offsets to new records.
+    // Recreating the partitions under the old id would reuse old offsets for new records.
     if (missing.length === info.partitions) {
       const lost = `all partitions of the stream ${info.name} are gone from NATS, so it begins again without records`;
       if (await this.#unlist(listed, signal))
@@ -175,7 +178,7 @@ export class Catalog {
   }
 }
 
-/** False if another process has changed the key. */
+/** Whether a conditional write succeeded; false if another process changed the key first. */
 function won(write: Promise<unknown>): Promise<boolean> {
   return write.then(
     () => true,
@@ -194,13 +197,13 @@ function parse({ key, text, revision }: Entry): Listed {
   }
 }
 
-/** NATS refuses a `max_age` below the time for which it knows ids. */
+/** NATS refuses a `max_age` below its duplicate window. */
 function settingsOf(info: StreamInfo): Pick<StreamConfig, 'description' | 'max_age'> {
   const maxAgeMs = info.maxAgeMs === null || info.maxAgeMs > MAX_AGE_MS ? 0 : Math.max(info.maxAgeMs, KNOWN_MS);
   return { description: describeLimits(info), max_age: maxAgeMs * NANOS_PER_MS };
 }
 
-/** @throws QuorateError with code `not-supported` for settings that would lose or double records */
+/** @throws QuorateError with code `not-supported` for settings that would lose or duplicate records */
 function requireSafe({ name, filter, stream }: Partition, config: StreamConfig): void {
   const needs: readonly (readonly [boolean, string])[] = [
     [config.subjects.join() === filter, `only the subject ${filter}`],

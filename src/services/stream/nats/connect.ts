@@ -48,7 +48,7 @@ export async function connectNatsStreams(options: NatsStreamsOptions): Promise<S
     throw new InvalidOptionError('prefix', prefix, '1 to 32 letters, digits, - and _');
   const access = { ...pickOptions(options, `${ACCESS_KEYS} ${SERVER_KEYS}`), servers };
   const settings = checkServerOptions(access);
-  // The store has a connection of its own, so that records cannot hold up the renewals of groups.
+  // The store has its own connection, so that record traffic cannot delay the lease renewals of groups.
   const store = await connectNats({ ...access, bucket: `${prefix}_streams`, replicas });
   let engine: NatsStreamEngine | undefined;
   try {

@@ -15,17 +15,20 @@ import { appendPlain, sweepPlain } from './plain.js';
 import type { Signal } from './server.js';
 import { VersionedAppends } from './versioned.js';
 
-/** What a {@link NatsStreamEngine} is made with. It closes the server and the store. */
+/** Options of {@link NatsStreamEngine}. The engine closes `server` and `store`. */
 export interface NatsStreamEngineOptions extends Omit<CatalogOptions, 'partitionsOf'> {
   readonly prefix: string;
 }
 
 type Answer<Name extends 'read' | 'bounds' | 'readKey'> = ReturnType<StreamEngine[Name]>;
 
-/** Of how many streams the partitions are remembered. */
+/** The maximum number of streams whose partitions are cached. */
 const MOST_STREAMS = 2000;
 
-/** Streams in JetStream, with one of its streams for each partition, so that sequences count the records of a partition. */
+/**
+ * Streams on JetStream. Each partition is a separate JetStream stream, so that sequence numbers count the partition's
+ * records.
+ */
 export class NatsStreamEngine implements StreamEngine {
   readonly name = 'nats';
   readonly caps = {
@@ -145,7 +148,7 @@ export class NatsStreamEngine implements StreamEngine {
     return () => void this.#watchers.delete(watcher);
   }
 
-  /** For a connection that was cut. */
+  /** Wakes all watchers after a reconnect. */
   wakeAll(): void {
     if (this.#watchers.size > 0) this.#listen([...this.#watchers]);
   }
@@ -155,7 +158,7 @@ export class NatsStreamEngine implements StreamEngine {
     await Promise.all([this.#options.store.close(), this.#options.server.close()]);
   }
 
-  /** Wakes watchers once the server sends them hints. */
+  /** Subscribes to append hints, and wakes `watchers` once the subscription is active. */
   #listen(watchers: readonly { readonly id: string; readonly wake: (partition: null) => void }[]): void {
     const { server } = this.#options;
     const listening = server.run(undefined, 'failed', ({ connection }) => {
@@ -168,7 +171,11 @@ export class NatsStreamEngine implements StreamEngine {
     listening.then(wake, wake);
   }
 
-  /** A subscription to the records themselves would get them before they are stored. @param partitions - none for all */
+  /**
+   * Publishes a hint that partitions have changed. A subscription to the records themselves would fire before they are
+   * stored.
+   * @param partitions - empty for all partitions
+   */
   #tell({ id }: StreamInfo, partitions: readonly number[]): void {
     const { link, connection } = this.#options.server.open;
     if (!connection.isClosed()) link.tell([id, ...partitions].join(' '));

@@ -14,7 +14,7 @@ export interface Draft {
   readonly payload: Uint8Array;
 }
 
-/** A message of JetStream. */
+/** A stored JetStream message. */
 export interface Message {
   readonly subject: string;
   readonly sequence: number;
@@ -41,10 +41,13 @@ const ERASED = 'Quorate-Erased';
 const LITERAL = 'Quorate-Literal';
 const LITERAL_NULL = 'base64:bnVsbA==';
 
-/** Each message of a versioned stream has this many offsets, and its records have the last ones. */
+/** Each message of a versioned stream reserves this many offsets, and its records take the highest of them. */
 export const VERSIONED_STRIDE = MAX_RECORDS;
 
-/** NATS 2.9 finds the names of its own headers anywhere, also inside a value. Clients trim values. */
+/**
+ * Header values that must be quoted: NATS 2.9 matches its own header names even inside a value, and clients trim
+ * whitespace.
+ */
 const NEEDS_QUOTES = /^$|^["\s]|\s$|[\r\n]|Nats-/;
 
 function quote(text: string): string {
@@ -73,14 +76,14 @@ function payloadOf({ data }: NewRecord): Uint8Array {
   return typeof value === 'string' ? encoder.encode(value) : value;
 }
 
-/** A record of a stream that is not versioned. */
+/** Encodes a record of an unversioned stream as a message. */
 export function plainDraft(subject: string, record: NewRecord): Draft {
   const headers: Header[] = [[ID, quote(record.id)], ...headersOf(record)];
   if (record.key !== null) headers.push([KEY, quote(record.key)]);
   return { subject, headers, payload: payloadOf(record) };
 }
 
-/** The header with which a message is stored only directly after another one. */
+/** Returns the header that makes JetStream store a message only directly after the given message. */
 export function onlyAfter({ headers }: Draft): Header {
   return ['Nats-Expected-Last-Msg-Id', headers[0]![1]];
 }
@@ -88,14 +91,15 @@ export function onlyAfter({ headers }: Draft): Header {
 /** Where the next message of a key goes. */
 export interface Slot {
   readonly subject: string;
-  /** The sequence of the last one; 0 for none. */
+  /** The sequence of the key's last message; 0 if there is none. */
   readonly previous: number;
   readonly isReplicated: boolean;
 }
 
 /**
- * The headers with which only one message gets a slot. With replicas, NATS before 2.9.21 lets several pass that expect the same sequence at
- * the same moment. It never lets two with one id pass, so there the id names the slot.
+ * Returns headers that let only one message take a slot. With replicas, NATS before 2.9.21 may accept several
+ * concurrent messages that expect the same sequence. It never accepts two with the same id, so with replicas the
+ * message id identifies the slot.
  */
 function claim({ subject, previous, isReplicated }: Slot, id: string | null): Header[] {
   const headers: Header[] = [];
@@ -104,7 +108,7 @@ function claim({ subject, previous, isReplicated }: Slot, id: string | null): He
   return [...headers, ['Nats-Expected-Last-Subject-Sequence', String(previous)]];
 }
 
-/** Records of one key as one message. @param version - of the key before it */
+/** Encodes records of one key as a single message. @param version - the key's version before this message */
 export function versionedDraft(slot: Slot, records: readonly NewRecord[], version: number): Draft {
   const { subject, previous } = slot;
   const first = records[0]!;
@@ -119,12 +123,12 @@ export function versionedDraft(slot: Slot, records: readonly NewRecord[], versio
   return { subject, headers, payload: encoder.encode(fields.join('\0')) };
 }
 
-/** Whether JetStream knows a message of records by its slot, and not by the id of the first. */
+/** Whether JetStream deduplicates a message by its slot, rather than by the id of its first record. */
 export function namesSlot({ headers }: Draft): boolean {
   return headers.some(([name]) => name === OWN_ID);
 }
 
-/** The last message of a key that was erased. */
+/** Builds the marker that becomes the last message of an erased key. */
 export function erasedDraft(slot: Slot): Draft {
   return { subject: slot.subject, headers: [...claim(slot, null), [ERASED, 'true']], payload: new Uint8Array() };
 }
@@ -138,7 +142,7 @@ export function versionOf({ headers }: Message): number | null {
   return Number(headers.get(VERSION)) || null;
 }
 
-/** The sequence of the message of the same key before it; 0 for none. */
+/** The sequence of the key's previous message; 0 if there is none. */
 export function previousOf({ headers }: Message): number {
   return Number(headers.get(PREVIOUS)) || 0;
 }
@@ -181,7 +185,7 @@ function contentsOf({ payload }: Message): Content[] {
   return contents;
 }
 
-/** The record of a message in a stream that is not versioned, whoever published it. */
+/** Decodes a message of an unversioned stream, even if another program published it. */
 export function plainRecord(message: Message): StoredRecord {
   const { id, data, headers } = contentOf(message);
   const key = unquote(message.headers.get(KEY) ?? '') || null;

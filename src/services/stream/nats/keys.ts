@@ -5,19 +5,22 @@ import { firstPage } from './pages.js';
 import { outOfDate, type Partition } from './partition.js';
 import { damaged, type Signal } from './server.js';
 
-/** Where a record with some id is. */
+/** The location of a recent record, as looked up by its id. */
 export type Known = Pick<StoredRecord, 'offset' | 'time' | 'version'>;
 
-/** What an append must know of a key. */
+/** The state of a key that an append needs. */
 export interface KeyState extends Head {
-  /** The ids of its last two minutes, the oldest first. */
+  /** The record ids from the two minutes before the key's last message, oldest first. */
   readonly ids: ReadonlyMap<string, Known>;
 }
 
-/** So many messages of a key are found by going back from its last one. More are searched for. */
+/**
+ * The maximum number of a key's messages that are found by following back pointers. Older messages are found by a
+ * search.
+ */
 const MOST_STEPS = 16;
 
-/** How many ids a process remembers, so that it need not read them again. */
+/** The maximum number of record ids that a process caches. */
 const MOST_IDS = 100_000;
 
 /** The last message of a key, and its version. `null` for a key that was erased. */
@@ -34,7 +37,10 @@ async function lastOf(
   throw damaged(`another program published to ${subject}; delete message ${last!.sequence} of ${partition.name}`);
 }
 
-/** The messages of a key up to its last one, in pages. @param hasEarlier - whether the one before a message may be wanted too */
+/**
+ * Yields a key's messages up to `last`, in pages.
+ * @param hasEarlier - whether the predecessor of a message may be needed too
+ */
 async function* history(
   partition: Partition,
   last: Message,
@@ -62,7 +68,7 @@ async function* history(
   yield newest;
 }
 
-/** As `readKey` of an engine. */
+/** Implements `StreamEngine.readKey`. */
 export async function readKey(
   partition: Partition,
   { key, afterVersion }: { readonly key: string; readonly afterVersion: number },
@@ -85,7 +91,10 @@ export async function readKey(
   throw damaged(`messages of ${last.subject} were removed from ${partition.name}; restore them, or erase the key`);
 }
 
-/** Marks a key, which ends its appends, and then overwrites its messages. A purge would leave them in the files. */
+/**
+ * Publishes an erasure marker, which blocks further appends, and then overwrites the key's messages. A purge would
+ * leave them in the files.
+ */
 export async function eraseKey(partition: Partition, key: string, signal: Signal): Promise<void> {
   const subject = partition.subjectOf(key);
   await partition.info(signal);
@@ -104,13 +113,16 @@ export async function eraseKey(partition: Partition, key: string, signal: Signal
     await partition
       .run(signal, 'unknown', ({ manager }) => manager.streams.deleteMessage(partition.name, sequence, true))
       .catch(async (error: unknown) => {
-        if ((await partition.get(signal, { seq: sequence })) !== null) throw error; // or another process was faster
+        if ((await partition.get(signal, { seq: sequence })) !== null) throw error; // otherwise another process deleted it first
       });
     from = sequence + 1;
   }
 }
 
-/** Finds a message in the last page of a partition that was deleted from outside: no mark of an erasure follows it. */
+/**
+ * Searches the last page of a partition for an externally deleted message, which is a gap with no erasure marker after
+ * it.
+ */
 export async function findDeleted(partition: Partition, signal: Signal): Promise<number | undefined> {
   const { last, messages, bytes } = await partition.state(signal);
   const count = Math.min(last, MAX_RECORDS, Math.ceil((MAX_PAGE_BYTES * (messages + 1)) / bytes));
@@ -128,9 +140,12 @@ export async function findDeleted(partition: Partition, signal: Signal): Promise
   return now.last - now.messages === last - messages ? deleted : undefined; // else an erasure ran meanwhile
 }
 
-/** Reads the state of keys. JetStream knows one id for each message, so the others are found in the history of their key. */
+/**
+ * Loads and caches the state of keys. JetStream deduplicates only one id per message, so the other record ids are read
+ * from the key's history.
+ */
 export class KeyStates {
-  /** The least recently used first. */
+  /** An LRU cache, with the least recently used key first. */
   readonly #seen = new Map<string, { readonly sequence: number; readonly ids: Map<string, Known> }>();
   #count = 0;
 
@@ -150,7 +165,7 @@ export class KeyStates {
     for await (const messages of history(partition, last, hasEarlier, signal))
       for (const { id, offset, time, version } of messages.flatMap(versionedRecords)) {
         ids.delete(id);
-        ids.set(structuredClone(id), { offset, time, version }); // a part of a text would keep all of it in memory
+        ids.set(structuredClone(id), { offset, time, version }); // a substring would keep the whole payload in memory
       }
     for (const [id, { time }] of ids) {
       if (time >= since) break;

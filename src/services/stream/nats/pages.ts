@@ -17,12 +17,12 @@ export function offsetOf({ versioned }: StreamLayout, sequence: number): number 
   return (sequence - 1) * (versioned ? VERSIONED_STRIDE : 1);
 }
 
-/** The first message of a versioned stream goes when its key is erased, which is not a trim. */
+/** A versioned stream always starts at 0: erasing a key may remove the first message, but that is not a trim. */
 export function boundsOf(layout: StreamLayout, { first, last }: State): Bounds {
   return { start: layout.versioned ? 0 : first - 1, end: offsetOf(layout, last + 1) };
 }
 
-/** As many as one answer may have. */
+/** Returns the leading records that fit into one page. */
 export function firstPage(records: readonly StoredRecord[]): readonly StoredRecord[] {
   let [count, bytes] = [0, 0];
   while (count < Math.min(records.length, MAX_RECORDS) && bytes <= MAX_PAGE_BYTES)
@@ -30,7 +30,7 @@ export function firstPage(records: readonly StoredRecord[]): readonly StoredReco
   return records.slice(0, count);
 }
 
-/** As `read` of an engine. */
+/** Implements `StreamEngine.read`. */
 export async function readPage(partition: Partition, from: number, signal: Signal): Promise<RecordPage> {
   const { stream } = partition;
   const look = async (): Promise<State & Bounds> => {
@@ -48,7 +48,7 @@ export async function readPage(partition: Partition, from: number, signal: Signa
   const messages = found.filter(({ sequence }) => sequence <= last);
   const reached = messages.at(-1)?.sequence ?? last;
   if (reached + 1 - first > messages.length) {
-    // JetStream jumps over what is gone: that was trimmed just now, or single messages were deleted.
+    // JetStream skips missing messages. They were either just trimmed, or deleted individually.
     const now = await look();
     if (now.messages === now.last + 1 - (stream.versioned ? 1 : now.first)) throw outOfDate();
     if (stream.versioned && found.length === 0) throw outOfDate(); // nothing deletes the last message

@@ -9,9 +9,9 @@ import { streamDeleted } from '../errors.js';
 import { headerBytes, type Draft, type Message, type Slot } from './format.js';
 import { damaged, toMap, type Range, type Server, type Signal } from './server.js';
 
-/** What the leader of a partition says of it. */
+/** A partition's state, as reported by its leader. */
 export interface State extends StreamRetention {
-  /** The sequences of its messages; `first` is above `last` if there are none. */
+  /** The range of message sequences. `first` is above `last` if the partition is empty. */
   readonly first: number;
   readonly last: number;
   readonly messages: number;
@@ -22,28 +22,31 @@ export interface State extends StreamRetention {
 /** The result of publishing a message; `null` if the expected previous message was not there. */
 export type Ack = { readonly sequence: number; readonly isNew: boolean } | null;
 
-/** Up to this many messages are asked for one by one, which costs less than a consumer. */
+/** Up to this many messages are fetched individually, which is cheaper than creating a consumer. */
 const MOST_GETS = 32;
 
-/** What the file store adds to a message, less the 32 of `recordBytes`, with the names and numbers in our headers. */
+/** The per-message overhead of JetStream's file store and our headers, minus the 32 bytes that `recordBytes` counts. */
 const [PLAIN_BYTES, VERSIONED_BYTES] = [32, 113];
 
-/** For an answer that cannot be the latest. */
+/** The error for a response that is known to be stale. */
 export function outOfDate(): QuorateError {
   return unavailableError('NATS', 'the leader of a stream is changing', { outcome: 'failed' });
 }
 
-/** One partition, which is one stream of JetStream. Its name has the id of the stream, so no request reaches a successor. */
+/**
+ * One partition, stored as one JetStream stream. Its name includes the stream's id, so no request reaches a recreated
+ * stream.
+ */
 export class Partition {
   readonly stream: StreamInfo;
   readonly number: number;
-  /** In JetStream. */
+  /** The name of the JetStream stream. */
   readonly name: string;
-  /** Of its messages. In a versioned stream the key follows. */
+  /** The subject of the partition's messages. A versioned stream appends the key to it. */
   readonly subject: string;
-  /** Matches all its messages. */
+  /** The subject filter that matches all of the partition's messages. */
   readonly filter: string;
-  /** As last seen. */
+  /** The replica count from the last call of `info`. */
   replicas: number | undefined;
   readonly #server: Server;
   readonly #guard: readonly [string, string];
@@ -65,12 +68,12 @@ export class Partition {
     return `${this.subject}.${encodePart(key)}`;
   }
 
-  /** The place after a message of a key. Needs `replicas`. */
+  /** Returns the slot after a key's message `previous`. Call `info` first, to set `replicas`. */
   slotOf(key: string, previous: number): Slot {
     return { subject: this.subjectOf(key), previous, isReplicated: this.replicas !== 1 };
   }
 
-  /** All that JetStream says of it. */
+  /** Fetches JetStream's stream info for the partition. */
   async info(signal: Signal): Promise<JetStreamInfo> {
     const latest = this.#latest;
     const info = await this.run(signal, 'failed', ({ manager }) => manager.streams.info(this.name));
@@ -94,7 +97,10 @@ export class Partition {
     return { ...limitsIn(config.description), first: Math.max(state.first_seq, 1), last, messages, bytes };
   }
 
-  /** An error if the server would not take it. @param spareBytes - for headers that may be added */
+  /**
+   * Returns an error if the message exceeds the server's size limit.
+   * @param spareBytes - reserved for headers that may be added
+   */
   oversize({ headers, payload }: Draft, spareBytes = 0): QuorateError | undefined {
     const { maxPayloadBytes } = this.#server;
     const roughly = headers.reduce((sum, [name, value]) => sum + name.length + 3 * value.length + 4, 1024);
@@ -105,7 +111,7 @@ export class Partition {
     return new QuorateError('too-large', `${what}; store less, or raise max_payload`);
   }
 
-  /** Sends messages without waiting for each other. After an error any of them may be stored. */
+  /** Publishes messages concurrently. After an error, any of them may have been stored. */
   async publish(signal: Signal, drafts: readonly Draft[]): Promise<readonly Ack[]> {
     const send = async ({ client }: JetStream, draft: Draft): Promise<Ack> => {
       const headers = this.#server.open.headers();
@@ -113,7 +119,7 @@ export class Partition {
       headers.append(...this.#guard);
       try {
         const { seq: sequence, duplicate } = await client.publish(draft.subject, draft.payload, { headers });
-        if (sequence === 0) throw outOfDate(); // a newer server, whose first copy is not stored yet
+        if (sequence === 0) throw outOfDate(); // a newer server's reply to a duplicate whose original is not stored yet
         this.#latest = Math.max(this.#latest, sequence);
         return { sequence, isNew: !duplicate };
       } catch (error) {
@@ -124,7 +130,7 @@ export class Partition {
     return this.run(signal, 'unknown', (jetStream) => Promise.all(drafts.map((draft) => send(jetStream, draft))));
   }
 
-  /** One message, from the leader. */
+  /** Fetches one message from the leader. */
   async get(
     signal: Signal,
     query: { seq: number; next_by_subj?: string } | { last_by_subj: string },
@@ -140,7 +146,10 @@ export class Partition {
     return this.get(signal, { seq, next_by_subj: subject });
   }
 
-  /** The first messages of a range: none only if the leader has none. @param averageBytes - of a message */
+  /**
+   * Fetches the first messages of a range. The result is empty only if the leader has none.
+   * @param averageBytes - the average size of a message
+   */
   async scan(signal: Signal, range: Range, averageBytes = 0): Promise<readonly Message[]> {
     const { from, subject } = range;
     const count = Math.min(range.count, Math.ceil(MAX_PAGE_BYTES / averageBytes) + 1);
@@ -156,7 +165,10 @@ export class Partition {
     return messages;
   }
 
-  /** A sequence from which on all messages are wanted, and none before it. @param isWanted - holds for all after one for which it holds */
+  /**
+   * Binary-searches for the sequence at which matching messages begin.
+   * @param isWanted - once true for a message, must be true for all later messages
+   */
   async search(
     signal: Signal,
     { first, last, subject }: { readonly first: number; readonly last: number; readonly subject?: string },
@@ -174,11 +186,11 @@ export class Partition {
 
   /** Removes the messages below a sequence, which is at most one above the last. */
   async purge(signal: Signal, { first }: State, seq: number): Promise<void> {
-    // For NATS, a purge below 1 is one of everything.
+    // NATS treats a purge below sequence 1 as a purge of everything.
     if (seq > first) await this.run(signal, 'unknown', ({ manager }) => manager.streams.purge(this.name, { seq }));
   }
 
-  /** A request that needs the partition. @throws `streamDeleted` */
+  /** Makes a request to the partition. @throws QuorateError with code `stream-deleted` if the partition is gone */
   async run<Result>(
     signal: Signal,
     outcome: Outcome,
@@ -188,7 +200,7 @@ export class Partition {
       return await this.#server.run(signal, outcome, action);
     } catch (error) {
       if (!isAnswer(error, 'no-stream') && !isAnswer(error, 'other-stream') && !hadNoResponders(error)) throw error;
-      // A stream without a leader looks the same.
+      // A stream without a leader causes the same errors, so check whether it still exists.
       const names = await this.#server.run(signal, 'failed', ({ manager }) =>
         manager.streams.names(this.filter).next(),
       );
@@ -202,7 +214,7 @@ export function hasLimits(config: StreamConfig): boolean {
   return [config.max_age, config.max_bytes, config.max_msgs, config.max_msgs_per_subject].some((limit) => limit > 0);
 }
 
-/** The description of a stream of JetStream has the limits, so that they come with its state. */
+/** Encodes the limits for the JetStream stream's description, so that they are returned along with its state. */
 export function describeLimits({ maxBytes, maxAgeMs }: StreamRetention): string {
   return JSON.stringify({ maxBytes, maxAgeMs });
 }

@@ -9,7 +9,7 @@ interface Unsent {
   readonly draft: Draft;
 }
 
-/** The longest id that another message names, so that the room which that takes is known. */
+/** The ids that a chained message may reference. Their length is limited, so that the header's size is bounded. */
 const LINKED_ID = /^[!#-~]{1,40}$/;
 const LINK_BYTES = 'Nats-Expected-Last-Msg-Id: \r\n'.length + 40;
 
@@ -44,8 +44,9 @@ export async function appendPlain(
 }
 
 /**
- * The server may lose or refuse one message and store the next. So two of one key are under way together only in a chain, where each is
- * stored only directly after the one before it. Another writer breaks the chain, and the rest is sent again.
+ * Publishes messages in order per key. The server may lose or refuse one message and still store the next. So messages
+ * with the same key are in flight together only as a chain, where each is stored only directly after its predecessor.
+ * If another writer breaks the chain, the rest is resent.
  */
 async function publishInOrder(
   partition: Partition,
@@ -56,7 +57,8 @@ async function publishInOrder(
   for (let unsent = all, most = MAX_RECORDS; unsent.length > 0; unsent = unsent.filter(({ id }) => !acks.has(id))) {
     const distinct = countDistinct(unsent);
     if (distinct < unsent.length && partition.replicas === undefined) await partition.info(signal);
-    // Replicas check a chain each by itself, and newer ones remember the id of a message that they then refuse.
+    // No chains with replicas: each replica checks a chain independently, and newer servers remember the id of a
+    // refused message.
     const linked = distinct < unsent.length && partition.replicas === 1 ? Math.min(countLinkable(unsent), most) : 0;
     const drafts = unsent.slice(0, Math.max(distinct, linked)).map(({ draft }, at) => {
       const isLinked = linked > distinct && at > 0;
@@ -70,7 +72,7 @@ async function publishInOrder(
   return acks;
 }
 
-/** How many come before a key comes again. */
+/** The length of the longest prefix in which no key repeats. */
 function countDistinct(unsent: readonly Unsent[]): number {
   const keys = new Set<string>();
   const at = unsent.findIndex(({ key }) => key !== null && keys.size === keys.add(key).size);
@@ -82,10 +84,10 @@ function countLinkable(unsent: readonly Unsent[]): number {
 }
 
 /**
- * Drops what the server would not: its `max_bytes` counts its own overhead, which can be most of a message, and its `max_age` is not
- * shorter than its memory for ids.
+ * Enforces the retention that NATS cannot: its `max_bytes` includes overhead that can dominate a message, and its
+ * `max_age` cannot be shorter than the duplicate window.
  *
- * @returns whether it dropped some for their bytes, so that there may be more
+ * @returns whether records were dropped for size, in which case more may need dropping
  */
 export async function sweepPlain(partition: Partition, now: number, signal: Signal): Promise<boolean> {
   const state = await partition.state(signal);

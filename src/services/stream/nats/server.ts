@@ -20,12 +20,14 @@ export interface Range {
   readonly subject?: string | undefined;
 }
 
-/** How long a consumer may take for a page, and how long none is tried after one has failed, in milliseconds. */
+/**
+ * The timeout for pulling a page with a consumer, and how long consumers are avoided after a failure, in milliseconds.
+ */
 const [PULL_MS, REST_MS] = [2000, 10_000];
 
 export const NANOS_PER_MS = 1_000_000;
 
-/** The connection of the engine: each request has a time limit, and ends when the engine closes. */
+/** The engine's NATS connection. Each request has a timeout, and is aborted when the engine closes. */
 export class Server {
   readonly open: OpenLink;
   readonly clock: Clock;
@@ -38,19 +40,19 @@ export class Server {
     this.#calls = new EngineCalls({ engine: 'NATS', clock, timeoutMs: callTimeoutMs });
   }
 
-  /** What the server takes in one message. */
+  /** The server's maximum message size. */
   get maxPayloadBytes(): number {
     return this.open.connection.info?.max_payload ?? Infinity;
   }
 
-  /** @param outcome - of a request without an answer */
+  /** @param outcome - the outcome to report if the request gets no response */
   run<Result>(given: Signal, outcome: Outcome, action: (jetStream: JetStream) => Promise<Result>): Promise<Result> {
     return this.#calls.run(given, (signal) => this.open.link.run(signal, outcome, action));
   }
 
   /**
-   * The first messages of a range, by a consumer that lives for this one page. It may read a replica that is behind. It gives none if that
-   * fails: a cluster may place it on a server that has died, and an account may allow no consumers.
+   * Reads the first messages of a range with an ephemeral consumer, possibly from a lagging replica. Returns no
+   * messages on failure: a cluster may place the consumer on a dead server, and an account may forbid consumers.
    */
   async pull(signal: Signal, stream: string, range: Range): Promise<readonly Message[]> {
     const { clock } = this;
@@ -76,18 +78,18 @@ export class Server {
       ack_policy: 'none',
       mem_storage: true,
       num_replicas: 1,
-      inactive_threshold: 2 * PULL_MS * NANOS_PER_MS, // for a process that dies here
+      inactive_threshold: 2 * PULL_MS * NANOS_PER_MS, // cleans up if this process dies
     });
     try {
       return pending === 0
         ? []
         : await this.#fetch(jetStream, `${stream}.${name}`, Math.min(range.count, pending), signal);
     } finally {
-      await consumers.delete(stream, name).catch(() => null); // then it expires
+      await consumers.delete(stream, name).catch(() => null); // on failure, the consumer expires
     }
   }
 
-  /** The client cannot limit a fetch by both number and bytes. */
+  /** Sends the pull request directly, because the client cannot limit a fetch by both count and bytes. */
   async #fetch(
     { connection, manager }: JetStream,
     consumer: string,
@@ -102,7 +104,7 @@ export class Server {
         if (error !== null) return reject(error);
         const tokens = message.reply?.split('.') ?? [];
         const [sequence, number, nanos] = tokens.slice(tokens.length === 9 ? 5 : 7); // newer servers add domain and account
-        if (Number(number) !== messages.length + 1) return resolve(); // a status, or one was lost
+        if (Number(number) !== messages.length + 1) return resolve(); // a status message, or a message was lost
         const { subject, headers, data: payload } = message;
         const time = Number(nanos!.slice(0, -6));
         messages.push({ subject, sequence: Number(sequence), time, headers: toMap(headers), payload });
@@ -125,14 +127,14 @@ export class Server {
   }
 }
 
-/** The first value of each header. */
+/** Converts headers to a map. The values of a repeated header are joined with newlines. */
 export function toMap(headers: MsgHdrs | undefined): ReadonlyMap<string, string> {
   const map = new Map<string, string>();
   for (const [name, values] of headers ?? []) map.set(name, values.length === 1 ? values[0]! : values.join('\n'));
   return map;
 }
 
-/** For what only a change by hand can cause. @param what - with the remedy */
+/** The error for a state that only a manual change can cause. @param what - the problem and its remedy */
 export function damaged(what: string): QuorateError {
   return new QuorateError('state-damaged', `NATS: ${what}`);
 }

@@ -6,23 +6,25 @@ import type { KeyState, KeyStates, Known } from './keys.js';
 import { outOfDate, type Ack, type Partition, type State } from './partition.js';
 import type { Signal } from './server.js';
 
-/** An append, and what has come of it so far. */
+/** An append and its partial result. */
 interface Progress extends Append {
   readonly runs: Run[];
   added: number;
   next: number;
   version: number | null;
-  /** Whether it has passed the checks that concern all its keys. */
+  /** Whether the append has passed the checks that cover all its keys. */
   isAdmitted: boolean;
   refused?: QuorateError | undefined;
 }
 
-/** Records of one key that follow each other in an append. They become one message. */
+/** Consecutive records of an append that have the same key. They become one message. */
 interface Run {
   readonly append: Progress;
   readonly key: string;
   readonly records: NewRecord[];
-  /** Whether JetStream knows its first id from another key. Then the message id names the slot, as with replicas. */
+  /**
+   * Whether another key already used the first record's id. The message id then identifies the slot, as with replicas.
+   */
   sharesId?: boolean;
 }
 
@@ -32,13 +34,16 @@ interface Attempt {
   readonly draft: Draft;
 }
 
-/** The appends of one call to a partition of a versioned stream. Different keys are written together, and one key in turns. */
+/**
+ * The appends of one call to a partition of a versioned stream. Different keys are written concurrently, and the
+ * messages of one key sequentially.
+ */
 export class VersionedAppends {
   readonly #partition: Partition;
   readonly #states: KeyStates;
   readonly #signal: Signal;
   readonly #keys = new Map<string, KeyState | null>();
-  /** The ids that this call has written or met, each alone and after its key and a NUL. */
+  /** The records that this call has written or seen, indexed both by `id` and by `key\0id`. */
   readonly #known = new Map<string, Omit<Known, 'time'>>();
   #addedBytes = 0;
 
@@ -66,7 +71,9 @@ export class VersionedAppends {
     return all.map(({ refused, added, next, version }) => (refused ? { refused } : { added, next, version }));
   }
 
-  /** The first runs that do not depend on each other. Removes those that have nothing left to write. */
+  /**
+   * Prepares the leading batches that are independent of each other, and removes batches with nothing left to write.
+   */
   #nextAttempts(open: Set<Run>, state: State): Attempt[] {
     const attempts: Attempt[] = [];
     const [keys, ids] = [new Set<string>(), new Set<string>()];
@@ -91,7 +98,7 @@ export class VersionedAppends {
     const { stream } = this.#partition;
     const { expected, runs, isAdmitted } = append;
     const erased = (isAdmitted ? [{ key }] : runs).find((run) => this.#keys.get(run.key) === null);
-    if (erased !== undefined && isAdmitted && runs.length > 1) throw keyErased(stream, key); // other keys may be written
+    if (erased !== undefined && isAdmitted && runs.length > 1) throw keyErased(stream, key); // other keys may already be written
     if (erased !== undefined) return keyErased(stream, erased.key);
     const { version } = this.#keys.get(key)!;
     if (fresh.length > 0 && (expected ?? version) !== version) return versionConflict(stream, key, expected!, version);
@@ -126,7 +133,7 @@ export class VersionedAppends {
       append.added += fresh.length;
       return;
     }
-    // Its first id came with another key, or with an attempt that was late.
+    // The first id is a duplicate, from another key or from a delayed earlier attempt.
     const message = await this.#partition.get(this.#signal, { seq: sequence });
     if (append.expected !== null && message?.subject !== draft.subject) return void (run.sharesId = true);
     this.#known.set(fresh[0]!.id, { offset, version: head.version });

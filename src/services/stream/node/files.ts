@@ -14,10 +14,10 @@ function unlessMissing(error: unknown): undefined {
   return undefined;
 }
 
-/** The files of records in the directory of a journal, whose lock covers them. */
+/** Stores record files in a journal's directory, where the journal's lock protects them. */
 export class DirectoryFiles implements SegmentFiles {
   readonly #directory: string;
-  /** The one that was used last comes last. */
+  /** An LRU cache of open files, with the most recently used last. */
   readonly #handles = new Map<string, FileHandle>();
 
   constructor(directory: string) {
@@ -53,7 +53,10 @@ export class DirectoryFiles implements SegmentFiles {
     await rm(this.#path(name), { force: true });
   }
 
-  /** With descriptors of its own, since the other calls close theirs meanwhile. A file that somebody has removed is an error. */
+  /**
+   * Opens its own descriptors, since concurrent calls may close the cached ones. Throws if a file was removed
+   * externally.
+   */
   async sync(names: readonly string[]): Promise<void> {
     for (const name of names) {
       const handle = await open(this.#path(name), constants.O_RDWR);

@@ -27,7 +27,7 @@ export interface RedisStreamsOptions extends RedisAccess, StreamsOptions {
   readonly tls?: boolean | EngineTlsOptions;
 }
 
-/** How often members of groups look for changes that they were not told of, such as an ended lease, in milliseconds. */
+/** How often group members poll for changes that cause no notification, such as an expired lease, in milliseconds. */
 const GROUPS_POLL_MS = 1000;
 
 /**

@@ -21,7 +21,7 @@ type InfoRow = readonly [
   maxAgeMs: string,
 ];
 
-/** What `decide` of the script gives. */
+/** The result of the Lua function `decide`, for one append. */
 type Decision =
   | readonly [added: number, next: number, version?: number]
   | readonly ['erased', key: string]
@@ -31,7 +31,7 @@ type Decision =
 
 type Answer<Name extends 'list' | 'append' | 'bounds' | 'readKey'> = ReturnType<Seam.StreamEngine[Name]>;
 
-/** How many partitions one script looks into. It fetches some records of each, and those may be large. */
+/** The maximum partitions per script call. The script fetches some records of each partition, and they may be large. */
 const [BOUNDS_AT_ONCE, SWEPT_AT_ONCE] = [32, 8];
 
 const MAXMEMORY = 'Redis has reached maxmemory; lower maxBytes or maxAgeMs, trim streams, or raise maxmemory';
@@ -54,7 +54,7 @@ export class RedisStreamEngine implements Seam.StreamEngine {
   readonly #client: ScriptClient;
   readonly #store: CoordinationStore;
 
-  /** @param store - keeps the groups, and is closed with the engine */
+  /** @param store - stores the consumer groups, and is closed with the engine */
   constructor(Redis: RedisClient, settings: ScriptSettings, store: CoordinationStore) {
     this.#prefix = settings.prefix;
     this.#client = new ScriptClient(Redis, settings, SCRIPT, [settings.prefix + NAMES]);
@@ -62,7 +62,7 @@ export class RedisStreamEngine implements Seam.StreamEngine {
     this.groups = storeGroups(store);
   }
 
-  /** Makes the first request, and says by which of its settings the server may lose records. */
+  /** Verifies the connection, and returns a warning for each server setting that could lose records. */
   async risks(): Promise<readonly string[]> {
     await this.#client.run(['names', 0]);
     return this.#client.risks('records');
@@ -114,7 +114,7 @@ export class RedisStreamEngine implements Seam.StreamEngine {
     options?: CallOptions,
   ): Promise<Seam.RecordPage> {
     const args = ['read', stream.id, from];
-    // `next` is a text since it may be `from`, and the client rounds the largest safe integers.
+    // `next` is a string since it may be `from`, and the client rounds the largest safe integers.
     const [entries, next, end] = await this.#run<[string, string, number]>(stream, [partition], args, options);
     return { records: recordsOf(entries), next: Number(next), end };
   }
@@ -182,7 +182,7 @@ export class RedisStreamEngine implements Seam.StreamEngine {
     return this.#store.close();
   }
 
-  /** Other clients have their turn between the steps. */
+  /** Repeats an operation until it is complete. Redis serves other clients between the steps. */
   async #inSteps(
     stream: Seam.StreamInfo,
     partition: number,
@@ -217,7 +217,7 @@ function slicesOf(stream: Seam.StreamInfo, size: number): number[][] {
   return Array.from({ length: Math.ceil(all.length / size) }, (_, at) => all.slice(at * size, (at + 1) * size));
 }
 
-/** The error of the seam for a refusal of the script. */
+/** Translates a script error into the matching `StreamEngine` error. */
 function refusalOf(stream: Seam.StreamInfo, error: unknown): QuorateError | undefined {
   const [word, ...rest] = wordsOf(error).split(/[ ;]/);
   if (word === 'DELETED') return streamDeleted(stream);
@@ -226,7 +226,7 @@ function refusalOf(stream: Seam.StreamInfo, error: unknown): QuorateError | unde
   return word === 'OOM' ? streamFull(stream, MAXMEMORY) : undefined;
 }
 
-/** The error for keys that are not as the script left them. */
+/** Translates errors about Redis keys that were lost or changed outside the script. */
 function layoutErrorOf(error: unknown): QuorateError | undefined {
   const words = wordsOf(error);
   const [, word, key] = /^(KEYSLOST|OTHERFORMAT) (.*?);/.exec(words) ?? [];
@@ -262,14 +262,14 @@ function appendedOf(stream: Seam.StreamInfo, { expected }: Seam.Append, decision
   }
 }
 
-/** A record as the script takes it. Fields without a value are left out, since the `null` of JSON is true in Lua. */
+/** Encodes a record for the script. Empty fields are omitted, since JSON `null` is truthy in Lua. */
 function toSent(record: Seam.NewRecord): Record<string, string | undefined> {
   const { id, key, data } = record;
   const headers = Object.keys(record.headers).length > 0 ? JSON.stringify(record.headers) : undefined;
   return { id, key: key ?? undefined, headers, data, bytes: String(Seam.recordBytes(record)) };
 }
 
-/** An entry as `XRANGE` gives it. Its fields are names and values in turn. */
+/** An entry as `XRANGE` returns it. `fields` alternates names and values. */
 type Entry = readonly [id: string, fields: readonly string[]];
 
 function recordsOf(json: string): Seam.StoredRecord[] {

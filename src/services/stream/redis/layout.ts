@@ -1,7 +1,7 @@
-/** The key with the names of all streams, after a prefix. It is also the channel. */
+/** The unprefixed key that lists all stream names. It is also the name of the pub/sub channel. */
 export const NAMES = 'streams';
 
-/** The keys that each call about a stream has: its hash, and two for ids. */
+/** The keys passed to every call for a stream: its metadata hash, and two hashes of recent ids. */
 export function keysOf(prefix: string, name: string): readonly [meta: string, ...ids: string[]] {
   const meta = `${prefix}stream:${name}`;
   return [meta, `${meta}:ids:0`, `${meta}:ids:1`];
@@ -13,10 +13,11 @@ export function partitionKey(prefix: string, name: string, partition: number): s
 }
 
 /**
- * Lua: how streams are stored. A call has the key {@link NAMES}, those of {@link keysOf}, and those of the partitions that it concerns.
+ * Lua: how streams are stored. Each call receives the key {@link NAMES}, the keys from {@link keysOf}, and the keys of
+ * the partitions involved.
  *
- * An entry has the id `OFFSET-TOTAL`, where `TOTAL` is the bytes of all records of the partition up to it. So retention by bytes is a search.
- * All else that a stream must not lose is in one hash, which Redis can only evict as a whole:
+ * An entry has the id `OFFSET-TOTAL`, where `TOTAL` is the bytes of all records of the partition up to it. So retention
+ * by bytes is a search. All else that a stream must not lose is in one hash, which Redis can only evict as a whole:
  *
  * | Field                     | Value                                                                      |
  * | ------------------------- | -------------------------------------------------------------------------- |

@@ -12,7 +12,7 @@ local CHUNK = 25
 local operations = {}
 `;
 
-/** Lua: streams as a whole. */
+/** Lua: listing, opening and deleting streams. */
 const STREAMS = String.raw`
 function operations.names()
   return call('ZRANGEBYLEX', NAMES, '-', '+', 'LIMIT', 0, number())
@@ -87,7 +87,7 @@ local function require_stream()
 end
 `;
 
-/** Lua: appends. All of a call are decided first, and then each partition is written. */
+/** Lua: appends. All appends of a call are validated first, and then each partition is written. */
 const APPEND = String.raw`
 local function set_all(hash, pairs_of_fields)
   if #pairs_of_fields > 0 then call('HSET', hash, unpack(pairs_of_fields)) end
@@ -261,7 +261,7 @@ function operations.offset_at()
 end
 `;
 
-/** Lua: removals. Each does one step, and answers 1 if there is more. */
+/** Lua: removals. Each call does one step, and returns 1 if more remains. */
 const REMOVE = String.raw`
 local function trim(partition, before, is_kept)
   local head = partition.head
@@ -315,5 +315,5 @@ function operations.erase()
 end
 `;
 
-/** All that streams do in Redis: one operation for each call, as an atomic step by the clock of the server. */
+/** The complete Lua script for streams. Each call runs one operation atomically, using the server's clock. */
 export const SCRIPT = `${LIMITS}${LAYOUT}${STREAMS}${APPEND}${READ}${REMOVE}return operations[text()]()`;
