@@ -56,13 +56,13 @@ export interface StreamStatus extends StreamInfo {
   readonly end: Position;
 }
 
-/** What the handles of a stream and of its groups stand on. */
+/** The internals that a stream's handle shares with its groups. */
 export interface StreamParts {
   readonly appender: Appender;
   readonly schema: StandardSchema | undefined;
   /** @internal */
   readonly format: Format;
-  /** The stream with the dead letters of a group. */
+  /** Returns the appender of a group's dead-letter stream. */
   readonly deadOf: (group: string) => Appender;
 }
 
@@ -113,7 +113,7 @@ export class Stream<Input = unknown, Data = Input> {
     return this.write(records, options, false);
   }
 
-  /** As `append`. `mayBePassed` is as in `Append`, and needs `expected`. @internal */
+  /** Implements `append`. For `mayBePassed`, which requires `expected`, see `Append`. @internal */
   async write(
     given: RecordDraft<Input> | readonly RecordDraft<Input>[],
     options: (AppendOptions & { readonly query?: DriverQuery }) | undefined,
@@ -137,7 +137,7 @@ export class Stream<Input = unknown, Data = Input> {
         if (id !== undefined) Object.assign(records[at]!, { [GIVEN_ID]: true });
     const query = options !== undefined && 'query' in options ? checkFunction('query', options.query) : undefined;
     const checked = schema && Promise.all(records.map((one) => parseData(schema, format.decode(one).data, 'a record')));
-    checked?.catch(() => null); // the append rejects with it, unless it fails earlier
+    checked?.catch(() => null); // the append rejects with this error, unless it fails earlier
     return traceAppend<AppendResult<Position | null>>(this.name, records, (records) => {
       const request = { records, expected, mayBePassed, checked, signal };
       return query === undefined ? appender.append(request) : appender.appendIn(query, request);

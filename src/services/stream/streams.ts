@@ -70,7 +70,7 @@ export interface StreamOptions<Schema extends StandardSchema = StandardSchema> {
 export class Streams implements AsyncDisposable {
   readonly engine: StreamEngine;
   readonly #link: StreamLink;
-  /** By name and definition, so that two handles of a stream keep one order. */
+  /** The appenders by name and settings, so that two handles of a stream share one append order. */
   readonly #appenders = new Map<string, Appender>();
   readonly #unsent = new Set<Promise<unknown>>();
 
@@ -146,7 +146,7 @@ export class Streams implements AsyncDisposable {
   }
 }
 
-/** The longer names of dead letters pass too, so that operators can read them. */
+/** Also accepts the longer names of dead-letter streams, so that operators can read them. */
 function checkStreamName({ maxNameLength }: StreamEngine, name: string): string {
   const isOfDead = typeof name === 'string' && /^[\w.-]{1,64}\.[\w-]{1,48}\.dead$/.test(name);
   return isOfDead ? name : checkName('name', name, maxNameLength);

@@ -4,16 +4,21 @@ import { BACK_OFF } from '../engine-client/link.js';
 import type { StreamInfo } from './engine.js';
 import type { Log } from './log.js';
 
-/** The share of a limit by which a stream may exceed it before it is swept. */
+/** The fraction by which a stream may exceed a retention limit before it is swept. */
 const SLACK = 1 / 16;
 
-/** The shortest and the longest time between sweeps by age, and the rest between two requests, in milliseconds. */
+/**
+ * The minimum and maximum interval between sweeps by age, and the delay between a sweep's requests, in milliseconds.
+ */
 const [MIN_MS, MAX_MS, REST_MS] = [250, 60_000, 5];
 
-/** A writer looks for changed limits after so many bytes at the latest, though only once in `MIN_MS`. */
+/** A writer rereads the stored limits after appending this many bytes, but at most once per `MIN_MS`. */
 const LOOK_BYTES = 1024 ** 2;
 
-/** Applies the stored limits of a stream, in each process that has opened it. Any other process may change them. */
+/**
+ * Enforces a stream's stored retention limits. It runs in every process that has opened the stream, and any process may
+ * change the limits.
+ */
 export class Sweeper {
   readonly #log: Log;
   readonly #pause: WakeablePause;
@@ -57,7 +62,7 @@ export class Sweeper {
     while (!signal.aborted) {
       if (this.#mayLook) await this.#look();
       const { maxBytes, maxAgeMs } = this.#info;
-      // It rejects only when this or the engine is closed.
+      // This rejects only when the sweeper or the engine is closed.
       const hasMore =
         (maxBytes ?? maxAgeMs) !== null &&
         (await retryForever({ ...BACK_OFF, clock, random, signal }, sweep, failed).catch(() => null));
@@ -67,12 +72,12 @@ export class Sweeper {
     }
   }
 
-  /** Reads the stored limits. If that fails, the known ones hold until the next look. */
+  /** Rereads the stored limits. On failure, the cached limits stay in effect. */
   async #look(): Promise<void> {
     const { link } = this.#log;
     this.#lookedAt = link.clock.now();
     const stored = await link.attempt(this.#over.signal, (signal) => this.#log.stored(signal)).catch(() => this.#info);
     if (stored?.id === this.#info.id) this.#info = stored;
-    else if (link.engine.find !== undefined) this.stop(); // it was deleted
+    else if (link.engine.find !== undefined) this.stop(); // the stream was deleted
   }
 }

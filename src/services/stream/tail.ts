@@ -7,7 +7,7 @@ import type { Offsets } from './position.js';
 /** A reader that waits for records. */
 export interface Follower {
   readonly offsets: Offsets;
-  /** One of its partitions may have more: up to `end`, if that is known. */
+  /** Called when a partition may have new records. `end` is the partition's end offset, if known. */
   wake(partition: number, end?: number): void;
 }
 
@@ -33,7 +33,7 @@ export class Tail {
     };
   }
 
-  /** A partition has new records. */
+  /** Wakes the readers of a partition that has new records. */
   appended(partition: number): void {
     for (const follower of this.#followers) if (follower.offsets.has(partition)) follower.wake(partition);
   }
@@ -48,7 +48,7 @@ export class Tail {
       partition === null ? pause.wake() : this.appended(partition),
     );
     for (await pause.wait(pollMs, signal); !signal.aborted; await pause.wait(pollMs, signal)) {
-      // After an error all read, and meet it themselves.
+      // After an error, wake all readers, so that their own reads report it.
       const bounds = await link.attempt(signal, (signal) => engine.bounds(this.#info, { signal })).catch(() => null);
       for (const follower of this.#followers)
         for (const [partition, offset] of follower.offsets)

@@ -29,7 +29,7 @@ export interface TracedHandling extends TracedWork {
 const appends = /* @__PURE__ */ tracingChannel<TracedAppend>('stream-append');
 export const handlings = /* @__PURE__ */ tracingChannel<TracedHandling>('stream-handle');
 
-/** Stores records, with the trace that a subscriber gives them. */
+/** Stores records inside a trace span, and adds the `traceparent` header if a subscriber sets one. */
 export function traceAppend<Result>(
   stream: string,
   records: readonly NewRecord[],

@@ -8,26 +8,30 @@ import { foreignPosition, toPosition } from './position.js';
 /** Reads the partition from an offset. */
 type Read = (from: number) => Promise<RecordPage>;
 
-/** Tells a record from another one that got its offset. Groups store it, so `print` must stay the same in all releases. */
+/**
+ * Distinguishes a record from another record that reused its offset. Groups store it, so the checksum `print` must be
+ * stable across releases.
+ */
 export interface Fingerprint {
   readonly offset: number;
   readonly print: number;
 }
 
-/** Reads of a partition that followed each other. */
+/** A sequence of consecutive reads of a partition. */
 interface Path {
   readonly first: number;
   next: number;
-  /** The last records of some pages, the oldest first. */
+  /** Checkpoints: the fingerprints of the last records of some pages, oldest first. */
   marks: Fingerprint[];
 }
 
-/** Beyond this many, each second mark of a partition is forgotten. */
+/** Beyond this many checkpoints, every second checkpoint of a partition is dropped. */
 const MAX_MARKS = 64;
 
 /**
- * What a reader has seen. A server that loses its newest records gives their offsets to others, which a reader that was ahead would skip.
- * So each read begins with the last record of the one before, and checks that it is the same.
+ * Detects log truncation. A server that loses its newest records reuses their offsets, and a reader that was ahead
+ * would skip the new records. So each read starts at the last record of the previous read, and verifies that it is
+ * unchanged.
  */
 export class Trail {
   readonly #info: StreamInfo;
@@ -41,14 +45,17 @@ export class Trail {
     this.#isChecked = caps.reusesOffsets === true;
   }
 
-  /** Goes on at a stored position, which follows the record `last`. What was seen before a seek does not count. */
+  /** Resumes at a stored position, which follows the record `last`. A seek discards the earlier read history. */
   resume(partition: number, from: number, last: Fingerprint | undefined, seek: string | undefined): void {
     if (this.#paths.get(partition)?.next === from && this.#seeks.get(partition) === seek) return;
     this.#seeks.set(partition, seek);
     this.#paths.set(partition, { first: from, next: from, marks: last === undefined ? [] : [last] });
   }
 
-  /** The page from an offset. @throws QuorateError with code `foreign-position`; what `read` throws */
+  /**
+   * Reads the page at `from`, checking for truncation.
+   * @throws QuorateError with code `foreign-position`; the error of `read`
+   */
   async read(partition: number, from: number, read: Read): Promise<RecordPage> {
     const known = this.#paths.get(partition);
     const path = known?.next === from ? known : { first: from, next: from, marks: [] };
@@ -60,7 +67,7 @@ export class Trail {
     return page;
   }
 
-  /** An offset below which the partition still is as it was read; `undefined` if none is known. */
+  /** Returns an offset below which the partition is unchanged since it was read; `undefined` if none is known. */
   async intactUntil(partition: number, start: number, read: Read): Promise<number | undefined> {
     const { first, marks } = this.#paths.get(partition) ?? { first: Infinity, marks: [] };
     for (const seen of [...marks].reverse()) {
@@ -78,7 +85,10 @@ export class Trail {
     throw foreignPosition(this.#info, toPosition(this.#info, new Map([[partition, from]])), why);
   }
 
-  /** `undefined` if the record before was trimmed, or the page does not get past it. An erased one cannot be checked either. */
+  /**
+   * Reads a page that starts at the previous record, and verifies that record unless it was erased. Returns `undefined`
+   * if the record was trimmed, or if the page does not get past it.
+   */
   async #overlap(partition: number, path: Path, read: Read): Promise<RecordPage | undefined> {
     const [from, seen] = [path.next, path.marks.at(-1)];
     const page = await read(seen?.offset ?? from - 1).catch((error: unknown) => {

@@ -1,19 +1,19 @@
 import { isBytes } from '../../base/core/bytes.js';
 import { isDate } from '../../base/core/date.js';
 
-/** How long a value may get in a message. */
+/** The maximum length of a value in an error message. */
 const SHOWN_CHARACTERS = 200;
 
-/** A value as a person reads it, cut off when it is long. Linear in the size of the value. */
+/** Formats a value for an error message, truncated if long. Linear in the size of the value. */
 export function show(value: unknown): string {
   const text = render(value);
   return text.length > SHOWN_CHARACTERS ? `${text.slice(0, SHOWN_CHARACTERS - 3)}...` : text;
 }
 
 /**
- * Where two values differ first, as a readable sentence; `null` when they are equal. Compares what messages and states
- * hold: primitives, byte arrays, dates, arrays, plain objects, maps and sets (in their order). 0 equals -0, NaN equals NaN, a
- * field that is undefined equals one that is not there. Linear in the size of the values.
+ * Describes the first difference between two values; `null` if they are equal. Supports the types found in messages and
+ * states: primitives, byte arrays, dates, arrays, plain objects, maps and sets (in order). 0 equals -0, NaN equals NaN,
+ * and an undefined field equals a missing field. Linear in the size of the values.
  */
 export function findDifference(expected: unknown, actual: unknown, path = ''): string | null {
   if (Object.is(expected, actual) || expected === actual) return null;
@@ -66,7 +66,7 @@ function render(value: unknown): string {
   return `{${renderAll(Object.entries(value), ([key, part]) => `${key}: ${render(part)}`)}}`;
 }
 
-/** No more than is shown in the end. */
+/** Renders a list, skipping items that would be truncated anyway. */
 function renderAll<T>(parts: readonly T[], one: (part: T) => string = render): string {
   const shown = parts.slice(0, SHOWN_CHARACTERS / 2).map(one);
   return (parts.length > shown.length ? [...shown, '...'] : shown).join(', ');

@@ -9,10 +9,11 @@ import { Held, LOCK_MS, readVersions } from './versions.js';
 const NOT_NULL_VIOLATION = '23502';
 
 /**
- * Appends with one writing statement of PostgreSQL. Returns `undefined` and writes nothing if the call needs
- * `appendDirectly`: records are pending, the stream is deleted, or a versioned stream may not take every record.
+ * The PostgreSQL fast path, which appends with a single writing statement. Writes nothing and returns `undefined` if
+ * the call needs `appendDirectly`: records are pending, the stream is deleted, or a versioned stream might not accept
+ * every record.
  *
- * @throws Held if another writer holds a key or an id, or has just changed it
+ * @throws Held if another writer has locked a key or an id, or has just changed it
  */
 export async function appendInOneStatement(
   session: Session,
@@ -52,7 +53,7 @@ export async function appendInOneStatement(
   });
 }
 
-/** The condition that each `locked` partition has room for the whole call, by the stored limit. */
+/** The SQL condition that the whole call fits into each `locked` partition, according to the stored size limit. */
 function ifAllFit(session: Session, { name }: StreamInfo, additions: readonly Addition[]): Sql {
   const bytes = additions.reduce((sum, addition) => sum + addition.bytes, 0);
   return sql`WHERE NOT EXISTS (
@@ -60,8 +61,8 @@ function ifAllFit(session: Session, { name }: StreamInfo, additions: readonly Ad
 }
 
 /**
- * Compares and sets versions, if there are `heads`. A version other than the known one becomes NULL, which fails the
- * whole statement. The count makes the short lock timeout begin only after all partitions are locked.
+ * A CTE that compares and swaps versions, if `heads` is not empty. An unexpected version is set to NULL, which fails
+ * the whole statement. `count(*)` delays the short lock timeout until all partitions are locked.
  */
 function swapVersions(session: Session, known: ReadonlyMap<string, number>, changed: ReadonlyMap<string, number>): Sql {
   const json = (versions: ReadonlyMap<string, number>): Sql =>

@@ -10,7 +10,7 @@ import { lockVersions, readVersions, saveVersions } from './versions.js';
 
 type Answers = readonly Seam.Appended[];
 
-/** The rows of `versions` that an append needs. */
+/** The paths of the `versions` rows for an append's keys and ids. */
 export function pathsOf(stream: Seam.StreamInfo, { partition, records }: Seam.Append): string[] {
   const part = partOf(stream, partition);
   return records.flatMap(({ key, id }) => [lineOf(part, key!), pathOf(part, id)]);
@@ -22,9 +22,9 @@ export class Admission {
   /** The new versions, by path. */
   readonly changed = new Map<string, number>();
   readonly #stream: Seam.StreamInfo;
-  /** By path. Above 0 for each id that is known, also in a stream without versions. */
+  /** The current versions by path. Above 0 for every stored id, even in an unversioned stream. */
   readonly #versions: Map<string, number>;
-  /** By part. */
+  /** The size of each partition, by `part`. */
   readonly #bytes: Map<string, number>;
 
   constructor(stream: Seam.StreamInfo, versions: Map<string, number>, bytes = new Map<string, number>()) {
@@ -33,7 +33,7 @@ export class Admission {
     this.#bytes = bytes;
   }
 
-  /** @param isHeld - whether its keys could not be locked */
+  /** @param isHeld - whether another transaction has locked the append's keys */
   admit({ partition, records, expected }: Seam.Append, isHeld = false): Seam.Appended {
     const { versioned } = this.#stream;
     const part = partOf(this.#stream, partition);
@@ -56,7 +56,7 @@ export class Admission {
     };
   }
 
-  /** Stores the versions, and removes the rows that were only locks. */
+  /** Stores the versions, and removes the rows that were inserted only as locks. */
   async save(session: Session): Promise<void> {
     if (!this.#stream.versioned) return;
     await saveVersions(session, this.changed);
@@ -100,7 +100,7 @@ function heldOpen({ name }: Seam.StreamInfo, key: string): QuorateError {
   );
 }
 
-/** The paths of those ids that a stream without versions has. */
+/** For an unversioned stream, returns the paths of the appended ids that are already stored. */
 async function knownIds(
   session: Session,
   tables: readonly ('pending' | 'records')[],
@@ -122,7 +122,7 @@ function withEnds(answers: Answers, appends: readonly Seam.Append[], endOf: (par
 /**
  * Appends in a transaction of our own.
  *
- * @param held - those that are refused unless they are repeats, since a user has their keys
+ * @param held - appends whose keys a user's transaction has locked. They are refused unless they are duplicates
  * @throws Held, Backlog
  */
 export async function appendDirectly(
@@ -139,7 +139,8 @@ export async function appendDirectly(
   const paths = (isHeld: boolean): string[] =>
     appends.filter((append) => held.has(append) === isHeld).flatMap((append) => pathsOf(given, append));
   const ofKeys = given.versioned ? await lockVersions(session, paths(false), 'never') : undefined;
-  // Only now, since a transaction may have committed earlier versions just before we got their keys.
+  // This must follow the key locks, since a transaction may have committed earlier versions just before we acquired
+  // them.
   await locked.placeAll();
   const stream = (given.versioned && (await find(session, given.name))) || given;
   const versions = ofKeys ?? (await knownIds(session, ['records'], appends));
@@ -158,7 +159,10 @@ export async function appendDirectly(
   return withEnds(answers, appends, (partition) => locked.heads.get(partOf(given, partition))!.end);
 }
 
-/** Appends in a transaction of the user. It locks nothing but the keys and ids of a versioned stream, and its records have no offsets yet. */
+/**
+ * Appends inside the user's transaction. It locks only the keys and ids of a versioned stream. The records go to
+ * `pending`, without offsets.
+ */
 export async function appendPending(
   session: Session,
   given: Seam.StreamInfo,
@@ -171,7 +175,7 @@ export async function appendPending(
         appends.flatMap((append) => pathsOf(stream, append)),
         'as-set',
       )
-    : await knownIds(session, ['pending', 'records'], appends); // in the order in which a record moves
+    : await knownIds(session, ['pending', 'records'], appends); // in this order, since records move from `pending` to `records`
   const bytes = new Map<string, number>();
   if (stream.versioned && stream.maxBytes !== null) {
     const parts = [...new Set(appends.map(({ partition }) => partOf(stream, partition)))];

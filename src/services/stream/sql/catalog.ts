@@ -7,7 +7,7 @@ import { DEAD_SUFFIX, isOfDeadLetters, MAX_LISTED, mostStreamsLike, tooManyStrea
 import { removeBelow } from './removal.js';
 import { partsOf, type Session } from './tables.js';
 
-/** How the name of a stream begins that is deleted, while its rows are removed. */
+/** The name prefix of a deleted stream while its rows are being purged. */
 const DELETED = '~';
 
 /** How many rows one step of a deletion removes. */
@@ -25,7 +25,7 @@ function infoOf(row: Row): StreamInfo {
   };
 }
 
-/** @param isLatest - whether MySQL looks past the snapshot of the transaction, which takes a lock */
+/** @param isLatest - whether MySQL bypasses the transaction's snapshot, which takes a shared lock */
 export async function find(session: Session, name: string, isLatest = false): Promise<StreamInfo | undefined> {
   const lock = isLatest && session.dialect === 'mysql' ? raw('LOCK IN SHARE MODE') : NOTHING;
   const [row] = await session.run`SELECT * FROM ${session.table('streams')} WHERE name = ${name} ${lock}`;
@@ -38,7 +38,7 @@ export async function list(session: Session): Promise<StreamInfo[]> {
   return rows.map(infoOf);
 }
 
-/** Inserts the row of a stream unless its name is taken, and gives the one that is there. */
+/** Inserts a stream's row unless the name is taken, and returns the stored stream. */
 async function insert(session: Session, stream: StreamDefinition): Promise<StreamInfo | undefined> {
   const { name, id, partitions: parts, hash, versioned } = stream;
   const insertion = session.insertion('streams', [{ name, id, parts, hash, versioned: Number(versioned) }]);
@@ -47,14 +47,14 @@ async function insert(session: Session, stream: StreamDefinition): Promise<Strea
   return find(session, name, true);
 }
 
-/** A stream with the limits of a definition. */
+/** Returns `stream` with the definition's limits, or the same object if they are unchanged. */
 function limited(stream: StreamInfo, definition: StreamDefinition): StreamInfo {
   const { maxBytes = stream.maxBytes, maxAgeMs = stream.maxAgeMs } = definition;
   const limits = { maxBytes, maxAgeMs: stream.versioned ? null : maxAgeMs };
   return limits.maxBytes === stream.maxBytes && limits.maxAgeMs === stream.maxAgeMs ? stream : { ...stream, ...limits };
 }
 
-/** The stream, if `open` would change nothing. */
+/** Returns the stored stream, provided that `open` would not change it. */
 export async function findAsDefined(session: Session, definition: StreamDefinition): Promise<StreamInfo | undefined> {
   const found = await find(session, definition.name);
   return found !== undefined && limited(found, definition) === found ? found : undefined;
@@ -86,13 +86,17 @@ export async function open(session: Session, definition: StreamDefinition): Prom
   return wanted;
 }
 
-/** A stream as it is stored now, in a transaction of the user, whose snapshot may be older than the stream. @throws `streamDeleted` */
+/**
+ * Reads a stream inside the user's transaction, whose snapshot may predate the stream.
+ * @throws QuorateError with code `stream-deleted`
+ */
 export async function requireStream(session: Session, stream: StreamInfo): Promise<StreamInfo> {
   let found = await find(session, stream.name);
   if (found?.id === stream.id) return found;
   if (session.dialect === 'mysql') found = await find(session, stream.name, true);
   else if (session.dialect === 'postgres') {
-    // If the snapshot hides the stream, this is a failure of serialization, and the user begins again.
+    // If the snapshot hides the stream, this insert causes a serialization failure, and the user retries the
+    // transaction.
     await insert(session, { ...stream, id: DELETED });
     await session.delete('streams', 'name', [stream.name], sql`AND id = ${DELETED}`);
   }
@@ -100,14 +104,17 @@ export async function requireStream(session: Session, stream: StreamInfo): Promi
   throw streamDeleted(stream);
 }
 
-/** Ends a stream for all who use it. Its records stay until `purge`. */
+/** Deletes a stream logically. Its records remain until `purge` removes them. */
 export async function markDeleted(session: Session, stream: StreamInfo): Promise<void> {
   const { name, id } = stream;
   await session.run`UPDATE ${session.table('streams')} SET name = ${DELETED + id} WHERE name = ${name} AND id = ${id}`;
   await session.delete('partitions', 'part', partsOf(stream).sort());
 }
 
-/** Removes some rows of the streams that were deleted, also by processes that died over it. Says whether there may be more. */
+/**
+ * Removes a batch of rows of deleted streams, including leftovers of crashed processes. Returns whether more may
+ * remain.
+ */
 export async function purge(session: Session): Promise<boolean> {
   const [row] = await session.run`SELECT * FROM ${session.table('streams')} WHERE name > ${DELETED} LIMIT 1`;
   if (row === undefined) return false;

@@ -7,19 +7,23 @@ import type { StoredRecord } from '../engine.js';
 import type { Session } from './tables.js';
 
 /*
- * SQLite has one connection, so a read from inside a transaction would wait for that transaction for ever. But while the
- * open transaction has not used the tables of streams, it sees exactly what is committed, and any read can be its guest.
+ * The transactions that have used the stream tables. SQLite has one connection, so a separate read from inside a
+ * transaction would deadlock. But a transaction that has not used these tables sees exactly their committed state, so
+ * any read can borrow it.
  */
 
 const usingStreams = new WeakSet<DriverQuery>();
 const guests = new WeakSet<DriverQuery>();
 
-/** Call it for each session on the tables of streams. */
+/** Records that the open transaction uses the stream tables. Call it for each session on those tables. */
 export function noteSession({ openTransaction }: Database, query: DriverQuery): void {
   if (openTransaction !== undefined && !guests.has(query)) usingStreams.add(openTransaction);
 }
 
-/** Reads in the open transaction of SQLite. `undefined` if that is not possible: the caller reads as usual then. */
+/**
+ * Reads through SQLite's open transaction. Returns `undefined` if that is not possible, and the caller then reads
+ * normally.
+ */
 export async function readAsGuest<Result>(
   access: Access<Session>,
   signal: AbortSignal | undefined,
@@ -38,7 +42,10 @@ export async function readAsGuest<Result>(
   }
 }
 
-/** Gives pending records of a versioned stream the offsets that they will get. A guest must not place them. */
+/**
+ * Fills in the offsets that a versioned stream's pending records will get. A read in a borrowed transaction must not
+ * store them.
+ */
 export async function withOffsets(
   session: Session,
   part: string,

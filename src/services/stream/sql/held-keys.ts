@@ -5,23 +5,26 @@ import { pathsOf } from './append.js';
 import type { Session } from './tables.js';
 import { lockVersions, unlessHeld } from './versions.js';
 
-/** The pause before each check of a held key. */
+/** The interval for polling a locked key. */
 const CHECK_MS = 20;
 
-/** How long an append that must keep its place holds up its request. */
+/** How long an append that must not be overtaken may block its request. */
 const IN_PLACE_MS = 800;
 
-/** Finds and awaits the keys and ids that open transactions hold, without the lock of a partition. */
+/** Finds and waits for keys and ids that open transactions have locked, without taking a partition lock. */
 export class HeldKeys {
   readonly #access: Access<Session>;
-  /** Waiting appends take turns, so that any number of them uses one connection. */
+  /** Serializes the checks, so that all waiting appends share one connection. */
   readonly #checks = new Batch<() => Promise<void>>(1, ([check]) => check!());
 
   constructor(access: Access<Session>) {
     this.#access = access;
   }
 
-  /** The appends to refuse. It first waits a moment for those that must not be passed. */
+  /**
+   * Returns the appends whose keys are locked, by bisection. First waits briefly for appends that must not be
+   * overtaken.
+   */
   async among(stream: StreamInfo, appends: readonly Append[], signal?: AbortSignal): Promise<Set<Append>> {
     const { clock } = this.#access.database;
     const ordered = appends.filter(({ mayBePassed }) => mayBePassed !== true).flatMap((one) => pathsOf(stream, one));

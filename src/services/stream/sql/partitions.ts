@@ -8,11 +8,14 @@ interface Head {
   start: number;
   end: number;
   bytes: number;
-  /** The time of its last record. Times never go back in a partition, so that one can be searched for. */
+  /** The time of the last record. Times never decrease within a partition, which allows a binary search by time. */
   lastAt: number;
 }
 
-/** Thrown by work that must first let `placePending` finish, in transactions of its own. */
+/**
+ * Thrown when pending records need offsets first. The caller runs `assignOffsets` in separate transactions, and
+ * retries.
+ */
 export class Backlog extends Error {
   readonly parts: readonly string[];
 
@@ -22,7 +25,7 @@ export class Backlog extends Error {
   }
 }
 
-/** Of these ids, the parts and ids that a table has. */
+/** Returns the `[part, id]` pairs in a table that match `ids`. */
 export async function knownIn(
   session: Session,
   table: 'records' | 'pending',
@@ -35,10 +38,13 @@ export async function knownIn(
   return rows.map((row) => [textOf(row['part']), textOf(row['id'])]);
 }
 
-/** Partitions whose lock this transaction has. Only here records get offsets, so they commit in the order of their offsets. */
+/**
+ * Partitions that this transaction has locked. Offsets are assigned only under this lock, so records commit in offset
+ * order.
+ */
 export class Locked {
   readonly heads: ReadonlyMap<string, Head>;
-  /** By the clock of the database. */
+  /** The current time, by the database's clock. */
   readonly now: number;
   readonly #session: Session;
 
@@ -61,13 +67,15 @@ export class Locked {
     return new Locked(session, new Map(heads), Number(rows[0]!['now']));
   }
 
-  /** Gives offsets to records whose transactions have committed, and says whether there may be more. */
+  /**
+   * Moves a batch of committed records from `pending` to `records`, assigning offsets. Returns whether more may remain.
+   */
   async placePending(): Promise<boolean> {
     const session = this.#session;
     const pending = sql`SELECT seq, part, id, bytes, appended_at FROM ${session.table('pending', 'by_order')}
       WHERE part IN (${[...this.heads.keys()]}) ORDER BY part, seq`;
     const rows = await session.run`${session.first(MAX_RECORDS, pending)}`;
-    // Transactions that overlap do not see each other's ids.
+    // Deduplicate here, because concurrent transactions do not see each other's ids.
     const ids = rows.map((row) => textOf(row['id']));
     const known = new Set((await knownIn(session, 'records', ids)).map((pair) => pair.join()));
     const moves = rows.flatMap((row, at) => {
@@ -89,7 +97,7 @@ export class Locked {
     return rows.length === MAX_RECORDS;
   }
 
-  /** The same for work that needs all of them. @throws Backlog */
+  /** Like `assignOffsets`, but throws `Backlog` if pending records may remain. */
   async placeAll(): Promise<void> {
     if (await this.placePending()) throw new Backlog([...this.heads.keys()]);
   }
@@ -103,7 +111,7 @@ export class Locked {
     return this.#session.insert('records', rows);
   }
 
-  /** Stores the heads. */
+  /** Writes the updated partition rows. */
   save(): Promise<void> {
     const rows = Array.from(this.heads, ([part, head]) => ({
       part,

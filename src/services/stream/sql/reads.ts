@@ -13,7 +13,10 @@ type KeyPlace = Parameters<Seam.StreamEngine['readKey']>[1];
 export const hasPending = (session: Session): Sql =>
   sql`(SELECT min(seq) FROM ${session.table('pending', 'by_order')} WHERE part = p.part) AS pending`;
 
-/** Begins a statement with `turns`: the offsets or versions that fit into a page. `sizes` selects `turn` and `bytes`. */
+/**
+ * Starts a statement with the CTE `turns`, which lists the offsets or versions that fit into a page. `sizes` must
+ * select `turn` (the offset or version) and `bytes`.
+ */
 const withTurns = (sizes: Sql): Sql =>
   sql`WITH turns AS (SELECT turn FROM (
     SELECT turn, sum(bytes) OVER (ORDER BY turn ROWS UNBOUNDED PRECEDING) - bytes AS earlier FROM (${sizes}) sizes) sums
@@ -21,11 +24,11 @@ const withTurns = (sizes: Sql): Sql =>
 
 const LAST_TURN = raw('(SELECT max(turn) FROM turns)');
 
-/** The same value, without the running sum if all of `sizes` fit into the page, as they mostly do. */
+/** Equals `LAST_TURN`, but skips the running sum in the common case that all rows fit into the page. */
 const lastTurnOf = (sizes: Sql): Sql =>
   sql`(SELECT CASE WHEN sum(bytes) <= ${Seam.MAX_PAGE_BYTES} THEN max(turn) ELSE ${LAST_TURN} END FROM (${sizes}) whole)`;
 
-/** Selects the records that `turns` names. MySQL gets a join, since a subquery does not end its scan of an index. */
+/** Selects the records listed in `turns`. MySQL needs a join, since a subquery would not bound its index scan. */
 function pageOf(session: Session, place: Sql, source: Sql, turn: Sql, last = LAST_TURN): Sql {
   if (session.dialect === 'mysql')
     return sql`SELECT ${place}, ${RECORD} FROM turns STRAIGHT_JOIN ${source} AND ${turn} = turn`;
@@ -65,7 +68,7 @@ export async function read(
   const part = partOf(stream, partition);
   const rest = sql`${session.table('records', 'PRIMARY')} WHERE part = ${part} AND place >= ${from}`;
   const sizes = session.first(Seam.MAX_RECORDS, sql`SELECT place AS turn, bytes FROM ${rest} ORDER BY place`);
-  // One more row, without an id, carries the state of the partition at the same moment.
+  // An extra row without an id returns the partition's state from the same snapshot.
   const rows = await session.run`${withTurns(sizes)} ${pageOf(session, PLACE, rest, PLACE, lastTurnOf(sizes))}
     UNION ALL SELECT start_at, end_at, ${hasPending(session)}, NULL, NULL, NULL, NULL
     FROM ${session.table('partitions')} p WHERE part = ${part}`;
@@ -83,7 +86,7 @@ function recordsAmong(rows: readonly Row[]): Seam.StoredRecord[] {
   return rows.filter((row) => row['id'] !== null).map(recordOf);
 }
 
-/** Halves the offsets, so that times need no index. @throws Backlog */
+/** Binary-searches the offsets for a time, so that times need no index. @throws Backlog */
 export async function offsetAt(
   session: Session,
   stream: Seam.StreamInfo,
@@ -102,7 +105,10 @@ export async function offsetAt(
   return low;
 }
 
-/** @param isForeign - whether it is a transaction of the user, who may have pending records of its own @throws Backlog */
+/**
+ * @param isForeign - whether this is the user's transaction, which may have its own pending records
+ * @throws Backlog
+ */
 export async function readKey(
   session: Session,
   stream: Seam.StreamInfo,
@@ -116,7 +122,7 @@ export async function readKey(
   const pending = sql`${session.table('pending', 'by_line')} ${where}`;
   const sizes = sql`SELECT version AS turn, bytes FROM ${placed} UNION ALL SELECT version, bytes FROM ${pending}`;
   const ifStreamExists = isForeign ? NOTHING : sql`FROM ${session.table('partitions')} WHERE part = ${part}`;
-  // One more row, without an id, carries the version of the key.
+  // An extra row without an id returns the key's version.
   const rows = await session.run`${withTurns(sizes)} ${pageOf(session, PLACE, placed, VERSION)}
     UNION ALL ${pageOf(session, raw('-1'), pending, VERSION)}
     UNION ALL SELECT NULL, NULL, (SELECT version FROM ${session.table('versions')} WHERE path = ${line}), NULL, NULL, NULL, NULL

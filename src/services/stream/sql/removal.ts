@@ -9,13 +9,13 @@ import { lockVersions, saveVersions } from './versions.js';
 /** How many records one transaction drops. */
 const STEP = 2000;
 
-/** Says of the records from the oldest on whether they go. */
+/** Decides whether to drop a record. It is called from the oldest record on, until it returns false. */
 export type Rule = (
   record: { readonly offset: number; readonly time: number; readonly bytesAfter: number },
   now: number,
 ) => boolean;
 
-/** What the retention of a stream drops. */
+/** The rule that drops records beyond a stream's retention limits. */
 export function beyondRetention({ maxBytes, maxAgeMs, partitions }: StreamInfo): Rule {
   return ({ time, bytesAfter }, now) =>
     bytesAfter >= (maxBytes ?? Infinity) / partitions || time < now - (maxAgeMs ?? Infinity);
@@ -40,7 +40,7 @@ export async function removeBelow(session: Session, part: string, offset: number
 /** Two rows of `versions` describe the last trim: the first offset kept, and the time of the last record removed. */
 const trimPath = (part: string, what: 'start' | 'time'): string => `${part}/t${what}`;
 
-/** `null` if a release that keeps no time has trimmed the partition last. */
+/** The time of the newest trimmed record; `null` if the last trim was made by a release that does not record it. */
 export async function trimmedTime(session: Session, part: string): Promise<number | null> {
   const noted = (what: 'start' | 'time'): Sql =>
     sql`(SELECT version FROM ${session.table('versions')} WHERE path = ${trimPath(part, what)})`;
@@ -49,12 +49,15 @@ export async function trimmedTime(session: Session, part: string): Promise<numbe
   return row === undefined ? null : Number(row['newest']);
 }
 
-/** Raises the start of a partition, and says whether there may be more to drop. A row stays below it while its id must be known. */
+/**
+ * Advances a partition's start, and returns whether more may remain to drop. Rows below the start are kept while
+ * deduplication needs their ids.
+ */
 export async function drop(session: Session, stream: StreamInfo, part: string, rule: Rule): Promise<boolean> {
   const locked = await Locked.take(session, stream, [part]);
   await locked.placeAll();
   const head = locked.heads.get(part)!;
-  /** The oldest rows that a test holds for. Most looks end at the first one. */
+  /** Returns a batch of the oldest rows, or none if the first row fails `test`, which is the common case. */
   const oldest = async (condition: Sql, test: (row: Row) => boolean): Promise<readonly Row[]> => {
     const all = sql`SELECT place, bytes, appended_at FROM ${session.table('records', 'PRIMARY')} WHERE part = ${part} AND ${condition} ORDER BY place`;
     const [first] = await session.run`${all} LIMIT 1`;
@@ -82,7 +85,7 @@ export async function drop(session: Session, stream: StreamInfo, part: string, r
   const isForgotten = (row: Row): boolean => Number(row['appended_at']) < locked.now - KNOWN_MS;
   const forgotten = (await oldest(sql`place < ${head.start}`, isForgotten)).filter(isForgotten);
   if (forgotten.length > 0) await removeBelow(session, part, Number(forgotten.at(-1)!['place']) + 1);
-  // Without retention no sweep comes for the rows that stay, and dead letters must not outlast `dropDead`.
+  // Blank the remaining rows: without retention no sweep removes them, and dead letters must not outlast `dropDead`.
   if (dropped > 0 && (stream.maxBytes ?? stream.maxAgeMs) === null)
     await session.run`UPDATE ${session.table('records')} SET bytes = 0, record_key = NULL, headers = '', data = ''
       WHERE part = ${part} AND place >= ${start} AND place < ${head.start}`;

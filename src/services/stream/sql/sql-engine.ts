@@ -22,10 +22,13 @@ import { beyondRetention, drop, dueParts, erase, trimmedTime, type Rule } from '
 import { partOf, partsOf, schemaOf, type Session } from './tables.js';
 import { unlessHeld } from './versions.js';
 
-/** How long `close` waits for the last wakes to be sent. */
+/** How long `close` waits for the last wake-up notifications to be sent. */
 const CLOSE_MS = 1000;
 
-/** How long a transaction of the user waits for another connection to create its stream. It may have the only one. */
+/**
+ * How long the user's transaction waits for another connection to create its stream. The pool may have no other
+ * connection.
+ */
 const SECOND_CONNECTION_MS = 1000;
 
 type Answer<Method extends 'append' | 'bounds' | 'readKey'> = ReturnType<Seam.StreamEngine[Method]>;
@@ -54,7 +57,7 @@ export class SqlStreamEngine implements Seam.StreamEngine {
       transactions: true,
       deduplicates: true,
       administers: true,
-      fillsOffsets: dialect !== 'postgres', // there a duplicate from a concurrent append leaves a gap
+      fillsOffsets: dialect !== 'postgres', // on PostgreSQL, a duplicate from a concurrent append leaves a gap
       bytes: true,
       reusesOffsets: true,
     };
@@ -93,14 +96,15 @@ export class SqlStreamEngine implements Seam.StreamEngine {
       const found = await find(session);
       if (found !== undefined) return found;
       if (!(await catalog.seesLaterCommits(session))) return open(session);
-      // All others would wait for a stream that the user's transaction has made. So that is the last resort, and it meets any error again.
+      // Prefer another connection, since a stream created in the user's transaction blocks all other users until the
+      // commit. Errors are ignored here, because the fallback hits them again.
       let made: Seam.StreamInfo | undefined;
       const outside = access.transaction(signal, open).then(
         (stream) => (made = stream),
         () => null,
       );
       await waitAtMost({ clock: access.database.clock, signal, timeoutMs: SECOND_CONNECTION_MS }, outside);
-      return made ?? catalog.open(session, { ...definition, id: `${definition.id.slice(-63)}_` }); // the id says who has won
+      return made ?? catalog.open(session, { ...definition, id: `${definition.id.slice(-63)}_` }); // a distinct id shows which insert won
     });
   }
 
@@ -132,7 +136,10 @@ export class SqlStreamEngine implements Seam.StreamEngine {
     return answers;
   }
 
-  /** An append whose key stays with an open transaction is refused, so that it does not hold up the others of its call. */
+  /**
+   * Refuses an append whose key remains locked by an open transaction, so that it does not block the other appends of
+   * the call.
+   */
   async #appendDirectly(stream: Seam.StreamInfo, appends: readonly Seam.Append[], signal: Signal): Answer<'append'> {
     const attempt = (held: ReadonlySet<Seam.Append>): Answer<'append'> =>
       this.#change(stream, signal, (session) => appendDirectly(session, stream, appends, held));
@@ -228,7 +235,10 @@ export class SqlStreamEngine implements Seam.StreamEngine {
     return this.#change(stream, signal, (session) => drop(session, stream, part, rule));
   }
 
-  /** Reads. What was committed before the call gets its offsets first; what comes during it may wait for the next one. */
+  /**
+   * Runs a read. Records committed before the call get their offsets first; records committed during it may wait for
+   * the next read.
+   */
   #look<Result>(
     stream: Seam.StreamInfo,
     signal: Signal,
@@ -247,7 +257,7 @@ export class SqlStreamEngine implements Seam.StreamEngine {
     return this.#afterBacklog(stream, signal, () => this.access.transaction(signal, work));
   }
 
-  /** Repeats an attempt that has met pending records, after it has given them their offsets in short transactions. */
+  /** Runs `attempt`. If it hits pending records, assigns their offsets in short transactions and retries. */
   async #afterBacklog<Result>(
     stream: Seam.StreamInfo,
     signal: Signal,

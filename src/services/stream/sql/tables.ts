@@ -22,14 +22,14 @@ function shapesOf(dialect: SqlDialect): Readonly<Record<Table, TableShape>> {
       columns: `name ${name} NOT NULL PRIMARY KEY, id ${name} NOT NULL, parts integer NOT NULL, hash ${name} NOT NULL,
         versioned smallint NOT NULL, max_bytes bigint, max_age_ms bigint`,
     },
-    // Its row is the lock of a partition. No transaction of a user takes it.
+    // Each row also serves as its partition's lock. User transactions never take this lock.
     partitions: {
       columns: `part ${name} NOT NULL PRIMARY KEY, start_at bigint NOT NULL DEFAULT 0, end_at bigint NOT NULL DEFAULT 0,
         bytes bigint NOT NULL DEFAULT 0, last_at bigint NOT NULL DEFAULT 0`,
     },
-    // The keys and ids of versioned streams. Each row is also their lock.
+    // The versions of the keys and ids of versioned streams. Each row also serves as the lock on its key or id.
     versions: { columns: `path ${name} NOT NULL PRIMARY KEY, version bigint NOT NULL` },
-    // What transactions of users have appended, until it gets its offset.
+    // Records that user transactions have appended, and that have no offset yet.
     pending: {
       columns: `seq ${columnTypes[dialect].serial}, ${record}`,
       indexes: [['order', 'part, seq'], ['id', 'id'], byLine],
@@ -43,30 +43,30 @@ function shapesOf(dialect: SqlDialect): Readonly<Record<Table, TableShape>> {
   };
 }
 
-/** The statements that create the tables. That of the records comes last. */
+/** The statements that create the tables. The `records` table comes last. */
 export function schemaOf(dialect: SqlDialect, prefix: string): readonly string[] {
   return Object.entries(shapesOf(dialect)).flatMap(([table, shape]) =>
     creationOf(dialect, `${prefix}_${table}`, shape),
   );
 }
 
-/** A partition, as the column `part` has it. */
+/** The value of the `part` column for a partition. */
 export const partOf = ({ id }: Pick<StreamInfo, 'id'>, partition: number): string => `${id}/${partition}`;
 
-/** All partitions of a stream. */
+/** The `part` values of all partitions of a stream. */
 export const partsOf = (stream: Pick<StreamInfo, 'id' | 'partitions'>): string[] =>
   Array.from({ length: stream.partitions }, (_, partition) => partOf(stream, partition));
 
-/** A key of a versioned stream, as the columns `line` and `path` have it. */
+/** The value of the `line` and `path` columns for a key of a versioned stream. */
 export const lineOf = (part: string, key: string): string => `${part}/k${key}`;
 
-/** The id of a record, as the column `path` has it. */
+/** The value of the `path` column for a record id. */
 export const pathOf = (part: string, id: string): string => `${part}/r${id}`;
 
 /** The version of a key that was erased. */
 export const ERASED = -1;
 
-/** The columns that a record keeps when it gets its offset. */
+/** The columns that are copied from `pending` to `records`. */
 export const CONTENT = raw('version, bytes, part, id, record_key, line, headers, data');
 
 /** A record that is about to be written. */
@@ -91,7 +91,7 @@ export function additionOf(part: string, record: NewRecord, version: number | nu
   };
 }
 
-/** The columns for {@link recordOf}, beside `place`. */
+/** The columns that {@link recordOf} needs in addition to `place`, which holds the offset. */
 export const RECORD = raw('appended_at, version, id, record_key, headers, data');
 
 export function recordOf(row: Row): StoredRecord {

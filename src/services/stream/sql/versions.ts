@@ -4,8 +4,8 @@ import { sql, textOf } from '../../../io/sql/template.js';
 import type { Session } from './tables.js';
 
 /**
- * Thrown when a user's transaction holds a key or an id. The error has no cause, so that it is not retried as a
- * conflict.
+ * A row-lock error, thrown when a user's transaction has locked a key or an id. It has no cause, so that it is not
+ * retried as a conflict. Users see the class name as `error.name`, so it cannot change.
  */
 export class Held extends QuorateError {
   constructor() {
@@ -15,7 +15,7 @@ export class Held extends QuorateError {
   }
 }
 
-/** `undefined` if the call throws {@link Held}. */
+/** Returns the call's result, or `undefined` if it throws {@link Held}. */
 export function unlessHeld<Result>(call: Promise<Result>): Promise<Result | undefined> {
   return call.catch((error: unknown) => {
     if (error instanceof Held) return undefined;
@@ -23,17 +23,21 @@ export function unlessHeld<Result>(call: Promise<Result>): Promise<Result | unde
   });
 }
 
-/** How long to wait for a row: our own transactions hardly wait, and those of users keep their setting. */
+/**
+ * How long to wait for a row lock. Our own transactions use `never`, and fail fast. User transactions use `as-set`,
+ * which keeps their lock timeout.
+ */
 type Patience = 'never' | 'as-set';
 
-/** PostgreSQL has no NOWAIT for an insertion, so this short wait stands for `never`. */
+/** The lock timeout for `never` on PostgreSQL, which has no NOWAIT for an insert. */
 export const LOCK_MS = '10';
 
-/** What MySQL answers to NOWAIT. MariaDB says that the time is over. */
+/** MySQL's error code for a failed NOWAIT. MariaDB reports a lock timeout instead. */
 const WOULD_WAIT = 3572;
 
 /**
- * Locks keys and ids until the transaction ends, and gives their versions: 0 for a new one. These are the latest at any isolation.
+ * Locks keys and ids until the transaction ends, and returns their versions (0 if new). The versions are current at any
+ * isolation level.
  *
  * @throws Held
  */
@@ -54,7 +58,7 @@ export async function lockVersions(
       await session.run`SELECT set_config('lock_timeout', ${LOCK_MS}, true)`;
     if (session.dialect === 'mysql') {
       if (patience === 'never') await session.each(paths, (some) => sql`${select(some)} FOR UPDATE NOWAIT`);
-      // First the rows, since the lock of a missing one would be that of the gap around it.
+      // Insert the rows first, since locking a missing row would take a gap lock.
       await session.each(paths, (some) => sql`${insertion(some)} ON DUPLICATE KEY UPDATE path = path`);
     }
     const rows = await session.each(paths, (some) =>
@@ -68,13 +72,13 @@ export async function lockVersions(
   }
 }
 
-/** The versions of those keys and ids that have a row, without a lock. */
+/** Reads the versions of keys and ids without locking. Paths without a row are omitted. */
 export async function readVersions(session: Session, paths: readonly string[]): Promise<Map<string, number>> {
   const rows = await session.each(paths, (some) => sql`SELECT path, version ${session.from('versions', 'path', some)}`);
   return new Map(rows.map((row) => [textOf(row['path']), Number(row['version'])]));
 }
 
-/** Follows `lockVersions`. */
+/** Stores versions. Lock keys and ids with `lockVersions` first. */
 export function saveVersions(session: Session, versions: Iterable<readonly [string, number]>): Promise<void> {
   return session.upsert(
     'versions',

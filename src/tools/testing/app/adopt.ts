@@ -23,12 +23,13 @@ interface RealImmediate extends NodeJS.Immediate {
 }
 
 /**
- * Moves a new real timer to the virtual clock. It comes from a function that was copied before the test app opened, such
- * as `promisify(setTimeout)`. Node.js is still constructing the timer, so the move waits for a microtask.
+ * Moves a new real timer to the virtual clock. Such a timer comes from a function that was captured before the test app
+ * opened, such as `promisify(setTimeout)`. Node.js is still constructing the timer, so the move waits for a microtask.
  */
 export function adoptTimeout(owner: SimulatedProcess, resource: object): void {
   const real = resource as RealTimeout;
-  // Only the housekeeping of Node.js begins like this, such as the timer that expires its cached Date header.
+  // Only Node.js's internal timers start unreferenced and without arguments, such as the one that expires its cached
+  // Date header.
   if (!real.hasRef() && real._timerArgs === undefined) return;
   queueMicrotask(() => {
     if (real._destroyed) return;

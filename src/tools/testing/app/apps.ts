@@ -18,7 +18,7 @@ export function settingsOf(owner: SimulatedProcess, id: NodeId): AppSettings {
   return { ...pickOptions(options, SHARED_KEYS), clock, random, onError: world.reporterOf(id) };
 }
 
-/** As `createApp`. Rate limiters remember refusals by `now`, so their clock must count skipped time. */
+/** Like `createApp`, but gives rate limiters a clock that includes skipped time, since they cache refusals by `now`. */
 export function appOn(owner: SimulatedProcess, engine: AppEngine, settings: AppSettings): App {
   const clock = { ...owner.clock, hold: () => owner.world.hold() };
   return createApp({ ...engine, rateLimiter: (name, rule) => engine.rateLimiter(name, { ...rule, clock }) }, settings);

@@ -18,25 +18,30 @@ const LONGEST_FAULT_MS = 25_000;
 const RESTART_MS = 1000;
 const WORKLOAD_MS = 30 * 60_000;
 
-/** An app is idle after this long without work. One that never rests, as with a frequent schedule, gets the second time. */
+/**
+ * An app is idle after `QUIET_MS` without work. The wait for an app that never idles, such as one with a frequent
+ * schedule, ends after `MAX_IDLE_WAIT_MS`.
+ */
 const [QUIET_MS, MAX_IDLE_WAIT_MS] = [10_000, 120_000];
 
-/** At most so many random faults strike at points in so long. More could make a healthy job look like a poison job. */
+/**
+ * At most `MAX_BURST` random faults are injected per `BURST_MS`. More could make a healthy job look like a poison job.
+ */
 const [MAX_BURST, BURST_MS] = [2, 180_000];
 
-/** As on TCP, only cuts and crashes lose messages. */
+/** As with TCP, only partitions and crashes lose messages. */
 const DISTURBANCES = { maxDelayMs: 10, maxWriteMs: 10 };
 
-/** `withFaults` of a test app: faults at points in the user's code, until the app is idle. */
+/** Implements a test app's `withFaults`: injects faults at points in the user's code, until the app is idle. */
 export class EventFaults {
   readonly #world: AppWorld;
   readonly #members: Members<SimulatedMember>;
   readonly #timed: RandomFaults;
   readonly #random: () => number;
   readonly #plan: FaultPlan | undefined;
-  /** The end of the last fault at a point; `undefined` once it is over. */
+  /** Resolves when the current injected fault ends; `undefined` if no fault is active. */
   #ending: Promise<void> | undefined;
-  /** When other processes will have taken over the work that it has interrupted. */
+  /** The time by which other processes will have taken over the work that the last fault interrupted. */
   #recoveredAt = 0;
 
   /** @param plan - replaces all random faults */
@@ -54,7 +59,7 @@ export class EventFaults {
     const { disturbances = DISTURBANCES, timeoutMs = WORKLOAD_MS } = options;
     const world = this.#world;
     const onFault = ({ type, members: ids }: Fault): void => {
-      if (['partition', 'isolate', 'heal'].includes(type)) world.note([type, ...ids].join(' ')); // members note the others
+      if (['partition', 'isolate', 'heal'].includes(type)) world.note([type, ...ids].join(' ')); // members log the other faults themselves
       world.expectWork(LONGEST_FAULT_MS);
     };
     const run = (): Promise<Value> => {
@@ -71,7 +76,7 @@ export class EventFaults {
     return world.perform(() => this.#timed.during(run, given, { strikes: this.#plan === undefined, beforeRepair }));
   }
 
-  /** Each seed has its own rate, so that some strike early in the work and others late. */
+  /** Each seed has its own fault rate, so that some runs get faults early in the workload and others late. */
   #randomPlan(): FaultPlan {
     const rate = 0.03 + 0.4 * this.#random() ** 2;
     const struckAt: number[] = [];
@@ -112,7 +117,10 @@ export class EventFaults {
     await this.#timed.restart(member);
   }
 
-  /** Injects no more faults after the longest wait, but gives the last one the time to have its effects. */
+  /**
+   * Waits until the app is idle. After `MAX_IDLE_WAIT_MS` it stops injecting, but still waits for recovery from the
+   * last fault.
+   */
   async #untilIdle(): Promise<void> {
     const world = this.#world;
     const { clock } = world.timeline;

@@ -31,7 +31,7 @@ export interface FaultCoverage {
   readonly runs: number;
 }
 
-/** One time that a run has reached a point. */
+/** One occurrence of a fault point in a run. */
 interface Visit {
   readonly label: string;
   readonly moment: Moment;
@@ -39,7 +39,7 @@ interface Visit {
   readonly pass: number;
 }
 
-/** What the test apps of one run share with the exploration. */
+/** The state that one run's test apps share with `exploreFaults`. */
 interface Run {
   readonly plan: FaultPlan;
   readonly replay: string;
@@ -48,7 +48,7 @@ interface Run {
   readonly opened: { readonly history: History; close(): Promise<void> }[];
 }
 
-/** Set in the code of a scenario. */
+/** Holds the current run while a scenario's code executes. */
 export const exploration = new AsyncLocalStorage<Run>();
 
 const FAULTS = ['crash', 'freeze'] as const;
@@ -139,7 +139,7 @@ async function runWith(
     for (const app of run.opened) await app.close();
     return result;
   } catch (error) {
-    for (const app of run.opened) await app.close().catch(() => {}); // the first error says more
+    for (const app of run.opened) await app.close().catch(() => {}); // the original error is more useful
     throw run.opened.at(-1)?.history.explain(error) ?? error;
   } finally {
     if (!timedOut.aborted) exploration.disable(); // otherwise the next test may be using it

@@ -4,31 +4,31 @@ import type { NodeId } from '../../../base/core/node-id.js';
 import type { Activity } from '../../../base/waiting/simulated.js';
 import type { SimulatedProcess } from './process.js';
 
-/** When a fault can strike the user's code. */
+/** The phase of the user's code in which a fault can be injected. */
 export type Moment = 'start' | 'timer' | 'write' | 'committed' | 'end';
 
-/** A moment in the user's code that a process has reached. */
+/** A point in the user's code that a process has reached, and where a fault can be injected. */
 export interface FaultPoint {
   readonly owner: SimulatedProcess;
   readonly moment: Moment;
-  /** The same each time that the same code gets this far, whichever job or process it runs for. */
+  /** Identifies the point in the code. It is the same for every job and process that reaches the point. */
   readonly label: string;
-  /** Says where the process is, for people. */
+  /** A human-readable description of the point. */
   readonly description: string;
-  /** For a timer: has the stack of the code that set it. */
+  /** For a timer: captures the stack of the code that set the timer. */
   readonly origin?: Error | undefined;
 }
 
 interface Running extends Activity {
   readonly owner: SimulatedProcess;
-  /** How many timers and writes it has begun. */
+  /** How many timers and writes the activity has started. */
   waits: number;
 }
 
-/** For how many jobs, steps and records the processes that ran them are remembered. */
+/** The maximum number of jobs, steps and records for which `#ranOn` tracks the processes. */
 const MAX_REMEMBERED = 10_000;
 
-/** Follows the user's code in the members of a test app, and offers each of its fault points to an injector. */
+/** Tracks the user's code in the members of a test app, and offers each of its fault points to an injector. */
 export class FaultPoints {
   /** Returns whether it crashed or froze the process. */
   inject: ((point: FaultPoint) => boolean) | undefined;
@@ -95,7 +95,10 @@ export class FaultPoints {
     this.#context.disable();
   }
 
-  /** Code outside all activities, such as a polling loop, has no beginning from which to count its waits. */
+  /**
+   * Labels a timer or write. Waits are numbered within their activity, so code outside any activity, such as a polling
+   * loop, gets no number.
+   */
   #beginWait(owner: SimulatedProcess, wait: string): (moment: Moment, when: string) => FaultPoint {
     const running = this.#context.getStore();
     const isInside = running?.owner === owner && this.#running.has(running);
@@ -107,7 +110,10 @@ export class FaultPoints {
     };
   }
 
-  /** After a fault, returns a promise that resolves when the process thaws, and never if it has crashed. */
+  /**
+   * Offers a point to the injector. After a fault, returns a promise that resolves when the process unfreezes, or never
+   * if it crashed.
+   */
   #reach(point: FaultPoint): Promise<void> | undefined {
     return this.inject?.(point) === true ? new Promise((resolve) => point.owner.call(resolve)) : undefined;
   }

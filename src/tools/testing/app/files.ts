@@ -8,9 +8,9 @@ interface Write {
   readonly before: Uint8Array;
 }
 
-/** Record files in memory that a power cut can tear. */
+/** In-memory record files that simulate torn writes after a power cut. */
 export interface TearingFiles extends SegmentFiles {
-  /** Undoes a random end of each write that was not synced. */
+  /** Undoes a random suffix of each unsynced write. */
   tear(): Promise<void>;
 }
 

@@ -16,13 +16,13 @@ import type { AppWorld } from './world.js';
 
 type PlatformFunction = (...args: unknown[]) => unknown;
 
-/** The open worlds. Code outside of all simulated processes is the test of the last one. */
+/** The open worlds. Code outside any simulated process belongs to the test process of the newest world. */
 const worlds: AppWorld[] = [];
 const replacements = new Replacements();
 
 const current = (): SimulatedProcess | undefined => processes.getStore() ?? worlds.at(-1)?.test;
 
-/** Gives the platform's timers, clocks and randomness to a world, until the returned function is called. */
+/** Routes the global timers, clocks and randomness to a world, until the returned function is called. */
 export function simulateGlobals(world: AppWorld): Cancel {
   if (worlds.push(world) === 1) {
     replaceTimers();
@@ -100,11 +100,11 @@ function replaceClocks(): void {
   replacements.set(globalThis, 'Date', date);
 }
 
-/** Without a date, they read the real clock. */
+/** Patches the `Intl.DateTimeFormat` methods, which read the real clock when called without a date. */
 function replaceDateFormats(): void {
   const { prototype } = Intl.DateTimeFormat;
   const format = Object.getOwnPropertyDescriptor(prototype, 'format');
-  if (format?.get === undefined) return; // fake timers have their own, which ask their clock
+  if (format?.get === undefined) return; // fake timers have already replaced these methods
   const dated = (real: PlatformFunction): PlatformFunction =>
     new Proxy(real, { apply: (_, self, [date = Date.now()]: unknown[]) => real.call(self, date) });
   replacements.set(prototype, 'formatToParts', dated(Reflect.get(prototype, 'formatToParts') as PlatformFunction));
@@ -121,7 +121,7 @@ function replaceWebCrypto(): void {
   for (const name of Object.keys(Object.getPrototypeOf(subtle) as object)) {
     const real = (Reflect.get(subtle, name) as PlatformFunction).bind(subtle);
     replace(subtle, name, (owner, ...args) => {
-      // Outside of all processes, so that the requests which it makes are not adopted a second time.
+      // Run outside any simulated process, so that the underlying requests are not virtualized twice.
       return adoptWork(owner, Promise.resolve(processes.run(undefined as never, real, ...args)));
     });
   }
@@ -141,7 +141,7 @@ function replaceOutput(): void {
       try {
         return process.nextTick(callback, null, (fs.writeSync as PlatformFunction)(...args.slice(0, -1)), data);
       } catch (error) {
-        // A full pipe blocks: a retry by the logger would set a timer, and so change the run.
+        // Spin while the pipe is full: a retry by the logger would set a timer, and so change the run.
         if ((error as NodeJS.ErrnoException).code !== 'EAGAIN') return process.nextTick(callback, error, 0, data);
       }
     }
@@ -172,7 +172,7 @@ function answer(owner: SimulatedProcess, value: unknown, callback: unknown): unk
   return void new VirtualTimer(owner, IMMEDIATE_MS, callback as () => void, [null, value]);
 }
 
-/** Fills a buffer of the caller. `offset` and `size` count its elements. */
+/** Fills the caller's buffer with seeded bytes. `offset` and `size` are in elements, not bytes. */
 function fillGiven(
   owner: SimulatedProcess,
   target: ArrayBufferView | ArrayBuffer,

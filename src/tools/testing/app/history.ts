@@ -10,7 +10,7 @@ const MAX_SHOWN = 30;
 /** How many repeated jobs and steps an error names. */
 const MAX_REPEATS = 5;
 
-/** What happened in a test: the last events for people, and a hash of all events and messages. */
+/** A test's trace: a readable log of the latest events, and a hash of all events and messages. */
 export class History {
   readonly #seed: number;
   readonly #clock: Clock;
@@ -36,7 +36,7 @@ export class History {
     if (this.#lines.push(`${(this.#clock.now() / 1000).toFixed(3)} s ${event}`) > MAX_KEPT) this.#lines.shift();
   }
 
-  /** Adds a fault in the user's code. An error names the last three. */
+  /** Records a fault that was injected into the user's code. Error messages list the last three. */
   addFault(event: string, frames: readonly string[]): void {
     this.#faults = [
       ...this.#faults.slice(-2),
@@ -44,7 +44,7 @@ export class History {
     ];
   }
 
-  /** Keeps the shutdown of the test app out of later errors. */
+  /** Freezes the summary, so that later errors do not show the test app's shutdown. */
   end(): void {
     this.#final = this.#summary();
   }

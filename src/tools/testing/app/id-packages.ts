@@ -1,10 +1,10 @@
-// nanoid and uuid keep state in module variables, which outlive a test app, and neither can be told to reset it.
-// Without this file, a second run of a seed would get other ids.
+// nanoid and uuid keep state in module variables, which outlive a test app, and neither has an API to reset it. Without
+// this file, a second run of a seed would get other ids.
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import type { Replacements } from './replace.js';
 
-/** A smaller buffer holds the bytes of a single id. */
+/** The minimum size of a pool. A smaller buffer holds the bytes of a single id. */
 const MIN_POOL_BYTES = 128;
 
 /** Where uuid 9 to 13 keep their copy of the real `randomUUID`. */
@@ -13,7 +13,7 @@ const UUID_COPIES = ['dist', 'dist/cjs', 'dist/esm', 'dist-node'].map((folder) =
 /** The buffers of random bytes that were filled during the test. */
 const pools = new Set<ArrayBufferView>();
 
-/** The last timestamp of each copy of uuid's `v7`, by its file. `v7` never goes back behind it. */
+/** The last timestamp of each copy of uuid's `v7`, by its file. `v7` never uses an earlier timestamp. */
 const timestamps = new Map<string, { msecs?: number }>();
 
 let uuidCopies: object[] | undefined;
@@ -26,7 +26,7 @@ export function resetIdPackages(replacements: Replacements): void {
   replacements.onUndo(reset);
 }
 
-/** To be called when a buffer gets random bytes. Returns whether it is the pool of one of the packages. */
+/** Call this when a buffer is filled with random bytes. Returns whether the buffer is a pool of nanoid or uuid. */
 export function noteFill(view: ArrayBufferView): boolean {
   const files = callerFiles().filter((file) => /node_modules[\\/](nanoid|uuid)[\\/]/.test(file));
   if (files.length === 0) return false;
@@ -57,7 +57,10 @@ function reset(): void {
   for (const timestamp of timestamps.values()) timestamp.msecs = -Infinity;
 }
 
-/** Right after it has drawn its bytes, the first call of `v7` assigns `msecs` to a private, empty object. */
+/**
+ * Captures the private state of `v7` with a temporary setter on `Object.prototype`. Right after drawing its bytes, the
+ * first call of `v7` assigns `msecs` to that empty object.
+ */
 function findTimestamp(file: string): void {
   const stop = (): void => void Reflect.deleteProperty(Object.prototype, 'msecs');
   Object.defineProperty(Object.prototype, 'msecs', {

@@ -23,22 +23,22 @@ import { observeWrites } from './writes.js';
 /** The options of a test app that only members take. */
 export const MEMBER_KEYS = `${RAFT_TUNING_KEYS} maxBytes maxKeys segmentBytes onWarning` as const;
 
-/** How long a program may take to start, and the pause before it starts again after a failure, in milliseconds. */
+/** The timeout for a program's start, and the delay before a restart after a failure, in milliseconds. */
 const START_MS = 120_000;
 const RESTART_MS = 1000;
 
-/** Heartbeats in an election timeout. At the real rate they would be half of all events of a quiet app. */
+/** Heartbeats per election timeout. At the real rate, heartbeats would be half of all events in a quiet app. */
 const HEARTBEATS = 4;
 
-/** One run of a member's program. */
+/** One incarnation of a member's process, from start to crash or stop. */
 interface Run {
   readonly owner: SimulatedProcess;
   readonly transport: Transport;
   readonly journal: SlowJournal;
   readonly ended: AbortController;
-  /** Gets the result of the program's `start`. */
+  /** Resolves with the result of the program's `start`. */
   readonly started: Deferred<unknown>;
-  /** `null` while it opens or stops. */
+  /** `null` while the app is opening or stopping. */
   app: App | null;
 }
 
@@ -79,7 +79,9 @@ export class SimulatedMember implements Member {
     return { node: this.#running.app!.member!.node, ready: () => this.#ready() };
   }
 
-  /** Opens the app on what the disk has. The program starts in the background, since it may need the other members. */
+  /**
+   * Opens the app from the data on the disk. The program starts in the background, since it may need the other members.
+   */
   async start(definition: AnyState, started = deferred<unknown>()): Promise<void> {
     checkDefinition(definition);
     if (!this.isDown) throw new InvalidOptionError('id', this.id, 'a member that is down; crash or stop it first');
@@ -140,7 +142,7 @@ export class SimulatedMember implements Member {
     throw new QuorateError('closed', `member ${this.id} is not running; await its restart first`);
   }
 
-  /** Returns how long the write takes. An idle app writes nothing, so each write shows work. */
+  /** Returns the duration of a write. Also records activity, since an idle app writes nothing. */
   #beginWrite(): number {
     const { timeline, network } = this.#world;
     timeline.noteWork();
@@ -179,7 +181,7 @@ export class SimulatedMember implements Member {
     } catch (error) {
       if (run.app !== null && !isTemporary(error)) throw error;
       await pauseInBackground(run.owner.clock, RESTART_MS);
-      if (run.app === null) return; // it was stopped while it started
+      if (run.app === null) return; // the member was stopped during startup
       await this.#end(run, `exits: ${reasonOf(error)}`);
       await this.start(this.definition, run.started);
     }

@@ -42,7 +42,7 @@ export async function openTestApp<State extends AnyState = AnyState, Result = un
   const program = programOf(options, main) as unknown as (host: TestHost) => TestProgram;
   const explored = exploration.getStore();
   explored?.timedOut.throwIfAborted();
-  const quiet = explored && options.log === undefined && { onError() {} }; // the trace has the reports
+  const quiet = explored && options.log === undefined && { onError() {} }; // the trace already records the errors
   const world = new AppWorld({ ...settings, options: { ...quiet, ...options } }, explored?.replay);
   const members = new Members(world, (id) => new SimulatedMember(id, state, world, program));
   const testApp = testAppOf(world, members, state, simulateGlobals(world));

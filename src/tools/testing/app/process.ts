@@ -5,15 +5,15 @@ import type { Channel, Transport } from '../../../base/core/transport.js';
 import type { SimulatedClock } from '../../../base/waiting/simulated.js';
 import type { AppWorld } from './world.js';
 
-/** Says which simulated process the running code belongs to. */
+/** Tracks which simulated process the running code belongs to. */
 export const processes = new AsyncLocalStorage<SimulatedProcess>();
 
 /** An app is not idle while a job or saga is due within this time. */
 const SOON_MS = 60_000;
 
 /**
- * One run of a program. Its timers, messages and disk operations all end in {@link call}. So a crash means that no
- * callback comes again, and a freeze that all come later.
+ * One incarnation of a program. All its timers, messages and disk operations complete through {@link call}. A crash
+ * therefore drops all further callbacks, and a freeze delays them.
  */
 export class SimulatedProcess {
   readonly id: NodeId;
@@ -21,7 +21,7 @@ export class SimulatedProcess {
   readonly random: () => number;
   /** The clock behind the global timers and `Date`. */
   readonly clock: Clock;
-  /** The clock of the app's parts. */
+  /** The clock for the app's components. */
   readonly appClock: SimulatedClock;
   #isAlive = true;
   #freezes = 0;
@@ -61,12 +61,12 @@ export class SimulatedProcess {
     return this.#freezes > 0;
   }
 
-  /** Runs `work` at once. What it starts belongs to this process. */
+  /** Runs `work` immediately, in the async context of this process. */
   enter<Result>(work: () => Result): Result {
     return processes.run(this, work);
   }
 
-  /** Runs a callback when the process can. An uncaught error fails the test. */
+  /** Runs a callback, or queues it while the process is frozen. An uncaught error fails the test. */
   call(callback: () => void): void {
     if (this.isFrozen || this.#heldBack.length > 0) this.#heldBack.push(callback);
     else this.#callNow(callback);
@@ -136,7 +136,7 @@ export class SimulatedProcess {
     };
   }
 
-  /** One callback in each turn, so that promises settle between them. */
+  /** Runs the queued callbacks, one per tick, so that promises settle between them. */
   #catchUp(): void {
     if (this.isFrozen || this.#heldBack.length === 0) return;
     this.#callNow(this.#heldBack.shift()!);

@@ -16,8 +16,8 @@ const RESOURCES: readonly (readonly [type: RegExp, name: string, remedy: string]
 ];
 
 /**
- * Fails the test when a simulated process waits for something real: the virtual clock would run on meanwhile. Real timers
- * and computations of `node:crypto` move to the virtual clock instead.
+ * Fails the test when a simulated process waits for real I/O, because the virtual clock would keep advancing meanwhile.
+ * Real timers and computations of `node:crypto` move to the virtual clock instead.
  */
 export function detectRealIo(replacements: Replacements): void {
   const hook = createHook({
@@ -26,7 +26,7 @@ export function detectRealIo(replacements: Replacements): void {
   hook.enable();
   replacements.onUndo(() => hook.disable());
 
-  // A connection from before the test, such as one of a pool, makes no new resource.
+  // A connection that was opened before the test, such as a pooled one, creates no new async resource.
   const write = new Proxy(Reflect.get(Socket.prototype, 'write'), {
     apply(real, socket: Socket, args): unknown {
       if (socket.remotePort !== undefined) fail(errorOf('a socket', FAKE));
@@ -36,7 +36,7 @@ export function detectRealIo(replacements: Replacements): void {
   replacements.set(Socket.prototype, 'write', write);
 
   const realFetch = globalThis.fetch;
-  if (!/undici/i.test(String(realFetch))) return; // the test has put a fake there
+  if (!/undici/i.test(String(realFetch))) return; // the test has installed a fake
   replacements.set(globalThis, 'fetch', async (...args: Parameters<typeof fetch>) => {
     if (processes.getStore() === undefined) return realFetch(...args);
     throw fail(errorOf('fetch', FAKE));
@@ -51,7 +51,7 @@ function look(type: string, resource: { ondone?: () => void; readonly cb?: unkno
   const found = RESOURCES.find(([pattern]) => pattern.test(type));
   if (found !== undefined) fail(errorOf(found[1], found[2]));
   if (!/REQUEST$|^ZLIB$/.test(type)) return;
-  // Synchronous calls make these resources too, but give them no callback.
+  // Synchronous calls create these resources too, but without a callback.
   if (!/^RANDOM|^ZLIB$/.test(type)) return queueMicrotask(() => resource.ondone && adoptRequest(owner, resource));
   const error = errorOf('the thread pool', 'call the synchronous function of node:crypto or node:zlib');
   queueMicrotask(() => void ((resource.ondone ?? resource.cb) && fail(error)));
@@ -59,7 +59,7 @@ function look(type: string, resource: { ondone?: () => void; readonly cb?: unkno
 
 function errorOf(name: string, remedy: string): QuorateError {
   const { stackTraceLimit } = Error;
-  Error.stackTraceLimit = 30; // the program's line comes after many of Node.js
+  Error.stackTraceLimit = 30; // the user's frame follows many Node.js frames
   const found = `${processes.getStore()?.id} uses real I/O (${name}), which a seed cannot repeat`;
   const error = new QuorateError('not-deterministic', `${found}; ${remedy}`);
   Error.stackTraceLimit = stackTraceLimit;

@@ -1,4 +1,4 @@
-/** Replaces properties of the platform, and can put all of them back. */
+/** Patches properties of global objects, and can restore them all. */
 export class Replacements {
   readonly #undo: (() => unknown)[] = [];
 

@@ -13,8 +13,8 @@ interface NodeTest {
 }
 
 /**
- * Calls back before the next test begins, if the runner gives up on the current one. A runner cannot stop a test's code,
- * so no `finally` block does this. It knows vitest, and `node:test` until the test's first `await`.
+ * Runs `callback` before the next test if the current test times out. A runner cannot stop a test's code, so a
+ * `finally` block cannot do this. Supports vitest, and `node:test` if called before the test's first `await`.
  */
 export function onTestTimeout(callback: () => void): Cancel {
   const test: NodeTest = executionAsyncResource();

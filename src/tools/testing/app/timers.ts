@@ -7,17 +7,17 @@ import type { SimulatedProcess } from './process.js';
 /** An immediate takes a little time, so that a loop of them does not stop the clock. */
 export const IMMEDIATE_MS = 1 / 64;
 
-/** The delay as Node.js takes it: one that is out of range counts as 1 ms. */
+/** Normalizes a delay as Node.js does: a value out of range becomes 1 ms. */
 export function delayOf(given: unknown): number {
   const ms = Math.trunc(Number(given));
   return ms >= 1 && ms < 2 ** 31 ? ms : 1;
 }
 
-/** The timers that were turned into numbers, as `clearTimeout(+timer)` needs. */
+/** The timers that were converted to numeric ids, so that `clearTimeout(+timer)` works. */
 const numbered = new Map<unknown, VirtualTimer>();
-let lastNumber = 2 ** 40; // above those of real timers
+let lastNumber = 2 ** 40; // above the ids of real timers
 
-/** A timeout, interval or immediate of a simulated process, with the methods that those of Node.js have. */
+/** A timeout, interval or immediate of a simulated process, with the same methods as a Node.js timer. */
 export class VirtualTimer {
   readonly #owner: SimulatedProcess;
   readonly #ms: number;
@@ -41,7 +41,7 @@ export class VirtualTimer {
     this.refresh();
   }
 
-  /** Returns the timer that an argument of `clearTimeout` means, unless it is a real one. */
+  /** Returns the virtual timer for an argument of `clearTimeout`; `undefined` for a real timer. */
   static of(handle: unknown): VirtualTimer | undefined {
     return handle instanceof VirtualTimer ? handle : numbered.get(handle);
   }
@@ -100,7 +100,7 @@ export interface SleepOptions {
   readonly ref?: boolean;
 }
 
-/** `setTimeout` of `node:timers/promises`. */
+/** Simulates `setTimeout` from `node:timers/promises`. */
 export function sleep(owner: SimulatedProcess, ms: number, value?: unknown, options?: SleepOptions): Promise<unknown> {
   const { signal, ref = true } = options ?? {};
   return new Promise((resolve, reject) => {
@@ -119,7 +119,7 @@ export function sleep(owner: SimulatedProcess, ms: number, value?: unknown, opti
   });
 }
 
-/** `setInterval` of `node:timers/promises`. */
+/** Simulates `setInterval` from `node:timers/promises`. */
 export async function* ticks(
   owner: SimulatedProcess,
   ms: number,
@@ -130,7 +130,7 @@ export async function* ticks(
   for (let at = clock.now() + ms; ; at += ms) yield await sleep(owner, Math.max(at - clock.now(), 0), value, options);
 }
 
-/** `AbortSignal.timeout`. */
+/** Simulates `AbortSignal.timeout`. */
 export function timeoutSignal(owner: SimulatedProcess, ms: number): AbortSignal {
   const controller = new AbortController();
   const abort = (): void => controller.abort(new DOMException('The operation timed out', 'TimeoutError'));

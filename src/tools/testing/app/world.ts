@@ -13,7 +13,7 @@ import { processes, SimulatedProcess } from './process.js';
 /** How long the clock may move after the test has called into a member directly, in milliseconds. */
 const DIRECT_CALL_MS = 100;
 
-/** What the processes of a simulated app share. */
+/** The environment that all processes of a simulated app share. */
 export class AppWorld extends World {
   readonly history: History;
   /** The process of the test itself and of its clients. It never crashes. */
@@ -21,7 +21,10 @@ export class AppWorld extends World {
   readonly points = new FaultPoints();
   /** The app is not idle before this time. */
   workExpectedAt = 0;
-  /** Fills the pools of id packages. A stream of its own, so that a refill does not change the rest of the run. */
+  /**
+   * Fills the pools of id packages. It is a separate random stream, so that a refill does not change the rest of the
+   * run.
+   */
   readonly poolRandom = this.random('pools');
   readonly clients: App[] = [];
   /** The first failure that no caller awaited. */
@@ -31,7 +34,7 @@ export class AppWorld extends World {
   #released = deferred();
   #hasWarned = false;
 
-  /** @param replay - tells the reader of an error how to repeat the run */
+  /** @param replay - instructions for repeating the run, shown in error messages */
   constructor(settings: Settings, replay?: string) {
     super(settings, true);
     this.history = new History(settings.seed, this.timeline.clock, this.points, replay);
@@ -47,7 +50,7 @@ export class AppWorld extends World {
     this.workExpectedAt = Math.max(this.workExpectedAt, this.timeline.clock.now() + inMs);
   }
 
-  /** Runs a call of the test. Its error names the seed. */
+  /** Runs a call that the test makes on the test app, and adds the seed to any error. */
   async perform<Value>(call: () => Promise<Value>): Promise<Value> {
     this.timeline.noteWork();
     this.#openCalls++;
@@ -58,18 +61,18 @@ export class AppWorld extends World {
       throw this.history.explain(error);
     } finally {
       this.#openCalls--;
-      this.timeline.noteWork(); // the test goes on from here
+      this.timeline.noteWork(); // the test continues from here
     }
   }
 
-  /** Rejects the open calls of the test, and all later ones. */
+  /** Records a failure, and rejects the test's pending and future calls with it. */
   fail(id: NodeId, error: unknown): void {
     if (this.#failure !== undefined) return;
     this.note(`${id} fails`);
     this.#failure = { error: this.history.explain(error), wasThrown: false };
     this.driver.rejectAll(error);
     if (this.#openCalls > 0) return;
-    // The test may await a client instead, for an answer that will never come.
+    // The test may be awaiting a client instead, whose response will never arrive.
     warn(this.settings.options, 'simulation-failed', `all clients close, because ${id} failed: ${reasonOf(error)}`);
     this.test.clock.after(0, () => void this.closeClients().catch(() => {}));
   }
@@ -88,7 +91,10 @@ export class AppWorld extends World {
     };
   }
 
-  /** What would keep the test's process alive moves the clock instead. The waits of members do not. */
+  /**
+   * Advances the virtual clock while the test waits for something that would keep a real process alive. Holds by
+   * members are ignored.
+   */
   hold(): Cancel {
     if ((processes.getStore() ?? this.test) !== this.test) return () => {};
     if (this.#holds++ === 0) void this.#driveUntil((this.#released = deferred()).promise);
@@ -99,7 +105,7 @@ export class AppWorld extends World {
     };
   }
 
-  /** To be called when the app of `owner` does something, to notice calls from other processes. */
+  /** Call this whenever the app of `owner` is used, to detect calls from other processes. */
   noteUse(owner: SimulatedProcess): void {
     if (owner === this.test) return;
     const caller = processes.getStore();
@@ -120,13 +126,16 @@ export class AppWorld extends World {
     if (this.#failure?.wasThrown === false) this.#throwFailure();
   }
 
-  /** Calls of a member share one hold, so the test's call takes none while the member has an open call of its own. */
+  /**
+   * Drives the clock briefly after the test calls a member directly. A member's calls share one hold, so the test's
+   * call takes none if the member already has a pending call.
+   */
   #noteDirectCall(): void {
     queueMicrotask(() => this.#holds === 0 && this.timeline.clock.after(DIRECT_CALL_MS, this.hold()));
   }
 
   async #driveUntil(released: Promise<void>): Promise<void> {
-    // The call that holds must end by itself, also after a failure.
+    // Keep driving even after a failure, since the call with the hold must finish by itself.
     while (this.test.isAlive && this.#holds > 0 && released === this.#released.promise)
       await this.driver.run(released).catch(() => {});
   }

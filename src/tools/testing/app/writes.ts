@@ -4,7 +4,10 @@ import { processes, type SimulatedProcess } from './process.js';
 
 type Method = (...args: unknown[]) => Promise<unknown>;
 
-/** Makes the writes of a member's app fault points. Reads need none, since a fault at the next timer or write does the same. */
+/**
+ * Adds fault points to the writes of a member's app. Reads need none, since a fault at the next timer or write has the
+ * same effect.
+ */
 export function observeWrites(app: App, owner: SimulatedProcess, state: AnyState): void {
   const observed = new WeakSet<object>();
   const observe = <Part extends object>(part: Part, name: string, methods: readonly string[]): Part => {
@@ -28,7 +31,7 @@ export function observeWrites(app: App, owner: SimulatedProcess, state: AnyState
   };
   observe(app.store, 'store', ['put', 'delete']);
   observeEach(app.jobs, 'queue', ['add', 'addMany', 'cancel', 'remove', 'retry', 'schedule', 'unschedule']);
-  observeEach(app.streams, 'stream', ['write']); // behind `append`, and the commands of aggregates
+  observeEach(app.streams, 'stream', ['write']); // used by `append` and by aggregate commands
   const sagas = Object.getOwnPropertyDescriptor(app, 'sagas')!;
   Object.defineProperties(app, {
     state: { value: Object.freeze(observe({ ...app.state }, 'state', Object.keys(state.commands as object))) },

@@ -51,9 +51,9 @@ export function exponentialTrace(options: ExponentialTraceOptions): HeartbeatTra
 }
 
 /**
- * The next number with an exponential distribution of mean 1, with 32 bits behind the point (von Neumann 1951, "Various
- * Techniques Used in Connection with Random Digits"): of uniform numbers that fall from x until one does not, the count is
- * odd with probability e^-x. So x is accepted then, and each refusal adds 1.
+ * Draws an exponentially distributed number with mean 1 and 32 fractional bits (von Neumann 1951, "Various Techniques
+ * Used in Connection with Random Digits"). A descending run of uniform numbers that starts at x has odd length with
+ * probability e^-x. In that case x is accepted, and each rejection adds 1.
  */
 function nextExponential(random: RandomState): number {
   for (let whole = 0; ; whole++) {
