@@ -8,7 +8,7 @@ import { begun, equal } from './earliest-deadline-first-fixtures.js';
 
 describe('EarliestDeadlineFirst', () => {
   it.each([29, 99.9, 1e-200, 1e200, ...budget([], [0.1, 7, 1e-9, 1e9])])(
-    'is round robin when all have a weight of %d, over many times that time is set back',
+    'stays round robin with equal weights of %d across many virtual time resets',
     (weight) => {
       const balancer = new EarliestDeadlineFirst(equal(3, weight));
       const round = [balancer.pick(), balancer.pick(), balancer.pick()];
@@ -18,7 +18,7 @@ describe('EarliestDeadlineFirst', () => {
     },
   );
 
-  it('repeats itself exactly with weights such as 3 and 7, over many times that time is set back', () => {
+  it('repeats the same cycle with weights 3 and 7 across many virtual time resets', () => {
     const balancer = new EarliestDeadlineFirst([...equal(4, 7), ['x', 3], ['y', 3]]);
     const round = Array.from({ length: 34 }, () => balancer.pick());
     let other = 0;
@@ -26,7 +26,7 @@ describe('EarliestDeadlineFirst', () => {
     expect(other).toBe(0);
   });
 
-  it('gives each its weight, and all equals their turn, when weights do not divide evenly', () => {
+  it('honours fractional weights while equal-weight nodes still alternate', () => {
     const balancer = new EarliestDeadlineFirst([...equal(3, 29), ['x', 31.7], ['y', 97], ['z', 0.37]]);
     const turns: string[] = [];
     const count = budget(500_000, 2_000_000);
@@ -46,7 +46,7 @@ describe('EarliestDeadlineFirst', () => {
       expect(Math.abs(counts.get(node)! - (count * weight) / total)).toBeLessThan(1.5);
   });
 
-  it('begins in any part of a round, as likely with each node as it has weight: no herd forms', () => {
+  it('picks the first node at random by weight, to avoid a thundering herd', () => {
     const nodes = [['a', 5] as const, ['b', 1] as const, ['c', 1] as const];
     const last = 3 * 65_536 - 1;
     const round = 'aaaabca';
@@ -63,7 +63,7 @@ describe('EarliestDeadlineFirst', () => {
     expect(tally({ pick: () => new EarliestDeadlineFirst(nodes).pick() }, 100).get('a')).toBe(100);
   });
 
-  it('bears weights of all sizes', () => {
+  it('handles weights of any magnitude', () => {
     const weight = fc.double({ min: Number.MIN_VALUE, noNaN: true, max: Number.MAX_VALUE });
     fc.assert(
       fc.property(fc.array(weight, { minLength: 1 }), fc.nat(), (weights, seed) => {

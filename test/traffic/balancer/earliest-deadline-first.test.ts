@@ -20,7 +20,7 @@ balancerSuite('EarliestDeadlineFirst', {
   make: (nodes, random) => new EarliestDeadlineFirst(nodes, { random }),
   context: () => undefined,
   weighted: true,
-  // Whose weight has just grown from 1 to 5 still waits as long as before: it is up to four behind, and others ahead.
+  // A node whose weight has just grown from 1 to 5 keeps its old wait, so it can be up to four picks behind.
   lag: () => 6,
 });
 
@@ -50,7 +50,7 @@ describe('EarliestDeadlineFirst', () => {
     expect(other).toBe(0);
   });
 
-  it('is the rule, to the letter, whoever comes, goes, or changes weight', () => {
+  it('matches the reference model as nodes are added, removed and reweighted', () => {
     fc.assert(
       fc.property(longEvents, (list) => {
         const twin = new NaiveQueue();
@@ -61,7 +61,7 @@ describe('EarliestDeadlineFirst', () => {
     );
   });
 
-  it('lets equals take turns also when they come at any time, between others', () => {
+  it('alternates equal-weight nodes that were added at different times', () => {
     const balancer = new EarliestDeadlineFirst(['a', ['x', 7], ['y', 0.3]]);
     sequence(balancer, 5);
     balancer.add('b');
@@ -73,7 +73,7 @@ describe('EarliestDeadlineFirst', () => {
     expect([...turns.slice(0, 3)].sort()).toEqual(['a', 'b', 'c']);
   });
 
-  it('gives a newcomer no burst', () => {
+  it('sends no burst of requests to a new or recovered node', () => {
     const balancer = new EarliestDeadlineFirst(['a', 'b', 'c', 'd']);
     sequence(balancer, 1001);
     balancer.add('e');
@@ -84,7 +84,7 @@ describe('EarliestDeadlineFirst', () => {
     expect(sequence(balancer, 10).replaceAll(/[^b]/g, '')).toBe('bb');
   });
 
-  it('heeds a new weight at once, also of a node that was to wait for long', () => {
+  it('applies a weight change immediately, even to a node with a distant deadline', () => {
     const balancer = new EarliestDeadlineFirst(['a', ['b', 4]]);
     expect(sequence(balancer, 1)).toBe('b');
     balancer.add('b', 1);
@@ -95,7 +95,7 @@ describe('EarliestDeadlineFirst', () => {
     expect(sequence(balancer, 6)).toBe('cbccca');
   });
 
-  it('gives a node whose weight grows little by little what it had a right to on the way', () => {
+  it('gives a node with a ramping weight the share of its average weight', () => {
     const nodes = Array.from({ length: 20 }, (_, i) => `n${i}`);
     const balancer = new EarliestDeadlineFirst(nodes);
     const picks = Array.from({ length: 1000 }, (_, i) => {
@@ -107,7 +107,7 @@ describe('EarliestDeadlineFirst', () => {
     expect(count).toBeLessThanOrEqual(25);
   });
 
-  it('begins, when told to, as if a number of picks had been made', () => {
+  it('with `random`, starts as if a random number of picks had been made', () => {
     const weight = fc.oneof(fc.integer({ min: 1, max: 100 }), fc.double({ min: 0.3, max: 100, noNaN: true }));
     fc.assert(
       fc.property(fc.array(weight, { minLength: 1, maxLength: 26 }), fc.nat({ max: 2000 }), (weights, picks) => {
@@ -121,7 +121,7 @@ describe('EarliestDeadlineFirst', () => {
     );
   });
 
-  it('gives each of a thousand nodes its weight in every round, wherever it begins', () => {
+  it('picks each of 1,000 nodes by its weight in one round, from any starting point', () => {
     const balancer = new EarliestDeadlineFirst(thousand);
     expect(tally(balancer, thousandTotal)).toEqual(new Map(thousand));
     const random = seededRandom(8);
@@ -132,7 +132,7 @@ describe('EarliestDeadlineFirst', () => {
   });
 });
 
-/** A list that is searched. Weights are whole numbers from 1 to 5. */
+/** The reference model, which sorts a list on each pick. Weights are integers from 1 to 5. */
 class NaiveQueue {
   #entries = new Map<string, { deadline: number; turn: number; wait: number }>();
   #now = 0;
@@ -148,7 +148,7 @@ class NaiveQueue {
         if (entry === came) entry.turn = this.#turn++;
         if (entry.wait !== wait) {
           const left = ((entry.deadline - this.#now) / entry.wait) * wait;
-          entry.deadline = this.#now + (left + wait * 2 ** 25 - wait * 2 ** 25); // to 28 bits
+          entry.deadline = this.#now + (left + wait * 2 ** 25 - wait * 2 ** 25); // rounds to 28 bits
           entry.wait = wait;
         }
         return [id, entry];

@@ -7,9 +7,9 @@ import { Members, UncountedMember } from '../../../src/traffic/balancer/members.
 
 const names = (count: number): string[] => Array.from({ length: count }, (_, i) => `n${i}`);
 
-/** What is done for one request must not grow with all that there is: counted, not timed. */
-describe('A refusal', () => {
-  it('looks at no node when none can be picked, until something changes', () => {
+/** The work per request must not grow with the number of nodes. These tests count operations instead of timing them. */
+describe('the cost of a failed pick', () => {
+  it('a balancer with no eligible node does not rescan its nodes until one changes', () => {
     let looks = 0;
     class Watched extends Members<UncountedMember> {
       pick(): Lease {
@@ -33,7 +33,7 @@ describe('A refusal', () => {
     expect(balancer.pick().node).toBe('n7');
   });
 
-  it('of a hash whose nodes are all full asks for no preferences', () => {
+  it('ConsistentHashing does not call `getN` when all nodes are full', () => {
     let asked = 0;
     class Watched extends RendezvousHash {
       override getN(key: string, count: number): string[] {
@@ -51,10 +51,10 @@ describe('A refusal', () => {
     expect(balancer.pick('key').node).toBe(leases[42]!.node);
   });
 
-  /** A group that has one node and one request. */
+  /** Creates a group balancer that allows one request per node. */
   const makeFull = (): Balancer => new ConsistentHashing([], { key: () => 'key', maxInFlight: 1 });
 
-  it('of groups that are all full has few of them chosen, and asks each once', () => {
+  it('TwoLevels makes few group picks, and tries each group at most once, when all are full', () => {
     let [choices, asked] = [0, 0];
     class Groups extends LeastConnections {
       override pick(): Lease {
@@ -79,7 +79,7 @@ describe('A refusal', () => {
     expect(balancer.pick().node).toBe(leases[42]!.node);
   });
 
-  it('of groups that are all full gives none to one that drains, or is closed', () => {
+  it('TwoLevels does not use a draining or unavailable group when the others are full', () => {
     const balancer = new TwoLevels({ make: makeFull, groups: new LeastConnections(), groupOf: (node) => node });
     for (const node of names(20)) balancer.add(node);
     for (let i = 0; i < 20; i++) balancer.pick();
@@ -89,7 +89,7 @@ describe('A refusal', () => {
     expect(() => balancer.pick()).toThrow(OverloadedError);
   });
 
-  it('of zones that are all full draws few of them', () => {
+  it('PreferLocal makes few random draws when all zones are full', () => {
     let drawn = 0;
     const random = (): number => (drawn++, 0.5);
     const balancer = new PreferLocal({ make: makeFull, zone: 'n0', zoneOf: (node) => node, random });
@@ -102,8 +102,8 @@ describe('A refusal', () => {
   });
 });
 
-describe('A cookie of a node that is gone', () => {
-  it('has no node looked at, until one comes', () => {
+describe('a session cookie for an unknown node', () => {
+  it('does not trigger a scan of the nodes until a node is added', () => {
     let looks = 0;
     class Watched extends LeastConnections {
       override get nodes(): readonly string[] {

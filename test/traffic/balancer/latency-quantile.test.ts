@@ -12,7 +12,7 @@ latencySuite(
   (known, latency, elapsed, decayMs) => learnQuantile(known, latency, Math.exp(-elapsed / decayMs), 0.95),
 );
 
-/** By the inverse of the distribution function. */
+/** Each distribution is defined by its inverse CDF. */
 const distributions: readonly { name: string; inverse: (p: number) => number }[] = [
   { name: 'uniform', inverse: (p) => p },
   { name: 'exponential', inverse: (p) => -Math.log(1 - p) },
@@ -27,29 +27,26 @@ describe('the estimate of a quantile', () => {
     budget([0.5, 0.95], [0.5, 0.9, 0.95, 0.99]).map((quantile) => ({ ...distribution, quantile })),
   );
 
-  it.each(cases)(
-    'converges to the $quantile of $name: a twentieth off on average, a quarter in 19 of 20 times',
-    (given) => {
-      const { quantile, inverse } = given;
-      const errors: number[] = [];
-      for (let seed = 1; seed <= 20; seed++) {
-        const random = seededRandom(seed);
-        const estimate = { latency: 0, requests: 0 };
-        for (let i = 0; i < 5000; i++) {
-          learnQuantile(estimate, inverse(random()), 1, quantile);
-          if (i >= 3000 && i % 20 === 0) errors.push(Math.log(estimate.latency / inverse(quantile)));
-        }
+  it.each(cases)('converges to the $quantile quantile of $name (bias under 5%, p95 error about 25%)', (given) => {
+    const { quantile, inverse } = given;
+    const errors: number[] = [];
+    for (let seed = 1; seed <= 20; seed++) {
+      const random = seededRandom(seed);
+      const estimate = { latency: 0, requests: 0 };
+      for (let i = 0; i < 5000; i++) {
+        learnQuantile(estimate, inverse(random()), 1, quantile);
+        if (i >= 3000 && i % 20 === 0) errors.push(Math.log(estimate.latency / inverse(quantile)));
       }
-      const off = errors.map(Math.abs).sort((a, b) => a - b);
-      const mean = errors.reduce((a, b) => a + b) / errors.length;
-      // The 0.9 quantile of the last one lies in a gap: anything from 1.2 to 10 is one.
-      if (given.name.startsWith('one') && quantile === 0.9) return;
-      expect(Math.abs(mean)).toBeLessThan(0.05);
-      expect(off[Math.floor(off.length * 0.95)]).toBeLessThan(0.28);
-    },
-  );
+    }
+    const off = errors.map(Math.abs).sort((a, b) => a - b);
+    const mean = errors.reduce((a, b) => a + b) / errors.length;
+    // The 0.9 quantile of the last distribution lies in a gap: any value from 1.2 to 10 is correct.
+    if (given.name.startsWith('one') && quantile === 0.9) return;
+    expect(Math.abs(mean)).toBeLessThan(0.05);
+    expect(off[Math.floor(off.length * 0.95)]).toBeLessThan(0.28);
+  });
 
-  it('makes no difference between scales', () => {
+  it('is scale-invariant', () => {
     const random = seededRandom(1);
     const small = { latency: 0, requests: 0 };
     const large = { latency: 0, requests: 0 };
@@ -61,7 +58,7 @@ describe('the estimate of a quantile', () => {
     }
   });
 
-  it('is the latency where all are the same', () => {
+  it('equals the latency when all samples are equal', () => {
     const estimate = { latency: 0, requests: 0 };
     for (let i = 0; i < 1000; i++) {
       learnQuantile(estimate, 7, 1, 0.95);
@@ -70,7 +67,7 @@ describe('the estimate of a quantile', () => {
   });
 
   it.each(budget([1], [1, 2, 3]))(
-    'seed %d: follows a rise to ten times within 60 requests, and a fall within 1000',
+    'seed %d: tracks a tenfold rise within 60 requests, and a fall within 1000',
     (seed) => {
       const random = seededRandom(seed);
       const estimate = { latency: 0, requests: 0 };
@@ -88,7 +85,7 @@ describe('the estimate of a quantile', () => {
     },
   );
 
-  it('follows at once what comes after it has forgotten', () => {
+  it('jumps to the new sample once the old estimate has decayed', () => {
     const estimate = { latency: 0, requests: 0 };
     for (let i = 0; i < 1000; i++) learnQuantile(estimate, 1000, 1, 0.95);
     learnQuantile(estimate, 10, 1e-4, 0.95);
@@ -103,7 +100,7 @@ describe('LatencyQuantile', () => {
     if (node !== 'tail') return 10 * shape;
     return (random() < 0.1 ? 70 : 10 / 3) * shape;
   };
-  /** Which part of requests goes to the node with the tail. */
+  /** The fraction of requests that go to the `tail` node. */
   const shareOfTail = (balancer: Balancer, clock: VirtualClock, random: () => number): number => {
     let picked = 0;
     for (let i = 0; i < 20_000; i++) {
@@ -115,17 +112,17 @@ describe('LatencyQuantile', () => {
     return picked / 10_000;
   };
 
-  it.each(budget([1], [1, 2, 3]))('seed %d: prefers nodes with the same mean and a better tail', (seed) => {
+  it.each(budget([1], [1, 2, 3]))('seed %d: prefers nodes with lower tail latency when the means are equal', (seed) => {
     const clock = new VirtualClock();
     const options = { random: seededRandom(seed, 1), now: () => clock.now() };
     const nodes = ['tail', 'steady', 'steady too'];
     expect(shareOfTail(new LatencyQuantile(nodes, options), clock, seededRandom(seed, 2))).toBeLessThan(0.15);
-    // By its median it is the quickest.
+    // By median, `tail` is the fastest node.
     const median = new LatencyQuantile(nodes, { ...options, quantile: 0.5 });
     expect(shareOfTail(median, clock, seededRandom(seed, 2))).toBeGreaterThan(0.4);
   });
 
-  it('is not moved by a rare slow answer, which makes peak EWMA leave a node', () => {
+  it('keeps using a node after a single very slow response', () => {
     const run = (make: (options: { random: () => number; now: () => number }) => Balancer): number => {
       const clock = new VirtualClock();
       const balancer = make({ random: seededRandom(1), now: () => clock.now() });

@@ -9,7 +9,7 @@ import { heavierOfTwo, noise } from './two-choices.js';
 
 type Make = (nodes: Nodes, options: PeakEwmaOptions) => Balancer;
 
-/** What is known of a node, in plain numbers. */
+/** The reference model's state for one node. */
 interface Known {
   readonly node: string;
   weight: number;
@@ -17,11 +17,11 @@ interface Known {
   inFlight: number;
   latency: number;
   at: number;
-  /** For quantiles. */
+  /** The sample count, used only by the quantile estimator. */
   requests: number;
 }
 
-/** Learns one latency more; `elapsed` are milliseconds since the one before. */
+/** Records a latency sample. `elapsed` is the time in milliseconds since the previous sample. */
 type Learn = (known: Known, latency: number, elapsed: number, decayMs: number) => void;
 
 const node = fc.constantFrom('a', 'b', 'c', 'd');
@@ -54,31 +54,31 @@ const events = fc.array(
 const decayMs = 1000;
 const failureLatencyMs = 700;
 
-/** What strategies that learn from latencies have in common. */
+/** The tests that every latency-aware strategy must pass. */
 export function latencySuite(name: string, make: Make, learn: Learn): void {
   balancerSuite(name, {
     make: (nodes, random) => make(nodes, { random, now: () => 0 }),
     context: () => undefined,
-    weighted: heavierOfTwo, // all take the same time
-    lag: (picks, share) => noise(picks, share) + 5, // each new one is tried first
+    weighted: heavierOfTwo, // all nodes have the same latency
+    lag: (picks, share) => noise(picks, share) + 5, // each new node is probed first
   });
 
   describe(`${name}, with latencies`, () => {
-    it('takes of two the one with the lower cost, by plain numbers, whatever happens', () => {
+    it('picks the cheaper of two random nodes, according to a reference cost model', () => {
       fc.assert(
         fc.property(events, fc.nat(), (list, seed) => compare(make, learn, list, seed)),
         { numRuns: budget(50, 500) },
       );
     });
 
-    it('takes the quicker one of two, until it has as many more requests as it is quicker', () => {
+    it('prefers the faster node until its requests in flight outweigh its speed', () => {
       const { balancer, serve } = twoNodes(make, { a: 10, b: 95 });
       for (let i = 0; i < 5; i++) serve();
       const picks = Array.from({ length: 10 }, () => balancer.pick().node).join('');
-      expect(picks).toBe('aaaaaaaaab'); // 9 x 10 before 1 x 95, which it has been waiting for
+      expect(picks).toBe('aaaaaaaaab'); // 9 x 10 ms costs less than 1 x 95 ms, but 10 x 10 ms does not
     });
 
-    it('tries a new node at once, with one request until that has ended', () => {
+    it('probes a new node immediately, with only one request until that request ends', () => {
       const { clock, balancer } = twoNodes(make, { a: 10, b: 10 });
       const first = balancer.pick();
       const second = balancer.pick();
@@ -91,7 +91,7 @@ export function latencySuite(name: string, make: Make, learn: Learn): void {
       expect(balancer.pick().node).toBe(second.node);
     });
 
-    it('tries a node again that was slow once, when its cost has fallen to that of others, and not before', () => {
+    it('retries a once-slow node only when its cost has decayed to that of the other node', () => {
       const { clock, balancer, serve, latencies } = twoNodes(make, { a: 1000, b: 10 });
       serve(2);
       latencies.a = 10;
@@ -107,7 +107,7 @@ export function latencySuite(name: string, make: Make, learn: Learn): void {
       expect(picks.filter((picked) => picked === 'a').length).toBeGreaterThan(40);
     });
 
-    it('tries a slow node again of many, and it does not depend on how many are better', () => {
+    it('periodically retries a slow node, even among many faster nodes', () => {
       const names = Array.from({ length: 50 }, (_, i) => `${i}`);
       const clock = new VirtualClock();
       const balancer = make(names, { random: seededRandom(1), now: () => clock.now(), decayMs });
@@ -118,42 +118,39 @@ export function latencySuite(name: string, make: Make, learn: Learn): void {
         clock.after(node === '7' ? 500 : 5, done);
         clock.advance(1);
       }
-      // Once it is as good as another of 50, one pick in 25 sees it.
+      // Once its cost is competitive, the node is a candidate in one of 25 picks.
       const gaps = tried.slice(1).map((at, i) => at - tried[i]!);
       expect(gaps.length).toBeGreaterThan(2);
       expect(Math.max(...gaps)).toBeLessThan(decayMs * Math.log(100) + 2000);
       expect(tried.length).toBeLessThan(20_000 / 50 / 4);
     });
 
-    it.each([1, 2, 3])(
-      'seed %d: a node that fails at once gets a few requests only, and its share when it is well again',
-      (seed) => {
-        const clock = new VirtualClock();
-        const balancer = make(['a', 'b', 'c'], { random: seededRandom(seed), now: () => clock.now(), decayMs });
-        let broken = true;
-        const count = (requests: number): number => {
-          let picked = 0;
-          for (let i = 0; i < requests; i++) {
-            const { node, done } = balancer.pick();
-            const failed = broken && node === 'a';
-            if (node === 'a') picked++;
-            clock.after(failed ? 1 : 50, () => done({ failed }));
-            clock.advance(10);
-          }
-          return picked;
-        };
-        expect(count(2000)).toBeLessThan(60);
-        broken = false;
-        count(2000);
-        expect(count(3000)).toBeGreaterThan(700);
-      },
-    );
+    it.each([1, 2, 3])('seed %d: a fast-failing node gets few requests, and regains its share on recovery', (seed) => {
+      const clock = new VirtualClock();
+      const balancer = make(['a', 'b', 'c'], { random: seededRandom(seed), now: () => clock.now(), decayMs });
+      let broken = true;
+      const count = (requests: number): number => {
+        let picked = 0;
+        for (let i = 0; i < requests; i++) {
+          const { node, done } = balancer.pick();
+          const failed = broken && node === 'a';
+          if (node === 'a') picked++;
+          clock.after(failed ? 1 : 50, () => done({ failed }));
+          clock.advance(10);
+        }
+        return picked;
+      };
+      expect(count(2000)).toBeLessThan(60);
+      broken = false;
+      count(2000);
+      expect(count(3000)).toBeGreaterThan(700);
+    });
 
-    it('counts a failure as no less than what is known of the node', () => {
+    it("never lets a failure lower a node's latency estimate", () => {
       const { clock, balancer, serve } = twoNodes(make, { a: 3000, b: 2000 }, { failureLatencyMs: 10 });
       serve(2);
       clock.advance(10_000);
-      serve(2); // both known, at different times
+      serve(2); // both nodes are measured, at different times
       const { node, done } = balancer.pick();
       done({ failed: true });
       clock.advance(1);
@@ -161,7 +158,7 @@ export function latencySuite(name: string, make: Make, learn: Learn): void {
       expect(other.node).not.toBe(node);
     });
 
-    it('forgets a node that is removed, with what it still has to say', () => {
+    it('discards the statistics and late results of a removed node', () => {
       const { clock, balancer, serve } = twoNodes(make, { a: 10, b: 10 });
       serve(2);
       const late = [balancer.pick(), balancer.pick()].find((lease) => lease.node === 'a')!;
@@ -169,10 +166,10 @@ export function latencySuite(name: string, make: Make, learn: Learn): void {
       balancer.add('a');
       clock.advance(100_000);
       late.done({ failed: true });
-      expect(balancer.pick().node).toBe('a'); // new, and free
+      expect(balancer.pick().node).toBe('a'); // a is new and idle
     });
 
-    it.each([2, 1e3, 1e9])('bears a clock that is set back by %d times the decay', (decays) => {
+    it.each([2, 1e3, 1e9])('tolerates a clock that is set back by %d times `decayMs`', (decays) => {
       let now = 1e12;
       const balancer = make(['a', 'b'], { random: seededRandom(1), now: () => now, decayMs });
       const picks = new Set<string>();
@@ -185,12 +182,12 @@ export function latencySuite(name: string, make: Make, learn: Learn): void {
       expect(picks.size).toBe(2);
     });
 
-    it('knows what it knew when nothing has happened for ages, and tries new nodes first', () => {
+    it('still distinguishes measured nodes from new nodes after a very long idle period', () => {
       const { clock, balancer, serve } = twoNodes(make, { a: 10, b: 1000 });
       serve(2);
       for (let i = 0; i < 5; i++) {
         clock.advance(200 * decayMs);
-        balancer.pick().done(); // so that one is known anew
+        balancer.pick().done(); // refreshes one node's estimate
         clock.advance(1e6 * decayMs);
       }
       balancer.add('c');
@@ -199,10 +196,10 @@ export function latencySuite(name: string, make: Make, learn: Learn): void {
       const [second, third] = [balancer.pick(), balancer.pick()];
       clock.advance(1e6 * decayMs);
       second.done();
-      expect([second.node, third.node, balancer.pick().node]).toEqual(['b', 'b', 'b']); // not c, before it has answered
+      expect([second.node, third.node, balancer.pick().node]).toEqual(['b', 'b', 'b']); // c is skipped until it responds
     });
 
-    it('takes the time and chance of the platform when it is given none', () => {
+    it('defaults to the system clock and random source', () => {
       const balancer = make(['a', 'b'], {});
       for (let i = 0; i < 100; i++) balancer.pick().done();
       expect(['a', 'b']).toContain(balancer.pick().node);
@@ -218,7 +215,9 @@ export function latencySuite(name: string, make: Make, learn: Learn): void {
   });
 }
 
-/** Two nodes that take so long. `serve` sends requests one after the other; returns to which the last one went. */
+/**
+ * Creates two nodes with these latencies. `serve` sends sequential requests and returns the node of the last request.
+ */
 function twoNodes(
   make: Make,
   latencies: { a: number; b: number },
@@ -247,7 +246,7 @@ function compare(
     draws.push(draw());
     return draws.at(-1)!;
   };
-  let now = (seed % 2) * 299 * decayMs; // costs are set back after 300
+  let now = (seed % 2) * 299 * decayMs; // costs are rescaled after 300 decay periods
   const balancer = make([], { random, now: () => now, decayMs, failureLatencyMs });
   const nodes = new Map<string, Known>();
   const open: { lease: Lease; known: Known; began: number }[] = [];
@@ -266,7 +265,7 @@ function compare(
     expect(draws).toHaveLength(1);
     const [picked, other] = lease.node === second.node ? [second, first] : [first, second];
     expect(lease.node).toBe(picked.node);
-    // Rounding may decide between equals.
+    // Rounding may break ties.
     expect(cost(picked) <= cost(other) * (1 + 1e-9), `${lease.node} of ${first.node} and ${second.node}`).toBe(true);
     picked.inFlight++;
     open.push({ lease, known: picked, began: now });

@@ -18,7 +18,7 @@ describe('LeastConnections', () => {
     expect(replay(new LeastConnections(recordedNodes(recording)), recording)).toBe(recording.picks);
   });
 
-  it('picks as a scan of all nodes would, whoever comes and goes', () => {
+  it('matches a linear scan under random node changes', () => {
     fc.assert(
       fc.property(events, (list) => {
         expect(play(new LeastConnections(), list, () => undefined)).toEqual(
@@ -45,20 +45,20 @@ describe('LeastConnections', () => {
     expect(Array.from({ length: count }, () => balancer.pick().node).sort()).toEqual([...names].sort());
   });
 
-  it('gives shares by weight to requests that stay', () => {
+  it('distributes long-running requests by weight', () => {
     const balancer = new LeastConnections([['a', 6], ['b', 3], 'c']);
     const picks = Array.from({ length: 100 }, () => balancer.pick().node);
     expect(['a', 'b', 'c'].map((node) => picks.filter((pick) => pick === node).length)).toEqual([60, 30, 10]);
   });
 
-  it('goes by what is in flight after weights and availability change', () => {
+  it('keeps in-flight counts across weight and availability changes', () => {
     const balancer = new LeastConnections(['a', 'b']);
     const open = Array.from({ length: 6 }, () => balancer.pick());
     balancer.setAvailable('a', false);
-    expect(balancer.pick().node).toBe('b'); // 4
-    open.find(({ node }) => node === 'a')!.done(); // 2
+    expect(balancer.pick().node).toBe('b'); // b has 4 in flight
+    open.find(({ node }) => node === 'a')!.done(); // a has 2 in flight
     balancer.setAvailable('a', true);
-    expect([balancer.pick().node, balancer.pick().node]).toEqual(['a', 'a']); // 4 and 4
+    expect([balancer.pick().node, balancer.pick().node]).toEqual(['a', 'a']); // in flight: a 4, b 4
     balancer.add('b', 10);
     expect(Array.from({ length: 30 }, () => balancer.pick().node)).not.toContain('a');
   });
@@ -66,22 +66,22 @@ describe('LeastConnections', () => {
   it.each([
     ['removed', (balancer: LeastConnections) => balancer.remove('a')],
     ['not available', (balancer: LeastConnections) => balancer.setAvailable('a', false)],
-  ])('counts for no other node what ends on one that is %s', (_, leaveOut) => {
+  ])("leaves other nodes' counts unchanged when a request ends on a node that is %s", (_, leaveOut) => {
     const balancer = new LeastConnections(['a', 'b', 'c']);
     const open = Array.from({ length: 6 }, () => balancer.pick());
     leaveOut(balancer);
-    expect(balancer.pick().node).toBe('b'); // 3 and 2
+    expect(balancer.pick().node).toBe('b'); // in flight: b 3, c 2
     for (const { node, done } of open) if (node === 'a') done();
     expect(balancer.pick().node).toBe('c');
   });
 
-  it('goes on with what a node holds that is removed and added again', () => {
+  it('keeps the in-flight count of a node that is removed and re-added', () => {
     const balancer = new LeastConnections(['a', 'b']);
     const old = Array.from({ length: 6 }, () => balancer.pick()).filter(({ node }) => node === 'a');
     balancer.remove('a');
     balancer.add('a');
-    const picks = Array.from({ length: 2 }, () => balancer.pick().node); // 4 and 4
-    for (const { done } of old) done(); // 1 and 4
+    const picks = Array.from({ length: 2 }, () => balancer.pick().node); // in flight: a 4, b 4
+    for (const { done } of old) done(); // in flight: a 1, b 4
     picks.push(...Array.from({ length: 4 }, () => balancer.pick().node));
     expect(picks.join('')).toBe('baaaab');
   });

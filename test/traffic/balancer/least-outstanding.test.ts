@@ -17,7 +17,7 @@ describe('LeastOutstanding', () => {
   const picks = (balancer: Balancer, count: number): string =>
     Array.from({ length: count }, () => balancer.pick().node).join('');
 
-  it('picks as a scan from the last pick on would, whoever comes and goes', () => {
+  it('matches a linear scan that starts after the last pick, under random node changes', () => {
     const start = fc.double({ min: 0, max: 1, maxExcluded: true, noNaN: true });
     fc.assert(
       fc.property(events, start, (list, at) => {
@@ -35,7 +35,7 @@ describe('LeastOutstanding', () => {
     );
   });
 
-  it.each([1, 2, 3, 8, 9, 31, budget(130, 1000)])('goes around %d nodes, wherever it begins', (count) => {
+  it.each([1, 2, 3, 8, 9, 31, budget(130, 1000)])('cycles through %d nodes from any starting point', (count) => {
     const names = Array.from({ length: count }, (_, i) => i);
     for (const at of [0, 0.3, 0.5, 0.999]) {
       const balancer = new LeastOutstanding(names.map(String), { random: () => at });
@@ -46,7 +46,7 @@ describe('LeastOutstanding', () => {
     }
   });
 
-  it('goes around a node that is slow', () => {
+  it('avoids a node that is busy with a slow request', () => {
     const balancer = new LeastOutstanding(['a', 'b', 'c'], { random: () => 0 });
     const slow = balancer.pick();
     expect(slow.node).toBe('a');
@@ -59,7 +59,7 @@ describe('LeastOutstanding', () => {
     expect(picks(balancer, 3)).toBe('abc');
   });
 
-  it('gives shares by weight to requests that stay, and turns to idle nodes whatever their weight', () => {
+  it('distributes long-running requests by weight, but rotates evenly among idle nodes', () => {
     const balancer = new LeastOutstanding([['a', 3], 'b'], { random: () => 0 });
     expect(picks(balancer, 8)).toBe('abaaaaba'); // (5 + 1) / 3 is (1 + 1) / 1
     const idle = new LeastOutstanding([['a', 3], 'b'], { random: () => 0 });
@@ -71,7 +71,7 @@ describe('LeastOutstanding', () => {
     expect(turns.join('')).toBe('abab');
   });
 
-  it('draws a start for nodes that come after it was made, and only before the first pick', () => {
+  it('chooses its random starting node once, at the first pick', () => {
     let draws = 0;
     const balancer = new LeastOutstanding([], { random: () => (draws++, 0.5) });
     for (const node of 'abcd') balancer.add(node);
@@ -82,8 +82,8 @@ describe('LeastOutstanding', () => {
 });
 
 /**
- * Clients that know nothing of each other begin at the same moment; each has so many requests under way. Requests end in the
- * order in which they came, and are followed by others. What the fullest server has at any time, relative to its share.
+ * Simulates independent clients that start at the same time, each with `each` requests in flight. Requests finish in
+ * order and are replaced by new requests. Returns the peak load of any server, relative to its fair share.
  */
 function herd(make: (client: number) => Balancer, clients: number, each: number, rounds: number): number {
   const inFlight = new Map<string, number>();
@@ -113,22 +113,22 @@ function herd(make: (client: number) => Balancer, clients: number, each: number,
 
 const servers = Array.from({ length: 20 }, (_, i) => `server-${i}`);
 
-describe('a herd of 100 clients before 20 servers', () => {
+describe('100 clients that start together against 20 servers', () => {
   const seeds = [1, 2, 3, 4, 5];
   const scattered = (seed: number) => (client: number) =>
     new LeastOutstanding(servers, { random: seededRandom(seed, client) });
   const together = (): Balancer => new LeastOutstanding(servers, { random: () => 0 });
 
-  it.each(seeds)('seed %d: with one request each no server has more than 3 times its share, then or later', (seed) => {
+  it.each(seeds)('seed %d: with one request per client, no server exceeds 3 times its share', (seed) => {
     expect(herd(scattered(seed), 100, 1, 0)).toBeLessThan(3);
     expect(herd(scattered(seed), 100, 1, 50)).toBeLessThan(3);
   });
 
-  it.each(seeds)('seed %d: with 5 requests each no server has more than twice its share', (seed) => {
+  it.each(seeds)('seed %d: with 5 requests per client, no server exceeds twice its share', (seed) => {
     expect(herd(scattered(seed), 100, 5, 50)).toBeLessThan(2);
   });
 
-  it('without a start of its own each client sends its first request to the first server, its next to the next', () => {
+  it('all clients hit the same servers when they share a starting point', () => {
     expect(herd(together, 100, 1, 0)).toBe(20); // the first server has all 100, its share is 5
     expect(herd(together, 100, 1, 50)).toBe(20);
     expect(herd(together, 100, 5, 50)).toBe(4); // five servers have all 500

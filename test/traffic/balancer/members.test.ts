@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { Lease } from 'quorate/balancer';
 import { Members, UncountedMember, type Member } from '../../../src/traffic/balancer/members.js';
 
-/** Picks the first, and counts how often it had to think. */
+/** Always picks the first node, and counts the calls to the `changed` hook. */
 class Counting extends Members<UncountedMember> {
   changes = 0;
 
@@ -19,8 +19,8 @@ class Counting extends Members<UncountedMember> {
   }
 }
 
-describe('what all strategies share', () => {
-  it('thinks anew at the first pick after changes, however many, and not when nothing has changed', () => {
+describe('the base class of strategies', () => {
+  it('calls `changed` once at the first pick after any changes, and not for no-ops', () => {
     const balancer = new Counting();
     balancer.add('a');
     balancer.add('b', 2);

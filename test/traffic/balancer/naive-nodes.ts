@@ -1,23 +1,23 @@
 import type { play } from './balancer-suite.js';
 
-/** A node as a strategy would know it that has nothing but lists. */
+/** A node's state in the list-based reference models. */
 export interface NaiveNode {
   readonly node: string;
-  /** When it came, as a count of those that did. */
+  /** The value of the event counter when the node was added. */
   readonly came: number;
   weight: number;
   available: boolean;
   inFlight: number;
-  /** When it came, or was last given or freed a request, as a count of such events. */
+  /** The value of the event counter when the node was added, or last started or finished a request. */
   turn: number;
-  /** For whatever a strategy wants to note. */
+  /** Scratch value for use by the strategy. */
   note: number;
 }
 
 /**
- * Plays events as `play` does, with nothing but a list of nodes and a function that chooses one of those that can be picked.
+ * Applies events like `play`, but to a plain list of nodes. `choose` selects one of the eligible nodes.
  *
- * @param choose - `changed` says whether nodes, weights or availability have changed since the last time
+ * @param choose - its `changed` argument is true if nodes, weights or availability have changed since the last pick
  */
 export function playNaive(
   list: Parameters<typeof play>[1],
@@ -37,7 +37,7 @@ export function playNaive(
         if (known === undefined) {
           const turn = turns++;
           const come = { node, came: turn, weight, available: true, turn, note: 0 };
-          nodes.set(node, Object.assign(removed.get(node) ?? { inFlight: 0 }, come)); // what it held it still holds
+          nodes.set(node, Object.assign(removed.get(node) ?? { inFlight: 0 }, come)); // a re-added node keeps its requests in flight
         } else known.weight = weight;
         changed = true;
         break;
@@ -76,7 +76,7 @@ export function playNaive(
   return picks;
 }
 
-/** The first with the least of something. */
+/** Returns the first item with the smallest keys, compared in order. */
 export function leastBy<T>(list: readonly T[], ...keys: ((item: T) => number)[]): T {
   return list.reduce((best, item) => {
     for (const key of keys) {

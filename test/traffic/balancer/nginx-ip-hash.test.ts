@@ -9,7 +9,7 @@ balancerSuite('NginxIpHash', {
   make: (nodes) => ipHash(nodes),
   context: (i) => `${(i * 7) % 223}.${(i * 31) % 256}.${(i * 17) % 256}.1`,
   weighted: true,
-  // 400 addresses have 400 of 6271 hashes, and share them with the other tries.
+  // 400 addresses cover only 400 of the 6271 hash values, and rehashes share those values.
   lag: (picks, share) => 6 * Math.sqrt(picks * share * (1 - share)) + 3,
 });
 
@@ -29,10 +29,10 @@ const VECTORS: readonly (readonly [address: string, hashes: readonly number[]])[
 const HASHES = Array.from({ length: 6271 }, (_, hash) => `node-${hash}`);
 
 describe('NginxIpHash', () => {
-  // As many nodes as there are hashes, so that each hash is a node's.
+  // One node per hash value, so that the picked node reveals the hash.
   const byHash = ipHash(HASHES);
 
-  it.each(VECTORS)('hashes %s, and on from there when a node is down', (address, hashes) => {
+  it.each(VECTORS)('hashes %s like nginx, and rehashes when the node is down', (address, hashes) => {
     onTestFinished(() => hashes.forEach((hash) => byHash.setAvailable(`node-${hash}`, true)));
     for (const hash of hashes) {
       expect(byHash.pick(address).node).toBe(`node-${hash}`);
@@ -40,7 +40,7 @@ describe('NginxIpHash', () => {
     }
   });
 
-  it('gives nodes shares by weight, in the order in which they were added', () => {
+  it('maps hashes to nodes by weight, in insertion order', () => {
     const balancer = ipHash([
       ['a', 2],
       ['b', 3],
@@ -51,7 +51,7 @@ describe('NginxIpHash', () => {
     expect(picks.map((address) => balancer.pick(address).node).join('')).toBe('acacab');
   });
 
-  it('takes the network of an IPv4 address, and all of an IPv6 one', () => {
+  it('hashes the /24 network of an IPv4 address, but a whole IPv6 address', () => {
     const balancer = ipHash(HASHES);
     const { node } = balancer.pick('10.0.0.7');
     for (const same of ['10.0.0.255', '::ffff:10.0.0.1', '0:0:0:0:0:FFFF:0a00:0001'])
@@ -61,13 +61,13 @@ describe('NginxIpHash', () => {
   });
 
   it.each([undefined, '', 'unix:', 'localhost', '10.0.0', '10.0.0.256', '1:2', 'fe80::1%eth0'])(
-    'hashes %j, which is no address, as 0.0.0.0',
+    'hashes the invalid address %j as 0.0.0.0',
     (address) => {
       expect(byHash.pick(address).node).toBe('node-295');
     },
   );
 
-  it('moves no clients of other nodes when one is down, and gives it its own back', () => {
+  it('moves only the clients of a node that is down, and restores them on recovery', () => {
     const nodes: Nodes = [['a', 2], 'b', 'c', ['d', 3]];
     const balancer = ipHash(nodes);
     const addresses = Array.from({ length: 256 }, (_, i) => `198.51.${i}.1`);
@@ -82,7 +82,7 @@ describe('NginxIpHash', () => {
     expect(addresses.map((address) => balancer.pick(address).node)).toEqual(before);
   });
 
-  it('does as a naive twin does', () => {
+  it('matches a naive reference implementation', () => {
     const weights = fc.array(fc.nat({ max: 4 }), { minLength: 1, maxLength: 6 });
     const address = fc.oneof(
       fc.ipV4(),
@@ -104,7 +104,7 @@ describe('NginxIpHash', () => {
     );
   });
 
-  it('hashes 21 times in all, and then goes by the smooth weighted round robin of nginx', () => {
+  it('falls back to smooth weighted round robin after 21 hash attempts, like nginx', () => {
     const [first, last, tooLate] = [0, 20, 21].map((i) => `node-${tries('10.0.0.7', 22)[i]}`) as [
       string,
       string,
@@ -120,13 +120,13 @@ describe('NginxIpHash', () => {
     balancer.setAvailable(first, true);
     expect(balancer.pick('10.0.0.7').node).toBe(first);
 
-    // No hash is so large that it meets the three behind them.
+    // No hash is large enough to reach the last three nodes.
     const behind = ipHash([...HASHES, ['a', 5], ['b', 1], ['c', 1]]);
     for (const node of HASHES) behind.setAvailable(node, false);
     expect(Array.from({ length: 7 }, () => behind.pick('10.0.0.7').node).join('')).toBe('aabacaa');
   });
 
-  it.each([0.5, 1.25, -0.5])('refuses a weight of %d, and is as it was', (weight) => {
+  it.each([0.5, 1.25, -0.5])('rejects a weight of %d without changing its state', (weight) => {
     const balancer = ipHash(['a']);
     expect(() => balancer.add('a', weight)).toThrow(`weight of a is ${weight}; it must be a whole number from 0`);
     expect(() => balancer.add('b', weight)).toThrow(`weight of b is ${weight}; it must be a whole number from 0`);
@@ -135,7 +135,7 @@ describe('NginxIpHash', () => {
   });
 });
 
-/** The bytes that are hashed, by other means. */
+/** An independent implementation of the address bytes that are hashed. */
 function bytesOf(address: string): number[] {
   if (address.includes('.')) return address.split('.').slice(0, 3).map(Number);
   if (!address.includes(':')) return [0, 0, 0];
@@ -155,7 +155,7 @@ function tries(address: string, count: number): number[] {
   return hashes.filter((_, i) => (i + 1) % bytes.length === 0);
 }
 
-/** With one place in a list for each unit of weight. */
+/** The reference implementation, with one list slot per unit of weight. */
 function naive(weights: readonly number[], down: ReadonlySet<number>): (address: string) => number | null {
   const places = weights.flatMap((weight, i) => Array<number>(weight).fill(i));
   const current = weights.map(() => 0);

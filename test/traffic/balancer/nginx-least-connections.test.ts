@@ -18,7 +18,7 @@ describe('NginxLeastConnections', () => {
     expect(replay(new NginxLeastConnections(recordedNodes(recording)), recording)).toBe(recording.picks);
   });
 
-  it('picks as lists and fractions would, whoever comes and goes', () => {
+  it('matches a naive reference implementation under random node changes', () => {
     fc.assert(
       fc.property(events, (list) => {
         expect(play(new NginxLeastConnections(), list, () => undefined)).toEqual(playNaive(list, naive));
@@ -27,9 +27,9 @@ describe('NginxLeastConnections', () => {
     );
   });
 
-  it('owes nobody for what was, beyond one round', () => {
+  it("limits a node's accumulated credit to one round after a weight change", () => {
     const balancer = new NginxLeastConnections([['a', 1000], 'b']);
-    for (let i = 0; i < 400; i++) balancer.pick().done(); // b is owed 400, and a owes them
+    for (let i = 0; i < 400; i++) balancer.pick().done(); // b has a credit of 400, and a an equal debt
     balancer.add('a');
     const picks = Array.from({ length: 8 }, () => {
       const { node, done } = balancer.pick();

@@ -6,7 +6,7 @@ import { hmacSigner } from 'quorate/balancer/node';
 const secret = '0123456789abcdef';
 
 describe('hmacSigner', () => {
-  it('is HMAC-SHA256 with a key for this purpose, cut to 128 bits', () => {
+  it('signs with HMAC-SHA256 under a derived key, truncated to 128 bits', () => {
     const key = createHmac('sha256', secret).update('quorate/balancer/sessions 1').digest();
     const whole = createHmac('sha256', key).update('text').digest('base64url');
     const signature = hmacSigner(secret).sign('text');
@@ -14,11 +14,11 @@ describe('hmacSigner', () => {
     expect(signature).toMatch(/^[\w-]{22}$/);
   });
 
-  it('takes bytes as it takes the text that they are', () => {
+  it('treats a byte secret like the equivalent string', () => {
     expect(hmacSigner(new TextEncoder().encode(secret)).sign('text')).toBe(hmacSigner(secret).sign('text'));
   });
 
-  it('verifies its own signatures, of that text only', () => {
+  it('verifies a signature only for the string that was signed', () => {
     const { sign, verify } = hmacSigner(secret);
     expect(verify('text', sign('text'))).toBe(true);
     fc.assert(
@@ -29,7 +29,7 @@ describe('hmacSigner', () => {
     );
   });
 
-  it('has one text for a signature', () => {
+  it('accepts only the canonical encoding of a signature', () => {
     const { sign, verify } = hmacSigner(secret);
     const signature = sign('text');
     const bytes = Buffer.from(signature, 'base64url');
@@ -41,7 +41,7 @@ describe('hmacSigner', () => {
     expect(verify('text', `${signature}=`)).toBe(false);
   });
 
-  it('signs with the secret and verifies with those before as well', () => {
+  it('signs with the current secret, and also verifies with `previous` secrets', () => {
     const old = hmacSigner('fedcba9876543210');
     const both = hmacSigner(secret, { previous: ['fedcba9876543210'] });
     expect([both.verify('x', old.sign('x')), both.verify('x', both.sign('x'))]).toEqual([true, true]);
@@ -55,11 +55,11 @@ describe('hmacSigner', () => {
     [() => hmacSigner(secret, { previous: ['short'] }), 'length of previous[0] is 5; it must be at least 16 bytes'],
     [() => hmacSigner(secret, { previous: [secret, secret, secret, secret] }), 'a list of at most 3 secrets'],
     [() => hmacSigner(secret, { previous: secret as never }), 'a list of at most 3 secrets'],
-  ])('refuses what is no secret: %s', (make, message) => {
+  ])('rejects invalid secrets: %s', (make, message) => {
     expect(make).toThrow(message);
   });
 
-  it('takes a secret of 16 bytes, however many characters these are', () => {
+  it('measures the minimum secret length in bytes, not characters', () => {
     expect(() => hmacSigner('üüüüüüüü')).not.toThrow();
   });
 });

@@ -15,7 +15,7 @@ latencySuite(
 );
 
 describe('PeakEwma', () => {
-  /** Sends requests one at a time, of which b takes 10 ms each; returns how many went to a. */
+  /** Sends requests one at a time, and returns how many went to node a. Node b always takes 10 ms. */
   const serve = (balancer: PeakEwma, wait: (ms: number) => void, count: number, latency: number): number => {
     let picked = 0;
     for (let i = 0; i < count; i++) {
@@ -27,7 +27,7 @@ describe('PeakEwma', () => {
     return picked;
   };
 
-  it('leaves a node after a single slow answer, and trusts it again as its average falls', () => {
+  it('avoids a node after one slow response, and returns to it as its average decays', () => {
     let now = 0;
     const balancer = new PeakEwma(['a', 'b'], { random: seededRandom(1), now: () => now });
     const toA = (count: number, latency: number): number => serve(balancer, (ms) => (now += ms), count, latency);
@@ -38,14 +38,14 @@ describe('PeakEwma', () => {
     expect(toA(2000, 5)).toBeGreaterThan(500);
   });
 
-  it('decays within 10 s and counts failures as 10 s unless it is told otherwise', () => {
+  it('defaults `decayMs` and `failureLatencyMs` to 10 s', () => {
     let now = 0;
     const balancer = new PeakEwma(['a', 'b'], { random: seededRandom(1), now: () => now });
     const [a, b] = [balancer.pick(), balancer.pick()];
     a.done({ failed: true });
     now += 100;
     b.done();
-    // As 10 s, which take 46 s to fall to as little as 100 ms.
+    // The failure counts as 10 s, which takes 46 s to decay to 100 ms.
     now += 45_000;
     let pick = balancer.pick();
     expect(pick.node).toBe(b.node);
@@ -64,10 +64,10 @@ it('a new server whose first request is aborted at once is tried again', () => {
   expect(balancer.pick().node).toBe('b');
 });
 
-describe('a request that is given up', () => {
+describe('an aborted request', () => {
   it.each([
-    ['early does not make a slow server look quick', 1, 'b'],
-    ['late makes a server look slow', 1000, 'b'],
+    ['does not make a slow server look fast if aborted early', 1, 'b'],
+    ['makes a server look slow if aborted late', 1000, 'b'],
   ])('%s', (_, ms, expected) => {
     const clock = new VirtualClock();
     const balancer = new PeakEwma(['a', 'b'], { now: () => clock.now(), decayMs: 1e9 });

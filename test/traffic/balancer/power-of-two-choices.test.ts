@@ -19,8 +19,8 @@ balancerSuite('PowerOfTwoChoices that draws by weight', {
   lag: noise,
 });
 
-describe('PowerOfTwoChoices that draws by weight', () => {
-  it.each([3, 30])('keeps %d requests in flight in proportion to weights', (inFlight) => {
+describe('PowerOfTwoChoices with `drawByWeight`', () => {
+  it.each([3, 30])('distributes requests by weight with %d requests in flight', (inFlight) => {
     const random = seededRandom(1);
     const balancer = new PowerOfTwoChoices(Object.entries({ a: 10, b: 9, c: 1 }), { random, drawByWeight: true });
     const counts = new Map<string, number>();
@@ -34,7 +34,7 @@ describe('PowerOfTwoChoices that draws by weight', () => {
     expect(Math.abs(counts.get('c')! - 500)).toBeLessThan(150);
   });
 
-  it('goes around a server that is busy', () => {
+  it('avoids a busy server', () => {
     const balancer = new PowerOfTwoChoices(['a', 'b'], { random: seededRandom(1), drawByWeight: true });
     for (let i = 0; i < 10; i++) balancer.pickNode('a');
     expect(Array.from({ length: 10 }, () => balancer.pick().node).filter((node) => node === 'a').length).toBe(0);
@@ -42,28 +42,28 @@ describe('PowerOfTwoChoices that draws by weight', () => {
 });
 
 describe('PowerOfTwoChoices', () => {
-  /** Draws what it is told to. */
+  /** Creates a balancer whose `random` returns the given values. */
   const scripted = (nodes: ConstructorParameters<typeof PowerOfTwoChoices>[0], ...draws: number[]): Balancer =>
     new PowerOfTwoChoices(nodes, { random: () => draws.shift()! });
 
-  it('takes the first of two that tie', () => {
+  it('picks the first candidate on a tie', () => {
     expect(scripted(['a', 'b', 'c', 'd'], 0.6).pick().node).toBe('c');
     expect(scripted(['a', 'b', 'c', 'd'], 0.3).pick().node).toBe('b');
   });
 
   it.each([
-    [0, 'b'], // 0 of those without a is b
+    [0, 'b'], // index 0 among the nodes other than a is b
     [0.249, 'd'],
     [0.25, 'a'],
     [0.35, 'c'],
     [0.999, 'c'],
-  ])('never compares a node with itself: a draw of %d, by its quarter and where in it', (draw, other) => {
+  ])('derives two distinct candidates from the single random value %d', (draw, other) => {
     const balancer = scripted(['a', 'b', 'c', 'd'], draw, draw);
     expect(balancer.pick().node).not.toBe(other);
     expect(balancer.pick().node).toBe(other);
   });
 
-  it.each([5, 1000])('draws all pairs of %d nodes alike', (length) => {
+  it.each([5, 1000])('samples all pairs of %d nodes uniformly', (length) => {
     const random = seededRandom(1);
     const counts = new Map<number, number>();
     const names = Array.from({ length }, (_, i) => `${i}`);
@@ -71,10 +71,10 @@ describe('PowerOfTwoChoices', () => {
     const balancer = new PowerOfTwoChoices(names, { random: () => draws.pop()! });
     for (let i = 0; i < 40_000; i++) {
       const draw = random();
-      // With the same draw again the first is busier, so that the second is taken.
+      // When the same value is repeated, the first candidate is busier, so the second is picked.
       draws.push(draw, draw);
       const [first, second] = [balancer.pick(), balancer.pick()];
-      // Of many nodes, how far the second is behind the first.
+      // With many nodes, bucket pairs by the distance between the two candidates.
       const behind = (Number(second.node) - Number(first.node) + length) % length;
       const kind = length > 5 ? Math.floor((behind * 20) / length) : behind * 5 + Number(first.node);
       counts.set(kind, (counts.get(kind) ?? 0) + 1);
@@ -85,13 +85,13 @@ describe('PowerOfTwoChoices', () => {
     for (const count of counts.values()) expect(Math.abs(count - 2000)).toBeLessThan(noise(40_000, 1 / 20));
   });
 
-  it('takes the only one, whether it draws or not', () => {
+  it('always picks the only node', () => {
     const balancer = new PowerOfTwoChoices(['a'], { random: seededRandom(1) });
     expect(Array.from({ length: 3 }, () => balancer.pick().node)).toEqual(['a', 'a', 'a']);
   });
 
-  it('takes the one with fewer requests, the next one counted, for its weight', () => {
-    // a with 3: 1/3, 2/3, 3/3 before it ties with b at 1/1, as the first that was drawn.
+  it('picks the candidate with the lower (requests in flight + 1) / weight', () => {
+    // Node a costs 1/3, 2/3, then 3/3, which ties with b at 1/1. The first candidate wins the tie.
     const balancer = new PowerOfTwoChoices([['a', 3], 'b'], { random: () => 0 });
     expect(Array.from({ length: 8 }, () => balancer.pick().node).join('')).toBe('aaabaaab');
     const reversed = new PowerOfTwoChoices([['a', 3], 'b'], { random: () => 0.9 });
@@ -100,9 +100,9 @@ describe('PowerOfTwoChoices', () => {
 
   it.each([
     [0.39, 'b'],
-    [0.4, 'a'], // as much: the first that was drawn
+    [0.4, 'a'], // a tie: the first candidate wins
     [0.41, 'a'],
-  ])('counts a weight of 2 with 4 requests for 0.4, as Envoy does, beside an idle one of %d', (weight, picked) => {
+  ])('scores weight 2 with 4 requests as 0.4, like Envoy, against an idle node of weight %d', (weight, picked) => {
     let draw = 0;
     const balancer = new PowerOfTwoChoices([['b', 2]], { random: () => draw });
     for (let i = 0; i < 4; i++) balancer.pick();
@@ -111,7 +111,7 @@ describe('PowerOfTwoChoices', () => {
     expect(balancer.pick().node).toBe(picked);
   });
 
-  it('gives shares by weight to requests that stay', () => {
+  it('distributes long-running requests by weight', () => {
     const balancer = new PowerOfTwoChoices(
       [
         ['a', 5],
@@ -125,20 +125,20 @@ describe('PowerOfTwoChoices', () => {
     for (const [i, share] of [500, 300, 200].entries()) expect(Math.abs(shares[i]! - share)).toBeLessThanOrEqual(5);
   });
 
-  it('goes by what is in flight after a node was unavailable, changed its weight, or was removed and added again', () => {
+  it('keeps in-flight counts when a node is disabled, reweighted, or removed and re-added', () => {
     const balancer = new PowerOfTwoChoices(['a', 'b'], { random: seededRandom(4) });
     for (let i = 0; i < 10; i++) balancer.pick();
     balancer.setAvailable('a', false);
     balancer.setAvailable('a', true);
     balancer.add('b', 2);
-    expect(Array.from({ length: 5 }, () => balancer.pick().node)).toEqual(['b', 'b', 'b', 'b', 'b']); // 5 to 10
+    expect(Array.from({ length: 5 }, () => balancer.pick().node)).toEqual(['b', 'b', 'b', 'b', 'b']); // in flight: a 5, b 10
     balancer.remove('b');
     balancer.add('b', 2);
     expect(Array.from({ length: 10 }, () => balancer.pick().node)).toContain('a');
   });
 
   it.each(budget([1], [1, 2, 3]))(
-    'seed %d: with as many requests as nodes the fullest has 4 at most, and more by one draw',
+    'seed %d: caps the peak load at 4 for n requests on n nodes, unlike a single random choice',
     (seed) => {
       const names = Array.from({ length: 10_000 }, (_, i) => `${i}`);
       const random = seededRandom(seed);

@@ -23,7 +23,7 @@ const strategies: Readonly<Record<string, (nodes: readonly string[], means: Mean
   'latency quantile': (nodes, means) => new LatencyQuantile(nodes, means),
 };
 
-/** Ten servers of 100 requests a second, but one that is so many times as slow. */
+/** Ten servers that handle 100 requests per second, except one that is slower by the factor `times`. */
 function withOneSlow(times: number): Record<string, number> {
   return Object.fromEntries(Array.from({ length: 10 }, (_, i) => [`server ${i}`, i === 0 ? 10 * times : 10]));
 }
@@ -32,7 +32,7 @@ function waitsOf(given: Queueing): Record<string, Waits> {
   return Object.fromEntries(Object.entries(strategies).map(([name, make]) => [name, simulate(given, make)]));
 }
 
-/** What is printed when one is not better than another. */
+/** Formats the results for assertion messages. */
 function show(waits: Record<string, Waits>): string {
   return Object.entries(waits)
     .map(([name, { mean, p99 }]) => `${name} ${mean.toFixed(1)} ms, 99% within ${p99.toFixed(0)} ms`)
@@ -41,8 +41,8 @@ function show(waits: Record<string, Waits>): string {
 
 const seeds = budget([1], [1, 2, 3]);
 
-describe('ten servers, of which one is three times as slow and busy by its turn nine tenths of the time, and one client', () => {
-  it.each(seeds)('seed %d: all that look wait less than two thirds of what round robin does', (seed) => {
+describe('one client and ten servers, one of which is three times slower', () => {
+  it.each(seeds)("seed %d: load-aware strategies have under two thirds of round robin's latency", (seed) => {
     catchWarnings();
     const { 'round robin': turns, ...others } = waitsOf({
       serviceMs: withOneSlow(3),
@@ -58,8 +58,8 @@ describe('ten servers, of which one is three times as slow and busy by its turn 
   });
 });
 
-describe('ten servers, of which one is ten times as slow and cannot do its part, and 20 clients', () => {
-  it.each(seeds)('seed %d: all that look go around it, those by latency best', (seed) => {
+describe('20 clients and ten servers, one of which is ten times slower and overloaded', () => {
+  it.each(seeds)('seed %d: load-aware strategies avoid the slow server, and latency-aware ones do best', (seed) => {
     const waits = waitsOf({
       serviceMs: withOneSlow(10),
       clients: 20,

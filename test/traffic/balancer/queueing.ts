@@ -2,32 +2,32 @@ import { seededRandom } from 'quorate/core';
 import { VirtualClock } from 'quorate/testing';
 import type { Balancer } from 'quorate/balancer';
 
-/** Servers with a queue each, and clients that do not know of each other. */
+/** A simulation setup: servers with one queue each, and independent clients. */
 export interface Queueing {
-  /** What a request takes on average at each server, in milliseconds, once it is its turn. */
+  /** The mean service time of each server in milliseconds, excluding queueing. */
   readonly serviceMs: Readonly<Record<string, number>>;
   readonly clients: number;
-  /** Of all clients together. */
+  /** The combined rate of all clients. */
   readonly requestsPerSecond: number;
   readonly requests: number;
   readonly seed: number;
 }
 
-/** What clients are given. */
+/** The random source and clock for a client's balancer. */
 export interface Means {
   readonly random: () => number;
   readonly now: () => number;
 }
 
-/** Of all requests but the first tenth, in milliseconds. */
+/** Latencies in milliseconds, excluding the first tenth of the requests as warm-up. */
 export interface Waits {
   readonly mean: number;
   readonly p99: number;
 }
 
 /**
- * Requests come at random (Poisson) and take exponentially distributed times, one at a time at each server, in order. Equal seeds
- * give equal arrivals and equal work for the i-th request, whoever gets it.
+ * Simulates Poisson arrivals with exponential service times. Each server handles one request at a time, in order. The
+ * same seed gives the same arrivals and work per request, whichever server is picked.
  */
 export function simulate(given: Queueing, make: (nodes: readonly string[], means: Means) => Balancer): Waits {
   const clock = new VirtualClock();

@@ -6,10 +6,10 @@ import { tally, thousand, thousandTotal } from './active-nodes.js';
 import { balancerSuite } from './balancer-suite.js';
 import { budget } from '../../support/budget.js';
 
-/** How many picks a distribution is judged by. */
+/** The sample size for the distribution tests. */
 const PICKS = budget(100_000, 1_000_000);
 
-/** What chance allows once in a billion. */
+/** A six-sigma tolerance, exceeded by chance about once in a billion. */
 const lag = (picks: number, share: number): number => 6 * Math.sqrt(picks * share * (1 - share)) + 4;
 
 balancerSuite('Random', {
@@ -26,7 +26,7 @@ balancerSuite('WeightedRandom', {
   lag,
 });
 
-/** Sum of (seen - expected)^2 / expected: about as much as there are nodes, less one. */
+/** The sum of (observed - expected)^2 / expected. Its mean is the number of nodes minus one. */
 function chiSquare(counts: ReadonlyMap<string, number>, weights: Iterable<readonly [string, number]>): number {
   const list = [...weights];
   const total = list.reduce((sum, [, weight]) => sum + weight, 0);
@@ -37,13 +37,13 @@ function chiSquare(counts: ReadonlyMap<string, number>, weights: Iterable<readon
   }, 0);
 }
 
-/** Five sigma above what is expected with so many nodes, and as many below. */
+/** Asserts that a chi-square value is within five sigma of its mean. */
 function expectChance(chi: number, nodes: number): void {
   const sigma = Math.sqrt(2 * (nodes - 1));
   expect(Math.abs(chi - (nodes - 1))).toBeLessThan(5 * sigma);
 }
 
-/** Goes through [0, 1) in equal steps. */
+/** A fake random source that steps evenly through [0, 1). */
 function sweep(steps: number): () => number {
   let step = 0;
   return () => (step++ + 0.5) / steps;
@@ -53,7 +53,7 @@ describe.each([
   ['Random', (nodes: Nodes, random?: () => number) => new Random(nodes, random && { random })],
   ['WeightedRandom', (nodes: Nodes, random?: () => number) => new WeightedRandom(nodes, random && { random })],
 ])('%s', (_, make) => {
-  it.each(budget([1], [1, 2, 3]))('gives all the same chance, but for chance (seed %d)', (seed) => {
+  it.each(budget([1], [1, 2, 3]))('picks equal nodes uniformly, by a chi-square test (seed %d)', (seed) => {
     const nodes = Array.from({ length: 100 }, (_, i) => `n${i}`);
     expectChance(
       chiSquare(
@@ -64,20 +64,20 @@ describe.each([
     );
   });
 
-  it('gives the same lease each time, and takes numbers from the platform: nothing needs to be given', () => {
+  it('reuses lease objects, and works without a `random` option', () => {
     const balancer = make(['a']);
     expect(balancer.pick()).toBe(balancer.pick());
     expect(new Set(Array.from({ length: 200 }, () => make(['a', 'b']).pick().node))).toEqual(new Set(['a', 'b']));
   });
 
-  it('takes one number a pick, also the smallest and the greatest', () => {
+  it('uses one random number per pick, and handles both ends of the range', () => {
     const numbers = [0, 1 - 2 ** -53];
     const balancer = make(['a', 'b', 'c'], () => numbers.shift()!);
     expect([balancer.pick().node, balancer.pick().node]).toEqual(['a', 'c']);
     expect(numbers).toEqual([]);
   });
 
-  it('does not follow the one before: a pair is as frequent as any other', () => {
+  it('makes consecutive picks independent', () => {
     const balancer = make(['a', 'b', 'c'], seededRandom(4));
     const pairs = tally({ pick: () => ({ node: balancer.pick().node + balancer.pick().node }) }, 90_000);
     expectChance(
@@ -91,12 +91,15 @@ describe.each([
 });
 
 describe('WeightedRandom', () => {
-  it.each(budget([1], [1, 2, 3]))('gives each of a thousand its chance, but for chance (seed %d)', (seed) => {
-    const balancer = new WeightedRandom(thousand, { random: seededRandom(seed) });
-    expectChance(chiSquare(tally(balancer, PICKS), thousand), 1000);
-  });
+  it.each(budget([1], [1, 2, 3]))(
+    'picks 1,000 nodes in proportion to weight, by a chi-square test (seed %d)',
+    (seed) => {
+      const balancer = new WeightedRandom(thousand, { random: seededRandom(seed) });
+      expectChance(chiSquare(tally(balancer, PICKS), thousand), 1000);
+    },
+  );
 
-  it('gives each exactly its chance: counted over all numbers that can be drawn', () => {
+  it('gives each node its exact share over a sweep of the random range', () => {
     const weights = fc.array(fc.double({ min: 0.01, max: 100, noNaN: true }), { minLength: 1, maxLength: 20 });
     fc.assert(
       fc.property(weights, (list) => {
@@ -107,7 +110,7 @@ describe('WeightedRandom', () => {
         );
         const counts = tally(balancer, steps);
         const total = list.reduce((a, b) => a + b);
-        // A node has its own column and parts of others: at each end of a part half a step is won or lost.
+        // A node owns parts of several alias table columns, and can gain or lose half a step at each boundary.
         list.forEach((weight, i) => {
           const away = Math.abs((counts.get(`n${i}`) ?? 0) - (steps * weight) / total);
           expect(away).toBeLessThanOrEqual(list.length + 1);
@@ -117,13 +120,13 @@ describe('WeightedRandom', () => {
     );
   });
 
-  it('gives whole weights exactly that many of all numbers', () => {
+  it('gives 1,000 nodes with integer weights their shares over a sweep of the random range', () => {
     const balancer = new WeightedRandom(thousand, { random: sweep(40 * thousandTotal) });
     const counts = tally(balancer, 40 * thousandTotal);
     for (const [node, weight] of thousand) expect(Math.abs(counts.get(node)! - 40 * weight)).toBeLessThan(10);
   });
 
-  it('bears weights of all sizes', () => {
+  it('handles weights of any magnitude', () => {
     fc.assert(
       fc.property(
         fc.array(fc.double({ min: Number.MIN_VALUE, noNaN: true, max: 1e308 }), { minLength: 1 }),

@@ -1,11 +1,11 @@
 import type { Balancer, Lease } from 'quorate/balancer';
 
-/** What a proxy did in front of servers that hold requests as long as they are told to. */
+/** The recorded picks of a real proxy whose servers held each request until it was released. */
 export interface Recording {
   readonly weights: readonly number[];
-  /** `+` is a request; a number ends one of those under way, counted from the oldest. */
+  /** `+` starts a request. A number ends the in-flight request at that index, counted from the oldest. */
   readonly events: string;
-  /** Which servers got them: `a` is the first. */
+  /** The server that received each request; `a` is the first server. */
   readonly picks: string;
 }
 
@@ -40,7 +40,7 @@ export function recordedNodes({ weights }: Recording): [node: string, weight: nu
   return weights.map((weight, i) => [String.fromCharCode(97 + i), weight]);
 }
 
-/** What a balancer picks when the same happens. */
+/** Replays the recorded events on a balancer, and returns its picks. */
 export function replay(balancer: Balancer, { events }: Recording): string {
   const open: Lease[] = [];
   let picks = '';

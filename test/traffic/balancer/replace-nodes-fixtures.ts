@@ -8,7 +8,7 @@ export const key = (): string => 'key';
 
 export const make = (): Balancer => new StaticRoundRobin();
 
-/** Each has room for two nodes more, or for none. */
+/** Targets that have capacity for exactly five of the given nodes. */
 export const limited = {
   StaticRoundRobin: (nodes: Nodes) =>
     new StaticRoundRobin([...Array.from({ length: 4091 }, (_, i) => `x${i}`), ...nodes]),

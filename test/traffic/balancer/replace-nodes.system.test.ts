@@ -2,8 +2,8 @@ import { describe, expect, it } from 'vitest';
 import { replaceNodes } from 'quorate/balancer';
 import { limited } from './replace-nodes-fixtures.js';
 
-describe.each(Object.entries(limited))('A list for %s, which has room for it', (_, makeOne) => {
-  it('is taken though there is none for the old nodes beside the new ones', () => {
+describe.each(Object.entries(limited))('replaceNodes on %s with a node limit', (_, makeOne) => {
+  it('accepts a list that fits, even if the old and new nodes together would not', () => {
     for (const count of [3, 5]) {
       const target = makeOne(['a1', 'a2', 'a3', 'a4', 'a5'].slice(0, count));
       const others = target.nodes.slice(0, -count);

@@ -18,7 +18,7 @@ import { replaceValidNodes } from '../../../src/traffic/balancer/replace-nodes.j
 import { key, limited, make } from './replace-nodes-fixtures.js';
 
 describe('replaceNodes', () => {
-  it('adds who is new and removes who is missing, and leaves the others their place', () => {
+  it('adds new nodes, removes missing nodes, and keeps the order of the rest', () => {
     const balancer = new RoundRobin(['a', 'b', 'c']);
     balancer.pick();
     replaceNodes(balancer, ['d', ['c', 2], 'b']);
@@ -27,8 +27,8 @@ describe('replaceNodes', () => {
   });
 });
 
-describe.each(Object.entries(limited))('A list for %s, which has room for it', (_, makeOne) => {
-  it('is refused when it is too long, and the nodes are as they were', () => {
+describe.each(Object.entries(limited))('replaceNodes on %s with a node limit', (_, makeOne) => {
+  it('rejects a list that is too long, and leaves the nodes unchanged', () => {
     const target = makeOne(['a1', 'a2', 'a3']);
     const before = target.nodes;
     const next = Array.from({ length: before.length + 3 }, (_, i) => `b${i}`);
@@ -37,7 +37,7 @@ describe.each(Object.entries(limited))('A list for %s, which has room for it', (
   });
 });
 
-it('A list whose weights are too much beside the old ones is taken by a ring of nginx', () => {
+it('an NginxRing accepts a new list even if old and new weights together exceed its limit', () => {
   const hash = (nodes: readonly (readonly [string, number])[]): NginxRing => new NginxRing(nodes);
   const balancer = new ConsistentHashing(
     [
@@ -55,7 +55,7 @@ it('A list whose weights are too much beside the old ones is taken by a ring of 
   expect(balancer.nodes).toEqual(['c', 'd']);
 });
 
-/** Each refuses a weight of 0.5, for one reason or another. */
+/** Balancers that each reject a weight of 0.5. */
 const particular: Readonly<Record<string, () => Balancer>> = {
   StaticRoundRobin: () => new StaticRoundRobin(),
   'a layer': () => new HealthGate(new StaticRoundRobin()),
@@ -64,10 +64,10 @@ const particular: Readonly<Record<string, () => Balancer>> = {
   'a fallback': () => new ConsistentHashing([], { key, fallback: make() }),
 };
 
-describe.each(Object.entries(particular))('A list of which one node is refused by %s', (_, makeOne) => {
+describe.each(Object.entries(particular))('replaceNodes when %s rejects one node', (_, makeOne) => {
   it.each([
     [
-      'that is new',
+      'is new',
       [
         ['a', 1],
         ['x', 1],
@@ -76,14 +76,14 @@ describe.each(Object.entries(particular))('A list of which one node is refused b
       ],
     ],
     [
-      'that was there',
+      'already exists',
       [
         ['x', 1],
         ['a', 0],
         ['b', 0.5],
       ],
     ],
-  ] as [string, Nodes][])('changes nothing, for one %s', (_, list) => {
+  ] as [string, Nodes][])('changes nothing when the rejected node %s', (_, list) => {
     const balancer = makeOne();
     replaceNodes(balancer, ['a', 'b', 'c']);
     balancer.setAvailable('c', false);
@@ -95,8 +95,8 @@ describe.each(Object.entries(particular))('A list of which one node is refused b
   });
 });
 
-describe('A list that is refused', () => {
-  it('gives none of its nodes a request that waits', async () => {
+describe('a rejected replaceNodes call', () => {
+  it('sends no queued request to a node from the rejected list', async () => {
     const limits = new ConnectionLimits(new StaticRoundRobin(), { maxPerNode: 1, clock: new VirtualClock() });
     limits.add('a');
     const { done } = limits.pick();
@@ -106,7 +106,7 @@ describe('A list that is refused', () => {
     expect((await waiting).node).toBe('a');
   });
 
-  it('ends no checks when the target is closed', async () => {
+  it('keeps the nodes of a closed HealthChecks', async () => {
     const checks = new HealthChecks({ check: () => {}, clock: new VirtualClock() });
     checks.add('a');
     await checks.close();
@@ -114,7 +114,7 @@ describe('A list that is refused', () => {
     expect(checks.nodes).toEqual(['a']);
   });
 
-  it('leaves weights that it has changed where a balancer of one’s own cannot say what they were', () => {
+  it('cannot roll back weights on a custom balancer without `stateOf`', () => {
     const nodes = new Map([['a', 2]]);
     const own = {
       get nodes() {
@@ -131,8 +131,8 @@ describe('A list that is refused', () => {
   });
 });
 
-describe('Requests in flight', () => {
-  it('of a node that is missing from one list count when it is back', () => {
+describe('requests in flight during replaceNodes', () => {
+  it('a node that is missing from one list keeps its in-flight count when it returns', () => {
     const balancer = new ConnectionLimits(new LeastConnections(), { maxPerNode: 2 });
     replaceNodes(balancer, ['a', 'b']);
     for (let i = 0; i < 4; i++) balancer.pick();
@@ -142,7 +142,7 @@ describe('Requests in flight', () => {
   });
 });
 
-it('a list that is too long is refused as a whole, also where invalid entries are skipped', async () => {
+it('replaceValidNodes rejects a list that is too long as a whole', async () => {
   await using checks = new HealthChecks({ check: () => {}, maxNodes: 2, clock: new VirtualClock() });
   checks.add('a');
   expect(() => replaceValidNodes(checks, ['a', 'b', 'c'], [])).toThrow(OverloadedError);

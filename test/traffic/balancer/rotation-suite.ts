@@ -5,36 +5,39 @@ import { budget } from '../../support/budget.js';
 import { longEvents, sequence, tally, thousand, thousandTotal } from './active-nodes.js';
 import { play } from './balancer-suite.js';
 
-/** What a round robin with weights promises. */
+/** The guarantees of a weighted round robin strategy. */
 export interface RotationTraits {
   make(nodes?: Nodes): Balancer;
-  /** Weights of a, b and c, and who is then picked in a round. */
+  /** The weights of a, b and c, and the expected picks of one round. */
   readonly rounds: readonly (readonly [weights: readonly number[], round: string])[];
-  /** How many rounds of one's own two nodes that stay may be apart, in the sum of 1 / weight; none where it is not promised. */
+  /**
+   * The maximum drift in picks / weight between two permanent nodes, as a multiple of the sum of their 1 / weight.
+   * Omitted if the strategy gives no such guarantee.
+   */
   readonly apart?: number;
 }
 
-/** What all round robins with weights must do. */
+/** The tests that every weighted round robin must pass. */
 export function rotationSuite(name: string, { make, rounds, apart }: RotationTraits): void {
-  describe(`${name}, as every round robin with weights`, () => {
-    it.each(rounds)('serves weights of %j in its flavour, again and again', (weights, round) => {
+  describe(`${name}: common weighted round robin behaviour`, () => {
+    it.each(rounds)('repeats the expected sequence for the weights %j', (weights, round) => {
       const balancer = make(weights.map((weight, i) => ['abc'[i]!, weight]));
       expect(sequence(balancer, 3 * round.length)).toBe(round.repeat(3));
     });
 
-    it('gives the same lease each time: nothing is allocated', () => {
+    it('reuses the same lease object instead of allocating', () => {
       const balancer = make(['a']);
       expect(balancer.pick()).toBe(balancer.pick());
     });
 
-    it('gives each of a thousand nodes its weight in every round', () => {
+    it('picks each of 1,000 nodes exactly `weight` times per round', () => {
       const balancer = make(thousand);
       expect(tally(balancer, thousandTotal)).toEqual(new Map(thousand));
       expect(tally(balancer, thousandTotal)).toEqual(new Map(thousand));
     });
 
     if (apart !== undefined)
-      it('is fair between two that stay, however many others come and go', () => {
+      it('stays fair between two nodes while other nodes are added and removed', () => {
         const weight = fc.integer({ min: 1, max: 5 });
         fc.assert(
           fc.property(longEvents, weight, weight, (list, y, z) => {

@@ -15,16 +15,16 @@ describe('RoundRobin', () => {
   const picks = (balancer: RoundRobin, count: number): string =>
     Array.from({ length: count }, () => balancer.pick().node).join('');
 
-  it('takes one after the other', () => {
+  it('cycles through the nodes in order', () => {
     expect(picks(new RoundRobin(['a', 'b', 'c']), 7)).toBe('abcabca');
   });
 
-  it('gives the same lease each time: nothing is allocated', () => {
+  it('reuses the same lease object instead of allocating', () => {
     const balancer = new RoundRobin(['a']);
     expect(balancer.pick()).toBe(balancer.pick());
   });
 
-  it('goes on behind the one that was picked last, whoever comes and goes', () => {
+  it('continues after the last picked node when nodes are added or removed', () => {
     fc.assert(
       fc.property(events, (list) => {
         expect(play(new RoundRobin(), list, () => undefined)).toEqual(naive(list));
@@ -32,7 +32,7 @@ describe('RoundRobin', () => {
     );
   });
 
-  it('begins where it is told to, so that not all clients begin with the same node', () => {
+  it('starts at a random node when `random` is given', () => {
     const first = Array.from({ length: 400 }, (_, seed) =>
       picks(new RoundRobin(['a', 'b', 'c', 'd'], { random: seededRandom(seed) }), 1),
     );
@@ -40,7 +40,7 @@ describe('RoundRobin', () => {
   });
 });
 
-/** Nodes carry the time at which they came; the next is the one with the least later time, or the least of all. */
+/** The reference model: picks the node that was added next after the last pick, wrapping around to the oldest. */
 function naive(list: Parameters<typeof play>[1]): (string | null)[] {
   const came = new Map<string, number>();
   const candidates = pickable(list);

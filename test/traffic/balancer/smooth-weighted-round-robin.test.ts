@@ -27,7 +27,7 @@ rotationSuite('SmoothWeightedRoundRobin', {
 });
 
 describe('SmoothWeightedRoundRobin', () => {
-  it('is the rule, to the letter, for whole weights', () => {
+  it('matches the textbook algorithm for integer weights', () => {
     fc.assert(
       fc.property(fc.array(fc.integer({ min: 0, max: 100 }), { minLength: 1, maxLength: 8 }), (weights) => {
         fc.pre(weights.some((weight) => weight > 0));
@@ -46,7 +46,7 @@ describe('SmoothWeightedRoundRobin', () => {
     );
   });
 
-  it('keeps what each is behind through whatever comes, goes, or changes weight, as the twin does', () => {
+  it("preserves each node's lag as nodes are added, removed and reweighted", () => {
     fc.assert(
       fc.property(longEvents, (list) => {
         const picks = play(new SmoothWeightedRoundRobin(), list, () => undefined);
@@ -57,7 +57,7 @@ describe('SmoothWeightedRoundRobin', () => {
     );
   });
 
-  it('gives a newcomer no burst, nor its weight to who replaces a heavy one each time', () => {
+  it('sends no burst to a new node, and does not starve a light node under churn', () => {
     const balancer = new SmoothWeightedRoundRobin(['a', 'b', 'c', 'd']);
     sequence(balancer, 1001);
     balancer.add('e');
@@ -70,12 +70,12 @@ describe('SmoothWeightedRoundRobin', () => {
       light.add(`heavy ${i}`, 100);
       if (light.pick().node === 'z') served++;
     }
-    // A share of 100; what it is owed it gives up in proportion to its own weight, too.
+    // Its fair share is 100. On each change it loses some credit, in proportion to its weight.
     expect(served).toBeGreaterThan(85);
     expect(served).toBeLessThan(101);
   });
 
-  it('gives back what a node is ahead when all weights become a thousandth', () => {
+  it('continues its sequence when all weights are divided by 1,000', () => {
     const balancer = new SmoothWeightedRoundRobin([
       ['a', 5000],
       ['b', 1000],
@@ -86,7 +86,7 @@ describe('SmoothWeightedRoundRobin', () => {
     expect(sequence(balancer, 11)).toBe('acaaaabacaa');
   });
 
-  it('bears weights of all sizes', () => {
+  it('handles weights of any magnitude', () => {
     fc.assert(
       fc.property(
         fc.array(fc.double({ min: Number.MIN_VALUE, noNaN: true, max: 1e308 }), { minLength: 1 }),
@@ -99,7 +99,9 @@ describe('SmoothWeightedRoundRobin', () => {
   });
 });
 
-/** How many picks each is behind its share. Who leaves leaves that to all, in proportion to weight; who comes has none. */
+/**
+ * Tracks how many picks each node is behind its share. A removed node's lag is spread by weight; a new node has no lag.
+ */
 class Lags {
   #lags = new Map<string, number>();
 
@@ -114,7 +116,7 @@ class Lags {
     const most = Math.max(...this.#lags.values());
     expect(this.#lags.get(best.id)).toBeGreaterThan(most - 1e-9);
     this.#lags.set(best.id, this.#lags.get(best.id)! - 1);
-    // A sum of zero, so nobody is owed more than others are ahead, each of them by less than one.
+    // The lags sum to zero, so no node is further behind than the others are ahead, each by less than one pick.
     for (const lag of this.#lags.values()) expect(Math.abs(lag)).toBeLessThan(2);
   }
 }

@@ -27,7 +27,7 @@ rotationSuite('StaticRoundRobin', {
 });
 
 describe('StaticRoundRobin', () => {
-  it('fills its table by the rule, to the letter', () => {
+  it('builds the same table as the reference algorithm', () => {
     fc.assert(
       fc.property(fc.array(fc.integer({ min: 1, max: 256 }), { minLength: 1, maxLength: 26 }), (weights) => {
         const table = naiveTable(weights);
@@ -37,7 +37,7 @@ describe('StaticRoundRobin', () => {
     );
   });
 
-  it('goes on where those who stay are, whoever comes and goes, as the twin does', () => {
+  it('keeps its position in the table across node changes, like the reference model', () => {
     fc.assert(
       fc.property(longEvents, (list) => {
         const twin = new NaiveTables();
@@ -48,7 +48,7 @@ describe('StaticRoundRobin', () => {
     );
   });
 
-  it('goes on behind the one that was picked last when equal nodes leave, and starves nobody', () => {
+  it('continues after the last pick when equal nodes are removed, and starves no node', () => {
     const balancer = new StaticRoundRobin(letters);
     expect(sequence(balancer, 3)).toBe('abc');
     for (const node of 'abcde') balancer.remove(node);
@@ -67,7 +67,7 @@ describe('StaticRoundRobin', () => {
     }
   });
 
-  it('begins where it is told to, so that not all clients begin with the same node', () => {
+  it('starts at a random table slot when `random` is given', () => {
     const nodes = [['a', 4] as const, ['b', 3] as const, ['c', 2] as const];
     const starts = Array.from({ length: 9 }, (_, slot) =>
       sequence(new StaticRoundRobin(nodes, { random: () => (slot + 0.5) / 9 }), 9),
@@ -84,7 +84,7 @@ describe('StaticRoundRobin', () => {
     }
   });
 
-  it.each([0.5, 257, 1.1])('refuses a weight of %d, and keeps the one it had', (weight) => {
+  it.each([0.5, 257, 1.1])('rejects a weight of %d, and keeps the old weight', (weight) => {
     const balancer = new StaticRoundRobin(['a', ['b', 2]]);
     expect(() => balancer.add('b', weight)).toThrow(
       new InvalidOptionError('weight of b', weight, 'a whole number from 0 to 256'),
@@ -92,7 +92,7 @@ describe('StaticRoundRobin', () => {
     expect(sequence(balancer, 3)).toBe('abb');
   });
 
-  it('bears 4,096 nodes of weight 256 each, and refuses one more', () => {
+  it('accepts 4,096 nodes of weight 256, and rejects one more', () => {
     const balancer = new StaticRoundRobin(Array.from({ length: 4096 }, (_, i) => [`n${i}`, 256]));
     expect(() => balancer.add('more')).toThrow('nodes is 4097; it must be at most 4096');
     balancer.add('n0', 256);
@@ -105,7 +105,7 @@ describe('StaticRoundRobin', () => {
 
 const letters = Array.from('abcdefghijklmnopqrstuvwxyz');
 
-/** Slot by slot: all credits grow, the most whole rounds win. */
+/** For each slot, every credit grows by its weight, and the node with the most whole rounds of credit wins. */
 function naiveTable(weights: readonly number[]): number[] {
   const total = weights.reduce((a, b) => a + b);
   const credits = weights.map(() => 0);
@@ -118,7 +118,7 @@ function naiveTable(weights: readonly number[]): number[] {
   });
 }
 
-/** The tables of all picks, with names in them, and where it is. */
+/** The reference model: a table of node ids that is rebuilt on each change, and a position in the table. */
 class NaiveTables {
   #ids: readonly string[] = [];
   #seen = '';

@@ -14,7 +14,7 @@ balancerSuite('TwoChoicesByWeight', {
   lag: noise,
 });
 
-it('picks as PowerOfTwoChoices while the servers that can be picked have one weight', () => {
+it('TwoChoicesByWeight matches PowerOfTwoChoices while eligible nodes have equal weights', () => {
   const nodes = Object.entries({ a: 2, b: 2, c: 2, draining: 0, down: 5 });
   const picks = (balancer: Balancer): string[] => {
     balancer.setAvailable('down', false);
@@ -24,9 +24,9 @@ it('picks as PowerOfTwoChoices while the servers that can be picked have one wei
   expect(picks(new TwoChoicesByWeight(nodes, seededRandom(1)))).toEqual(plain);
 });
 
-it('draws by weight from the first pick after the weights begin to differ', () => {
+it('TwoChoicesByWeight draws by weight as soon as the weights differ', () => {
   const balancer = new TwoChoicesByWeight(['a', 'b'], () => 0);
   balancer.pick().done();
   balancer.add('b', 3);
-  expect(balancer.pick().node).toBe('a'); // an even draw would take the heavier one of the two
+  expect(balancer.pick().node).toBe('a'); // a uniform draw would pick the heavier node
 });

@@ -1,6 +1,6 @@
 /**
- * The share of an idle node where of two at random the heavier is taken, the first drawn of equals: it is drawn together with
- * each other one with the same chance, and wins against all that are lighter, and half of those that are as heavy.
+ * The share of an idle node when the heavier of two random nodes is picked. The node is paired with every other node
+ * equally often. It beats all lighter nodes, and wins half of the ties.
  */
 export function heavierOfTwo(weight: number, weights: readonly number[]): number {
   const { length } = weights;
@@ -10,7 +10,7 @@ export function heavierOfTwo(weight: number, weights: readonly number[]): number
   return (2 * lighter + asHeavy) / (length * (length - 1));
 }
 
-/** How far what is drawn at random may be from its share: five standard deviations, and some for small numbers. */
+/** The tolerance for random picks: five standard deviations, plus a margin for small samples. */
 export function noise(picks: number, share: number): number {
   return 5 * Math.sqrt(picks * share * (1 - share)) + 5;
 }

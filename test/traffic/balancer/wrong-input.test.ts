@@ -56,13 +56,13 @@ describe.each(Object.entries({ ...strategies, ...around }))('%s', (_, makeOne) =
 
 describe.each(Object.entries(strategies))('%s', (_, makeOne) => {
   it.each(['10.0.0.1:80', 5, [, 'a'], [{ node: 'a' }], [[5, 1]], new Map([[5, 1]])])(
-    'refuses %j for nodes',
+    'rejects %j as the node list',
     (nodes) => {
       expect(() => makeOne(nodes as never)).toThrow(InvalidOptionError);
     },
   );
 
-  it('takes any iterable of names, or of names with weights', () => {
+  it('accepts any iterable of names or of name-weight pairs', () => {
     expect(makeOne(new Set(['a', 'b']) as never).nodes).toEqual(['a', 'b']);
     expect(makeOne(new Map([['a', 3]]) as never).stateOf!('a')).toMatchObject({ weight: 3 });
   });
@@ -106,14 +106,14 @@ const calls: Readonly<Record<string, () => unknown>> = {
   'no balancer to follow endpoints': () => layers.followEndpoints(undefined as never, [] as never),
 };
 
-describe('What is wrong is refused by its name', () => {
-  it.each(Object.entries(calls))('%s', async (_, call) => {
+describe('invalid arguments', () => {
+  it.each(Object.entries(calls))('throws InvalidOptionError when given %s', async (_, call) => {
     const refused = (async () => call())();
     await expect(refused).rejects.toThrow(InvalidOptionError);
   });
 });
 
-describe('Weights whose sum is no number any more', () => {
+describe('weights whose sum overflows to Infinity', () => {
   const nodes = ['a', 'b', 'c', 'd'].map((node) => [node, 1e308] as const);
   const zones: Readonly<Record<string, Balancer>> = {
     WeightedRandom: new balancers.WeightedRandom(nodes),
@@ -128,7 +128,7 @@ describe('Weights whose sum is no number any more', () => {
     PreferLocal: new layers.PreferLocal({ make, zone: 'a', zoneOf: (node) => node, localShareOfClients: 1 }),
   };
 
-  it.each(Object.entries(zones))('%s gives equal nodes their shares all the same', (_, balancer) => {
+  it.each(Object.entries(zones))('%s still gives equal nodes equal shares', (_, balancer) => {
     balancers.replaceNodes(balancer, nodes);
     const counts = new Map<string, number>();
     for (let i = 0; i < 1000; i++) {
@@ -140,7 +140,7 @@ describe('Weights whose sum is no number any more', () => {
   });
 });
 
-describe('a random function that gives no number from 0 to below 1', () => {
+describe('a `random` function that returns values outside [0, 1)', () => {
   const drawing = [
     'Random',
     'WeightedRandom',
@@ -150,7 +150,7 @@ describe('a random function that gives no number from 0 to below 1', () => {
     'RoundRobin',
   ] as const;
 
-  it.each(drawing)('is named by %s', (name) => {
+  it.each(drawing)('%s throws an error that names `random`', (name) => {
     const Strategy = balancers[name] as new (nodes: string[], options: object) => Balancer;
     for (const wrong of [undefined, 1, -0.1, NaN, Math.random]) {
       const pick = (): unknown => new Strategy(['a', 'b'], { random: () => wrong }).pick();

@@ -11,7 +11,7 @@ import {
   TwoWindow,
 } from 'quorate/detector';
 
-/** How detectors for heartbeats of this interval are made, with windows that are soon full. */
+/** A factory for each detector, given the heartbeat interval. The windows are small, so that they fill quickly. */
 export const detectors: Readonly<Record<string, (intervalMs: number) => FailureDetector>> = {
   FixedTimeout: (intervalMs) => new FixedTimeout({ timeoutMs: 2.5 * intervalMs }),
   MissedChecks: (intervalMs) => new MissedChecks({ intervalMs }),

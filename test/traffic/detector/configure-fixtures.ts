@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { isQuorateError } from '../../../src/entries/core.js';
 import { configureNfdS, type UnattainableQualityError, type NfdSRequirements } from '../../../src/entries/detector.js';
 
-/** What the configuration throws. */
+/** Returns the UnattainableQualityError that `configureNfdS` throws, if any. */
 export function refusal(requirements: NfdSRequirements): UnattainableQualityError | undefined {
   try {
     configureNfdS(requirements);

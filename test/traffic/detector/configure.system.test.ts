@@ -14,7 +14,7 @@ import { catchWarnings } from '../../support/warnings.js';
 import { alike, exponential, smooth, uniform, type Delay } from './naive-quality.js';
 import { refusal, requirements } from './configure-fixtures.js';
 
-/** f of section 4, by its definition. */
+/** The function f from section 4 of Chen et al., computed from its definition. */
 function knownRecurrence(intervalMs: number, { detectionTimeMs, loss }: NfdSRequirements, delay: Delay): number {
   let product = (1 - loss) * (1 - delay.reaches(detectionTimeMs));
   for (let j = 1; j <= Math.ceil(detectionTimeMs / intervalMs) - 1; j++) {
@@ -23,7 +23,7 @@ function knownRecurrence(intervalMs: number, { detectionTimeMs, loss }: NfdSRequ
   return intervalMs / product;
 }
 
-/** f of sections 5 and 6, by its definition; times are less the mean delay. */
+/** The function f from sections 5 and 6 of Chen et al., computed from its definition. Times exclude the mean delay. */
 function worstRecurrence(intervalMs: number, timeMs: number, loss: number, variance: number): number {
   let product = intervalMs;
   for (let j = 1; j <= Math.ceil(timeMs / intervalMs) - 1; j++) {
@@ -43,7 +43,7 @@ describe('configureNfdS', () => {
       return { ...empirical, reaches: empirical.exceeds } as Delay;
     }], // prettier-ignore
   ];
-  it.each(distributions)('meets what is wanted with the longest interval: %s delays', (_, of) => {
+  it.each(distributions)('finds the longest interval that meets the requirements with %s delays', (_, of) => {
     catchWarnings();
     const property = fc.property(requirements, fc.double({ min: 1, max: 200, noNaN: true }), (any, scaleMs) => {
       const delay = of(scaleMs);
@@ -67,7 +67,7 @@ describe('configureNfdS', () => {
     fc.assert(property, { numRuns: budget(8, 150) });
   });
 
-  it('meets what is wanted with the longest interval, whatever the distribution is', () => {
+  it('finds the longest interval that meets the requirements given only mean and variance', () => {
     const spread = fc.double({ min: 0.01, max: 2, noNaN: true });
     const property = fc.property(
       requirements,
@@ -103,7 +103,7 @@ describe('configureNfdS', () => {
 });
 
 describe('configureNfdE', () => {
-  it('meets what is wanted with the longest interval', () => {
+  it('finds the longest interval that meets the requirements', () => {
     catchWarnings();
     const property = fc.property(requirements, fc.double({ min: 0, max: 200, noNaN: true }), (any, deviationMs) => {
       const { detectionTimeMs: detectionBeyondDelayMs, loss } = any;

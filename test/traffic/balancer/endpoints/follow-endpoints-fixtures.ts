@@ -5,7 +5,7 @@ import { type Endpoint } from 'quorate/health';
 
 export type List = readonly Endpoint[] | readonly string[];
 
-/** A source that the test tells what to say, and that notes how it was ended. */
+/** An endpoint source that the test controls. It counts the calls to `return`. */
 export class Source implements AsyncIterable<List> {
   ended = 0;
   #asked: Deferred<IteratorResult<List>> | undefined;
@@ -20,7 +20,7 @@ export class Source implements AsyncIterable<List> {
     };
   }
 
-  /** Says something that need not be a list, and waits until that was dealt with. */
+  /** Yields a value, which may be invalid, and waits until the consumer has processed it. */
   async say(value: unknown): Promise<void> {
     this.#asked!.resolve({ done: false, value: value as List });
     await settle();

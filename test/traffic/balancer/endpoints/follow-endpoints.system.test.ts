@@ -2,8 +2,8 @@ import { describe, expect, it } from 'vitest';
 import { RoundRobin } from 'quorate/balancer';
 import { follow, refused } from './follow-endpoints-fixtures.js';
 
-describe('lists that followEndpoints does not take', () => {
-  it('one of more than 65536 nodes by default', async () => {
+describe('endpoint list validation', () => {
+  it('rejects a list of more than 65536 nodes by default', async () => {
     const balancer = new RoundRobin();
     const { source, errors } = await follow(balancer);
     const names = Array.from({ length: 65_537 }, (_, i) => `node-${i}`);

@@ -20,7 +20,7 @@ describe('followEndpoints', () => {
     expect(balancer.nodes).toEqual(['a', 'b']);
   });
 
-  it('adds who is new and removes who is missing, and those who stay keep their places', async () => {
+  it('adds new nodes, removes missing nodes, and keeps the order of the rest', async () => {
     const balancer = new RoundRobin();
     const { source } = await follow(balancer);
     await source.say(['a', 'b', 'c']);
@@ -28,7 +28,7 @@ describe('followEndpoints', () => {
     expect(balancer.nodes).toEqual(['a', 'c', 'd']);
   });
 
-  it('gives weights, changes them, and takes them for 1 where none is said', async () => {
+  it('applies and updates weights, defaulting to 1', async () => {
     const balancer = new EarliestDeadlineFirst([], { random: () => 0 });
     const { source } = await follow(balancer);
     await source.say([{ node: 'a', weight: 3 }, { node: 'b' }]);
@@ -38,7 +38,7 @@ describe('followEndpoints', () => {
     expect([...picks(balancer, 8)].sort().join('')).toBe('aabbbbbb');
   });
 
-  it('lets a removed node finish what it holds', async () => {
+  it('lets a removed node finish its requests in flight', async () => {
     const balancer = new RoundRobin();
     const { source } = await follow(balancer);
     await source.say(['a']);
@@ -48,7 +48,7 @@ describe('followEndpoints', () => {
     expect(picks(balancer, 2)).toBe('bb');
   });
 
-  it('does not make a node available that somebody has drained', async () => {
+  it('does not re-enable a node that was marked unavailable', async () => {
     const balancer = new RoundRobin();
     const { source } = await follow(balancer);
     await source.say(['a', 'b']);
@@ -57,7 +57,7 @@ describe('followEndpoints', () => {
     expect([...new Set(picks(balancer, 6))]).toEqual(['b', 'c']);
   });
 
-  it('tells of a list before its nodes are in the balancer, so that layers know of their priorities', async () => {
+  it('calls `onEndpoints` before adding the nodes to the balancer', async () => {
     const balancer = new RoundRobin();
     const told: unknown[] = [];
     const { source } = await follow(balancer, { onEndpoints: (list) => told.push([list, [...balancer.nodes]]) });
@@ -66,7 +66,7 @@ describe('followEndpoints', () => {
     expect(told).toEqual([[list, []]]);
   });
 
-  it('moves a node to another level when its priority changes, and its weight does not', async () => {
+  it('moves a node to another level when only its priority changes', async () => {
     const priorities = new Map<string, number>();
     const levels = new PriorityLevels({
       make: () => new RoundRobin(),
@@ -87,7 +87,7 @@ describe('followEndpoints', () => {
     expect(picks(levels, 3)).toBe('bbb');
   });
 
-  it('follows with health checks as well, which have nodes, too', async () => {
+  it('can update HealthChecks instead of a balancer', async () => {
     const checks = new HealthChecks({ check: () => {} });
     const { source } = await follow(checks);
     await source.say(['a', 'b']);
@@ -96,7 +96,7 @@ describe('followEndpoints', () => {
     await checks.close();
   });
 
-  it('ends in whatever state a naive twin has that takes good lists as they are', async () => {
+  it('always holds the nodes of the last valid, non-empty list', async () => {
     const name = fc.constantFrom('a', 'b', 'c', 'd', 'e', '');
     const endpoint = fc.oneof(name, fc.record({ node: name, weight: fc.constantFrom(0, 1, 2, -1) }));
     await fc.assert(
@@ -116,10 +116,10 @@ describe('followEndpoints', () => {
   });
 });
 
-describe('lists that followEndpoints does not take', () => {
+describe('endpoint list validation', () => {
   const good = ['good'];
 
-  it('an empty one: the last good one stays', async () => {
+  it('rejects an empty list, and keeps the last valid list', async () => {
     const balancer = new RoundRobin();
     const { source, errors } = await follow(balancer);
     await source.say(good);
@@ -128,7 +128,7 @@ describe('lists that followEndpoints does not take', () => {
     expect(errors).toEqual([refused]);
   });
 
-  it('takes an empty one with allowEmpty', async () => {
+  it('accepts an empty list with `allowEmpty`', async () => {
     const balancer = new RoundRobin();
     const { source, errors } = await follow(balancer, { allowEmpty: true });
     await source.say(good);
@@ -137,7 +137,7 @@ describe('lists that followEndpoints does not take', () => {
     expect(errors).toEqual([]);
   });
 
-  it('one longer than maxNodes, while one as long is taken', async () => {
+  it('accepts a list of `maxNodes` nodes, and rejects a longer list', async () => {
     const balancer = new RoundRobin();
     const { source, errors } = await follow(balancer, { maxNodes: 2 });
     await source.say(['a', 'b']);
@@ -147,22 +147,22 @@ describe('lists that followEndpoints does not take', () => {
   });
 
   it.each([
-    ['no array', 'a,b'],
+    ['a string instead of an array', 'a,b'],
     ['nothing', null],
-    ['a null in it', ['a', null]],
-    ['a hole in it', ['a'].concat(new Array<string>(1))],
+    ['a null entry', ['a', null]],
+    ['an array hole', ['a'].concat(new Array<string>(1))],
     ['an empty name', ['a', '']],
     ['a name with a space', ['a', 'b c']],
     ['a name with a line break', ['a', 'b\n']],
     ['a name that is too long', ['a', 'b'.repeat(513)]],
-    ['a name that is none', ['a', { node: 7 }]],
+    ['a non-string name', ['a', { node: 7 }]],
     ['a negative weight', ['a', { node: 'b', weight: -1 }]],
     ['an infinite weight', ['a', { node: 'b', weight: Infinity }]],
-    ['a weight that is no number', ['a', { node: 'b', weight: '1' }]],
-    ['a fraction of a priority', ['a', { node: 'b', priority: 0.5 }]],
+    ['a non-numeric weight', ['a', { node: 'b', weight: '1' }]],
+    ['a fractional priority', ['a', { node: 'b', priority: 0.5 }]],
     ['a negative priority', ['a', { node: 'b', priority: -1 }]],
-    ['a zone that is no name', ['a', { node: 'b', zone: {} }]],
-  ])('one with %s, as a whole; the next one is taken', async (_, list) => {
+    ['a non-string zone', ['a', { node: 'b', zone: {} }]],
+  ])('rejects a whole update that contains %s, and accepts the next update', async (_, list) => {
     const balancer = new RoundRobin();
     const { source, errors } = await follow(balancer);
     await source.say(good);
@@ -173,7 +173,7 @@ describe('lists that followEndpoints does not take', () => {
     expect(balancer.nodes).toEqual(['next']);
   });
 
-  it('one that the balancer refuses, of which it is told', async () => {
+  it('reports a list that the balancer rejects to `onError`', async () => {
     const balancer = new StaticRoundRobin();
     const { source, errors } = await follow(balancer);
     await source.say([{ node: 'a', weight: 0.5 }]);
@@ -182,7 +182,7 @@ describe('lists that followEndpoints does not take', () => {
     expect(balancer.nodes).toEqual(good);
   });
 
-  it('one at which onEndpoints throws', async () => {
+  it('skips a list for which `onEndpoints` throws', async () => {
     const balancer = new RoundRobin();
     const error = new Error('no such zone');
     const { source, errors } = await follow(balancer, {
@@ -194,7 +194,7 @@ describe('lists that followEndpoints does not take', () => {
     expect([balancer.nodes, errors]).toEqual([[], [error]]);
   });
 
-  it('goes on after them without onError', async () => {
+  it('continues after a rejected list when `onError` is not set', async () => {
     const balancer = new RoundRobin();
     const source = new Source();
     const over = followEndpoints(balancer, source);
@@ -207,8 +207,8 @@ describe('lists that followEndpoints does not take', () => {
   });
 });
 
-describe('the end of followEndpoints', () => {
-  it('comes when the source ends, and the nodes stay', async () => {
+describe('stopping followEndpoints', () => {
+  it('resolves when the source ends, and keeps the nodes', async () => {
     const balancer = new RoundRobin();
     const { source, over } = await follow(balancer);
     await source.say(['a']);
@@ -217,7 +217,7 @@ describe('the end of followEndpoints', () => {
     expect(balancer.nodes).toEqual(['a']);
   });
 
-  it('comes with what the source throws, and the nodes stay', async () => {
+  it('rejects when the source throws, and keeps the nodes', async () => {
     const balancer = new RoundRobin();
     const { source, over } = await follow(balancer);
     await source.say(['a']);
@@ -227,7 +227,7 @@ describe('the end of followEndpoints', () => {
     expect(balancer.nodes).toEqual(['a']);
   });
 
-  it('comes at once when the signal aborts while the source does not answer, and the source is ended', async () => {
+  it('rejects immediately on abort while the source is idle, and closes the source', async () => {
     const controller = new AbortController();
     const reason = new Error('enough');
     const balancer = new RoundRobin();
@@ -239,7 +239,7 @@ describe('the end of followEndpoints', () => {
     expect(balancer.nodes).toEqual(['a']);
   });
 
-  it('comes before a list that arrives in the same turn as the abort is taken', async () => {
+  it('ignores a list that arrives in the same tick as the abort', async () => {
     const controller = new AbortController();
     const balancer = new RoundRobin();
     const { source, over } = await follow(balancer, { signal: controller.signal });
@@ -250,7 +250,7 @@ describe('the end of followEndpoints', () => {
     expect(balancer.nodes).toEqual([]);
   });
 
-  it('comes before the source is asked when the signal has aborted already', async () => {
+  it('does not open the source if the signal is already aborted', async () => {
     const reason = new Error('too late');
     let asked = false;
     const source: AsyncIterable<string[]> = {
@@ -264,7 +264,7 @@ describe('the end of followEndpoints', () => {
     expect(asked).toBe(false);
   });
 
-  it('comes when onError throws, and the source is ended', async () => {
+  it('rejects and closes the source when `onError` throws', async () => {
     const error = new Error('unheard of');
     const { source, over } = await follow(new RoundRobin(), {
       onError: () => {
@@ -276,7 +276,7 @@ describe('the end of followEndpoints', () => {
     expect(source.ended).toBe(1);
   });
 
-  it('does not wait for a generator that is stuck', async () => {
+  it('does not wait for a stuck generator on abort', async () => {
     const controller = new AbortController();
     async function* stuck(): AsyncGenerator<string[]> {
       yield ['a'];
@@ -290,7 +290,7 @@ describe('the end of followEndpoints', () => {
     await expect(over).rejects.toThrow('enough');
   });
 
-  it('leaves no listener at a signal that outlives it', async () => {
+  it('removes its abort listener when the source ends', async () => {
     const controller = new AbortController();
     let listeners = 0;
     const { addEventListener, removeEventListener } = controller.signal;
@@ -329,7 +329,7 @@ describe('a source with skipInvalid', () => {
     return { nodes: balancer.nodes, errors };
   }
 
-  it('has each invalid entry reported, and the others used', async () => {
+  it('reports each invalid entry, and uses the valid entries', async () => {
     expect(
       await follow(new RoundRobin(), [['a'], [{ node: 'b c' }, { node: 'd' }, { node: 'e', weight: -1 }]]),
     ).toEqual({
@@ -341,12 +341,12 @@ describe('a source with skipInvalid', () => {
   it.each<[string, List]>([
     ['is invalid', ['b c']],
     ['is refused by the balancer', [{ node: 'b', weight: 0.5 }]],
-  ])('keeps the last good list when each entry %s, also with allowEmpty', async (_, list) => {
+  ])('keeps the last valid list when every entry %s, even with `allowEmpty`', async (_, list) => {
     const { nodes, errors } = await follow(new StaticRoundRobin(), [['a'], list], { allowEmpty: true });
     expect([nodes, errors.length]).toEqual([['a'], 1]);
   });
 
-  it('keeps the weight of a server when the balancer refuses its new one', async () => {
+  it("keeps a server's old weight when the balancer rejects the new weight", async () => {
     const balancer = new StaticRoundRobin();
     await follow(balancer, [[{ node: 'a', weight: 2 }], [{ node: 'a', weight: 0.5 }, { node: 'b' }]]);
     expect([balancer.nodes, balancer.stateOf('a')?.weight]).toEqual([['a', 'b'], 2]);
@@ -354,7 +354,7 @@ describe('a source with skipInvalid', () => {
 });
 
 it.each([{ priority: '1' }, { zone: '' }, { zone: 'two words' }])(
-  'keeps its servers when an entry has %j',
+  'followEndpoints keeps the current servers when an entry has the invalid field %j',
   async (fields) => {
     const balancer = new RoundRobin();
     const { source } = await follow(balancer);
@@ -377,7 +377,7 @@ it.each([
 describe('followEndpoints without onError', () => {
   it.each([
     ['warns of an empty list', false, [], 1],
-    ['does not warn of a registry in which nobody is registered', true, [], 0],
+    ['does not warn about an empty registry', true, [], 0],
     ['warns of an invalid entry of a registry', true, ['a', 'b c'], 1],
   ])('%s', async (_, skipInvalid, list, count) => {
     const warnings = catchWarnings();

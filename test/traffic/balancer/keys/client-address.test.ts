@@ -12,7 +12,7 @@ const forwarded = (value: string | string[], remoteAddress = PROXY): string | un
   clientAddress({ remoteAddress, headers: { forwarded: value } }, { trusted, header: 'forwarded' });
 
 describe('clientAddress', () => {
-  it('is that of the connection when that is not trusted, whatever is said', () => {
+  it('returns the socket address and ignores all headers when the peer is untrusted', () => {
     for (const remoteAddress of ['203.0.113.9', '2001:DB8::0:9', '::ffff:203.0.113.9']) {
       const own = canonicalIp(remoteAddress);
       expect(forwardedFor('198.51.100.1', remoteAddress)).toBe(own);
@@ -22,7 +22,7 @@ describe('clientAddress', () => {
     }
   });
 
-  it('is that of the connection when nothing is said', () => {
+  it('returns the socket address when there is no forwarding header', () => {
     expect(clientAddress({ remoteAddress: PROXY }, { trusted })).toBe(PROXY);
     expect(clientAddress({ remoteAddress: PROXY, headers: {} }, { trusted })).toBe(PROXY);
     expect(clientAddress({ remoteAddress: PROXY, headers: new Headers() }, { trusted })).toBe(PROXY);
@@ -32,24 +32,24 @@ describe('clientAddress', () => {
   });
 
   it.each([undefined, '', 'localhost', '/run/a.sock'])(
-    'is unknown when the connection has the address %j',
+    'returns undefined when the socket address is %j',
     (remoteAddress) => {
       const headers = { 'x-forwarded-for': '198.51.100.1' };
       expect(clientAddress({ remoteAddress, headers }, { trusted: () => true })).toBeUndefined();
     },
   );
 
-  it('leaves the interface of a link-local connection away', () => {
+  it('strips the zone id from a link-local address', () => {
     expect(clientAddress({ remoteAddress: 'fe80::1%eth0' }, { trusted })).toBe('fe80::1');
   });
 
-  it('believes one header field only', () => {
+  it('reads only the configured header', () => {
     const headers = { 'x-forwarded-for': '198.51.100.1', forwarded: 'for=198.51.100.2' };
     expect(clientAddress({ remoteAddress: PROXY, headers }, { trusted })).toBe('198.51.100.1');
     expect(clientAddress({ remoteAddress: PROXY, headers }, { trusted, header: 'forwarded' })).toBe('198.51.100.2');
   });
 
-  it('begins with what the PROXY protocol says, and goes on with the header if that is trusted', () => {
+  it('uses the PROXY protocol source, then the forwarding header if that source is trusted', () => {
     const headers = { 'x-forwarded-for': '198.51.100.1' };
     const from = (source: { address: string; port: number } | { path: string } | null): string | undefined =>
       clientAddress(
@@ -66,9 +66,9 @@ describe('clientAddress', () => {
 describe('X-Forwarded-For', () => {
   it.each([
     ['203.0.113.9', '203.0.113.9'],
-    ['6.6.6.6, 203.0.113.9', '203.0.113.9'], // what the client claims
+    ['6.6.6.6, 203.0.113.9', '203.0.113.9'], // the first address is spoofed by the client
     ['203.0.113.9,10.1.1.1 ,\t10.2.2.2', '203.0.113.9'],
-    ['10.9.9.9, 10.1.1.1', '10.9.9.9'], // a client within
+    ['10.9.9.9, 10.1.1.1', '10.9.9.9'], // a client inside the trusted network
     ['203.0.113.9:4711, 10.1.1.1:80', '203.0.113.9'],
     ['2001:DB8:0:0::9', '2001:db8::9'],
     ['[2001:db8::9]', '2001:db8::9'],
@@ -76,7 +76,7 @@ describe('X-Forwarded-For', () => {
     ['::ffff:203.0.113.9', '203.0.113.9'],
     ['[::ffff:203.0.113.9]:1', '203.0.113.9'],
     ['203.0.113.9, [fd00::1]:80', '203.0.113.9'],
-  ])('%s is %s', (value, address) => {
+  ])('resolves %s to %s', (value, address) => {
     expect(forwardedFor(value)).toBe(address);
     expect(forwardedFor(value, 'fd00::7')).toBe(address);
     expect(forwardedFor(value.split(','))).toBe(address);
@@ -85,7 +85,7 @@ describe('X-Forwarded-For', () => {
   });
 
   it.each(['unknown', '_hidden', '', '203.0.113', '203.0.113.09', '[203.0.113.9]', '2001:db8::9]', '203.0.113.9:', '203.0.113.9:123456', 'fe80::1%eth0', '"203.0.113.9"', 'for=203.0.113.9', '\0']) // prettier-ignore
-  ('ends at %j, at the last hop that is known', (element) => {
+  ('stops at the invalid element %j, and returns the last known hop', (element) => {
     expect(forwardedFor(`203.0.113.9, ${element}`)).toBe(PROXY);
     expect(forwardedFor(`203.0.113.9, ${element}, 10.7.7.7`)).toBe('10.7.7.7');
     expect(forwardedFor(`203.0.113.9,${element},10.7.7.7,10.8.8.8`)).toBe('10.7.7.7');
@@ -95,7 +95,7 @@ describe('X-Forwarded-For', () => {
 describe('Forwarded', () => {
   it.each([
     ['for=203.0.113.9', '203.0.113.9'],
-    ['For="[2001:db8:cafe::17]:4711"', '2001:db8:cafe::17'], // of RFC 7239, as the next
+    ['For="[2001:db8:cafe::17]:4711"', '2001:db8:cafe::17'], // this example and the next are from RFC 7239
     ['for=192.0.2.60;proto=http;by=203.0.113.43', '192.0.2.60'],
     ['for=192.0.2.43, for="[2001:db8:cafe::17]"', '2001:db8:cafe::17'],
     ['for=192.0.2.43, for=10.51.100.17;by=203.0.113.60;proto=http;host=example.com', '192.0.2.43'],
@@ -105,24 +105,24 @@ describe('Forwarded', () => {
     ['by=10.0.0.9; for=203.0.113.9 ; ;', '203.0.113.9'],
     ['for="\\2\\0\\3.0.113.9"', '203.0.113.9'],
     ['for="[::ffff:203.0.113.9]"', '203.0.113.9'],
-    // Without the quotes or brackets that should be there.
+    // The required quotes or brackets are missing.
     ['for=192.0.2.43:8080;host=localhost:4430', '192.0.2.43'],
     ['for=[2001:db8::9]:80;proto=https', '2001:db8::9'],
     ['for=2001:db8::9', '2001:db8::9'],
     ['for="2001:db8::9"', '2001:db8::9'],
-    // What the client sent does not close its quote, or its escape; the proxy has appended the rest.
+    // The client sent an unterminated quote or escape, and the proxy appended the rest.
     ['for=", for=203.0.113.9', '203.0.113.9'],
     ['for="x\\, for="[2001:db8::9]"', '2001:db8::9'],
     ['for="6.6.6.6, for=203.0.113.9;host="example.com"', '203.0.113.9'],
     ['"""""", for=203.0.113.9, for="[fd00::1]"', '203.0.113.9'],
-  ])('%s is %s', (value, address) => {
+  ])('resolves %s to the client %s', (value, address) => {
     expect(forwarded(value)).toBe(address);
     expect(forwarded([`for=6.6.6.6`, value])).toBe(address);
     expect(forwarded([value, 'for=10.3.3.3'])).toBe(address);
   });
 
   it.each(['for=unknown', 'for=_hidden', 'for="_SEVKISEK"', 'for="unknown:1234"', 'by=10.0.0.1', 'proto=http', '', 'for=', 'for=""', 'for', '=', 'for=203.0.113.9;for=203.0.113.9', 'for="[203.0.113.9]"', 'for = 203.0.113.9', 'for="203.0.113.9', '203.0.113.9"', 'for=203.0.113.9"', 'for="203.0.113.9\\"', 'for=203.0.113.9 proto=http', "for='203.0.113.9'", '203.0.113.9', `for=203.0.113.9;x=${'y'.repeat(5000)}`]) // prettier-ignore
-  ('ends at %s, at the last hop that is known', (element) => {
+  ('stops at the invalid element %s, and returns the last known hop', (element) => {
     expect(forwarded(`for=6.6.6.6, ${element}`)).toBe(PROXY);
     expect(forwarded(`for=6.6.6.6, ${element}, for=10.7.7.7`)).toBe('10.7.7.7');
   });
@@ -139,14 +139,14 @@ describe.each([
     clientAddress({ remoteAddress, headers: { [header]: value } }, { trusted, header });
   const outside = fc.oneof(fc.ipV4(), fc.ipV6()).map((address) => canonicalIp(address)!).filter((a) => !trusted(a)); // prettier-ignore
   const inside = fc.constantFrom('10.0.0.2', '10.9.9.9', 'fd00::1', 'fd12:3::4', '127.0.0.1');
-  /** What a client can put in: anything that a header field may hold. */
+  /** Client-controlled input: any header value. */
   const claim = fc.oneof(
     fc.string({ unit: fc.constantFrom(...'",;\\=[]:. \tfor_1a'), maxLength: 60 }),
     fc.string(),
     fc.oneof(outside, inside).map(element),
   );
 
-  it('finds the last address that is not trusted, whatever the client has put before it', () => {
+  it('returns the rightmost untrusted address, whatever the client has prepended', () => {
     fc.assert(
       fc.property(claim, outside, fc.array(inside, { maxLength: 4 }), (text, client, proxies) => {
         const appended = [client, ...proxies].map(element).join(', ');
@@ -157,7 +157,7 @@ describe.each([
     );
   });
 
-  it('never gives another address to one who comes without a proxy', () => {
+  it('never lets a directly connected client spoof its address', () => {
     fc.assert(
       fc.property(claim, outside, (text, client) => {
         expect(of(text, client)).toBe(client);
@@ -165,7 +165,7 @@ describe.each([
     );
   });
 
-  it('walks as a naive twin does over a list that is well-formed', () => {
+  it('matches a naive right-to-left walk over a well-formed list', () => {
     const hop = fc.oneof({ weight: 4, arbitrary: inside }, { weight: 2, arbitrary: outside }, fc.constant('unknown'));
     fc.assert(
       fc.property(fc.array(hop, { maxLength: 12 }), (hops) => {
@@ -179,7 +179,7 @@ describe.each([
     );
   });
 
-  it('goes over 64 hops and no more', () => {
+  it('follows at most 64 hops', () => {
     const hops = (count: number): string => Array.from({ length: count }, () => element('10.0.0.2')).join(',');
     expect(of(`${element('203.0.113.9')},${hops(63)}`)).toBe('203.0.113.9');
     expect(of(`${element('203.0.113.9')},${hops(64)}`)).toBe('10.0.0.2');
@@ -205,7 +205,7 @@ describe.each([
     '[',
     '=',
     ';a=',
-  ])('bears a long run of %j', (piece) => {
+  ])('handles a very long header of repeated %j', (piece) => {
     const text = piece.repeat(Math.ceil(budget(100_000, 1_000_000) / piece.length));
     expect(of(text)).toBe(PROXY);
     expect(of(`"${text}"`)).toBe(PROXY);

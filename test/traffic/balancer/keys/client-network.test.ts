@@ -11,7 +11,7 @@ it.each([
   expect(clientNetwork(address)).toBe(network);
 });
 
-it('a client has one key, whichever of its addresses it takes, and whatever it writes into X-Forwarded-For', () => {
+it('a client keeps one key across its /64 addresses and spoofed X-Forwarded-For values', () => {
   const keyOf = (remoteAddress: string, forwarded: string): string | undefined => {
     const headers = { 'x-forwarded-for': forwarded };
     return clientNetwork(clientAddress({ remoteAddress, headers }, { trusted: trustedProxies(['10.0.0.0/8']) })!);

@@ -11,7 +11,7 @@ describe('uriKey', () => {
     ['/a/b/c?d=e', '/a/b/c'],
     ['/', '/'],
     ['/?a', '/'],
-    ['//host/a', '//host/a'], // a path, in the target of a request
+    ['//host/a', '//host/a'], // in a request target, this is a path
     ['http://host/a/b?c#d', '/a/b'],
     ['HTTPS://user@host:1', '/'],
     ['https://host?a=/b', '/'],
@@ -22,7 +22,7 @@ describe('uriKey', () => {
     ['', undefined],
     ['?a', undefined],
     [undefined, undefined],
-  ])('of %s is %s', (url, key) => {
+  ])('maps the URL %s to the key %s', (url, key) => {
     expect(uriKey()({ url })).toBe(key);
   });
 
@@ -39,12 +39,12 @@ describe('uriKey', () => {
     [{ depth: 9, whole: true }, '/a/b/c?d=/e/f'],
     [{ depth: 2, len: 3 }, '/a/'],
     [{ depth: 1, len: 3 }, '/a'],
-  ])('with %j', (options, key) => {
+  ])('selects the right part of the URL with the options %j', (options, key) => {
     expect(uriKey(options)({ url: '/a/b/c?d=/e/f#g' })).toBe(key);
     expect(uriKey(options)({ url: 'http://host:80/a/b/c?d=/e/f' })).toBe(key);
   });
 
-  it('takes as many characters as a walk over them', () => {
+  it('matches a character-by-character reference implementation', () => {
     const url = fc.string({ unit: fc.constantFrom('/', '?', 'a'), maxLength: 20 }).map((text) => `/${text}`);
     const limit = fc.option(fc.integer({ min: 1, max: 12 }), { nil: undefined });
     fc.assert(
@@ -62,7 +62,7 @@ describe('uriKey', () => {
     );
   });
 
-  it('names the option that is wrong', () => {
+  it('names the invalid option in its errors', () => {
     expect(() => uriKey({ len: 0 })).toThrow('len is 0; it must be a whole number at least 1');
     expect(() => uriKey({ depth: 1.5 })).toThrow('depth is 1.5; it must be a whole number at least 1');
   });
@@ -89,11 +89,11 @@ describe('urlParameter', () => {
     ['/a', undefined],
     ['', undefined],
     [undefined, undefined],
-  ])('user of %s is %s', (url, key) => {
+  ])('reads the `user` parameter of %s as %s', (url, key) => {
     expect(urlParameter('user')({ url })).toBe(key);
   });
 
-  it('finds what was written, among others', () => {
+  it('finds an encoded parameter among other parameters', () => {
     const text = fc.string({ unit: 'grapheme', minLength: 1, maxLength: 10 });
     fc.assert(
       fc.property(text, text, fc.array(fc.tuple(text, text), { maxLength: 5 }), (name, value, others) => {
@@ -106,7 +106,7 @@ describe('urlParameter', () => {
 });
 
 describe('headerKey', () => {
-  it('is the value of a field, whatever the case of its name', () => {
+  it('returns a header value, matching the name case-insensitively', () => {
     const key = headerKey('X-User');
     expect(key({ headers: { 'x-user': 'eve' } })).toBe('eve');
     expect(key({ headers: { 'X-USER': 'eve' } })).toBe('eve');
@@ -115,7 +115,7 @@ describe('headerKey', () => {
     expect(headerKey('get')({ headers: { get: 'eve' } })).toBe('eve');
   });
 
-  it('joins several values, however they came', () => {
+  it('joins multiple values with commas, for any header representation', () => {
     const key = headerKey('x-user');
     expect(key({ headers: { 'x-user': ['a', 'b'] } })).toBe('a, b');
     expect(key({ headers: { 'x-user': 'a, b' } })).toBe('a, b');
@@ -125,7 +125,7 @@ describe('headerKey', () => {
     expect(key({ headers: both })).toBe('a, b');
   });
 
-  it('is none of a field that is missing or empty', () => {
+  it('returns undefined for a missing or empty header', () => {
     for (const name of ['x-user', 'constructor', '__proto__', 'toString']) {
       expect(headerKey(name)({ headers: {} })).toBeUndefined();
       expect(headerKey(name)({ headers: new Headers() })).toBeUndefined();
@@ -143,7 +143,7 @@ describe('headerKey', () => {
     ['com.', 'com'],
     ['..', undefined],
     ['', undefined],
-  ])('the domain of %s is %s', (host, domain) => {
+  ])('with `domainOnly`, maps %s to %s', (host, domain) => {
     expect(headerKey('Host', { domainOnly: true })({ headers: { host } })).toBe(domain);
   });
 
@@ -168,13 +168,13 @@ describe('cookieKey', () => {
     ['=session; ;;=;session', undefined],
     ['', undefined],
     [undefined, undefined],
-  ])('session of %s is %s', (cookie, key) => {
+  ])('reads the `session` cookie of %s as %s', (cookie, key) => {
     expect(cookieKey('session')({ headers: { cookie } })).toBe(key);
     if (cookie !== undefined) expect(cookieKey('session')({ headers: { Cookie: cookie.split('; ') } })).toBe(key);
     if (cookie !== undefined) expect(cookieKey('session')({ headers: new Headers({ cookie }) })).toBe(key);
   });
 
-  it('finds what was written, among others', () => {
+  it('finds the first cookie with the given name among other cookies', () => {
     const octet = fc.constantFrom(...'!#$%&()*+-./019:<=>?@AZ[]^_`az{|}~');
     const name = fc.string({ unit: fc.constantFrom(...'abAB_-.1'), minLength: 1, maxLength: 4 });
     const value = fc.string({ unit: octet, minLength: 1, maxLength: 10 });
@@ -188,8 +188,8 @@ describe('cookieKey', () => {
   });
 });
 
-describe('keys of requests', () => {
-  it('are taken from requests of Node and of fetch alike', () => {
+describe('HTTP key extractors', () => {
+  it('Node.js requests and fetch requests yield the same keys', () => {
     const node = { url: '/a/b?user=eve', headers: { host: 'host', cookie: 'session=abc' } } as IncomingMessage;
     const fetched = new Request('http://host/a/b?user=eve', { headers: { host: 'host', cookie: 'session=abc' } });
     const keys: ((request: HttpRequest) => string | undefined)[] = [
@@ -206,7 +206,7 @@ describe('keys of requests', () => {
   });
 
   it.each([';', '=', '; ', '&', '%', '+', '/', '?', '.', ' ', 'a', 'a:', ',', '\0'])(
-    'bear a long run of %j',
+    'every extractor handles very long input of repeated %j',
     (piece) => {
       const text = piece.repeat(Math.ceil(budget(100_000, 1_000_000) / piece.length));
       const request = { url: text, headers: { cookie: text, host: text } };
@@ -222,7 +222,7 @@ describe('keys of requests', () => {
     },
   );
 
-  it('are none of a request without anything', () => {
+  it('every extractor returns undefined for an empty request', () => {
     expect([uriKey(), urlParameter('a')].map((key) => key({}))).toEqual([undefined, undefined]);
     expect([headerKey('a'), cookieKey('a')].map((key) => key({ headers }))).toEqual([undefined, undefined]);
   });

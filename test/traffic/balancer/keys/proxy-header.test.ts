@@ -10,7 +10,7 @@ const v2 = (command: number, family: number, rest: readonly number[], length = r
   Uint8Array.from([...SIGNATURE, command, family, length >> 8, length & 255, ...rest]);
 const refused = (input: Uint8Array): void => expect(() => parseProxyHeader(input)).toThrow(MalformedError);
 
-/** That every beginning needs more, and that what follows does not matter. */
+/** Asserts that the header parses regardless of trailing bytes, and that every proper prefix is `incomplete`. */
 function expectParsed(input: Uint8Array, source: ProxyEndpoint | null, destination: ProxyEndpoint | null): void {
   const { length } = input;
   for (let size = 0; size < length; size++)
@@ -20,7 +20,7 @@ function expectParsed(input: Uint8Array, source: ProxyEndpoint | null, destinati
 }
 
 describe('the PROXY protocol, version 1', () => {
-  it('of its specification', () => {
+  it('parses the examples in the specification', () => {
     expectParsed(
       bytes('PROXY TCP4 192.168.0.1 192.168.0.11 56324 443\r\n'),
       { address: '192.168.0.1', port: 56324 },
@@ -37,7 +37,7 @@ describe('the PROXY protocol, version 1', () => {
     expectParsed(longest, null, null);
   });
 
-  it('has addresses in canonical form', () => {
+  it('returns addresses in canonical form', () => {
     expectParsed(
       bytes('PROXY TCP6 2001:DB8:0:0:0:0:0:1 ::ffff:10.0.0.7 0 1\r\n'),
       { address: '2001:db8::1', port: 0 },
@@ -45,7 +45,7 @@ describe('the PROXY protocol, version 1', () => {
     );
   });
 
-  it('ignores what is behind UNKNOWN', () => {
+  it('ignores the rest of the line after UNKNOWN', () => {
     expectParsed(bytes('PROXY UNKNOWN \r \n \0 anything\r\n'), null, null);
   });
 
@@ -76,7 +76,7 @@ describe('the PROXY protocol, version 1', () => {
     refused(bytes(line));
   });
 
-  it('refuses a line that is not over after 107 bytes', () => {
+  it('rejects a line longer than 107 bytes', () => {
     const line = 'PROXY UNKNOWN '.padEnd(105, 'x');
     expect(parseProxyHeader(bytes(line))).toBe('incomplete');
     expect(parseProxyHeader(bytes(`${line}\r\n`))).toMatchObject({ length: 107 });
@@ -92,12 +92,12 @@ describe('the PROXY protocol, version 2', () => {
   const source4 = { address: '192.168.0.1', port: 56324 };
   const destination4 = { address: '10.0.0.7', port: 443 };
 
-  it.each([0x11, 0x12])('has IPv4 addresses of streams and datagrams (%i)', (family) => {
+  it.each([0x11, 0x12])('parses IPv4 stream and datagram addresses (%i)', (family) => {
     expectParsed(v2(0x21, family, ends4), source4, destination4);
     expect(parseProxyHeader(v2(0x21, family, ends4))).toMatchObject({ length: 28 });
   });
 
-  it.each([0x21, 0x22])('has IPv6 addresses (%i)', (family) => {
+  it.each([0x21, 0x22])('parses IPv6 addresses (%i)', (family) => {
     const one = [0x20, 0x01, 0x0d, 0xb8, ...Array<number>(11).fill(0), 1];
     const mapped = [...Array<number>(10).fill(0), 255, 255, 10, 0, 0, 7];
     expectParsed(
@@ -107,7 +107,7 @@ describe('the PROXY protocol, version 2', () => {
     );
   });
 
-  it.each([0x31, 0x32])('has paths of UNIX sockets (%i)', (family) => {
+  it.each([0x31, 0x32])('parses UNIX socket paths (%i)', (family) => {
     const path = (text: string): number[] => [...Buffer.concat([Buffer.from(text), Buffer.alloc(108)], 108)];
     const paths: [string, string][] = [
       ['/run/a.sock', '/run/b.sock'],
@@ -121,7 +121,7 @@ describe('the PROXY protocol, version 2', () => {
       expectParsed(v2(0x21, family, [...path(from), ...path(to)]), { path: shown(from) }, { path: shown(to) });
   });
 
-  it('skips what follows the addresses', () => {
+  it('skips TLVs after the addresses', () => {
     const tlvs = [0x03, 0x00, 0x04, 1, 2, 3, 4, 0x04, 0x00, 0x01, 0];
     expectParsed(v2(0x21, 0x11, [...ends4, ...tlvs]), source4, destination4);
     const most = v2(0x21, 0x11, [...ends4, ...Array<number>(65_535 - 12).fill(7)]);
@@ -129,7 +129,7 @@ describe('the PROXY protocol, version 2', () => {
     expect(parseProxyHeader(most)).toEqual({ source: source4, destination: destination4, length: 65_551 });
   });
 
-  it('means the connection itself by LOCAL, whatever the family, and by UNSPEC', () => {
+  it('returns null addresses for the LOCAL command and for UNSPEC', () => {
     for (const family of [0x00, 0x11, 0x21, 0x31, 0xff]) {
       expectParsed(v2(0x20, family, []), null, null);
       expectParsed(v2(0x20, family, [1, 2, 3]), null, null);
@@ -137,7 +137,7 @@ describe('the PROXY protocol, version 2', () => {
     for (const family of [0x00, 0x01, 0x02, 0x10, 0x20, 0x30]) expectParsed(v2(0x21, family, [1, 2, 3]), null, null);
   });
 
-  it('refuses other versions, commands, families, protocols and lengths, as soon as it sees them', () => {
+  it('rejects an invalid version, command, family, protocol or length as soon as it arrives', () => {
     for (const command of [0x01, 0x11, 0x31, 0x22, 0x2f, 0x00]) refused(v2(command, 0x11, ends4).subarray(0, 13));
     for (const family of [0x40, 0x41, 0xf1, 0x13, 0x1f, 0x03]) refused(v2(0x21, family, ends4).subarray(0, 14));
     refused(v2(0x21, 0x11, ends4.slice(1)).subarray(0, 16));
@@ -147,13 +147,13 @@ describe('the PROXY protocol, version 2', () => {
     refused(Uint8Array.of(0x0d, 0x0d));
   });
 
-  it('reads a part of a larger buffer', () => {
+  it('parses a header in a subarray of a larger buffer', () => {
     const whole = Buffer.concat([bytes('before'), v2(0x21, 0x11, ends4)]);
     expect(parseProxyHeader(whole.subarray(6))).toEqual({ source: source4, destination: destination4, length: 28 });
   });
 });
 
-it('both versions say what was written', () => {
+it('parseProxyHeader round-trips random addresses in both protocol versions', () => {
   const ip = fc.oneof(fc.tuple(fc.ipV4(), fc.ipV4()), fc.tuple(fc.ipV6(), fc.ipV6()));
   const port = fc.nat({ max: 65_535 });
   fc.assert(
@@ -170,7 +170,7 @@ it('both versions say what was written', () => {
   );
 });
 
-/** The bytes of an address, by way of the URL of the platform, which writes IPv6 with groups only. */
+/** Converts an address to bytes. Uses `URL`, which normalizes IPv6 to hex groups only. */
 function packed(address: string): number[] {
   if (!address.includes(':')) return address.split('.').map(Number);
   const [head = '', tail] = new URL(`http://[${address}]`).hostname.slice(1, -1).split('::');

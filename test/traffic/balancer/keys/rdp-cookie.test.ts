@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { rdpCookie } from 'quorate/balancer';
 import { MalformedError } from 'quorate/core';
 
-/** A connection request with this behind its fixed part. */
+/** Builds an RDP connection request with `text` after the fixed header. */
 function request(text: string): Buffer {
   const data = Buffer.from(text, 'latin1');
   const length = 11 + data.length;
@@ -21,7 +21,7 @@ describe('rdpCookie', () => {
     expect(rdpCookie(Buffer.concat([packet, packet]))).toEqual({ cookie: 'eltons' });
   });
 
-  it('finds the cookie of a name, whatever its case', () => {
+  it('matches the cookie name case-insensitively', () => {
     expect(rdpCookie(request('Cookie: msts=3640205228.15629.0000\r\n'), 'msts')).toEqual({
       cookie: '3640205228.15629.0000',
     });
@@ -39,11 +39,11 @@ describe('rdpCookie', () => {
     'Cookies: mstshash=a\r\n',
     'tsv://MS Terminal Services Plugin.1.Sessions\r\n',
     '\r\nCookie: mstshash=a\r\n',
-  ])('finds none in %j', (text) => {
+  ])('finds no cookie in %j', (text) => {
     expect(rdpCookie(request(text))).toEqual({ cookie: null });
   });
 
-  it('refuses what is no connection request, as soon as it sees it', () => {
+  it('rejects a packet that is not a connection request at the first invalid byte', () => {
     const packet = request('Cookie: mstshash=eltons\r\n');
     const changed = (at: number, byte: number): Uint8Array =>
       packet.subarray(0, at + 1).map((old, i) => (i === at ? byte : old));
@@ -57,7 +57,7 @@ describe('rdpCookie', () => {
   });
 
   it.each(['Cookie: mstshash=eltons', 'Cookie: mstshash=eltons\r', 'Cookie: mstshash=eltons\n', 'cookie:'])(
-    'refuses %j, which does not end',
+    'rejects the unterminated cookie %j',
     (text) => refused(request(text)),
   );
 
@@ -67,7 +67,7 @@ describe('rdpCookie', () => {
     refused(request(`Cookie: mstshash=${name}x\r\n`));
   });
 
-  it('gives what was written', () => {
+  it('round-trips random cookie values', () => {
     const value = fc.string({ unit: fc.integer({ min: 0, max: 255 }).map((code) => String.fromCharCode(code)), maxLength: 60 }); // prettier-ignore
     fc.assert(
       fc.property(value, value, (name, rest) => {

@@ -25,20 +25,20 @@ describe('trustedProxies', () => {
     ['::1', ['::1', '0:0:0:0:0:0:0:1'], ['::', '::2', '0.0.0.1']],
     ['::/0', ['::', 'ffff::'], ['10.0.0.1', '::ffff:10.0.0.1']],
     ['::ffff:10.0.0.0/104', ['10.9.9.9', '::ffff:10.0.0.1'], ['11.0.0.0', '::1']],
-  ])('%s', (entry, inside, outside) => {
+  ])('trusts exactly the addresses in %s', (entry, inside, outside) => {
     const trusted = trustedProxies([entry]);
     expect(inside.filter(trusted)).toEqual(inside);
     expect(outside.filter(trusted)).toEqual([]);
   });
 
-  it('trusts nobody without entries, and nothing that is no address', () => {
+  it('trusts nothing with an empty list, and never trusts an invalid address', () => {
     expect(trustedProxies([])('127.0.0.1')).toBe(false);
     const all = trustedProxies(['0.0.0.0/0', '::/0']);
     for (const text of ['', 'localhost', '10.0.0', '10.0.0.1:80', '10.0.0.1 ', '[::1]', '1'.repeat(1_000_000)])
       expect(all(text)).toBe(false);
   });
 
-  it('does as the BlockList of Node does', () => {
+  it("agrees with Node's `net.BlockList`", () => {
     const entry = fc.tuple(ip, fc.nat({ max: 128 })).map(([address, length]) => {
       const text = canonicalIp(address)!;
       const family = text.includes(':') ? ('ipv6' as const) : ('ipv4' as const);
@@ -46,7 +46,7 @@ describe('trustedProxies', () => {
     });
     fc.assert(
       fc.property(fc.array(entry, { maxLength: 4 }), fc.array(ip, { maxLength: 20 }), (entries, addresses) => {
-        // One for each family: prefixes of IPv6 would hold IPv4-mapped addresses there.
+        // One list per family, because BlockList matches IPv4 addresses against IPv6 prefixes.
         const lists = { ipv4: new BlockList(), ipv6: new BlockList() };
         const proxies: string[] = [];
         for (const { text, family, bits } of entries) {
@@ -77,14 +77,14 @@ describe('trustedProxies', () => {
     ['::ffff:10.0.0.0/8', 'a prefix with a length from 96 to 128'],
     ['10.1.0.0/8', 'a prefix whose host bits are zero'],
     ['fd00::1/8', 'a prefix whose host bits are zero'],
-  ])('names the entry %j when it refuses it', (entry, allowed) => {
+  ])('rejects the invalid entry %j, and names it in the error', (entry, allowed) => {
     expect(() => trustedProxies(['127.0.0.1', entry])).toThrow(
       `trustedProxies[1] is "${entry}"; it must be ${allowed}`,
     );
   });
 });
 
-/** With zeros behind its first bits, by way of one large number. */
+/** Zeroes all but the first `bits` bits of an address, using BigInt arithmetic. */
 function network(address: string, bits: number): string {
   const [width, base] = address.includes(':') ? [128, 16] : [32, 10];
   const parts = base === 10 ? address.split('.') : expanded(address);

@@ -10,13 +10,13 @@ const failure = new Error('reset');
 const repeating = { backoffMs: 0, maxBackoffMs: 0, mayRepeat: () => true };
 const newRules = () => ({ budget: new RetryBudget({ now: () => 0 }), maxAttempts: 3, clock: new VirtualClock() });
 
-describe('the attempts of a request', () => {
-  it('take a function as their context', () => {
+describe('request attempts', () => {
+  it('withContext accepts a function as the context', () => {
     const call = [() => 'context', () => 'send'];
     expect(withContext(call)).toEqual(call);
   });
 
-  it('do not credit a server with an answer after the caller gave up', async () => {
+  it('an attempt is reported as aborted if its response arrives after the caller aborts', async () => {
     const caller = new AbortController();
     const done = vi.fn();
     const balancer = Object.assign(new RoundRobin(), { pick: () => ({ node: 'a', done }) });
@@ -28,7 +28,7 @@ describe('the attempts of a request', () => {
   it.each([
     [70.5, 71],
     [0, 1],
-  ])('with %d ms left wait in a queue for %i ms', async (deadline, timeoutMs) => {
+  ])('with %d ms left until the deadline, the queue timeout is %i ms', async (deadline, timeoutMs) => {
     const acquire = vi.fn(async () => ({ node: 'a', done() {} }));
     await new AttemptNodes(Object.assign(new RoundRobin(), { acquire }), undefined, {
       ...newRules(),
@@ -37,7 +37,7 @@ describe('the attempts of a request', () => {
     expect(acquire).toHaveBeenCalledWith(undefined, { timeoutMs });
   });
 
-  it('end with the last error when the queue for the next round is full', async () => {
+  it('the last error is rethrown when the queue is full on a retry', async () => {
     const acquire = vi
       .fn(async () => ({ node: 'a', done() {} }))
       .mockRejectedValueOnce(new OverloadedError('the queue', 1));
@@ -45,7 +45,7 @@ describe('the attempts of a request', () => {
     await expect(nodes.run({ ...repeating, send() {}, onNoneLeft() {} }, { error: failure })).rejects.toBe(failure);
   });
 
-  it('bring back an ejected server that is listed behind one that is down', () => {
+  it('a retry skips an unavailable server and falls back to an ejected server', () => {
     const balancer = new OutlierEjection(new RoundRobin(), { consecutiveFailures: 1, now: () => 0 });
     for (const node of 'abc') balancer.add(node);
     balancer.setAvailable('b', false);
@@ -54,11 +54,11 @@ describe('the attempts of a request', () => {
   });
 });
 
-describe('attempts that overlap', () => {
+describe('hedged attempts', () => {
   it.each([
     [true, 'aba'],
     [false, 'ab'],
-  ])('with mayRepeatThere %s go to %s', async (mayReturn, expected) => {
+  ])('when `mayRepeatThere` returns %s, attempts go to the nodes %s', async (mayReturn, expected) => {
     const send = vi.fn((_node: string) => Promise.reject(failure));
     const nodes = new AttemptNodes(new RoundRobin(['a', 'b']), undefined, newRules());
     const hedge = new Hedge(nodes, {
@@ -72,24 +72,27 @@ describe('attempts that overlap', () => {
     expect(send.mock.calls.map(([node]) => node).join('')).toBe(expected);
   });
 
-  it.each([true, false])('end at a final error only if it is an answer: %s', async (isAnswer) => {
-    const rules = { ...newRules(), isAnswer: () => isAnswer };
-    const send = (node: string) =>
-      node === 'a' ? new Promise((resolve) => rules.clock.after(50, () => resolve('slow'))) : Promise.reject(failure);
-    const nodes = new AttemptNodes(new RoundRobin(['a', 'b']), undefined, rules);
-    const ended = new Hedge(nodes, { send, delayMs: 10, maxAttempts: 2, mayRepeat: () => false })
-      .run()
-      .catch((error: unknown) => error);
-    await rules.clock.run(50);
-    expect(await ended).toBe(isAnswer ? failure : 'slow');
-  });
+  it.each([true, false])(
+    'a non-retryable error ends the request only if it is a server response: %s',
+    async (isAnswer) => {
+      const rules = { ...newRules(), isAnswer: () => isAnswer };
+      const send = (node: string) =>
+        node === 'a' ? new Promise((resolve) => rules.clock.after(50, () => resolve('slow'))) : Promise.reject(failure);
+      const nodes = new AttemptNodes(new RoundRobin(['a', 'b']), undefined, rules);
+      const ended = new Hedge(nodes, { send, delayMs: 10, maxAttempts: 2, mayRepeat: () => false })
+        .run()
+        .catch((error: unknown) => error);
+      await rules.clock.run(50);
+      expect(await ended).toBe(isAnswer ? failure : 'slow');
+    },
+  );
 });
 
 describe.each([
   ['retrying', retrying, {}],
   ['hedged', hedged, { delayMs: 10 }],
 ])('%s', (_, request, options) => {
-  it('does not send again when the balancer throws after the answer', async () => {
+  it("does not resend when the balancer's `done` throws after the response", async () => {
     const mistake = new Error('a mistake of the balancer');
     const done = (): never => {
       throw mistake;

@@ -5,27 +5,27 @@ import { InvalidOptionError } from 'quorate/core';
 import { sequence } from '../active-nodes.js';
 import { groupsSuite, OneEach } from './groups.js';
 
-/** Nodes from x on are backups. */
+/** Creates a Backups layer in which nodes x, y and z are backups. */
 function backups(nodes: string, options: Partial<BackupsOptions> = {}): Backups {
   const balancer = new Backups({ make: () => new RoundRobin(), isBackup: (node) => node >= 'x', ...options });
   for (const node of nodes) balancer.add(node);
   return balancer;
 }
 
-/** Nodes from c on are backups, so that events meet both. */
+/** Nodes from c onward are backups, so that random events hit both primaries and backups. */
 const isBackup = (node: string): boolean => node >= 'c';
 groupsSuite('Backups', { make: (make) => backups('', { make, isBackup }) });
 describe('all: true', () => groupsSuite('Backups', { make: (make) => backups('', { make, isBackup, all: true }) }));
 
 describe('Backups', () => {
-  it('gives backups nothing while any other is available', () => {
+  it('sends nothing to backups while any primary is available', () => {
     const balancer = backups('axby');
     expect(sequence(balancer, 4)).toBe('abab');
     balancer.setAvailable('a', false);
     expect(sequence(balancer, 3)).toBe('bbb');
   });
 
-  it('gives all to the first backup that is available, in the order in which they came', () => {
+  it('sends all requests to the first available backup, in insertion order', () => {
     const balancer = backups('azyx');
     balancer.setAvailable('a', false);
     expect(sequence(balancer, 3)).toBe('zzz');
@@ -35,13 +35,13 @@ describe('Backups', () => {
     expect(sequence(balancer, 1)).toBe('z');
   });
 
-  it('lets all backups share with all: true', () => {
+  it('spreads requests over all backups with `all: true`', () => {
     const balancer = backups('axyz', { all: true });
     balancer.setAvailable('a', false);
     expect(sequence(balancer, 6)).toBe('xyzxyz');
   });
 
-  it('goes back at once when one of the others is available again', () => {
+  it('fails back as soon as a primary is available again', () => {
     const balancer = backups('ax');
     balancer.setAvailable('a', false);
     expect(sequence(balancer, 2)).toBe('xx');
@@ -49,14 +49,14 @@ describe('Backups', () => {
     expect(sequence(balancer, 2)).toBe('aa');
   });
 
-  it('takes others of weight 0 for none, and passes over backups of weight 0', () => {
+  it('skips primaries and backups of weight 0', () => {
     const balancer = backups('axy');
     balancer.add('a', 0);
     balancer.add('x', 0);
     expect(sequence(balancer, 2)).toBe('yy');
   });
 
-  it('has no panic: a node that is left has everything, and then the backup', () => {
+  it('has no panic mode: the last primary gets all requests until it is down too', () => {
     const balancer = backups('abcdx');
     for (const node of 'abc') balancer.setAvailable(node, false);
     expect(sequence(balancer, 3)).toBe('ddd');
@@ -64,7 +64,7 @@ describe('Backups', () => {
     expect(sequence(balancer, 3)).toBe('xxx');
   });
 
-  it('goes on to backups, in order, when others and backups are full', () => {
+  it('overflows to each backup in order when the earlier nodes are full', () => {
     const balancer = backups('axy', { make: () => new OneEach() });
     const open = ['a', 'x', 'y'].map((node) => {
       const lease = balancer.pick();
@@ -75,25 +75,25 @@ describe('Backups', () => {
     expect(balancer.pick().node).toBe('x');
   });
 
-  it('goes on to the next backup when the first is excluded from a pick', () => {
+  it('uses the next backup when the first is excluded from a pick', () => {
     const balancer = backups('axy');
     expect(pickExcept(balancer, undefined, ['a']).node).toBe('x');
     expect(pickExcept(balancer, undefined, ['a', 'x']).node).toBe('y');
     expect(balancer.pick().node).toBe('a');
   });
 
-  it('gives a request for a given backup at any time, so that a session can end there', () => {
+  it('allows `pickNode` on a backup while primaries are up, so that sessions can finish', () => {
     expect(backups('ax').pickNode('x')?.node).toBe('x');
   });
 
-  it('counts what layers around it take out', () => {
+  it('fails over when an outer layer marks the primaries unhealthy', () => {
     const balancer = new HealthGate(backups(''));
     for (const node of 'ax') balancer.add(node);
     balancer.setHealthy('a', false);
     expect(balancer.pick().node).toBe('x');
   });
 
-  it('refuses an isBackup that is no function, or does not say', () => {
+  it('rejects an `isBackup` that is missing or returns undefined', () => {
     expect(() => backups('', { isBackup: undefined as never })).toThrow(InvalidOptionError);
     expect(() => backups('a', { isBackup: () => undefined as never })).toThrow('isBackup of a is undefined');
   });

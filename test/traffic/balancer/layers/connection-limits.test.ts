@@ -22,7 +22,7 @@ function limitsOf(
   return { clock, limits };
 }
 
-/** What a promise has come to by now. */
+/** The current state of an `acquire` call: its node, its error, or 'waits'. */
 async function outcome(promise: Promise<Lease>): Promise<unknown> {
   const pending = Symbol('pending');
   for (let turn = 0; turn < 20; turn++) await Promise.resolve();
@@ -31,7 +31,7 @@ async function outcome(promise: Promise<Lease>): Promise<unknown> {
 }
 
 describe('ConnectionLimits', () => {
-  it('gives no node more than it may have, and refuses what is more', () => {
+  it('throws OverloadedError once every node has `maxPerNode` requests', () => {
     const { limits } = limitsOf(['a', 'b'], { maxPerNode: 2 });
     const nodes = Array.from({ length: 4 }, () => limits.pick().node);
     expect(nodes.sort()).toEqual(['a', 'a', 'b', 'b']);
@@ -39,14 +39,14 @@ describe('ConnectionLimits', () => {
     expect(() => limits.pick()).toThrow('every server reached its limit of 2');
   });
 
-  it('says that no node is there when none is, full or not', () => {
+  it('throws NoNodeError when no node is available, even if the nodes are also full', () => {
     const { limits } = limitsOf(['a']);
     limits.pick();
     limits.setAvailable('a', false);
     expect(() => limits.pick()).toThrow(NoNodeError);
   });
 
-  it('passes over full nodes when it hashes, so that no request fails while others are free (haproxy #2893)', () => {
+  it('skips full nodes when hashing, instead of failing while others are free (haproxy #2893)', () => {
     const limits = new ConnectionLimits(new ConsistentHashing<string>([], { key: (key) => key }), { maxPerNode: 10 });
     for (let i = 0; i < 10; i++) limits.add(`n${i}`);
     const nodes = Array.from({ length: 100 }, () => limits.pick('the same key').node);
@@ -54,7 +54,7 @@ describe('ConnectionLimits', () => {
     expect(() => limits.pick('the same key')).toThrow(OverloadedError);
   });
 
-  it('gives a freed place to whom has been waiting for longest', async () => {
+  it('gives a freed slot to the longest-waiting request', async () => {
     const { limits } = limitsOf(['a']);
     const { done } = await limits.acquire();
     const waiting = [limits.acquire(), limits.acquire()];
@@ -66,7 +66,7 @@ describe('ConnectionLimits', () => {
     expect(await outcome(waiting[1]!)).toBe('a');
   });
 
-  it('serves the more important first, and lets nobody overtake who waits', async () => {
+  it('serves higher priorities first, and does not let a new request jump the queue', async () => {
     const { limits } = limitsOf(['a']);
     const { done } = limits.pick();
     const low = limits.acquire(undefined, { priority: 3 });
@@ -76,7 +76,7 @@ describe('ConnectionLimits', () => {
     expect(await Promise.all([low, high, newcomer].map(outcome))).toEqual(['waits', 'a', 'waits']);
   });
 
-  it('refuses what does not fit into the queue, the newest of the least important first', async () => {
+  it('rejects the newest lowest-priority request when the queue is full', async () => {
     const { limits } = limitsOf(['a'], { maxQueued: 2 });
     limits.pick();
     const [low, lower] = [limits.acquire(undefined, { priority: 1 }), limits.acquire(undefined, { priority: 2 })];
@@ -88,7 +88,7 @@ describe('ConnectionLimits', () => {
     expect(limits.queued).toBe(2);
   });
 
-  it('gives up at the deadline, with an outcome that says that nothing was sent', async () => {
+  it('times out a queued request with the outcome `failed`', async () => {
     const { clock, limits } = limitsOf(['a'], { queueTimeoutMs: 300 });
     limits.pick();
     const [usual, own] = [limits.acquire(), limits.acquire(undefined, { timeoutMs: 100 })];
@@ -102,7 +102,7 @@ describe('ConnectionLimits', () => {
     expect(limits.queued).toBe(0);
   });
 
-  it('leaves nothing behind when whoever waits gives up', async () => {
+  it('removes an aborted request from the queue without leaking a slot', async () => {
     const { limits } = limitsOf(['a']);
     const { done } = limits.pick();
     const controller = new AbortController();
@@ -116,7 +116,7 @@ describe('ConnectionLimits', () => {
     expect(limits.inFlight('a')).toBe(0);
   });
 
-  it('serves those that wait when a node comes, or comes back', async () => {
+  it('serves queued requests when a node is added or becomes available', async () => {
     const { limits } = limitsOf(['a', 'b']);
     limits.setAvailable('b', false);
     limits.pick();
@@ -127,7 +127,7 @@ describe('ConnectionLimits', () => {
     expect(await outcome(waiting[1]!)).toBe('c');
   });
 
-  it('holds a node to its limit that is removed and comes back while it is busy', () => {
+  it('enforces the limit on a busy node that is removed and re-added', () => {
     const { limits } = limitsOf(['a']);
     const { done } = limits.pick();
     limits.remove('a');
@@ -139,7 +139,7 @@ describe('ConnectionLimits', () => {
     expect(limits.pick().node).toBe('a');
   });
 
-  it('refuses those that wait when the last node is removed, as when it is not available', async () => {
+  it('rejects queued requests with NoNodeError when the last node is removed', async () => {
     const { limits } = limitsOf(['a']);
     limits.pick();
     const waiting = limits.acquire();
@@ -147,7 +147,7 @@ describe('ConnectionLimits', () => {
     expect(await outcome(waiting)).toBeInstanceOf(NoNodeError);
   });
 
-  it('lets those wait on whose nodes are all replaced by others', async () => {
+  it('serves queued requests when all nodes are replaced in the same tick', async () => {
     const { limits } = limitsOf(['a']);
     limits.pick();
     const waiting = limits.acquire();
@@ -156,7 +156,7 @@ describe('ConnectionLimits', () => {
     expect(await outcome(waiting)).toBe('b');
   });
 
-  it('serves those that wait when a layer inside lets a node be picked again', async () => {
+  it('serves queued requests when an inner layer marks a node healthy again', async () => {
     const gate = new HealthGate(new LeastConnections());
     const limits = new ConnectionLimits(gate, { maxPerNode: 1, clock: new VirtualClock() });
     for (const node of ['a', 'b']) limits.add(node);
@@ -167,7 +167,7 @@ describe('ConnectionLimits', () => {
     expect(await outcome(waiting)).toBe('b');
   });
 
-  it('serves those that wait when an ejection inside is over, though no request begins or ends', async () => {
+  it('serves queued requests when an inner ejection expires, without any other activity', async () => {
     const clock = new VirtualClock();
     const ejection = new OutlierEjection(new LeastConnections(), {
       now: () => clock.now(),
@@ -185,7 +185,7 @@ describe('ConnectionLimits', () => {
     expect(await outcome(waiting)).toBe('a');
   });
 
-  it('refuses all that wait when it is closed, twice too', async () => {
+  it('rejects queued requests on close, and can be closed twice', async () => {
     const { limits } = limitsOf(['a']);
     limits.pick();
     const waiting = limits.acquire();
@@ -194,7 +194,7 @@ describe('ConnectionLimits', () => {
     expect(await outcome(waiting)).toBeInstanceOf(ClosedError);
   });
 
-  it('serves everybody once, in order, and never gives a node too much, whatever happens', async () => {
+  it('serves each request once, in order and within the limits, under random events', async () => {
     const event = fc.oneof(
       {
         weight: 5,
@@ -243,7 +243,7 @@ describe('ConnectionLimits', () => {
             const count = held.filter((lease) => lease.node === node).length;
             expect(count).toBeLessThanOrEqual(2);
             expect(limits.inFlight(node)).toBe(count);
-            if (!down.has(node) && waiting.length > 0) expect(count).toBe(2); // nobody waits for what is free
+            if (!down.has(node) && waiting.length > 0) expect(count).toBe(2); // no request waits while a slot is free
           }
           if (one.type !== 'acquire')
             expect(served).toEqual(waitedBefore.slice(0, served.length).map((who) => who.number));
@@ -253,7 +253,7 @@ describe('ConnectionLimits', () => {
     );
   });
 
-  it('refuses another one inside', () => {
+  it('rejects a nested ConnectionLimits', () => {
     const inner = new ConnectionLimits(new RoundRobin(), { maxPerNode: 1 });
     expect(() => new ConnectionLimits(inner, { maxPerNode: 2 })).toThrow(LayerOrderError);
   });
@@ -266,7 +266,7 @@ describe('ConnectionLimits', () => {
     expect(() => limitsOf([], { [option]: value })).toThrow(InvalidOptionError);
   });
 
-  it('counts anew for a server that was removed with an open request, and comes back after it', () => {
+  it('starts from zero for a removed server that is re-added after its last request ends', () => {
     const limits = new ConnectionLimits(new RoundRobin(), { maxPerNode: 1 });
     for (let round = 0; round < 2; round++) {
       limits.add('a');

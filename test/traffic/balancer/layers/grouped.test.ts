@@ -12,7 +12,7 @@ function setUp() {
 }
 
 describe('a group', () => {
-  it('counts each server once, by what it was last told', () => {
+  it('counts each server once, by its latest weight and availability', () => {
     const { group } = setUp();
     group.add('a', 5, true, 0.25);
     group.add('b', 0, true);
@@ -21,7 +21,7 @@ describe('a group', () => {
     expect([group.hosts, group.available, group.ready, group.availableWeight]).toEqual([2, 1, 0.25, 5]);
   });
 
-  it('uses servers that are down only while it panics, whenever they went down', () => {
+  it('uses unavailable servers only in panic mode', () => {
     const { group, available } = setUp();
     group.setAvailable('a', false);
     group.panics = true;
@@ -33,10 +33,10 @@ describe('a group', () => {
   });
 });
 
-describe('groups that are full', () => {
+describe('full groups', () => {
   const make = () => new ConsistentHashing<void>([], { key: () => undefined, maxInFlight: 1 });
 
-  it('are reported as overloaded, although the last one is down', () => {
+  it('`pick` throws OverloadedError even if the last group is down rather than full', () => {
     const levels = new PriorityLevels({ make, priorityOf: Number, panicThreshold: 0, random: () => 0 });
     for (const node of '012') levels.add(node);
     levels.setAvailable('2', false);
@@ -44,7 +44,7 @@ describe('groups that are full', () => {
     expect(() => levels.pick()).toThrow(OverloadedError);
   });
 
-  it('do not spill into a group of weight 0, however many they are', () => {
+  it('requests never spill into a group of weight 0, however many groups are full', () => {
     const levels = new TwoLevels({
       make,
       groups: new RoundRobin(),

@@ -12,18 +12,18 @@ import {
 import { InvalidOptionError } from 'quorate/core';
 import { events, pickable, play } from '../balancer-suite.js';
 
-/** How a layer is made that divides nodes into groups by their first letter. */
+/** Creates the layer under test, which groups nodes by their first letter. */
 export interface GroupsTraits {
   make(make: () => Balancer): Balancer;
 }
 
-/** Goes through [0, 1) in equal steps, so that counts are shares. */
+/** A fake random source that steps evenly through [0, 1), so that pick counts give exact shares. */
 export function sweep(steps: number): () => number {
   let step = 0;
   return () => ((step++ % steps) + 0.5) / steps;
 }
 
-/** What part of the next picks each group gets, by the first letter of its nodes. */
+/** The fraction of the next picks that goes to each group. A node's group is its first letter. */
 export function shares(balancer: Pick<Balancer, 'pick'>, picks: number): Record<string, number> {
   const counts: Record<string, number> = {};
   for (let i = 0; i < picks; i++) {
@@ -39,7 +39,7 @@ export function addNodes(balancer: Balancer, group: string, count: number, weigh
   for (let i = 0; i < count; i++) balancer.add(`${group}${i}`, weight);
 }
 
-/** Of the nodes of a group the first so many are available, the others are not. */
+/** Makes the first `count` nodes of a group available, and the rest unavailable. */
 export function onlyAvailable(balancer: Balancer, group: string, count: number): void {
   balancer.nodes.filter((node) => node.startsWith(group)).forEach((node, i) => balancer.setAvailable(node, i < count));
 }
@@ -69,12 +69,12 @@ export class OneEach extends LeastConnections {
   }
 }
 
-/** What all must do that divide nodes into groups. Nodes are `a`, `b` ... in any groups. */
+/** The tests that every grouping layer must pass. Nodes are `a`, `b` and so on, grouped in any way. */
 export function groupsSuite(name: string, { make }: GroupsTraits): void {
   const balancerOf = (inner: () => Balancer = () => new RoundRobin()): Balancer => make(inner);
 
-  describe(`${name}, as all that divide nodes into groups`, () => {
-    it('picks some node that is are down or have weight 0, whatever its group, as long as there is one', () => {
+  describe(`${name}: common grouping behaviour`, () => {
+    it('returns a node as long as any group has an eligible node', () => {
       fc.assert(
         fc.property(events, (list) => {
           const picks = play(balancerOf(), list, () => undefined);
@@ -85,7 +85,7 @@ export function groupsSuite(name: string, { make }: GroupsTraits): void {
       );
     });
 
-    it('tries other groups when nodes of one are excluded, one after the other until none is left', () => {
+    it('reaches every eligible node in every group as earlier picks are excluded', () => {
       fc.assert(
         fc.property(events, (list) => {
           const balancer = balancerOf();
@@ -113,7 +113,7 @@ export function groupsSuite(name: string, { make }: GroupsTraits): void {
       expect(() => balancer.pick()).toThrow(NoNodeError);
     });
 
-    it('forwards errors of a balancer that are no refusals', () => {
+    it("propagates unexpected errors from a group's balancer", () => {
       class Broken extends RoundRobin {
         override pick(): Lease {
           throw new RangeError('broken');
@@ -125,14 +125,14 @@ export function groupsSuite(name: string, { make }: GroupsTraits): void {
       expect(() => balancer.pick()).toThrow(RangeError);
     });
 
-    it('says how many nodes there are when none can be picked', () => {
+    it('reports the node count when no node can be picked', () => {
       const balancer = balancerOf();
       expect(() => balancer.pick()).toThrow('there are no servers');
       for (const node of 'abc') balancer.add(node, 0);
       expect(() => balancer.pick()).toThrow('all 3 servers are down or have weight 0');
     });
 
-    it('has its nodes in the order in which they came', () => {
+    it('lists its nodes in insertion order', () => {
       const balancer = balancerOf();
       for (const node of 'ecabd') balancer.add(node);
       balancer.add('c', 2);
@@ -140,7 +140,7 @@ export function groupsSuite(name: string, { make }: GroupsTraits): void {
       expect([balancer.remove('a'), balancer.remove('a'), balancer.nodes.join('')]).toEqual([true, false, 'ecbd']);
     });
 
-    it('gives a request for a given node while it is available, also with a weight of 0', () => {
+    it('`pickNode` leases any available node, even at weight 0', () => {
       const balancer = balancerOf();
       for (const node of 'abcde') balancer.add(node, 0);
       for (const node of 'abcde') expect(balancer.pickNode(node)?.node).toBe(node);
@@ -149,7 +149,7 @@ export function groupsSuite(name: string, { make }: GroupsTraits): void {
       expect(balancer.pickNode('nobody')).toBeUndefined();
     });
 
-    it('changes nothing when a weight is refused, also of the first node of a group', () => {
+    it('changes nothing when a weight is rejected, even for the first node of a group', () => {
       const balancer = balancerOf();
       expect(() => balancer.add('a', NaN)).toThrow(InvalidOptionError);
       expect(balancer.nodes).toEqual([]);
@@ -159,7 +159,7 @@ export function groupsSuite(name: string, { make }: GroupsTraits): void {
       expect(balancer.pick().node).toBe('a');
     });
 
-    it('refuses what takes nodes out of a group unseen: HealthGate and OutlierEjection belong around it', () => {
+    it('requires HealthGate and OutlierEjection to wrap the layer, not sit inside a group', () => {
       for (const inner of [HealthGate, OutlierEjection]) {
         expect(() => balancerOf(() => new inner(new RoundRobin()))).toThrow(LayerOrderError);
         expect(() => balancerOf(() => new inner(new RoundRobin()))).toThrow(`around ${name}`);
@@ -167,19 +167,19 @@ export function groupsSuite(name: string, { make }: GroupsTraits): void {
       }
     });
 
-    it('refuses a table of sessions in a group, which would be asked for that group only', () => {
+    it('rejects a SessionTable inside a group', () => {
       const table = (inner: Balancer): Balancer => new SessionTable(inner, { key: () => 'k' });
       expect(() => balancerOf(() => table(new RoundRobin()))).toThrow(LayerOrderError);
       expect(() => balancerOf(() => table(new RoundRobin()))).toThrow(`around ${name}`);
       expect(() => table(balancerOf())).not.toThrow();
     });
 
-    it('is seen into by layers around it before there is a node, so that they can refuse what they would refuse', () => {
+    it('exposes its inner layers to layer order checks before any node is added', () => {
       const balancer = balancerOf(() => new SlowStart(new LeastConnections()));
       expect(() => new SlowStart(balancer)).toThrow(LayerOrderError);
     });
 
-    it('refuses to make balancers that have nodes, or one for all groups', () => {
+    it('rejects a `make` that returns a non-empty or shared balancer', () => {
       expect(() => balancerOf(() => new RoundRobin(['a']))).toThrow(
         'make is a function; it must be a function that returns',
       );
@@ -190,7 +190,7 @@ export function groupsSuite(name: string, { make }: GroupsTraits): void {
       }).toThrow(InvalidOptionError);
     });
 
-    it('knows a node anew that was removed: available, and in the balancer of its group', () => {
+    it('treats a removed and re-added node as new and available', () => {
       const balancer = balancerOf();
       balancer.add('a');
       balancer.setAvailable('a', false);

@@ -4,26 +4,26 @@ import { HealthGate, OutlierEjection } from 'quorate/balancer/layers';
 import { HealthChecks } from 'quorate/health';
 import { VirtualClock } from 'quorate/testing';
 
-/** What keeps requests from nodes that are dead. */
+/** The mechanism that keeps requests away from dead nodes. */
 export type Protection = 'none' | 'passive' | 'active' | 'both';
 
 /** Requests that were sent within half a second, and how many of them failed. */
 export interface Slice {
-  /** When it begins, in seconds. */
+  /** The start of the slice, in seconds. */
   readonly at: number;
   readonly sent: number;
   readonly failed: number;
 }
 
-/** Half of the fleet is dead from the one to the other. */
+/** The start and end of the outage of half the fleet. */
 export const DEAD_SECONDS = [10, 60] as const;
 const NODES = 100;
 const SECONDS = 80;
 const REQUESTS_PER_SECOND = 1000;
-/** What a good node takes, and after how long a request is given up: a dead one says nothing. */
+/** The latency of a healthy node, and the request timeout. A dead node never responds. */
 const [LATENCY_MS, TIMEOUT_MS] = [10, 1000];
 
-/** One client and a fleet of a hundred, of which half dies at once and comes back: on virtual time. */
+/** Simulates one client and 100 servers in virtual time. Half of the servers die at once and later recover. */
 export async function halfFleet(protection: Protection, seed: number): Promise<Slice[]> {
   const clock = new VirtualClock();
   const dead = (node: string): boolean => {
@@ -44,7 +44,7 @@ export async function halfFleet(protection: Protection, seed: number): Promise<S
   for (let i = 0; i < SECONDS * REQUESTS_PER_SECOND; i++) {
     send();
     clock.advance(1000 / REQUESTS_PER_SECOND);
-    if (i % 10 === 0) await clock.run(0); // checks are promises; to let them settle is what takes longest
+    if (i % 10 === 0) await clock.run(0); // lets the health check promises settle, which is slow
   }
   await close();
   return slices;
@@ -63,7 +63,7 @@ function protectedBy(
 ): Protected {
   let balancer: Balancer = new RoundRobin();
   const now = (): number => clock.now();
-  // More than the usual tenth, or nine tenths of the dead would stay.
+  // Raise `maxEjected` above the default 10%, or most dead nodes would stay in rotation.
   if (protection === 'passive' || protection === 'both')
     balancer = new OutlierEjection(balancer, { now, maxEjected: 0.6 });
   if (protection === 'none' || protection === 'passive') return { balancer, close: () => Promise.resolve() };

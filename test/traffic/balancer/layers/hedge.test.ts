@@ -13,7 +13,9 @@ import { VirtualClock } from 'quorate/testing';
 
 const NODES = ['a', 'b', 'c'];
 
-/** Attempts that answer, or fail, after a while of virtual time; notes when each began and how it ended. */
+/**
+ * Runs hedged requests whose attempts succeed or fail after a virtual delay, and logs when attempts start and abort.
+ */
 class Hedging {
   readonly clock = new VirtualClock();
   readonly balancer = new LeastConnections(NODES);
@@ -55,7 +57,7 @@ class Hedging {
 }
 
 describe('hedged', () => {
-  it('makes one attempt when that answers in time', async () => {
+  it('makes only one attempt if the response arrives within the delay', async () => {
     const hedging = new Hedging();
     const answer = hedging.request({ a: ['answers', 99] });
     await hedging.clock.run(1000);
@@ -64,7 +66,7 @@ describe('hedged', () => {
     expect(hedging.idle()).toBe(true);
   });
 
-  it('makes another one beside it after the delay; the first answer counts and the other is aborted', async () => {
+  it('starts a second attempt after the delay, uses the first response and aborts the loser', async () => {
     const hedging = new Hedging();
     const answer = hedging.request({ a: ['answers', 5000], b: ['answers', 10] });
     await hedging.clock.run(1000);
@@ -73,7 +75,7 @@ describe('hedged', () => {
     expect(hedging.idle()).toBe(true);
   });
 
-  it('takes the answer of the first when that comes first all the same', async () => {
+  it("uses the original attempt's response if it arrives before the hedge's", async () => {
     const hedging = new Hedging();
     const answer = hedging.request({ a: ['answers', 150], b: ['answers', 500] });
     await hedging.clock.run(1000);
@@ -81,7 +83,7 @@ describe('hedged', () => {
     expect(hedging.log).toContain('150 abort b');
   });
 
-  it('makes the next attempt at once when one fails, and ends with the last error when all have', async () => {
+  it('starts the next attempt immediately on failure, and rejects with the last error', async () => {
     const hedging = new Hedging();
     const answer = hedging.request({ a: ['fails', 20], b: ['fails', 30], c: ['answers', 1] });
     answer.catch(() => {});
@@ -91,14 +93,14 @@ describe('hedged', () => {
     expect(hedging.idle()).toBe(true);
   });
 
-  it('waits for an attempt that is under way when another one has failed', async () => {
+  it('waits for an attempt in flight after another attempt fails', async () => {
     const hedging = new Hedging();
     const answer = hedging.request({ a: ['answers', 500], b: ['fails', 10] });
     await hedging.clock.run(1000);
     expect(await answer).toBe('a');
   });
 
-  it('makes as many attempts as it may, each after the delay', async () => {
+  it('starts up to `maxAttempts` attempts, `delayMs` apart', async () => {
     const hedging = new Hedging();
     const slow = ['answers', 900] as const;
     const answer = hedging.request({ a: slow, b: slow, c: slow }, { maxAttempts: 3 });
@@ -107,7 +109,7 @@ describe('hedged', () => {
     expect(hedging.log.slice(0, 3)).toEqual(['0 begin a', '100 begin b', '200 begin c']);
   });
 
-  it('does without when the budget is spent', async () => {
+  it('does not hedge when the retry budget is exhausted', async () => {
     const hedging = new Hedging();
     const budget = new RetryBudget({ now: () => 0, minPerSecond: 0, ratio: 0 });
     const answer = hedging.request({ a: ['answers', 500], b: ['answers', 1] }, { budget });
@@ -115,7 +117,7 @@ describe('hedged', () => {
     expect(await answer).toBe('a');
   });
 
-  it('ends with the reason when the caller gives up, and aborts all', async () => {
+  it('aborts all attempts and rejects with the reason when the caller aborts', async () => {
     const hedging = new Hedging();
     const controller = new AbortController();
     const slow = ['answers', 5000] as const;
@@ -130,7 +132,7 @@ describe('hedged', () => {
     expect(hedging.idle()).toBe(true);
   });
 
-  /** Ann has a session at a; b is free as well. */
+  /** Creates a table in which Ann's session is on node a, and node b is idle. */
   const annAt = (whenUnavailable: 'another' | 'refuse'): SessionTable<string> => {
     const table = new SessionTable<string>(new LeastConnections(), { key: (user) => user, whenUnavailable });
     for (const node of ['a', 'b']) table.add(node);
@@ -139,9 +141,9 @@ describe('hedged', () => {
   };
 
   it.each([
-    ['takes the answer of the first', 'answers', 'a'],
-    ['ends with the error of the first', 'fails', 'a failed'],
-  ])('%s when the session may not go elsewhere', async (_, how, end) => {
+    ['returns the response of the first attempt', 'answers', 'a'],
+    ['rejects with the error of the first attempt', 'fails', 'a failed'],
+  ])('%s when the session is pinned to its node', async (_, how, end) => {
     const clock = new VirtualClock();
     const send = (node: string): Promise<string> =>
       new Promise((resolve, reject) => {
@@ -153,7 +155,7 @@ describe('hedged', () => {
     expect(await answer).toBe(end);
   });
 
-  it('makes no attempt beside the first when a balancer of one’s own throws something else', async () => {
+  it('skips the hedge when a custom balancer throws an unexpected error', async () => {
     class Moody extends RoundRobin {
       picks = 0;
 
@@ -174,8 +176,8 @@ describe('hedged', () => {
   it.each([
     ['a', 150, 500, 'a'],
     ['b', 500, 20, 'b'],
-    ['the first when both answer in the same moment', 150, 50, 'a'],
-  ])('leaves a session with who has answered: %s', async (_, aMs, bMs, winner) => {
+    ['the original node on a tie', 150, 50, 'a'],
+  ])('binds the session to the node that responds first: %s', async (_, aMs, bMs, winner) => {
     const clock = new VirtualClock();
     const table = annAt('another');
     const send = (node: string): Promise<string> =>
@@ -183,12 +185,12 @@ describe('hedged', () => {
     const options = { idempotent: true, budget: new RetryBudget({ now: () => 0 }), delayMs: 100, clock } as const;
     const answer = hedged(table, 'ann', send, options);
     await clock.run(110);
-    expect(table.nodeOf('ann')).toBe('a'); // also while the other one is asked
+    expect(table.nodeOf('ann')).toBe('a'); // unchanged while the hedge is in flight
     await clock.run(1000);
     expect([await answer, table.nodeOf('ann')]).toEqual([winner, winner]);
   });
 
-  it('gives back the place of a request that is given up just as it is served', async () => {
+  it('releases the slot of a request that is aborted just as it leaves the queue', async () => {
     const clock = new VirtualClock();
     const limits = new ConnectionLimits(new RoundRobin(), { maxPerNode: 1, clock });
     limits.add('a');
@@ -211,7 +213,7 @@ describe('hedged', () => {
     expect([sent, limits.inFlight('a')]).toEqual([[], 0]);
   });
 
-  it('does not count an attempt that was given up as a success of its node', async () => {
+  it('does not count an aborted attempt as a success for its node', async () => {
     const clock = new VirtualClock();
     const balancer = new OutlierEjection(new RoundRobin(), { now: () => clock.now() });
     for (const node of NODES) balancer.add(node);
@@ -224,7 +226,7 @@ describe('hedged', () => {
     expect(balancer.status().map(({ requests }) => requests)).toEqual([0, 1, 0]);
   });
 
-  it('blames the node of the first attempt when the time of the caller is up, and no other', async () => {
+  it("records a failure only for the first attempt's node when the caller times out", async () => {
     const clock = new VirtualClock();
     const balancer = new OutlierEjection(new RoundRobin(), { now: () => clock.now() });
     for (const node of NODES) balancer.add(node);
@@ -246,7 +248,7 @@ describe('hedged', () => {
     ]);
   });
 
-  it('is refused when there is no node, and when it is given no delay', async () => {
+  it('rejects when there are no nodes, or when `delayMs` is invalid', async () => {
     const options = { idempotent: true, budget: new RetryBudget(), delayMs: 10, maxAttempts: 1 } as const;
     await expect(hedged(new RoundRobin([]), undefined, () => 1, options)).rejects.toThrow(NoNodeError);
     const wrong = { ...options, delayMs: NaN };

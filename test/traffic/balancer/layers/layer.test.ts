@@ -26,7 +26,7 @@ import { catchWarnings } from '../../../support/warnings.js';
 import { sequence } from '../active-nodes.js';
 import { events, pickable, play } from '../balancer-suite.js';
 
-/** Lets all nodes be picked but those that are closed, and multiplies their weights. */
+/** A test layer that blocks the nodes in `closed` and multiplies weights by `factors`. */
 class Gate extends Layer {
   readonly closed = new Set<string>();
   readonly factors = new Map<string, number>();
@@ -64,7 +64,7 @@ class Gate extends Layer {
   }
 }
 
-/** Notes what it is told. */
+/** A balancer that records the weights it receives. */
 class Told extends WeightedRandom {
   readonly weights = new Map<string, number>();
 
@@ -83,7 +83,7 @@ function twoGates(nodes: string): { inner: Gate; outer: Gate } {
 }
 
 describe('Layer', () => {
-  it('keeps a node out as long as one of two layers does, in whatever order they let it in again', () => {
+  it('excludes a node while either of two layers blocks it, in any unblocking order', () => {
     const { inner, outer } = twoGates('ab');
     inner.close('a');
     outer.close('a');
@@ -98,7 +98,7 @@ describe('Layer', () => {
     expect(sequence(outer, 2)).toBe('bb');
   });
 
-  it('multiplies the weight that was told by the factors of all layers', () => {
+  it('multiplies the configured weight by the factors of all layers', () => {
     const strategy = new Told();
     const inner = new Gate(strategy);
     const outer = new Gate(inner);
@@ -113,7 +113,7 @@ describe('Layer', () => {
     expect(strategy.weights.get('a')).toBe(40);
   });
 
-  it('knows the factor of a node before the first pick of it', () => {
+  it('applies `factor` and `allows` as soon as a node is added', () => {
     const strategy = new Told();
     const gate = new Gate(strategy);
     gate.factors.set('a', 0.1);
@@ -123,28 +123,25 @@ describe('Layer', () => {
     expect(() => gate.pick()).toThrow(NoNodeError);
   });
 
-  it.each([-1, NaN, Infinity])(
-    'refuses a weight of %d without effect, of a new node and of one that is there',
-    (weight) => {
-      const strategy = new Told();
-      const gate = new Gate(strategy);
-      expect(() => gate.add('a', weight)).toThrow(InvalidOptionError);
-      expect([gate.nodes, strategy.nodes, gate.heard]).toEqual([[], [], []]);
-      gate.add('a', 2);
-      expect(() => gate.add('a', weight)).toThrow(InvalidOptionError);
-      gate.scale('a', 3); // tells the weight again
-      expect(strategy.weights.get('a')).toBe(6);
-    },
-  );
+  it.each([-1, NaN, Infinity])('rejects a weight of %d without side effects, for new and existing nodes', (weight) => {
+    const strategy = new Told();
+    const gate = new Gate(strategy);
+    expect(() => gate.add('a', weight)).toThrow(InvalidOptionError);
+    expect([gate.nodes, strategy.nodes, gate.heard]).toEqual([[], [], []]);
+    gate.add('a', 2);
+    expect(() => gate.add('a', weight)).toThrow(InvalidOptionError);
+    gate.scale('a', 3); // sends the weight to the strategy again
+    expect(strategy.weights.get('a')).toBe(6);
+  });
 
-  it('remembers no weight that the balancer inside refuses', () => {
+  it('keeps the old weight when the inner balancer rejects a new weight', () => {
     const gate = new HealthGate(new StaticRoundRobin([]));
     gate.add('a', 3);
     expect(() => gate.add('a', 0.5)).toThrow('weight of a is 0.5');
     expect(gate.stateOf('a')).toMatchObject({ weight: 3 });
   });
 
-  it('does not tell of nodes that are not there, nor lets them come', () => {
+  it('ignores updates for unknown nodes', () => {
     const { inner, outer } = twoGates('a');
     outer.close('b');
     outer.scale('b', 2);
@@ -153,7 +150,7 @@ describe('Layer', () => {
     expect(outer.remove('b')).toBe(false);
   });
 
-  it('says once that a node came, went, or changed, and not what is so already', () => {
+  it('calls its hooks once per real change, and not for no-ops', () => {
     const { outer } = twoGates('a');
     outer.add('a', 2);
     outer.setAvailable('a', true);
@@ -165,7 +162,7 @@ describe('Layer', () => {
     expect(outer.heard).toEqual(['added a', 'a false', 'removed a']);
   });
 
-  it('removes a node everywhere, and knows it anew when it comes again', () => {
+  it('removes a node from all layers, and treats it as new when re-added', () => {
     const { inner, outer } = twoGates('ab');
     outer.setAvailable('a', false);
     expect(outer.remove('a')).toBe(true);
@@ -175,7 +172,7 @@ describe('Layer', () => {
     expect(sequence(outer, 2)).toBe('ba');
   });
 
-  it('gives a request for a given node unless a layer keeps it out', () => {
+  it('`pickNode` returns a lease unless a layer blocks the node', () => {
     const { inner, outer } = twoGates('ab');
     expect(outer.pickNode('b')?.node).toBe('b');
     inner.close('b');
@@ -183,7 +180,7 @@ describe('Layer', () => {
     expect(outer.pickNode('c')).toBeUndefined();
   });
 
-  it('may change leases, also those for a given node', () => {
+  it('lets a subclass wrap the leases from both `pick` and `pickNode`', () => {
     class Named extends Layer {
       protected override given({ node, done }: Lease): Lease {
         return { node: `${node}!`, done };
@@ -198,11 +195,11 @@ describe('Layer', () => {
     ]);
   });
 
-  it('refuses a balancer that has nodes, of which it could not know what was told', () => {
+  it('rejects an inner balancer that already has nodes', () => {
     expect(() => new Gate(new RoundRobin(['a']))).toThrow('inner is an object; it must be an empty balancer');
   });
 
-  it('does with no opinion what the balancer inside does', () => {
+  it('behaves like the inner balancer when it blocks and scales nothing', () => {
     fc.assert(
       fc.property(events, (list) => {
         const plain = play(new LeastConnections(), list, () => undefined);
@@ -211,7 +208,7 @@ describe('Layer', () => {
     );
   });
 
-  it('passes on the context', () => {
+  it('passes the context to the inner balancer', () => {
     const balancer = new HealthGate<string>(new ConsistentHashing<string>([], { key: (key) => key }));
     for (const node of 'abc') balancer.add(node);
     const { node } = balancer.pick('key');
@@ -222,7 +219,7 @@ describe('Layer', () => {
 });
 
 describe('HealthGate', () => {
-  it('keeps apart what is drained and what is unwell: one does not end the other', () => {
+  it('tracks availability and health independently', () => {
     const balancer = new HealthGate(new RoundRobin());
     for (const node of 'ab') balancer.add(node);
     balancer.setAvailable('a', false);
@@ -236,9 +233,9 @@ describe('HealthGate', () => {
     expect(sequence(balancer, 2)).toBe('ab');
   });
 
-  it('takes a node for well of which nothing was said, also one that was unwell before it was removed', () => {
+  it('treats a new or re-added node as healthy', () => {
     const balancer = new HealthGate(new RoundRobin());
-    balancer.setHealthy('a', false); // which is not there
+    balancer.setHealthy('a', false); // the node has not been added yet
     balancer.add('a');
     expect(balancer.isHealthy('a')).toBe(true);
     balancer.setHealthy('a', false);
@@ -248,7 +245,7 @@ describe('HealthGate', () => {
     expect(balancer.pick().node).toBe('a');
   });
 
-  it('follows a source, which knows nodes before they come, until it is closed', () => {
+  it('takes initial health and updates from a source, and unsubscribes on close', () => {
     const unwell = new Set(['b']);
     let tell: (node: string, healthy: boolean) => void = () => expect.unreachable();
     let unsubscribed = 0;
@@ -275,7 +272,7 @@ describe('HealthGate', () => {
 describe('HealthGate and OutlierEjection', () => {
   const ejecting = { now: () => 0, consecutiveFailures: 1, maxEjected: 1 };
 
-  /** Both, with a node that has failed; `source` may say that it recovers. */
+  /** Nests both layers, with node b already ejected. `options.source` may report its recovery. */
   function failing(gateIsOutside: boolean, options: HealthGateOptions = {}) {
     const returned: string[] = [];
     const ejection = { ...ejecting, onReturn: (node: string) => returned.push(node) };
@@ -289,9 +286,9 @@ describe('HealthGate and OutlierEjection', () => {
     return { balancer, gate, returned };
   }
 
-  it.each([true, false])('pick a node again that was down and is up; the gate is outside: %s', (gateIsOutside) => {
+  it.each([true, false])('an ejection ends when the node turns healthy again (gate outside: %s)', (gateIsOutside) => {
     const { balancer, gate, returned } = failing(gateIsOutside);
-    gate.setHealthy('b', true); // nobody had said that it was down
+    gate.setHealthy('b', true); // no effect: b was never marked unhealthy
     expect(sequence(balancer, 2)).toBe('aa');
     gate.setHealthy('b', false);
     gate.setHealthy('b', true);
@@ -299,14 +296,14 @@ describe('HealthGate and OutlierEjection', () => {
     expect(returned).toEqual(['b']);
   });
 
-  it('leave a node ejected that is up again where that is wanted', () => {
+  it('a recovered node stays ejected with `endsEjections: false`', () => {
     const { balancer, gate } = failing(true, { endsEjections: false });
     gate.setHealthy('b', false);
     gate.setHealthy('b', true);
     expect(sequence(balancer, 2)).toBe('aa');
   });
 
-  it('pick a node again that restarts before anybody notices that it is down', async () => {
+  it('an ejection ends when the node restarts before health checks mark it unhealthy', async () => {
     catchWarnings();
     const clock = new VirtualClock();
     const results = [true, true, false]; // and then true
@@ -325,7 +322,7 @@ describe('HealthGate and OutlierEjection', () => {
 });
 
 describe('pickExcept', () => {
-  it('picks none of these, and what comes after it is as it was', () => {
+  it('skips the excluded nodes for that pick only', () => {
     const balancer = new HealthGate(new LeastConnections());
     for (const node of 'abc') balancer.add(node);
     expect(pickExcept(balancer, undefined, ['a', 'b']).node).toBe('c');
@@ -333,7 +330,7 @@ describe('pickExcept', () => {
     expect(sequence(balancer, 3)).toBe('bca');
   });
 
-  it('picks none of these when one of them is ejected no longer from just then on', () => {
+  it('skips an excluded node whose ejection expires during the pick', () => {
     let now = 0;
     const options = { now: () => now, consecutiveFailures: 1, maxEjected: 0.6, baseEjectionMs: 1000 };
     const balancer = new OutlierEjection(new RoundRobin(), options);
@@ -345,7 +342,7 @@ describe('pickExcept', () => {
     expect(sequence(balancer, 2)).toBe('ab');
   });
 
-  it('picks none of these when one of them is just starting slowly', () => {
+  it('skips an excluded node that is in slow start', () => {
     let now = 0;
     const balancer = new SlowStart(new WeightedRandom([], { random: () => 0.5 }), { now: () => now, windowMs: 1000 });
     balancer.add('a');
@@ -355,14 +352,14 @@ describe('pickExcept', () => {
     expect(() => pickExcept(balancer, undefined, ['a', 'b'])).toThrow(NoNodeError);
   });
 
-  it('opens nodes again when no other can be picked', () => {
+  it('restores the excluded nodes when the pick throws', () => {
     const balancer = new HealthGate(new RoundRobin());
     for (const node of 'ab') balancer.add(node);
     expect(() => pickExcept(balancer, undefined, ['a', 'b', 'nobody'])).toThrow(NoNodeError);
     expect(sequence(balancer, 2)).toBe('ab');
   });
 
-  it('does not open nodes that were closed before, by whatever', () => {
+  it('does not re-enable excluded nodes that were already unavailable or unhealthy', () => {
     const balancer = new HealthGate(new RoundRobin());
     for (const node of 'abc') balancer.add(node);
     balancer.setAvailable('a', false);
@@ -373,7 +370,7 @@ describe('pickExcept', () => {
     expect(sequence(balancer, 1)).toBe('c');
   });
 
-  it('is not seen by layers: no slow start, and no hook, says that nodes were gone', () => {
+  it('triggers neither slow start nor layer hooks', () => {
     const gate = new Gate(new LeastConnections());
     const balancer = new SlowStart(gate, { now: () => 0 });
     for (const node of 'ab') balancer.add(node);
@@ -383,7 +380,7 @@ describe('pickExcept', () => {
     expect(gate.heard).toEqual(['added a', 'added b']);
   });
 
-  it('goes on to the next preferred node of a hash', () => {
+  it('picks the next preferred node of a consistent hash', () => {
     const balancer = new ConsistentHashing<string>(['a', 'b', 'c'], { key: (key) => key });
     const first = balancer.pick('key').node;
     const second = pickExcept(balancer, 'key', [first]).node;
@@ -391,7 +388,7 @@ describe('pickExcept', () => {
     expect(balancer.pick('key').node).toBe(second);
   });
 
-  it('picks what can be picked less what is excluded, whatever happened, and changes neither', () => {
+  it('picks an eligible, non-excluded node after any events, and leaves eligibility unchanged', () => {
     const node: fc.Arbitrary<string> = fc.constantFrom('a', 'b', 'c', 'd', 'e');
     fc.assert(
       fc.property(events, fc.array(node), (list, except) => {
@@ -407,19 +404,19 @@ describe('pickExcept', () => {
     );
   });
 
-  it('needs no context', () => {
+  it('can be called without a context', () => {
     expect(pickExcept(new RoundRobin(['a', 'b']), ['a']).node).toBe('b');
   });
 });
 
 describe('LayerOrderError', () => {
-  it('says which order makes no sense, and why', () => {
+  it('names both layers and the reason in its message', () => {
     const error = new LayerOrderError('Outer', 'Inner', 'it would do nothing; leave it out');
     expect(error.message).toBe('Inner cannot be inside Outer: it would do nothing; leave it out');
     expect(isQuorateError(error, 'layer-order')).toBe(true);
   });
 
-  it('is raised for what is deeper inside, too', () => {
+  it('is also thrown for an indirectly nested layer', () => {
     const deep = new Gate(new HealthGate(new Gate(new LeastConnections())));
     expect(() => new SlowStart(deep)).toThrow('HealthGate cannot be inside SlowStart');
   });

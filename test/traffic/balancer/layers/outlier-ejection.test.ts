@@ -13,12 +13,12 @@ import type { OutlierDetectorOptions } from 'quorate/health';
 import { sequence } from '../active-nodes.js';
 import { budget } from '../../../support/budget.js';
 
-/** Nodes in turn, and a clock that is set by hand. */
+/** Creates OutlierEjection over round robin, with a manual clock. */
 function setUp(nodes: string, options: OutlierDetectorOptions = {}) {
   const time = { now: 0 };
   const balancer = new OutlierEjection(new RoundRobin(), { now: () => time.now, ...options });
   for (const node of nodes) balancer.add(node);
-  /** Requests to a node that fail. */
+  /** Sends failing requests to a node. */
   const fail = (node: string, times = 5): void => {
     for (let i = 0; i < times; i++) balancer.pickNode(node)?.done({ failed: true });
   };
@@ -26,7 +26,7 @@ function setUp(nodes: string, options: OutlierDetectorOptions = {}) {
 }
 
 describe('OutlierEjection', () => {
-  it('picks a node no more that failed five times in a row, until its time is over', () => {
+  it('ejects a node for 30 s after five consecutive failures', () => {
     const { time, balancer, fail } = setUp('abc');
     fail('b', 4);
     expect(sequence(balancer, 3)).toBe('abc');
@@ -40,14 +40,14 @@ describe('OutlierEjection', () => {
     expect(sequence(balancer, 3)).toBe('abc');
   });
 
-  it('sees at a request for a given node, too, that its time is over', () => {
+  it('`pickNode` also ends an expired ejection', () => {
     const { time, balancer, fail } = setUp('abc');
     fail('b');
     time.now = 30_000;
     expect(balancer.pickNode('b')?.node).toBe('b');
   });
 
-  it('counts what is said to have failed, of leases that are done, once each', () => {
+  it('records the result of each lease only once', () => {
     const { balancer } = setUp('ab');
     const picked = ['a', 'b'].map((node) => balancer.pickNode(node)!);
     for (let i = 0; i < 10; i++) picked[0]!.done({ failed: true });
@@ -59,7 +59,7 @@ describe('OutlierEjection', () => {
     ]);
   });
 
-  it('passes on to the balancer inside that a request is done', () => {
+  it('forwards `done` to the inner balancer', () => {
     const balancer = new OutlierEjection(new LeastConnections(), { now: () => 0 });
     for (const node of 'ab') balancer.add(node);
     const [, second] = [balancer.pick(), balancer.pick()];
@@ -67,7 +67,7 @@ describe('OutlierEjection', () => {
     expect([second.node, balancer.pick().node]).toEqual(['b', 'b']);
   });
 
-  it('passes on how a request ended, so that a quick failure does not look like a quick node', () => {
+  it('forwards failures to the inner balancer, so that a fast failure does not look fast', () => {
     const time = { now: 0 };
     const now = (): number => time.now;
     const latency = new PeakEwma([], { now, random: () => 0, failureLatencyMs: 1000 });
@@ -81,7 +81,7 @@ describe('OutlierEjection', () => {
     expect(balancer.pick().node).toBe('b');
   });
 
-  it('keeps an ejected node unavailable that was said to be available, and the other way round', () => {
+  it('tracks ejection and availability independently', () => {
     const { time, balancer, fail } = setUp('abc');
     fail('b');
     balancer.setAvailable('b', false);
@@ -95,8 +95,8 @@ describe('OutlierEjection', () => {
     expect(sequence(balancer, 3)).toContain('b');
   });
 
-  it('ejects no more than a part of all nodes, of which what is down for other reasons is none', () => {
-    const { balancer, fail } = setUp('abcdefghijk'); // 11: two
+  it('caps the ejected fraction, without counting nodes that are down for other reasons', () => {
+    const { balancer, fail } = setUp('abcdefghijk'); // two of 11 may be ejected
     for (const node of 'ab') balancer.setAvailable(node, false);
     for (const node of 'cdef') fail(node);
     expect(balancer.status().map(({ ejectedUntil }) => ejectedUntil !== null)).toEqual(
@@ -104,13 +104,13 @@ describe('OutlierEjection', () => {
     );
   });
 
-  it('never ejects the last node: there is no other', () => {
+  it('never ejects the only node', () => {
     const { balancer, fail } = setUp('a');
     fail('a', 100);
     expect(balancer.pick().node).toBe('a');
   });
 
-  it('forgets a node that is removed; its late results harm nobody of the same name', () => {
+  it('ignores late results from a removed node after it is re-added', () => {
     const { balancer, fail } = setUp('abc');
     const late = Array.from({ length: 9 }, () => balancer.pickNode('a')!);
     fail('a');
@@ -121,7 +121,7 @@ describe('OutlierEjection', () => {
     expect(sequence(balancer, 3)).toContain('a');
   });
 
-  it('tells operators of ejections and returns, when the balancer knows them already', () => {
+  it('calls `onEjection` and `onReturn` after updating the balancer', () => {
     const told: string[] = [];
     const { time, balancer, fail } = setUp('abc', {
       onEjection: (node, reason, forMs) => told.push(`${node} ${reason} ${forMs} ${sequence(balancer, 2)}`),
@@ -133,7 +133,7 @@ describe('OutlierEjection', () => {
     expect(told).toEqual(['c consecutive-failures 30000 ab', 'c cab']);
   });
 
-  it('fails no request because of a listener that throws, and ejects all the same', () => {
+  it('still ejects the node, and fails no request, when `onEjection` throws', () => {
     const onEjection = (): never => {
       throw new Error('listener');
     };
@@ -142,7 +142,7 @@ describe('OutlierEjection', () => {
     expect(sequence(balancer, 2)).toBe('bc');
   });
 
-  it('has nodes that return start slowly, where slow start is inside', () => {
+  it('triggers an inner SlowStart when an ejected node returns', () => {
     const time = { now: 0 };
     const now = (): number => time.now;
     const slowStart = new SlowStart(new WeightedRandom([], { random: seededRandom(1) }), { now });
@@ -155,7 +155,7 @@ describe('OutlierEjection', () => {
     expect(slowStart.starting).toEqual(['b']);
   });
 
-  it('sends keys of an ejected node elsewhere and back', () => {
+  it('reroutes the keys of an ejected node, and restores them when it returns', () => {
     const time = { now: 0 };
     const hashing = new ConsistentHashing<string>([], { key: (key) => key });
     const balancer = new OutlierEjection(hashing, { now: () => time.now });
@@ -167,14 +167,14 @@ describe('OutlierEjection', () => {
     expect(balancer.pick('key').node).toBe(home);
   });
 
-  it('has no panic of its own: what is left may be down', () => {
+  it('has no panic mode: throws when all non-ejected nodes are down', () => {
     const { balancer, fail } = setUp('ab');
     fail('a');
     balancer.setAvailable('b', false);
     expect(() => balancer.pick()).toThrow(NoNodeError);
   });
 
-  it('refuses itself inside, also deeper, but goes around health checks and within them', () => {
+  it('rejects a nested OutlierEjection, but works inside or outside a HealthGate', () => {
     const deep = new HealthGate(new OutlierEjection(new RoundRobin()));
     expect(() => new OutlierEjection(deep)).toThrow(LayerOrderError);
     expect(() => new OutlierEjection(deep)).toThrow('both would count the same failures');
@@ -183,19 +183,19 @@ describe('OutlierEjection', () => {
   });
 
   it.each(budget([1], [1, 2, 3]))(
-    'finds one of ten nodes that fails a third of its requests, and no other; seed %d',
+    'ejects only the one node of ten that fails a third of its requests (seed %d)',
     (seed) => {
       const random = seededRandom(seed);
       const ejections: string[] = [];
       const { time, balancer } = setUp('abcdefghij', {
-        consecutiveFailures: 20, // not what is looked for here
+        consecutiveFailures: 20, // high, so that only the success rate causes ejections
         onEjection: (node, reason) => ejections.push(`${node} ${reason}`),
       });
       for (; time.now <= 120_000; time.now += 5) {
         const { node, done } = balancer.pick();
         done({ failed: random() < (node === 'd' ? 1 / 3 : 0.01) });
       }
-      // From 10 to 40 s, from 50 to 110 s, and from 120 s on.
+      // Ejected from 10 to 40 s, from 50 to 110 s, and from 120 s on.
       expect(ejections).toEqual(['d success-rate', 'd success-rate', 'd success-rate']);
     },
   );

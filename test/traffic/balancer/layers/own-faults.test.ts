@@ -7,7 +7,7 @@ import { VirtualClock } from 'quorate/testing';
 
 const NODES = ['a', 'b', 'c'];
 
-/** Which nodes are ejected after requests that all end with this error, and how many attempts the last one took. */
+/** Fails every request with `error`. Returns the ejected nodes and the number of attempts of the last request. */
 async function after(how: 'retrying' | 'hedged', error: Error): Promise<{ ejected: string[]; attempts: number }> {
   const ejected: string[] = [];
   const clock = new VirtualClock();
@@ -34,16 +34,16 @@ async function after(how: 'retrying' | 'hedged', error: Error): Promise<{ ejecte
 
 describe.each(['retrying', 'hedged'] as const)('%s', (how) => {
   it.each([
-    ['a limit of the client', new OverloadedError('pending requests', 2)],
+    ['a client-side limit', new OverloadedError('pending requests', 2)],
     ['a request that is too large', new QuorateError('too-large', 'the request does not fit into a message')],
     ['a value that cannot be encoded', new QuorateError('not-encodable', 'body.f is a function')],
-    ['a process that has no files left', Object.assign(new Error('too many open files'), { code: 'EMFILE' })],
-    ['a wrong option', new InvalidOptionError('timeoutMs', -1, 'a number')],
-  ])('does not blame nodes for %s', async (_, error) => {
+    ['running out of local file descriptors', Object.assign(new Error('too many open files'), { code: 'EMFILE' })],
+    ['an invalid option', new InvalidOptionError('timeoutMs', -1, 'a number')],
+  ])('does not eject nodes for %s', async (_, error) => {
     expect((await after(how, error)).ejected).toEqual([]);
   });
 
-  it('blames a node that says itself that it is overloaded', async () => {
+  it('ejects a node that reports itself as overloaded', async () => {
     const error = new RequestError('overloaded', 'the node has enough to do', { outcome: 'failed' });
     expect((await after(how, error)).ejected).toContain('a');
   });

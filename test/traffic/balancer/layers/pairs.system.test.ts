@@ -30,7 +30,7 @@ const zoneOf = (node: string): string => (node === C ? 'far' : 'near');
 
 class OwnLayer extends Layer {}
 
-/** In the order of the guide. The clock stands still, so no timer can make up for a missed wake-up. */
+/** In the order that the guide recommends. The clock never advances, so no timer can hide a missed wake-up. */
 const LAYERS = {
   SessionTable: (make) => new SessionTable<void>(make(), { key: () => 'ann' }),
   ConnectionLimits(make, made) {
@@ -91,7 +91,7 @@ const CALLERS: Record<
 };
 
 const pairs = NAMES.flatMap((outer) => NAMES.filter((inner) => inner !== outer).map((inner) => [outer, inner]));
-/** Each pair with limits outside, between and inside. */
+/** Each pair of layers with ConnectionLimits outside, between and inside. */
 const orders = pairs.flatMap((pair) =>
   pair.includes('ConnectionLimits') ? [pair] : [0, 1, 2].map((at) => pair.toSpliced(at, 0, 'ConnectionLimits')),
 );
@@ -107,7 +107,7 @@ const outcomeOf = (call: Promise<unknown>): Promise<string> =>
     ({ code }: { code: string }) => code,
   );
 
-describe.each(Object.entries(CALLERS))('every allowed pair of layers, through %s,', (name, caller) => {
+describe.each(Object.entries(CALLERS))('every allowed pair of layers, called through %s', (name, caller) => {
   function scene(order: readonly Name[], errorOfA?: Error) {
     const limits: ConnectionLimits[] = [];
     const open = new Set<string>();
@@ -132,7 +132,7 @@ describe.each(Object.entries(CALLERS))('every allowed pair of layers, through %s
     }
   });
 
-  it('finishes open requests after close, and rejects waiting and new ones', async () => {
+  it('finishes requests in flight after close, and rejects queued and new requests', async () => {
     for (const order of allowed) {
       const { calls, limits } = scene(order);
       const before = calls(4);
@@ -146,7 +146,7 @@ describe.each(Object.entries(CALLERS))('every allowed pair of layers, through %s
       expect(await scene(order, REFUSED).calls(4), order.join()).toEqual(Array(4).fill('ok'));
   });
 
-  it('repeats a request that may have arrived only if it is idempotent', async () => {
+  it('retries a request that may have been delivered only if it is idempotent', async () => {
     for (const order of allowed) {
       const { calls, sent } = scene(order, RESET);
       await calls(3);
@@ -155,11 +155,11 @@ describe.each(Object.entries(CALLERS))('every allowed pair of layers, through %s
   });
 });
 
-it('allows every order of the guide', () => {
+it('layers nested in the order that the guide recommends are always accepted', () => {
   for (const order of orders) expect(refusalOf(NAMES.filter((name) => order.includes(name)))).toBeUndefined();
 });
 
-it('allows the order that an error advises', () => {
+it('the order that a LayerOrderError suggests is accepted', () => {
   for (const order of orders.filter((one) => !allowed.includes(one))) {
     const [outer, inner] = /use (\w+) around (\w+)/.exec(refusalOf(order)!)!.slice(1) as [Name, Name];
     const others = order.filter((name) => name !== outer);
@@ -167,7 +167,7 @@ it('allows the order that an error advises', () => {
   }
 });
 
-it('starts a server slowly after it was down, and not after it was full', () => {
+it('slow start applies to a server that was down, but not to a server that was only full', () => {
   const slow = new SlowStart(strategy());
   const gate = new HealthGate(slow);
   const limits = filled(new ConnectionLimits(gate, { maxPerNode: 1 }));
@@ -178,7 +178,7 @@ it('starts a server slowly after it was down, and not after it was full', () => 
   expect(slow.starting).toEqual([B]);
 });
 
-it('gives no waiting request to the server that an outer layer ejects', async () => {
+it('a queued request is not sent to a server that an outer layer has just ejected', async () => {
   const balancer: Balancer = filled(new OutlierEjection(nest(['ConnectionLimits']), { consecutiveFailures: 1 }));
   const [first, second] = servers.map(() => balancer.pick());
   const waiting = balancer.acquire!();
@@ -187,14 +187,14 @@ it('gives no waiting request to the server that an outer layer ejects', async ()
   expect((await waiting).node).toBe(second!.node);
 });
 
-it('queues for limits on the groups of TwoLevels', async () => {
+it('requests queue when ConnectionLimits is applied to the groups of TwoLevels', async () => {
   const make = (): Balancer => nest(['ConnectionLimits']);
   const balancer = filled(new TwoLevels({ make, groups: make(), groupOf: zoneOf }));
   const calls = Array.from({ length: 5 }, () => outcomeOf(retrying(balancer, () => nextTurn())));
   expect(await Promise.all(calls)).toEqual(Array(5).fill('ok'));
 });
 
-it('runs nothing in a closed policy that has room', async () => {
+it('a closed scheduler or queue rejects work even when it has capacity', async () => {
   for (const policy of [
     new RequestScheduler({ maxConcurrent: 3 }),
     new LeakyQueue({ limit: 3, windowMs: 1, maxWaitMs: 1 }),

@@ -13,7 +13,7 @@ import { budget } from '../../../support/budget.js';
 import { events, play } from '../balancer-suite.js';
 import { addNodes, groupsSuite, OneEach, onlyAvailable, shares, sweep } from './groups.js';
 
-/** In zone a; the first letter of a node is its zone. */
+/** Creates a PreferLocal for zone a. A node's zone is its first letter. */
 function zones(options: Partial<PreferLocalOptions> = {}): PreferLocal {
   return new PreferLocal({
     make: () => new RoundRobin(),
@@ -33,7 +33,7 @@ describe('PreferLocal', () => {
     [2, { a: 0.7, b: 0.3 }],
     [1, { a: 0.35, b: 0.65 }],
     [0, { b: 1 }],
-  ])('keeps 1.4 times the part of its zone that is available: %d of 4', (available, expected) => {
+  ])('keeps a local share of 1.4 times the available fraction: %d of 4 nodes', (available, expected) => {
     const balancer = zones();
     addNodes(balancer, 'a', 4);
     addNodes(balancer, 'b', 2);
@@ -41,7 +41,7 @@ describe('PreferLocal', () => {
     expect(shares(balancer, 1000)).toEqual(expected);
   });
 
-  it('spills over to other zones by the weight that is available there', () => {
+  it('spills over to other zones in proportion to their available weight', () => {
     const balancer = zones();
     addNodes(balancer, 'a', 2);
     addNodes(balancer, 'b', 3);
@@ -58,26 +58,29 @@ describe('PreferLocal', () => {
     [0.75, 1 / 3],
     [1, 0.25],
     [0.1, 1],
-  ])('with %d of all clients and a quarter of all nodes, %d of the requests stay', (localShareOfClients, share) => {
-    const balancer = zones({ localShareOfClients });
-    addNodes(balancer, 'a', 2);
-    addNodes(balancer, 'b', 6);
-    expect(balancer.localShare).toBeCloseTo(share, 12);
-    expect(shares(balancer, 1000).a).toBeCloseTo(share, 2);
-  });
+  ])(
+    'with %d of all clients and a quarter of all nodes, %d of the requests stay local',
+    (localShareOfClients, share) => {
+      const balancer = zones({ localShareOfClients });
+      addNodes(balancer, 'a', 2);
+      addNodes(balancer, 'b', 6);
+      expect(balancer.localShare).toBeCloseTo(share, 12);
+      expect(shares(balancer, 1000).a).toBeCloseTo(share, 2);
+    },
+  );
 
-  it('takes the lesser of both shares', () => {
+  it('uses the smaller of the health-based and capacity-based local shares', () => {
     const balancer = zones({ localShareOfClients: 0.5 });
     addNodes(balancer, 'a', 10);
     addNodes(balancer, 'b', 2);
     expect(balancer.localShare).toBe(1);
-    onlyAvailable(balancer, 'a', 2); // a half of what is available, but a fifth of the zone
+    onlyAvailable(balancer, 'a', 2); // half of all available nodes, but a fifth of the zone
     expect(balancer.localShare).toBeCloseTo(1.4 * 0.2, 12);
     addNodes(balancer, 'b', 18);
     expect(balancer.localShare).toBeCloseTo(2 / 20 / 0.5, 12);
   });
 
-  it('keeps everything where no other zone has a node, however few are left', () => {
+  it('keeps all traffic local when no other zone has an available node', () => {
     const balancer = zones({ localShareOfClients: 1 });
     addNodes(balancer, 'a', 100);
     onlyAvailable(balancer, 'a', 1);
@@ -87,7 +90,7 @@ describe('PreferLocal', () => {
     expect(shares(balancer, 100)).toEqual({ a: 1 });
   });
 
-  it('sends all to others where its own zone has no node', () => {
+  it('sends all traffic to other zones when the local zone has no nodes', () => {
     const balancer = zones({ zone: 'nowhere' });
     addNodes(balancer, 'a', 1);
     addNodes(balancer, 'b', 3);
@@ -95,7 +98,7 @@ describe('PreferLocal', () => {
     expect(shares(balancer, 1000)).toEqual({ a: 0.25, b: 0.75 });
   });
 
-  it('keeps no more than what is available without overprovisioning', () => {
+  it('keeps only the available fraction local with `overprovisioning: 1`', () => {
     const balancer = zones({ overprovisioning: 1 });
     addNodes(balancer, 'a', 4);
     addNodes(balancer, 'b', 1);
@@ -103,7 +106,7 @@ describe('PreferLocal', () => {
     expect(balancer.localShare).toBe(0.75);
   });
 
-  it.each(budget([1], [1, 2, 3]))('draws by shares, but for chance (seed %d)', (seed) => {
+  it.each(budget([1], [1, 2, 3]))('picks zones by their shares, within sampling error (seed %d)', (seed) => {
     const balancer = zones({ random: seededRandom(seed) });
     addNodes(balancer, 'a', 2);
     addNodes(balancer, 'b', 1);
@@ -126,15 +129,15 @@ describe('PreferLocal', () => {
     expect(Math.abs(found.b! - 0.25)).toBeLessThan(5 * Math.sqrt((0.25 * 0.75) / picks));
   });
 
-  it('tries its own zone first when the one that was drawn is full', () => {
+  it('falls back to the local zone first when the chosen zone is full', () => {
     const balancer = zones({ make: () => new OneEach(), random: () => 0.9 });
     for (const node of ['a0', 'a1', 'a2', 'b0', 'c0']) balancer.add(node);
-    onlyAvailable(balancer, 'a', 1); // 47 % stay, so that 0.9 is another zone
+    onlyAvailable(balancer, 'a', 1); // 47 % stays local, so 0.9 selects another zone
     expect([balancer.pick().node, balancer.pick().node]).toEqual(['c0', 'a0']);
     expect(balancer.pick().node).toBe('b0');
   });
 
-  it('counts what layers around it take out', () => {
+  it('accounts for nodes that an outer layer marks unhealthy', () => {
     const balancer = new HealthGate(zones());
     addNodes(balancer, 'a', 2);
     addNodes(balancer, 'b', 2);
@@ -142,7 +145,7 @@ describe('PreferLocal', () => {
     expect(shares(balancer, 1000)).toEqual({ a: 0.7, b: 0.3 });
   });
 
-  it('draws once a pick', () => {
+  it('calls `random` once per pick', () => {
     let draws = 0;
     const balancer = zones({ random: () => (draws++, 0.5) });
     addNodes(balancer, 'a', 3);
@@ -150,7 +153,7 @@ describe('PreferLocal', () => {
     expect(draws).toBe(5);
   });
 
-  it('has the local share of a plain formula, whatever happens', () => {
+  it('matches a reference formula for `localShare` after any events', () => {
     const shareOfClients = fc.double({ min: 0.01, max: 1, noNaN: true });
     fc.assert(
       fc.property(events, shareOfClients, (list, localShareOfClients) => {
@@ -186,17 +189,17 @@ describe('PreferLocal', () => {
     [{ localShareOfClients: 2 }, 'localShareOfClients'],
     [{ zone: 1 as never }, 'zone'],
     [{ zoneOf: undefined as never }, 'zoneOf'],
-  ])('refuses options that cannot be: %j', (options, name) => {
+  ])('rejects the invalid options %j', (options, name) => {
     expect(() => zones(options)).toThrow(InvalidOptionError);
     expect(() => zones(options)).toThrow(`${name} is`);
   });
 
-  it('refuses a zone that is no name', () => {
+  it('rejects a `zoneOf` that returns undefined', () => {
     expect(() => zones({ zoneOf: () => undefined as never }).add('a')).toThrow('zone of a is undefined');
   });
 });
 
-it('finds the only zone with room among twelve, wherever it is', () => {
+it('PreferLocal finds the only zone with capacity among twelve zones', () => {
   const nodes = [...'abcdefghijkl'];
   const make = () => new ConnectionLimits(new RoundRobin(), { maxPerNode: 1 });
   const zones = new PreferLocal({ make, zone: 'a', zoneOf: (node) => node, random: () => 0 });

@@ -21,7 +21,7 @@ function levels(options: Partial<PriorityLevelsOptions> = {}): PriorityLevels {
   return new PriorityLevels({ make: () => new RoundRobin(), priorityOf, random: sweep(100), ...options });
 }
 
-/** A hundred nodes a level, of which so many are available. */
+/** Creates levels of 100 nodes each, with the given numbers of available nodes. */
 function fleet(available: readonly number[], options: Partial<PriorityLevelsOptions> = {}): PriorityLevels {
   const balancer = levels(options);
   available.forEach((_, i) => addNodes(balancer, 'abc'[i]!, 100));
@@ -39,43 +39,43 @@ describe('PriorityLevels', () => {
     [[25, 100], { a: 0.35, b: 0.65 }],
     [[0, 100], { b: 1 }],
     [[5, 65], { a: 0.07, b: 0.93 }],
-  ])('sends to levels as Envoy does: %j of 100 nodes are available', (available, expected) => {
+  ])('splits traffic over levels like Envoy when %j of 100 nodes are available', (available, expected) => {
     expect(shares(fleet(available), 100)).toEqual(expected);
   });
 
-  it('divides by health without panic, and by hosts when all levels panic', () => {
+  it('splits traffic by health normally, and by host count when all levels are in panic', () => {
     expect(shares(fleet([25, 25, 20], { panicThreshold: 0 }), 100)).toEqual({ a: 0.36, b: 0.36, c: 0.28 });
     expect(shares(fleet([25, 25, 20]), 100)).toEqual({ a: 0.34, b: 0.33, c: 0.33 });
   });
 
-  it.each(budget([1], [1, 2, 3]))('draws levels by their loads, but for chance (seed %d)', (seed) => {
+  it.each(budget([1], [1, 2, 3]))('picks levels by their loads, within sampling error (seed %d)', (seed) => {
     const counts = shares(fleet([50, 100], { random: seededRandom(seed) }), 40_000);
     expect(Math.abs(counts.a! - 0.7)).toBeLessThan(5 * Math.sqrt((0.7 * 0.3) / 40_000));
   });
 
-  it('tells what each level has and gets', () => {
+  it('reports the hosts, load and panic state of each level', () => {
     expect(fleet([5, 65]).levels).toEqual([
       { priority: 0, hosts: 100, available: 5, load: 7, panics: true },
       { priority: 1, hosts: 100, available: 65, load: 93, panics: false },
     ]);
   });
 
-  it('does not panic while levels have full health together, however few nodes one has left', () => {
+  it('does not panic while the combined health of all levels is 100%', () => {
     const balancer = fleet([5, 100]);
     expect(balancer.levels.map(({ panics }) => panics)).toEqual([false, false]);
     const picked = tally(balancer, 300);
     expect([...picked.keys()].filter((node) => node.startsWith('a'))).toEqual(['a0', 'a1', 'a2', 'a3', 'a4']);
   });
 
-  it('picks among all nodes of a level in panic, and only the available ones of one that is not', () => {
+  it('picks unavailable nodes only from levels that are in panic', () => {
     const picked = [...tally(fleet([49, 20], { random: seededRandom(4) }), 2000).keys()];
     expect(picked.length).toBe(200);
     const half = [...tally(fleet([50, 20], { random: seededRandom(4) }), 2000).keys()];
-    expect(half.filter((node) => node.startsWith('a')).length).toBe(50); // half is not below half
+    expect(half.filter((node) => node.startsWith('a')).length).toBe(50); // exactly 50% is not below the panic threshold
     expect(half.filter((node) => node.startsWith('b')).length).toBe(100);
   });
 
-  it('picks among all nodes of all levels when nothing is available, by their number', () => {
+  it('splits traffic by host count when no node is available', () => {
     const balancer = levels();
     addNodes(balancer, 'a', 1);
     addNodes(balancer, 'b', 3);
@@ -85,7 +85,7 @@ describe('PriorityLevels', () => {
     expect(shares(balancer, 100)).toEqual({ a: 0.25, b: 0.75 });
   });
 
-  it('ends a panic as soon as enough is available: nodes that are down get nothing any more', () => {
+  it('leaves panic mode as soon as enough nodes are available', () => {
     const balancer = fleet([40]);
     expect(tally(balancer, 200).size).toBe(100);
     onlyAvailable(balancer, 'a', 50);
@@ -94,14 +94,14 @@ describe('PriorityLevels', () => {
     expect(tally(balancer, 200).size).toBe(100);
   });
 
-  it('never panics with a threshold of 0: when nothing is available it refuses', () => {
+  it('never panics with `panicThreshold: 0`, and throws when no node is available', () => {
     const balancer = fleet([1, 0], { panicThreshold: 0 });
     expect([...tally(balancer, 50).keys()]).toEqual(['a0']);
     balancer.setAvailable('a0', false);
     expect(() => balancer.pick()).toThrow(NoNodeError);
   });
 
-  it('uses one node of a thousand that is left, though that is no percent of health', () => {
+  it("uses the last available node of 1,000, although its level's health rounds to 0%", () => {
     const balancer = levels({ panicThreshold: 0 });
     addNodes(balancer, 'a', 1000);
     onlyAvailable(balancer, 'a', 1);
@@ -109,7 +109,7 @@ describe('PriorityLevels', () => {
     expect(balancer.pick().node).toBe('a0');
   });
 
-  it('does not count nodes of weight 0, and never picks them, in panic either', () => {
+  it('neither counts nor picks nodes of weight 0, even in panic mode', () => {
     const balancer = levels();
     addNodes(balancer, 'a', 2);
     balancer.add('drained', 0);
@@ -119,13 +119,13 @@ describe('PriorityLevels', () => {
     expect([...tally(balancer, 50).keys()].sort()).toEqual(['a0', 'a1']);
   });
 
-  it('gives no request for a given node that is not available, in panic either', () => {
+  it('`pickNode` returns undefined for an unavailable node, even in panic mode', () => {
     const balancer = fleet([0]);
     expect(balancer.pick().node).toBeDefined();
     expect(balancer.pickNode('a5')).toBeUndefined();
   });
 
-  it('leaves nodes closed that are excluded from a pick, in panic as well', () => {
+  it('honours pickExcept in panic mode', () => {
     const balancer = levels();
     addNodes(balancer, 'a', 2);
     onlyAvailable(balancer, 'a', 0);
@@ -133,7 +133,7 @@ describe('PriorityLevels', () => {
     expect(tally(balancer, 10).size).toBe(2);
   });
 
-  it('orders levels by number, not by when they came, and bears gaps', () => {
+  it('orders levels by priority number, and allows gaps', () => {
     const balancer = levels({ priorityOf: (node) => ({ x: 7, y: 2, z: 100 })[node[0]!]! });
     for (const group of 'xyz') addNodes(balancer, group, 2);
     expect(balancer.levels.map(({ priority, load }) => [priority, load])).toEqual([
@@ -143,7 +143,7 @@ describe('PriorityLevels', () => {
     ]);
   });
 
-  it('moves a node whose priority has changed when it is added again, with what was told of it', () => {
+  it('moves a re-added node to its new priority, keeping its availability', () => {
     const priority = new Map([
       ['m', 0],
       ['n', 1],
@@ -164,7 +164,7 @@ describe('PriorityLevels', () => {
     expect(balancer.pick().node).toBe('m');
   });
 
-  it('counts what layers around it take out', () => {
+  it('accounts for nodes that an outer layer marks unhealthy', () => {
     const balancer = new HealthGate(levels());
     addNodes(balancer, 'a', 2);
     addNodes(balancer, 'b', 2);
@@ -172,7 +172,7 @@ describe('PriorityLevels', () => {
     expect(shares(balancer, 100)).toEqual({ a: 0.7, b: 0.3 });
   });
 
-  it('draws once a pick', () => {
+  it('calls `random` once per pick', () => {
     let draws = 0;
     const balancer = levels({ random: () => (draws++, 0.5) });
     addNodes(balancer, 'a', 3);
@@ -180,13 +180,13 @@ describe('PriorityLevels', () => {
     expect(draws).toBe(5);
   });
 
-  it('gives out the lease of the balancer inside: nothing is allocated', () => {
+  it("returns the inner balancer's lease without allocating", () => {
     const balancer = levels();
     balancer.add('a');
     expect(balancer.pick()).toBe(balancer.pick());
   });
 
-  it('counts as a plain list does, whatever happens', () => {
+  it('keeps level counts consistent with a reference model after any events', () => {
     fc.assert(
       fc.property(events, (list) => {
         const nodes = new Map<string, { weight: number; available: boolean }>();
@@ -202,7 +202,7 @@ describe('PriorityLevels', () => {
           expect(balancer.levels.map((level) => [level.priority, level.hosts, level.available])).toEqual(
             hosts.map(([node, { available }]) => [priorityOf(node), 1, Number(available)]),
           );
-          // Each level has one node here: the first that is available has all.
+          // Each level has one node here, so the first available level gets all the load.
           const first = hosts.findIndex(([, { available }]) => available);
           if (first !== -1) expect(balancer.levels[first]!.load).toBe(100);
           expect(balancer.levels.every(({ panics }) => panics === (first === -1))).toBe(true);
@@ -211,7 +211,7 @@ describe('PriorityLevels', () => {
     );
   });
 
-  it('refuses PriorityLevels within, also deeper', () => {
+  it('rejects nested PriorityLevels at any depth', () => {
     expect(() => levels({ make: () => levels() })).toThrow(LayerOrderError);
     const deep = (): TwoLevels =>
       new TwoLevels({ make: () => levels(), groups: new LeastConnections(), groupOf: () => 'group' });
@@ -223,12 +223,12 @@ describe('PriorityLevels', () => {
     [{ overprovisioning: 0 }, 'overprovisioning'],
     [{ priorityOf: undefined as never }, 'priorityOf'],
     [{ make: undefined as never }, 'make'],
-  ])('refuses options that cannot be: %j', (options, name) => {
+  ])('rejects the invalid options %j', (options, name) => {
     expect(() => levels(options)).toThrow(InvalidOptionError);
     expect(() => levels(options)).toThrow(`${name} is`);
   });
 
-  it.each([-1, 0.5, NaN])('refuses a priority of %d, and has no such node then', (priority) => {
+  it.each([-1, 0.5, NaN])('rejects a priority of %d without adding the node', (priority) => {
     const balancer = levels({ priorityOf: () => priority });
     expect(() => balancer.add('a')).toThrow(`priority of a is ${priority}`);
     expect(balancer.nodes).toEqual([]);

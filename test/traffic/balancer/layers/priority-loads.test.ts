@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { priorityLoads } from 'quorate/balancer/layers';
 import { InvalidOptionError } from 'quorate/core';
 
-/** Shares from percentages. */
+/** Calls priorityLoads with health given in percent. */
 const loads = (...percent: number[]): readonly number[] => priorityLoads(percent.map((one) => one / 100));
 
 describe('priorityLoads', () => {
@@ -51,35 +51,35 @@ describe('priorityLoads', () => {
       [50, 60],
       [70, 30],
     ],
-  ])('has the other numbers of its manual: %j %% are healthy', (percent, expected) => {
+  ])('matches the Envoy documentation when %j %% of the levels are healthy', (percent, expected) => {
     expect(loads(...percent)).toEqual(expected);
   });
 
-  it('divides by what there is when that is not enough: health of 20 and 30 is load of 40 and 60', () => {
+  it('normalizes when total health is below 100%: health 20 and 30 gives load 40 and 60', () => {
     expect(priorityLoads([1 / 7, 3 / 14])).toEqual([40, 60]);
   });
 
-  it('counts health in whole percent, down, and does not lose one to the rounding of numbers', () => {
+  it('rounds health down to whole percent, without floating-point error', () => {
     expect(priorityLoads([5 / 7, 1])).toEqual([100, 0]);
     expect(priorityLoads([0.7142, 1])).toEqual([99, 1]);
     expect(priorityLoads([0.29, 1], { overprovisioning: 1 })).toEqual([29, 71]); // 100 * 0.29 is 28.999999999999996
     expect(priorityLoads([1 / 1000, 1])).toEqual([0, 100]);
   });
 
-  it('gives what rounding leaves to the first level that has any health', () => {
+  it('gives the rounding remainder to the first level with any health', () => {
     expect(loads(0, 10, 10, 10)).toEqual([0, 34, 33, 33]);
   });
 
-  it('gives nothing to anyone when nothing is healthy', () => {
+  it('returns zero loads when nothing is healthy', () => {
     expect(loads(0, 0)).toEqual([0, 0]);
     expect(loads()).toEqual([]);
   });
 
-  it('leaves no more than each level can take without overprovisioning', () => {
+  it('caps each level at its healthy fraction with `overprovisioning: 1`', () => {
     expect(priorityLoads([0.5, 0.25, 1], { overprovisioning: 1 })).toEqual([50, 25, 25]);
   });
 
-  it('is 100 together in whole numbers, gives nothing to who has no health, and overflows only what is above', () => {
+  it('returns integers that sum to 100, skips dead levels, and overflows only the excess', () => {
     const share = fc.oneof(fc.constant(0), fc.double({ min: 0, max: 1, noNaN: true }));
     fc.assert(
       fc.property(fc.array(share, { maxLength: 12 }), (shares) => {
@@ -102,7 +102,7 @@ describe('priorityLoads', () => {
     [[1.1], {}, 'healthShares[0] is 1.1'],
     [[1, NaN], {}, 'healthShares[1] is NaN'],
     [[1], { overprovisioning: 0.9 }, 'overprovisioning is 0.9'],
-  ])('refuses what are no shares: %j with %j', (shares, options, message) => {
+  ])('rejects invalid input: shares %j with options %j', (shares, options, message) => {
     expect(() => priorityLoads(shares, options)).toThrow(InvalidOptionError);
     expect(() => priorityLoads(shares, options)).toThrow(message);
   });

@@ -21,7 +21,7 @@ function limited(nodes: readonly string[], options: Partial<ConnectionLimitsOpti
   return limits;
 }
 
-/** What became of a request that waits, as far as is known after promises have settled. */
+/** The state of a queued request after microtasks have run: its node, its error, or 'waits'. */
 async function outcome(waiting: Promise<Lease>): Promise<unknown> {
   let known: unknown = 'waits';
   waiting.then(
@@ -33,7 +33,7 @@ async function outcome(waiting: Promise<Lease>): Promise<unknown> {
 }
 
 describe('ConnectionLimits with waiting requests and unhealthy nodes', () => {
-  it('serves those that wait when a node is well again by a layer inside, with the next that comes', async () => {
+  it('serves a queued request before a new request when inner nodes recover', async () => {
     const gate = new HealthGate(new RoundRobin());
     const limits = new ConnectionLimits(gate, { maxPerNode: 1, clock: new VirtualClock() });
     for (const node of ['a', 'b', 'c']) limits.add(node);
@@ -47,7 +47,7 @@ describe('ConnectionLimits with waiting requests and unhealthy nodes', () => {
     expect([await outcome(first), await outcome(second)]).toEqual(['b', 'c']);
   });
 
-  it('gives a place to the first that can use it, when another that waits cannot', async () => {
+  it('gives a free slot to the first queued request that can use it', async () => {
     class Picky extends ConsistentHashing<string> {
       override pick(context: string): Lease {
         if (context === 'never') throw new OverloadedError('what it asks for', 0);
@@ -65,11 +65,11 @@ describe('ConnectionLimits with waiting requests and unhealthy nodes', () => {
     expect([await outcome(never), await outcome(other)]).toEqual(['waits', 'a']);
   });
 
-  it('gives no place to a request whose signal has aborted but has not told it yet', async () => {
+  it('gives no slot to an aborted request whose abort listener has not run yet', async () => {
     const limits = limited(['a']);
     const { done } = limits.pick();
     const controller = new AbortController();
-    controller.signal.addEventListener('abort', () => done()); // hears of it first
+    controller.signal.addEventListener('abort', () => done()); // runs before the queue's listener
     const [gone, next] = [limits.acquire(undefined, { signal: controller.signal }), limits.acquire()];
     const reason = new Error('enough');
     controller.abort(reason);
@@ -77,7 +77,7 @@ describe('ConnectionLimits with waiting requests and unhealthy nodes', () => {
     expect(limits.inFlight('a')).toBe(1);
   });
 
-  it('refuses all that wait when it is closed, and who would wait after that; leases go on', async () => {
+  it('rejects queued and new requests after close, but lets open leases finish', async () => {
     const limits = limited(['a']);
     const { done } = limits.pick();
     const waiting = limits.acquire();
@@ -89,7 +89,7 @@ describe('ConnectionLimits with waiting requests and unhealthy nodes', () => {
     expect(limits.inFlight('a')).toBe(0);
   });
 
-  it('refuses a newcomer when the queue is full of those that are as important', async () => {
+  it('rejects a new request when the queue is full of requests of equal priority', async () => {
     const limits = limited(['a'], { maxQueued: 2 });
     limits.pick();
     const waiting = [limits.acquire(), limits.acquire()];
@@ -97,7 +97,7 @@ describe('ConnectionLimits with waiting requests and unhealthy nodes', () => {
     expect(await Promise.all(waiting.map(outcome))).toEqual(['waits', 'waits']);
   });
 
-  it('gives no node more than the limit when what is inside panics', () => {
+  it('enforces the limit when an inner PriorityLevels is in panic mode', () => {
     const levels = new PriorityLevels({ make: () => new RoundRobin(), priorityOf: () => 0 });
     const limits = new ConnectionLimits(levels, { maxPerNode: 1, clock: new VirtualClock() });
     for (const node of NODES) limits.add(node);
@@ -110,13 +110,13 @@ describe('ConnectionLimits with waiting requests and unhealthy nodes', () => {
 });
 
 describe('RequestScheduler with waiting requests', () => {
-  it('serves those for whom there is a place before it refuses anybody', async () => {
+  it('fills free slots before shedding queued requests', async () => {
     const clock = new VirtualClock();
     const scheduler = new RequestScheduler({ maxConcurrent: 1, targetDelayMs: 10, intervalMs: 20, clock });
     const done = await scheduler.acquire();
     const next = scheduler.acquire();
     await clock.run(50);
-    const last = scheduler.acquire(); // finds that the next one has waited for too long
+    const last = scheduler.acquire(); // detects that `next` has waited too long
     last.catch(() => {});
     await clock.run(50);
     done();
@@ -125,7 +125,7 @@ describe('RequestScheduler with waiting requests', () => {
     expect(scheduler.underWay).toBe(0);
   });
 
-  it('refuses all that wait when it is closed, and who would wait after that', async () => {
+  it('rejects queued and new requests after close', async () => {
     const scheduler = new RequestScheduler({ maxConcurrent: 1, clock: new VirtualClock() });
     const done = await scheduler.acquire();
     const waiting = scheduler.acquire();
@@ -139,7 +139,7 @@ describe('RequestScheduler with waiting requests', () => {
 });
 
 describe('retrying when another attempt is not possible', () => {
-  it('ends with the error of its attempt when there is no node for another one', async () => {
+  it("rejects with the attempt's error when no node is left for a retry", async () => {
     const unknown = new TimeoutError('the request', 1000);
     const balancer = new RoundRobin(['a']);
     const send = (): never => {
@@ -150,7 +150,7 @@ describe('retrying when another attempt is not possible', () => {
     await expect(retrying(balancer, undefined, send, options)).rejects.toBe(unknown);
   });
 
-  it('does not wait for its next attempt when the caller has given up meanwhile', async () => {
+  it('skips the backoff when the caller has already aborted', async () => {
     const clock = new VirtualClock();
     const controller = new AbortController();
     const budget = new RetryBudget({ now: () => 0 });
@@ -162,10 +162,10 @@ describe('retrying when another attempt is not possible', () => {
       () => Promise.reject(new ClosedError('the connection')),
       options,
     );
-    await expect(ended).rejects.toThrow('enough'); // without the clock
+    await expect(ended).rejects.toThrow('enough'); // without advancing the clock
   });
 
-  it('does not repeat what an option makes impossible', async () => {
+  it('does not retry after an InvalidOptionError', async () => {
     const nodes: string[] = [];
     const send = (node: string): never => {
       nodes.push(node);
@@ -178,7 +178,7 @@ describe('retrying when another attempt is not possible', () => {
 });
 
 describe('signals, delays and budget of hedged', () => {
-  it('leaves the signal of the attempt that has answered alone: its body may still be read', async () => {
+  it('does not abort the winning attempt, whose response body may still be read', async () => {
     const clock = new VirtualClock();
     const budget = new RetryBudget({ now: () => clock.now() });
     const signals: AbortSignal[] = [];
@@ -193,7 +193,7 @@ describe('signals, delays and budget of hedged', () => {
     expect(signals.map(({ aborted }) => aborted)).toEqual([false, true]);
   });
 
-  it('waits for its turn once, and counts the delay from when it is sent', async () => {
+  it('queues only once, and starts the hedge delay when the request is sent', async () => {
     const clock = new VirtualClock();
     const budget = new RetryBudget({ now: () => clock.now() });
     const limits = new ConnectionLimits(new RoundRobin(), { maxPerNode: 1, clock });
@@ -209,7 +209,7 @@ describe('signals, delays and budget of hedged', () => {
     expect([limits.queued, limits.inFlight('a'), budget.balance]).toEqual([0, 0, 100]);
   });
 
-  it('rejects, and does not throw, when the caller has given up before', async () => {
+  it('rejects instead of throwing synchronously when the signal is already aborted', async () => {
     const reason = new Error('enough');
     const options = {
       idempotent: true,
@@ -220,7 +220,7 @@ describe('signals, delays and budget of hedged', () => {
     await expect(hedged(new RoundRobin(NODES), undefined, () => 1, options)).rejects.toBe(reason);
   });
 
-  it('makes no second attempt beside the first on the only node, and pays for none', async () => {
+  it('neither hedges nor spends budget when there is only one node', async () => {
     const clock = new VirtualClock();
     const budget = new RetryBudget({ now: () => 0 });
     const nodes: string[] = [];
@@ -234,7 +234,7 @@ describe('signals, delays and budget of hedged', () => {
     expect([nodes, budget.balance]).toEqual([['a'], 100]);
   });
 
-  it('pays once for an attempt beside the first', async () => {
+  it('spends one unit of the retry budget per hedge', async () => {
     const clock = new VirtualClock();
     const budget = new RetryBudget({ now: () => 0, ratio: 0 });
     const send = (node: string): Promise<string> =>
@@ -249,7 +249,7 @@ describe('signals, delays and budget of hedged', () => {
     expect([await answer, budget.balance]).toEqual(['b', 99]);
   });
 
-  it('pays for nothing when there is no node', async () => {
+  it('spends no retry budget when there are no nodes', async () => {
     const budget = new RetryBudget({ now: () => 0 });
     const answer = hedged(new RoundRobin(), undefined, () => 1, { idempotent: true, budget, delayMs: 100 });
     await expect(answer).rejects.toThrow(NoNodeError);

@@ -24,7 +24,7 @@ const NODES = ['a', 'b', 'c'];
 const failed = new ClosedError('the connection'); // outcome failed
 const unknown = new TimeoutError('the request', 1000); // outcome unknown
 
-/** Tells of each lease how it ended. */
+/** A layer that records the result of each lease. */
 class Watched extends Layer {
   readonly ends: string[] = [];
 
@@ -44,7 +44,7 @@ class Watched extends Layer {
   }
 }
 
-/** Sends by what each attempt is to do; returns where they went. */
+/** Runs `retrying` with a scripted outcome per attempt. Returns the nodes tried, and the response or error. */
 async function run(
   outcomes: readonly (Error | string)[],
   options: Partial<RetryOptions> = {},
@@ -66,7 +66,7 @@ async function run(
 }
 
 describe('retrying without a budget', () => {
-  /** How many attempts a request makes after a hundred that failed. */
+  /** Counts the attempts of a request to `balancer` after 100 failed requests to `failing`. */
   async function attemptsLeft(balancer: Balancer, failing: Balancer): Promise<number> {
     const clock = new VirtualClock();
     let attempts = 0;
@@ -80,7 +80,7 @@ describe('retrying without a budget', () => {
     return attempts;
   }
 
-  it('has one for all requests to a balancer', async () => {
+  it('shares one default budget among all requests to the same balancer', async () => {
     const balancer = new RoundRobin(NODES);
     expect(await attemptsLeft(balancer, balancer)).toBe(1);
     expect(await attemptsLeft(new RoundRobin(NODES), balancer)).toBe(3);
@@ -88,24 +88,24 @@ describe('retrying without a budget', () => {
 });
 
 describe('retrying', () => {
-  it('makes one attempt when that succeeds', async () => {
+  it('makes only one attempt if it succeeds', async () => {
     expect(await run(['yes'])).toEqual({ nodes: ['a'], answer: 'yes' });
   });
 
-  it('goes on to other nodes while nothing has happened, and each only once', async () => {
+  it('retries a definite failure on a different node each time', async () => {
     expect(await run([failed, failed, 'yes'])).toEqual({ nodes: ['a', 'b', 'c'], answer: 'yes' });
     const hashing = new ConsistentHashing(NODES, { key: () => 'k' }) as unknown as Balancer;
     const { nodes } = await run([failed, failed, 'yes'], {}, hashing);
     expect([...nodes].sort()).toEqual(NODES);
   });
 
-  it('ends with the last error after maxAttempts', async () => {
+  it('rejects with the last error after `maxAttempts`', async () => {
     const last = new ClosedError('the last one');
     expect(await run([failed, failed, last])).toEqual({ nodes: NODES, error: last });
     expect((await run([failed, failed], { maxAttempts: 1 })).nodes).toEqual(['a']);
   });
 
-  it('does not repeat what may have happened, unless that is as good as once', async () => {
+  it('retries an unknown outcome only with `idempotent` or when `wasNotDone` returns true', async () => {
     expect(await run([unknown, 'yes'])).toEqual({ nodes: ['a'], error: unknown });
     expect(await run([new Error('anything'), 'yes'])).toMatchObject({ nodes: ['a'] });
     expect(await run([unknown, 'yes'], { idempotent: true })).toMatchObject({ answer: 'yes' });
@@ -113,16 +113,16 @@ describe('retrying', () => {
     expect(await run([refused, 'yes'], { wasNotDone: (error) => error === refused })).toMatchObject({ answer: 'yes' });
   });
 
-  it('does not repeat what others would answer, too', async () => {
+  it('does not retry when `isRetryable` returns false', async () => {
     const { nodes } = await run([failed, 'yes'], { isRetryable: () => false });
     expect(nodes).toEqual(['a']);
   });
 
-  it('tries a node again when there is no other', async () => {
+  it('retries on the same node when it is the only node', async () => {
     expect(await run([failed, 'yes'], {}, new RoundRobin(['a']))).toEqual({ nodes: ['a', 'a'], answer: 'yes' });
   });
 
-  it('goes to an ejected node when all others fail', async () => {
+  it('falls back to an ejected node when all other nodes fail', async () => {
     const ejection = new OutlierEjection(new RoundRobin());
     for (const node of ['a', 'b']) ejection.add(node);
     let well = '';
@@ -139,24 +139,24 @@ describe('retrying', () => {
     for (well of ['a', 'b']) expect(await ask()).toBe(well);
   });
 
-  it('is refused when there is no node', async () => {
+  it('rejects with NoNodeError when there are no nodes', async () => {
     expect((await run([], {}, new RoundRobin([]))).error).toBeInstanceOf(NoNodeError);
   });
 
-  it('ends when the budget is spent, which all requests share', async () => {
+  it('stops retrying when the shared budget is exhausted', async () => {
     const budget = new RetryBudget({ now: () => 0, minPerSecond: 0, ratio: 0.5 });
     const attempts = [];
     for (let i = 0; i < 20; i++) attempts.push((await run([failed, failed, failed], { budget })).nodes.length);
     expect(attempts.reduce((a, b) => a + b)).toBe(20 + 10);
   });
 
-  it('says of each lease how it ended, in order', async () => {
+  it('reports the result of each attempt to the balancer, in order', async () => {
     const balancer = new Watched();
     await run([failed, 'yes'], {}, balancer);
     expect(balancer.ends).toEqual(['a true', 'b false']);
   });
 
-  it('leaves nothing in flight', async () => {
+  it('releases the lease of every attempt', async () => {
     const balancer = new LeastConnections(NODES);
     await run([failed, failed, failed], {}, balancer);
     await run(['yes'], {}, balancer);
@@ -164,7 +164,7 @@ describe('retrying', () => {
     expect(picks.sort()).toEqual(NODES);
   });
 
-  it('waits between attempts from half to all of a time that doubles up to a limit', async () => {
+  it('backs off exponentially with jitter, up to `maxBackoffMs`', async () => {
     const clock = new VirtualClock();
     const times: number[] = [];
     const budget = new RetryBudget({ now: () => clock.now() });
@@ -179,7 +179,7 @@ describe('retrying', () => {
     expect(times).toEqual([0, 75, 225, 450, 675]);
   });
 
-  it('ends with the reason when the caller gives up, which is no fault of the node', async () => {
+  it('rejects with the abort reason without recording a failure for the node', async () => {
     const balancer = new Watched();
     const controller = new AbortController();
     const reason = new Error('enough');
@@ -198,8 +198,8 @@ describe('retrying', () => {
   });
 
   it.each([
-    ['blames a node that has not answered when the time of the caller is up', 1, 'a true'],
-    ['does not blame one that had only what an attempt before had left of the time', 2, 'b false'],
+    ['records a node failure when the caller times out during the first attempt', 1, 'a true'],
+    ['records no node failure when the caller times out during a retry', 2, 'b false'],
   ])('%s', async (_, hanging, end) => {
     const balancer = new Watched();
     const controller = new AbortController();
@@ -215,7 +215,7 @@ describe('retrying', () => {
     expect(balancer.ends.at(-1)).toBe(end);
   });
 
-  it('ends with the reason while it waits for its next attempt', async () => {
+  it('rejects with the abort reason when aborted during a backoff', async () => {
     const clock = new VirtualClock();
     const controller = new AbortController();
     const budget = new RetryBudget({ now: () => 0 });
@@ -227,7 +227,7 @@ describe('retrying', () => {
     await expect(ended).rejects.toThrow('enough');
   });
 
-  it('waits for its turn where there is a queue', async () => {
+  it('waits in the ConnectionLimits queue when all nodes are full', async () => {
     const clock = new VirtualClock();
     const limits = new ConnectionLimits(new RoundRobin(), { maxPerNode: 1, clock });
     limits.add('a');
@@ -240,7 +240,7 @@ describe('retrying', () => {
     expect(limits.inFlight('a')).toBe(0);
   });
 
-  it('gives back the place of a request that is given up just as it is served', async () => {
+  it('releases the slot of a request that is aborted just as it leaves the queue', async () => {
     const limits = new ConnectionLimits(new RoundRobin(), { maxPerNode: 1, clock: new VirtualClock() });
     limits.add('a');
     const { done } = limits.pick();
@@ -253,7 +253,7 @@ describe('retrying', () => {
     expect(limits.inFlight('a')).toBe(0);
   });
 
-  it('goes to the node of the session again when no other may have it', async () => {
+  it('retries on the same node when the session is pinned to that node', async () => {
     const table = new SessionTable<void>(new RoundRobin(), { key: () => 'ann', whenUnavailable: 'refuse' });
     for (const node of NODES) table.add(node);
     expect(await run([failed, 'yes'], {}, table)).toEqual({ nodes: ['a', 'a'], answer: 'yes' });

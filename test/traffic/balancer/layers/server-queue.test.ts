@@ -31,20 +31,20 @@ describe.each(['retrying', 'hedged'])('a retry of %s that waits for a full serve
     return { ...parts, result };
   }
 
-  it('is paid for once', async () => {
+  it('spends only one unit of the retry budget', async () => {
     const { held, budget, result } = await waiting();
     held.done();
     expect(await result).toBe('b');
     expect(budget.balance).toBe(4);
   });
 
-  it('ends with the error of its attempt when the wait is too long', async () => {
+  it("rejects with the previous attempt's error when the queue times out", async () => {
     const { clock, result } = await waiting();
     await clock.run(1060);
     expect(await result).toBe(refused);
   });
 
-  it('lets the next request take the free server as soon as it leaves', async () => {
+  it('lets the next queued request use the free server once the retry times out', async () => {
     const { clock, limits } = await waiting();
     await clock.run(20);
     const next = limits.acquire().catch((error: unknown) => error);
@@ -52,7 +52,7 @@ describe.each(['retrying', 'hedged'])('a retry of %s that waits for a full serve
     expect(await next).toMatchObject({ node: 'a' });
   });
 
-  it('gives back a server that comes just as the caller gives up', async () => {
+  it('releases a slot that is granted just as the caller aborts', async () => {
     const { held, caller, limits, send } = await waiting();
     held.done();
     caller.abort();
@@ -61,7 +61,7 @@ describe.each(['retrying', 'hedged'])('a retry of %s that waits for a full serve
     expect(limits.inFlight('b')).toBe(0);
   });
 
-  it('returns to the dead server when the full one is removed, up to its number of attempts', async () => {
+  it('tries the dead server again, up to `maxAttempts`, when the full server is removed', async () => {
     const { limits, send, result } = await waiting();
     limits.remove('b');
     expect(await result).toBe(refused);
@@ -81,7 +81,7 @@ it('a hedge that fails does not queue while the first attempt runs', async () =>
   expect(await result).toBe('b');
 });
 
-it.each(['a', 'b'])('the end of a request in the group of %s wakes the shared queue, each time', async (node) => {
+it.each(['a', 'b'])('every request that ends in the group of %s wakes the shared queue', async (node) => {
   const clock = new VirtualClock();
   const make = () => new ConnectionLimits(new RoundRobin(), { maxPerNode: 1, clock });
   const balancer: Balancer = new Backups({ make, isBackup: (name) => name === 'b' });

@@ -26,10 +26,10 @@ import { tally } from '../active-nodes.js';
 import { budget } from '../../../support/budget.js';
 import { shares, sweep } from './groups.js';
 
-/** Notes the weights it is told. */
+/** A balancer that records the weights it receives. */
 class Scale extends WeightedRandom {
   readonly weights = new Map<string, number>();
-  /** How often it was told one. */
+  /** The number of weight updates. */
   told = 0;
 
   constructor() {
@@ -43,14 +43,14 @@ class Scale extends WeightedRandom {
   }
 }
 
-/** A balancer in use, with a clock that is set by hand. */
+/** Creates a SlowStart that has already served a request, with a manual clock. */
 function inUse(options: SlowStartOptions = {}) {
   const time = { now: 5000 };
   const scale = new Scale();
   const balancer = new SlowStart(scale, { windowMs: 1000, now: () => time.now, ...options });
   balancer.add('old');
   balancer.pick();
-  /** The weight of a node at a pick some time later. */
+  /** Advances the clock, picks once, and returns the node's effective weight. */
   const weightAfter = (node: string, ms: number): number => {
     time.now += ms;
     balancer.pick();
@@ -60,7 +60,7 @@ function inUse(options: SlowStartOptions = {}) {
 }
 
 describe('SlowStart', () => {
-  it('lets a level or a zone that is back take over little by little, while others help out', () => {
+  it('shifts traffic gradually back to a recovered priority level or zone', () => {
     const time = { now: 0 };
     const make = (): Balancer => new SmoothWeightedRoundRobin();
     const random = sweep(100);
@@ -81,7 +81,7 @@ describe('SlowStart', () => {
     }
   });
 
-  it('lets no level panic that has enough nodes beside one that is just back', () => {
+  it('does not trigger panic mode while a recovered node is ramping up', () => {
     const levels = new PriorityLevels({
       make: () => new SmoothWeightedRoundRobin(),
       priorityOf: (node) => Number(node.startsWith('b')),
@@ -94,7 +94,7 @@ describe('SlowStart', () => {
     expect(levels.levels.map(({ panics }) => panics)).toEqual([false, false]);
   });
 
-  it('lets the weight of a node that comes grow from a tenth, linearly, to what was told', () => {
+  it("ramps a new node's weight linearly from 10% to its configured value", () => {
     const { balancer, scale, weightAfter } = inUse();
     balancer.add('new', 2);
     expect(scale.weights.get('new')).toBe(0.2);
@@ -113,13 +113,13 @@ describe('SlowStart', () => {
     grown.forEach((weight, i) => expect(weight).toBeCloseTo(weights[i]!, 12));
   });
 
-  it('counts the first millisecond as one, so that no weight is nothing', () => {
+  it('counts at least 1 ms as elapsed, so that a weight is never zero', () => {
     const { balancer, scale } = inUse({ minWeight: 0.01, windowMs: 50 });
     balancer.add('new');
     expect(scale.weights.get('new')).toBe(1 / 50);
   });
 
-  it('never has a node start that is there before the first request', () => {
+  it('does not ramp up nodes that were added before the first request', () => {
     const scale = new Scale();
     const balancer = new SlowStart(scale, { now: () => 0 });
     balancer.add('a', 3);
@@ -128,7 +128,7 @@ describe('SlowStart', () => {
     expect(scale.weights.get('a')).toBe(3);
   });
 
-  it('is in use with the first request for a given node, too', () => {
+  it('counts `pickNode` as the first request', () => {
     const scale = new Scale();
     const balancer = new SlowStart(scale, { now: () => 0 });
     balancer.add('a');
@@ -137,7 +137,7 @@ describe('SlowStart', () => {
     expect(balancer.starting).toEqual(['b']);
   });
 
-  it('has a node start that becomes available again, as an outer layer of health says', () => {
+  it('ramps up a node that becomes available or healthy again', () => {
     const { balancer, scale } = inUse();
     const outer = new SlowStart(new Scale(), { now: () => 0 });
     const gate = new HealthGate(outer);
@@ -153,7 +153,7 @@ describe('SlowStart', () => {
     expect(scale.weights.get('old')).toBe(0.1);
   });
 
-  it('begins anew with a node that becomes unavailable while it starts', () => {
+  it('restarts the ramp of a node that goes down while ramping up', () => {
     const { balancer, weightAfter } = inUse();
     balancer.add('new');
     expect(weightAfter('new', 500)).toBe(0.5);
@@ -164,7 +164,7 @@ describe('SlowStart', () => {
     expect(weightAfter('new', 100)).toBe(0.2);
   });
 
-  it('begins anew with a node that was removed, but not with one that is said to be available as it is already', () => {
+  it('restarts the ramp for a re-added node, but not on a redundant `setAvailable`', () => {
     const { balancer, weightAfter } = inUse();
     balancer.add('new');
     balancer.setAvailable('new', true);
@@ -177,7 +177,7 @@ describe('SlowStart', () => {
     expect(weightAfter('new', 50)).toBe(0.1);
   });
 
-  it('takes its part of a weight that changes meanwhile', () => {
+  it('applies the current ramp factor to a weight that changes mid-ramp', () => {
     const { balancer, scale, weightAfter } = inUse();
     balancer.add('new', 1);
     weightAfter('new', 500);
@@ -186,7 +186,7 @@ describe('SlowStart', () => {
     expect(weightAfter('new', 500)).toBe(10);
   });
 
-  it('tells weights a hundred times in a window, however many requests there are, and nothing when none starts', () => {
+  it('updates a weight about 100 times per window, regardless of the request rate', () => {
     const { balancer, scale, time } = inUse();
     balancer.add('new');
     scale.told = 0;
@@ -199,7 +199,7 @@ describe('SlowStart', () => {
     expect(scale.weights.get('new')).toBe(1);
   });
 
-  it('asks for the time only while a node starts', () => {
+  it('does not read the clock while no node is ramping up', () => {
     let asked = 0;
     const balancer = new SlowStart(new Scale(), { now: () => ++asked });
     balancer.add('a');
@@ -207,7 +207,7 @@ describe('SlowStart', () => {
     expect(asked).toBe(0);
   });
 
-  it('makes no difference when all nodes start at the same time', () => {
+  it('keeps the weight ratios when all nodes ramp up together', () => {
     const time = { now: 0 };
     const balancer = new SlowStart(new EarliestDeadlineFirst(), { now: () => time.now });
     balancer.add('gone');
@@ -221,7 +221,7 @@ describe('SlowStart', () => {
   it.each<[string, () => Balancer]>([
     ['EarliestDeadlineFirst', () => new EarliestDeadlineFirst()],
     ['SmoothWeightedRoundRobin', () => new SmoothWeightedRoundRobin()],
-  ])('gives a new node its part of the requests with %s: the integral of the weights', (_, make) => {
+  ])('with %s, gives a new node a request share that follows its ramping weight', (_, make) => {
     const time = { now: 0 };
     const balancer = new SlowStart(make(), { windowMs: 10_000, now: () => time.now });
     balancer.add('a');
@@ -234,12 +234,12 @@ describe('SlowStart', () => {
       share += weight / (1 + weight);
       if (balancer.pick().node === 'b') picks++;
     }
-    // Weights are up to a hundredth of the window behind, and so is the share; the first pick comes late.
+    // Weights lag by up to 1% of the window, and so does the share. The first pick is also late.
     expect(picks).toBeGreaterThan(share * 0.97);
     expect(picks).toBeLessThan(share * 1.01);
   });
 
-  it('has, for each node, the weight of a plain list at each pick, whoever comes and goes', () => {
+  it('matches the weights of a reference model under random node changes', () => {
     const node = fc.constantFrom('a', 'b', 'c');
     const event = fc.record({
       node,
@@ -286,13 +286,13 @@ describe('SlowStart', () => {
     ['StaticRoundRobin', new StaticRoundRobin()],
     ['NginxIpHash', new NginxIpHash<string>([], { address: (address) => address })],
     ['ConsistentHashing', new ConsistentHashing<string>([], { key: (key) => key })],
-  ])('refuses %s, also within another layer, and says what to use instead', (name, strategy) => {
+  ])('rejects %s as its strategy, and suggests an alternative', (name, strategy) => {
     expect(() => new SlowStart(strategy)).toThrow(LayerOrderError);
     expect(() => new SlowStart(strategy)).toThrow(`${name} cannot be inside SlowStart`);
     expect(() => new SlowStart(strategy)).toThrow('use EarliestDeadlineFirst');
   });
 
-  it('refuses layers of health inside, and itself', () => {
+  it('rejects an inner HealthGate or SlowStart', () => {
     expect(() => new SlowStart(new HealthGate(new LeastConnections()))).toThrow('around SlowStart');
     expect(() => new SlowStart(new SlowStart(new LeastConnections()))).toThrow('use one of them');
     expect(() => new HealthGate(new SlowStart(new PowerOfTwoChoices()))).not.toThrow();
@@ -304,7 +304,7 @@ describe('SlowStart', () => {
     ['aggression', NaN],
     ['minWeight', 0],
     ['minWeight', 1.01],
-  ])('refuses the option %s to be %d', (option, value) => {
+  ])('rejects the option %s set to %d', (option, value) => {
     const make = () => new SlowStart(new LeastConnections(), { [option]: value });
     expect(make).toThrow(InvalidOptionError);
     expect(make).toThrow(option);

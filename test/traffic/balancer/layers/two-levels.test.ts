@@ -31,7 +31,7 @@ function twoLevels(options: Partial<TwoLevelsOptions> = {}): TwoLevels {
   });
 }
 
-/** Makes balancers that write down which requests ended, and whether they failed. */
+/** Returns a factory of balancers that record each finished request and whether it failed. */
 function hearing(heard: string[]): () => RoundRobin {
   return () =>
     new (class extends RoundRobin {
@@ -45,7 +45,7 @@ function hearing(heard: string[]): () => RoundRobin {
 groupsSuite('TwoLevels', { make: (make) => twoLevels({ make }) });
 
 describe('TwoLevels', () => {
-  it('gives each group what its available nodes weigh together', () => {
+  it('weights each group by the total weight of its available nodes', () => {
     const balancer = twoLevels();
     addNodes(balancer, 'a', 2);
     addNodes(balancer, 'b', 3, 2);
@@ -56,7 +56,7 @@ describe('TwoLevels', () => {
     expect(shares(balancer, 400)).toEqual({ a: 0.25, b: 0.75 });
   });
 
-  it('gives each group the weight that is given, as long as it has a node that is available', () => {
+  it('weights a group by `weightOf` as long as it has an eligible node', () => {
     const balancer = twoLevels({ weightOf: (group) => (group === 'a' ? 3 : 1) });
     addNodes(balancer, 'a', 1);
     addNodes(balancer, 'b', 30);
@@ -68,7 +68,7 @@ describe('TwoLevels', () => {
     expect(shares(balancer, 40)).toEqual({ b: 1 });
   });
 
-  it('counts a request for its group until it is done, and once only', () => {
+  it('counts a request against its group until the first `done` call', () => {
     const balancer = twoLevels({ groups: new LeastConnections(), weightOf: () => 1 });
     addNodes(balancer, 'a', 5);
     addNodes(balancer, 'b', 5);
@@ -82,7 +82,7 @@ describe('TwoLevels', () => {
     expect(shares({ pick: () => ({ ...balancer.pick(), done: () => {} }) }, 5)).toEqual({ a: 1 });
   });
 
-  it('tells both how a request ended', () => {
+  it("reports a request's result to both the group balancer and the node balancer", () => {
     const heard: string[] = [];
     const balancer = twoLevels({ make: hearing(heard), groups: hearing(heard)() });
     balancer.add('a1');
@@ -90,7 +90,7 @@ describe('TwoLevels', () => {
     expect(heard.sort()).toEqual(['a true', 'a1 true']);
   });
 
-  it('tries the next group when one is full, and frees the group of what it did not send', () => {
+  it('tries the next group when one is full, and releases the unused group lease', () => {
     const groups = new LeastConnections();
     const balancer = twoLevels({ make: () => new OneEach(), groups, weightOf: () => 1 });
     for (const node of ['a0', 'b0', 'b1', 'b2']) balancer.add(node);
@@ -98,11 +98,11 @@ describe('TwoLevels', () => {
     expect(open.map(({ node }) => node)).toEqual(['a0', 'b0', 'b1', 'b2']);
     expect(() => balancer.pick()).toThrow(NoNodeError);
     for (const { done } of open) done();
-    // Both are idle again: had anything been left in flight, one group would be passed over.
+    // Both groups are idle again. A leaked lease would cause one group to be skipped.
     expect(shares({ pick: () => balancer.pick() }, 10)).toEqual({ a: 0.5, b: 0.5 });
   });
 
-  it('says that groups are full rather than that there is no node', () => {
+  it('throws OverloadedError, not NoNodeError, when all groups are full', () => {
     const make = (): ConsistentHashing<string> => new ConsistentHashing([], { key: (key) => key, maxInFlight: 1 });
     const balancer = new TwoLevels<string>({ make, groups: new RoundRobin(), groupOf: (node) => node });
     for (const node of 'ab') balancer.add(node);
@@ -111,7 +111,7 @@ describe('TwoLevels', () => {
     expect(() => balancer.pick('z')).toThrow(OverloadedError);
   });
 
-  it('ends the request of a group that had no node as one that failed, lest the group look quick', () => {
+  it('reports a failure for a group that had no free node, so that it does not look fast', () => {
     const heard: string[] = [];
     const balancer = twoLevels({ make: () => new OneEach(), groups: hearing(heard)() });
     for (const node of ['a', 'b']) balancer.add(node);
@@ -120,14 +120,14 @@ describe('TwoLevels', () => {
     expect(heard).toEqual(['a true', 'b true']);
   });
 
-  it('leaves no group closed by a pick that failed', () => {
+  it('leaves all groups available after a failed pick', () => {
     const balancer = twoLevels();
     for (const node of ['a', 'b', 'c']) balancer.add(node);
     expect(() => pickExcept(balancer, undefined, ['a', 'b', 'c'])).toThrow(NoNodeError);
     expect(new Set(Array.from('abc', () => balancer.pick().node)).size).toBe(3);
   });
 
-  it('does not take the group out that is named as a node that is excluded', () => {
+  it('does not exclude a group that has the same name as an excluded node', () => {
     const balancer = twoLevels({ groupOf: (node) => (node === 'a' ? 'b' : 'a') });
     balancer.add('a');
     balancer.add('x'); // in group a
@@ -136,7 +136,7 @@ describe('TwoLevels', () => {
     expect(pickExcept(balancer, undefined, ['a']).node).toBe('x');
   });
 
-  it('counts a request for a given node for its group, and gives none where the group is closed', () => {
+  it('counts `pickNode` against the group, and returns undefined if the group is full', () => {
     const groups = new OneEach();
     const balancer = twoLevels({ groups });
     addNodes(balancer, 'a', 2);
@@ -146,7 +146,7 @@ describe('TwoLevels', () => {
     expect(balancer.pickNode('a1')?.node).toBe('a1');
   });
 
-  it('lets a group drain of which all nodes have a weight of 0', () => {
+  it('drains a group whose nodes all have weight 0', () => {
     const balancer = twoLevels({ weightOf: () => 1 });
     balancer.add('a0', 0);
     balancer.add('b0');
@@ -154,7 +154,7 @@ describe('TwoLevels', () => {
     expect(shares(balancer, 10)).toEqual({ b: 1 });
   });
 
-  it('forgets groups without nodes, and has them again', () => {
+  it('removes an empty group, and recreates it when a node is added', () => {
     const groups = new RoundRobin();
     const balancer = twoLevels({ groups });
     for (const node of ['a0', 'b0']) balancer.add(node);
@@ -166,7 +166,7 @@ describe('TwoLevels', () => {
     expect(groups.nodes).toEqual(['b', 'a']);
   });
 
-  it('gives groups the shares of their nodes, whatever has happened before', () => {
+  it('gives each group the combined share of its nodes after any events', () => {
     fc.assert(
       fc.property(events, (list) => {
         const groupOf = (node: string): string => (node < 'c' ? 'low' : 'high');
@@ -188,7 +188,7 @@ describe('TwoLevels', () => {
     );
   });
 
-  it('stacks: regions, zones in them, nodes in these', () => {
+  it('can be nested for regions, zones and nodes', () => {
     const make = (): TwoLevels => twoLevels({ groupOf: (node) => node.slice(0, 2) });
     const balancer = new HealthGate(twoLevels({ make }));
     for (const node of ['ap1', 'ap2', 'aq1', 'bp1']) balancer.add(node);
@@ -197,14 +197,14 @@ describe('TwoLevels', () => {
     expect(shares(balancer, 300).b).toBeCloseTo(1 / 3, 2);
   });
 
-  it('refuses a balancer of groups that has nodes, or one with priority levels, which panics', () => {
+  it('rejects a `groups` balancer that is non-empty or is a PriorityLevels', () => {
     expect(() => twoLevels({ groups: new RoundRobin(['a']) })).toThrow('groups is an object');
     const groups = new PriorityLevels({ make: () => new RoundRobin(), priorityOf: () => 0 });
     expect(() => twoLevels({ groups })).toThrow(LayerOrderError);
     expect(() => new PriorityLevels({ make: () => twoLevels(), priorityOf: () => 0 })).not.toThrow();
   });
 
-  it('refuses a group without a name, or a weight that is none, and has no such node then', () => {
+  it('rejects an empty group name or invalid group weight without adding the node', () => {
     for (const options of [{ groupOf: () => '' }, { weightOf: () => NaN }]) {
       const balancer = twoLevels(options);
       expect(() => balancer.add('a')).toThrow(InvalidOptionError);
@@ -213,7 +213,7 @@ describe('TwoLevels', () => {
     expect(() => twoLevels({ groupOf: undefined as never })).toThrow('groupOf is');
   });
 
-  it('passes on a mistake in the choice of a group', () => {
+  it('propagates an error thrown while picking a group', () => {
     const groups = new ConsistentHashing<void>([], { key: () => JSON.parse('{') as string });
     const balancer = new TwoLevels({ groups, make: () => new RoundRobin(), groupOf: (node) => node });
     balancer.add('a');
@@ -221,7 +221,7 @@ describe('TwoLevels', () => {
   });
 });
 
-it('finds the only group with room among twelve, wherever it is', () => {
+it('TwoLevels finds the only group with capacity among twelve groups', () => {
   const nodes = [...'abcdefghijkl'];
   const make = () => new ConnectionLimits(new RoundRobin(), { maxPerNode: 1 });
   const levels = new TwoLevels({ make, groups: new RoundRobin(), groupOf: (node) => node });

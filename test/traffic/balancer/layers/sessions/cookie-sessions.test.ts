@@ -17,7 +17,7 @@ import { codePoint } from '../../../../support/code-point.js';
 const signer = hmacSigner('a secret of 32 bytes, or thereby');
 const START = 1_700_000_000_000;
 
-/** Sessions around a gate and a round robin of nodes, and the time, which the test sets. */
+/** Creates CookieSessions over a HealthGate and round robin, with a manual clock. */
 function sessionsOf(options: Partial<CookieSessionsOptions> = {}, nodes = ['a', 'b', 'c']) {
   const time = { wall: START };
   const balancer = new HealthGate(new RoundRobin());
@@ -25,13 +25,13 @@ function sessionsOf(options: Partial<CookieSessionsOptions> = {}, nodes = ['a', 
   const sessions = new CookieSessions(balancer, { name: 'SRV', wall: () => time.wall, ...options });
   const pick = (cookies?: string) => sessions.pick(undefined, cookies);
   const nodeOf = (cookies?: string): string => pick(cookies).lease.node;
-  /** The cookie that a user agent has after a response without cookies of the application. */
+  /** The cookie that a client stores after a response in which the application sets no cookies. */
   const cookieOf = (cookies?: string): string | undefined => pick(cookies).respond([])[0]?.split(';')[0];
   return { balancer, sessions, time, pick, nodeOf, cookieOf };
 }
 
-describe('CookieSessions, inserting', () => {
-  it('sets a cookie with the response, and comes back by it', () => {
+describe('CookieSessions in insert mode', () => {
+  it('sets a cookie on the first response, and routes later requests by that cookie', () => {
     const { pick, sessions } = sessionsOf();
     const first = pick('theme=dark');
     expect([first.lease.node, first.forward]).toEqual(['a', 'theme=dark']);
@@ -53,48 +53,48 @@ describe('CookieSessions, inserting', () => {
     ['x=SRV=b; SRV=b', 'x=SRV=b'],
     ['SRVX=c; srv=c; xSRV=c; SRV=b', 'SRVX=c; srv=c; xSRV=c'],
     ['flag; SRV=b; =c', 'flag; =c'],
-  ])('goes by %j to b, and passes on %j', (cookies, forward) => {
+  ])('routes the header %j to node b, and forwards %j', (cookies, forward) => {
     const { pick } = sessionsOf();
     const { lease, forward: passed } = pick(cookies);
     expect([lease.node, passed]).toEqual(['b', forward]);
   });
 
-  it('passes on fields without its cookie as they came', () => {
+  it('forwards a Cookie header unchanged if it lacks the session cookie', () => {
     const { pick } = sessionsOf();
     for (const cookies of ['', ' a=1;; b ', ';']) expect(pick(cookies).forward).toBe(cookies);
   });
 
-  it('passes on its cookie as well when it is not indirect', () => {
+  it('forwards the session cookie with `indirect: false`', () => {
     expect(sessionsOf({ indirect: false }).pick('SRV=b; x=1').forward).toBe('SRV=b; x=1');
   });
 
-  it('takes out a cookie of its name that the application sets', () => {
+  it("strips an application Set-Cookie that has the session cookie's name", () => {
     const { pick } = sessionsOf();
     expect(pick('SRV=b').respond(['SRV=evil; Path=/', 'x=1'])).toEqual(['x=1']);
     expect(pick().respond([' SRV = evil', 'x=1'])).toEqual(['x=1', 'SRV=a; Path=/; HttpOnly']);
   });
 
-  it('leaves it to the application to end a session when told to preserve', () => {
+  it('lets the application clear the session cookie with `preserve: true`', () => {
     const { pick } = sessionsOf({ preserve: true });
     const ended = ['SRV=; Max-Age=0; Path=/'];
     expect(pick().respond(ended)).toEqual(ended);
     expect(pick().respond(['x=1'])).toEqual(['x=1', 'SRV=b; Path=/; HttpOnly']);
   });
 
-  it('writes the attributes that are wished', () => {
+  it('writes the configured cookie attributes', () => {
     const options = { path: '/app', domain: 'example.com', secure: true, httpOnly: false, sameSite: 'None' } as const;
     expect(sessionsOf(options).pick().respond()).toEqual([
       'SRV=a; Path=/app; Domain=example.com; Secure; SameSite=None',
     ]);
   });
 
-  it('names the node that has answered after a retry', () => {
+  it('sets the cookie to the node that responded after a retry', () => {
     const { pick } = sessionsOf();
     expect(pick('SRV=a').respond([], 'b')).toEqual(['SRV=b; Path=/; HttpOnly']);
     expect(pick().respond([], 'c')).toEqual(['SRV=c; Path=/; HttpOnly']);
   });
 
-  it('has names of nodes with any characters in cookies', () => {
+  it('encodes any node name as a valid cookie value', () => {
     const nodes = ['10.0.0.1:80', '[fd00::1]:80', 'a b;c=d|e~f"\\,', 'nöde \ud800'];
     const { nodeOf, cookieOf } = sessionsOf({ signer }, nodes);
     const cookies = nodes.map(() => cookieOf()!);
@@ -103,7 +103,7 @@ describe('CookieSessions, inserting', () => {
     expect(cookies.map((cookie) => nodeOf(cookie))).toEqual(nodes);
   });
 
-  it('hides nodes behind ids, and finds nodes that came later', () => {
+  it('hides node names behind `idOf`, including nodes added later', () => {
     const { balancer, nodeOf, cookieOf } = sessionsOf({ idOf: (node) => signer.sign(node) });
     const cookie = cookieOf();
     expect(cookie).toMatch(/^SRV=[\w-]{22}$/);
@@ -112,7 +112,7 @@ describe('CookieSessions, inserting', () => {
     expect(nodeOf(cookie)).toBe('a');
   });
 
-  it('refuses ids that do not tell nodes apart, or can be in no cookie', () => {
+  it('rejects ids that are duplicated or not valid in a cookie', () => {
     expect(() => sessionsOf({ idOf: () => 's' }).pick('SRV=s')).toThrow(
       'idOf is a function; it must be a function that returns different ids for a and b',
     );
@@ -125,8 +125,8 @@ describe('CookieSessions, inserting', () => {
   });
 });
 
-describe('CookieSessions, rewriting', () => {
-  it('replaces the value that the application sets, and leaves its attributes', () => {
+describe('CookieSessions in rewrite mode', () => {
+  it("replaces the value of the application's cookie, and keeps its attributes", () => {
     const { pick, nodeOf } = sessionsOf({ mode: 'rewrite', name: 'APP' });
     expect(pick().respond(['APP="x y"; Path=/; Max-Age=60', 'other=1'])).toEqual([
       'APP=a; Path=/; Max-Age=60',
@@ -136,17 +136,17 @@ describe('CookieSessions, rewriting', () => {
     expect(nodeOf('APP=b')).toBe('b');
   });
 
-  it('sets none where the application sets none, and passes on what comes', () => {
+  it('sets no cookie unless the application does, and forwards cookies unchanged', () => {
     const { pick } = sessionsOf({ mode: 'rewrite', name: 'APP' });
     const { forward, respond } = pick('APP=c; x=1');
     expect([forward, respond(['x=2'])]).toEqual(['APP=c; x=1', ['x=2']]);
   });
 });
 
-describe('CookieSessions, prefixing', () => {
+describe('CookieSessions in prefix mode', () => {
   const options = { mode: 'prefix', name: 'JSESSIONID' } as const;
 
-  it('puts the node before the value, and takes it away again', () => {
+  it('prefixes the cookie value with the node in responses, and strips the prefix from requests', () => {
     const { pick } = sessionsOf(options);
     const set = pick().respond(['JSESSIONID=i12KJF23JKJ1EKJ21213KJ; Path=/app', 'x=1']);
     expect(set).toEqual(['JSESSIONID=a~i12KJF23JKJ1EKJ21213KJ; Path=/app', 'x=1']);
@@ -155,14 +155,14 @@ describe('CookieSessions, prefixing', () => {
     expect(respond(['x=1'])).toEqual(['x=1']);
   });
 
-  it('keeps quotes around', () => {
+  it('keeps the quotes around a quoted value', () => {
     const { pick } = sessionsOf(options);
     expect(pick().respond(['JSESSIONID="q"'])).toEqual(['JSESSIONID="a~q"']);
     const { lease, forward } = pick('JSESSIONID="c~q"');
     expect([lease.node, forward]).toEqual(['c', 'JSESSIONID="q"']);
   });
 
-  it('gives back values of the application that have the separator, and lets those pass that have no prefix', () => {
+  it('preserves values that contain the separator, and forwards unprefixed values unchanged', () => {
     const { pick } = sessionsOf({ ...options, signer });
     const [set] = pick().respond(['JSESSIONID=x~y~z']);
     expect(pick(set).forward).toBe('JSESSIONID=x~y~z');
@@ -170,7 +170,7 @@ describe('CookieSessions, prefixing', () => {
     expect(pick('JSESSIONID=xy').forward).toBe('JSESSIONID=xy');
   });
 
-  it('takes away a prefix that is no good any more: the application would not know it', () => {
+  it('strips a prefix even if its node is gone or its signature is invalid', () => {
     const { balancer, pick } = sessionsOf(options);
     balancer.remove('b');
     expect(pick('JSESSIONID=b~x').forward).toBe('JSESSIONID=x');
@@ -179,7 +179,7 @@ describe('CookieSessions, prefixing', () => {
     expect(sessionsOf({ ...options, signer }).pick(set).forward).toBe('JSESSIONID=x');
   });
 
-  it('gives back every value that a cookie can have', () => {
+  it('round-trips any cookie value', () => {
     const value = fc.string({ unit: fc.constantFrom(...'ab~|"=%'), maxLength: 12 });
     fc.assert(
       fc.property(value, fc.boolean(), (text, signed) => {
@@ -194,7 +194,7 @@ describe('CookieSessions, prefixing', () => {
 });
 
 describe('a signed cookie', () => {
-  it('is taken as it was given, and not otherwise', () => {
+  it('is accepted only if unmodified', () => {
     const { cookieOf, nodeOf, sessions } = sessionsOf({ signer, maxIdleMs: 60_000 });
     const cookie = cookieOf()!;
     expect(nodeOf(cookie)).toBe('a');
@@ -204,7 +204,7 @@ describe('a signed cookie', () => {
     expect(sessions.status()).toMatchObject({ kept: 1, invalid: cookie.length - 'SRV='.length + 5 });
   });
 
-  it('is good for no other name and no other mode', () => {
+  it('is invalid under a different cookie name or mode', () => {
     const value = sessionsOf({ signer }).cookieOf()!.slice('SRV='.length);
     for (const options of [{ name: 'OTHER' }, { mode: 'rewrite' as const }]) {
       const { sessions, nodeOf } = sessionsOf({ signer, ...options });
@@ -213,7 +213,7 @@ describe('a signed cookie', () => {
     }
   });
 
-  it('is good under the secret before, until that is gone', () => {
+  it('stays valid after secret rotation while the old secret is listed in `previous`', () => {
     const [old, now] = ['the old secret, of 16 bytes', 'the new secret, of 16 bytes'];
     const cookie = sessionsOf({ signer: hmacSigner(old) }).cookieOf();
     const during = sessionsOf({ signer: hmacSigner(now, { previous: [old] }) });
@@ -223,7 +223,7 @@ describe('a signed cookie', () => {
     expect(after.nodeOf(during.cookieOf())).toBe('b');
   });
 
-  it('is good under the secret before when another one makes ids', () => {
+  it('stays valid after secret rotation when `idOf` uses a separate secret', () => {
     const idOf = hmacSigner('a third secret, which stays').sign;
     const cookie = sessionsOf({ idOf, signer }).cookieOf();
     const now = hmacSigner('the new secret, of 16 bytes', { previous: ['a secret of 32 bytes, or thereby'] });
@@ -231,14 +231,14 @@ describe('a signed cookie', () => {
     expect([nodeOf(cookie), sessions.status().kept]).toEqual(['a', 1]);
   });
 
-  it('refuses a signer whose signatures can be in no cookie', () => {
+  it('cannot be created with a signature that is not valid in a cookie', () => {
     const bad = { sign: () => 'a b', verify: () => true };
     expect(() => sessionsOf({ signer: bad }).pick().respond()).toThrow('signer is an object; it must be a signer');
   });
 });
 
 describe('a session with expiry', () => {
-  it('ends after maxIdleMs without a request; each response sets it anew', () => {
+  it('expires after `maxIdleMs` without a request, and is renewed by each response', () => {
     const { cookieOf, nodeOf, sessions, time } = sessionsOf({ maxIdleMs: 60_000, signer });
     let cookie = cookieOf();
     for (let i = 0; i < 5; i++) {
@@ -251,7 +251,7 @@ describe('a session with expiry', () => {
     expect(sessions.status()).toMatchObject({ kept: 5, started: 2, expired: 1 });
   });
 
-  it('is not set again within the same second', () => {
+  it('does not renew its cookie within the same second', () => {
     const { cookieOf, time } = sessionsOf({ maxIdleMs: 60_000 });
     const cookie = cookieOf();
     time.wall += 999;
@@ -260,7 +260,7 @@ describe('a session with expiry', () => {
     expect(cookieOf(cookie)).toBeDefined();
   });
 
-  it('ends maxLifeMs after it began, however often it is used', () => {
+  it('expires `maxLifeMs` after it began, however often it is used', () => {
     const { cookieOf, sessions, time } = sessionsOf({ maxIdleMs: 60_000, maxLifeMs: 100_000 });
     let cookie = cookieOf();
     time.wall += 50_000;
@@ -273,7 +273,7 @@ describe('a session with expiry', () => {
     expect(sessions.status()).toMatchObject({ kept: 2, expired: 1 });
   });
 
-  it('is not set again for a life alone, and keeps its beginning when it moves', () => {
+  it('is not renewed with only `maxLifeMs` set, and keeps its start time when it moves', () => {
     const { balancer, cookieOf, nodeOf, time } = sessionsOf({ maxLifeMs: 100_000 });
     const cookie = cookieOf();
     time.wall += 60_000;
@@ -285,7 +285,7 @@ describe('a session with expiry', () => {
     expect(nodeOf(moved)).toBe('c'); // not b again
   });
 
-  it('has no longer a life when the clock is set back far', () => {
+  it('expires when the clock is set back by more than `maxIdleMs`', () => {
     const { cookieOf, nodeOf, sessions, time } = sessionsOf({ maxIdleMs: 60_000, signer });
     const cookie = cookieOf();
     time.wall -= 50_000;
@@ -295,15 +295,15 @@ describe('a session with expiry', () => {
     expect(sessions.status()).toMatchObject({ kept: 1, expired: 1 });
   });
 
-  it('cannot be told by a cookie without dates', () => {
+  it('treats a cookie without timestamps as invalid', () => {
     const { nodeOf, sessions } = sessionsOf({ maxIdleMs: 60_000 });
     nodeOf('SRV=a');
     expect(sessions.status().invalid).toBe(1);
   });
 });
 
-describe('a session whose node', () => {
-  it('is down moves, and stays where it is when the node is back', () => {
+describe('cookie session failover', () => {
+  it('moves a session off a node that is down, and does not move it back on recovery', () => {
     const { balancer, cookieOf, sessions } = sessionsOf();
     balancer.setHealthy('a', false);
     const cookie = cookieOf('SRV=a');
@@ -313,7 +313,7 @@ describe('a session whose node', () => {
     expect(sessions.status()).toMatchObject({ kept: 1, moved: 1 });
   });
 
-  it('is down is refused when that is wished, and goes on when it is back', () => {
+  it('with `whenUnavailable: refuse`, rejects a session until its node recovers', () => {
     const { balancer, nodeOf } = sessionsOf({ whenUnavailable: 'refuse' });
     balancer.setAvailable('b', false);
     try {
@@ -327,7 +327,7 @@ describe('a session whose node', () => {
     expect(nodeOf('SRV=b')).toBe('b');
   });
 
-  it('was removed moves whatever is wished', () => {
+  it('moves a session off a removed node, even with `whenUnavailable: refuse`', () => {
     const { balancer, nodeOf, sessions } = sessionsOf({ whenUnavailable: 'refuse' });
     expect(nodeOf('SRV=b')).toBe('b');
     balancer.remove('b');
@@ -336,13 +336,13 @@ describe('a session whose node', () => {
     expect(sessions.status().unknown).toBe(1);
   });
 
-  it('drains stays with it, while no others come', () => {
+  it('keeps existing sessions on a draining node, but sends it no new sessions', () => {
     const { balancer, nodeOf } = sessionsOf();
     balancer.add('a', 0);
     expect([nodeOf('SRV=a'), nodeOf(), nodeOf(), nodeOf(), nodeOf('SRV=a')]).toEqual(['a', 'b', 'c', 'b', 'a']);
   });
 
-  it('is down ends with an error when there is no other', () => {
+  it("throws NoNodeError when the session's node is down and there is no other node", () => {
     const { balancer, nodeOf } = sessionsOf({}, ['a']);
     balancer.setAvailable('a', false);
     expect(() => nodeOf('SRV=a')).toThrow(NoNodeError);
@@ -350,7 +350,7 @@ describe('a session whose node', () => {
 });
 
 describe('a retry', () => {
-  it('on another node takes the session there', () => {
+  it('moves the session cookie to the node that handled the retry', () => {
     const { balancer, pick } = sessionsOf();
     const { lease, respond } = pick('SRV=a');
     const other = pickExcept(balancer, undefined, [lease.node]);
@@ -358,8 +358,8 @@ describe('a retry', () => {
   });
 });
 
-describe('what comes from outside', () => {
-  it('never makes it throw', () => {
+describe('untrusted cookies', () => {
+  it('arbitrary cookie headers never cause an exception', () => {
     const text = fc.oneof(
       fc.string({ unit: codePoint }),
       fc.string({ unit: fc.constantFrom(...'SRV=;|~" a0%') }).map((rest) => `SRV=${rest}`),
@@ -378,7 +378,7 @@ describe('what comes from outside', () => {
     );
   });
 
-  it('is looked at no further than 4096 characters of a cookie, and eight cookies', () => {
+  it('at most eight session cookies of up to 4096 characters are examined', () => {
     const long = 'x'.repeat(4097);
     const many = (count: number): string => 'SRV=zzz; '.repeat(count);
     const { sessions, nodeOf } = sessionsOf({ idOf: (node) => node });
@@ -389,7 +389,7 @@ describe('what comes from outside', () => {
     expect(sessions.status()).toMatchObject({ kept: 1, unknown: 15 });
   });
 
-  it('costs no memory', () => {
+  it('unknown session ids cause no extra `idOf` calls', () => {
     let made = 0;
     const { nodeOf } = sessionsOf({ idOf: (node) => `${node}${made++}` });
     for (let i = 0; i < 1000; i++) nodeOf(`SRV=zzz${i}`);
@@ -417,16 +417,16 @@ describe('options of CookieSessions', () => {
     [{ name: '__Host-Http-s', secure: true, httpOnly: false }, 'httpOnly is false; it must be true'],
     [{ name: '__Host-s', secure: true, path: '/app' }, 'name is "__Host-s"; it must be a name without __Host-'],
     [{ whenUnavailable: 'wait' as never }, `whenUnavailable is "wait"; it must be 'another' or 'refuse'`],
-  ])('%j: %s', (options, message) => {
+  ])('rejects %j with: %s', (options, message) => {
     expect(() => sessionsOf(options)).toThrow(message);
   });
 });
 
-describe('CookieSessions for requests that are sent again', () => {
+describe('CookieSessions with retries, hedging and queues', () => {
   const failed = new QuorateError('refused', 'the connection was refused', { outcome: 'failed' });
   const request = { headers: { cookie: 'x=1; SRV=b' } };
 
-  it('are retried on other servers, each attempt with its own cookies', async () => {
+  it('`retrying` gives each attempt its own `forward` and `respond`', async () => {
     const { sessions } = sessionsOf();
     const tried: string[] = [];
     const set = await retrying(sessions, request, (node, { attempt, forward, respond }) => {
@@ -438,13 +438,13 @@ describe('CookieSessions for requests that are sent again', () => {
     expect(set).toEqual(['SRV=a; Path=/; HttpOnly']);
   });
 
-  it('are hedged', async () => {
+  it('`hedged` routes by the session cookie', async () => {
     const { sessions } = sessionsOf();
     const send = (node: string, { forward }: { forward: string }): string => `${node} ${forward}`;
     expect(await hedged(sessions, request, send, { idempotent: true, delayMs: 100 })).toBe('b x=1');
   });
 
-  it('wait for a server where the balancer inside does, but not for that of the session if it is free', async () => {
+  it("`acquire` uses the session's server if it is free, and otherwise queues for any server", async () => {
     const limits = new ConnectionLimits(new RoundRobin(), { maxPerNode: 1 });
     const sessions = new CookieSessions(limits, { name: 'SRV' });
     replaceNodes(limits, ['a', 'b']);
@@ -458,27 +458,27 @@ describe('CookieSessions for requests that are sent again', () => {
   });
 });
 
-describe('CookieSessions with what programs hand over', () => {
-  it.each([null, undefined])('forwards an empty field for %s, as headers cannot have undefined', (cookies) => {
+describe('CookieSessions argument handling', () => {
+  it.each([null, undefined])('forwards an empty string when the Cookie header is %s', (cookies) => {
     expect(sessionsOf().sessions.pick(undefined, cookies).forward).toBe('');
   });
 
   it.each([
-    ['of node:http', { headers: { cookie: 'x=1; SRV=b' } }],
-    ['of fetch', { headers: new Headers({ cookie: 'x=1; SRV=b' }) }],
+    ['from node:http', { headers: { cookie: 'x=1; SRV=b' } }],
+    ['from fetch', { headers: new Headers({ cookie: 'x=1; SRV=b' }) }],
   ])('reads the cookies of a request %s', (_, request) => {
     const { node, forward } = sessionsOf().sessions.pick(request);
     expect([node, forward]).toEqual(['b', 'x=1']);
   });
 
-  it('takes the cookies beside a request rather than its own', () => {
+  it("prefers an explicit cookies argument to the request's Cookie header", () => {
     const request = { headers: { cookie: 'SRV=b' } };
     const sessions = new CookieSessions<typeof request>(new RoundRobin(['a', 'b', 'c']), { name: 'SRV' });
     expect(sessions.pick(request, 'SRV=c').node).toBe('c');
     expect(sessions.pick(request, null).node).toBe('a');
   });
 
-  it('gives fields that the program may change', () => {
+  it('`respond` returns a new array instead of its input', () => {
     const fields = Object.freeze(['SRV=x']);
     const { respond } = sessionsOf({ preserve: true }).sessions.pick({ headers: {} });
     expect(respond(fields).concat(respond(fields))).toEqual(['SRV=x', 'SRV=x']);
@@ -487,12 +487,12 @@ describe('CookieSessions with what programs hand over', () => {
 
   it.each([
     [
-      'cookies that are no text',
+      'an array as the Cookie header',
       () => sessionsOf().sessions.pick(undefined, ['SRV=a'] as never),
       'cookies is an array',
     ],
     [
-      'one text for the fields of a response',
+      'a single string as the Set-Cookie list',
       () =>
         sessionsOf()
           .pick()
@@ -500,7 +500,7 @@ describe('CookieSessions with what programs hand over', () => {
       'setCookies is "x=1"',
     ],
     [
-      'a secret for a signer',
+      'a raw secret as the signer',
       () => sessionsOf({ signer: 'a secret of 32 bytes' as never }),
       'it must be an object with sign',
     ],
@@ -525,14 +525,14 @@ describe('CookieSessions around a balancer with only the required methods', () =
     return { inner, sessions: new CookieSessions(balancer, { name: 'SRV', whenUnavailable: 'refuse' }) };
   }
 
-  it('knows a server that was added later', () => {
+  it('routes to a server that was added later', () => {
     const { inner, sessions } = setUp();
     expect(sessions.pick(undefined, 'SRV=c').node).toBe('c');
     inner.add('d');
     expect(sessions.pick(undefined, 'SRV=d').node).toBe('d');
   });
 
-  it('refuses a session while its server is down, and moves it once that is removed', () => {
+  it('rejects a session while its server is down, and moves it once the server is removed', () => {
     const { inner, sessions } = setUp();
     inner.setAvailable('c', false);
     expect(() => sessions.pick(undefined, 'SRV=c')).toThrow(QuorateError);
@@ -540,11 +540,11 @@ describe('CookieSessions around a balancer with only the required methods', () =
     expect(sessions.pick(undefined, 'SRV=c').node).toBe('a');
   });
 
-  it('acquires without a queue', async () => {
+  it('`acquire` works without a queue in the balancer', async () => {
     expect((await setUp().sessions.acquire({ headers: {} })).node).toBe('a');
   });
 
-  it('responds for a server that was removed during the request', () => {
+  it('still sets the cookie for a server that was removed during the request', () => {
     const { inner, sessions } = setUp();
     const picked = sessions.pick(undefined);
     inner.remove('a');

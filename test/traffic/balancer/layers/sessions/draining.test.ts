@@ -23,7 +23,7 @@ import { HealthGate } from 'quorate/balancer/layers';
 const NODES = ['a', 'b', 'c'];
 const now = (): number => 0;
 
-/** Every strategy; contexts are addresses, which only some look at. */
+/** Every strategy. The context is a client address, which only some strategies use. */
 const strategies: readonly [string, Balancer<string>][] = [
   ['ConsistentHashing', new ConsistentHashing(NODES, { key: (context: string) => context })],
   ['ConsistentHashing without a key', new ConsistentHashing<string>(NODES, { key: () => undefined })],
@@ -42,28 +42,28 @@ const strategies: readonly [string, Balancer<string>][] = [
   ['WeightedRandom', new WeightedRandom(NODES, { random: seededRandom(5) })],
 ];
 
-/** The nodes of many requests at once. */
+/** The distinct nodes picked for 200 concurrent requests. */
 function picked(balancer: Balancer<string>): string[] {
   const leases = Array.from({ length: 200 }, (_, i) => balancer.pick(`10.0.${i}.1`));
   for (const { done } of leases) done();
   return [...new Set(leases.map(({ node }) => node))].sort();
 }
 
-describe('a weight of 0', () => {
-  it.each(strategies)('keeps a node of %s for what asks for it', (_name, balancer) => {
+describe('draining a node with weight 0', () => {
+  it.each(strategies)('%s stops picking the node, but still allows `pickNode`', (_name, balancer) => {
     expect(picked(balancer)).toEqual(NODES);
     balancer.add('b', 0);
     expect(picked(balancer)).toEqual(['a', 'c']);
     const { node, done } = balancer.pickNode('b')!;
     expect(node).toBe('b');
-    expect(picked(balancer)).toEqual(['a', 'c']); // with a request that it has
+    expect(picked(balancer)).toEqual(['a', 'c']); // while b has a request in flight
     done();
     expect(picked(balancer)).toEqual(['a', 'c']);
     balancer.add('b', 1);
     expect(picked(balancer)).toEqual(NODES);
   });
 
-  it('gives nothing to a node that drains and is down', () => {
+  it('`pickNode` returns undefined for a draining node that is also down', () => {
     const balancer = new RoundRobin(['a', 'b']);
     balancer.add('a', 0);
     balancer.setAvailable('a', false);
@@ -72,13 +72,13 @@ describe('a weight of 0', () => {
     expect([balancer.pick().node, balancer.pick().node]).toEqual(['b', 'b']);
   });
 
-  it('leaves no node when all drain', () => {
+  it('`pick` throws NoNodeError when all nodes are draining', () => {
     const balancer = new RoundRobin(['a']);
     balancer.add('a', 0);
     expect(() => balancer.pick()).toThrow(NoNodeError);
   });
 
-  it('reaches through layers', () => {
+  it('draining works through a layer', () => {
     const gate = new HealthGate(new RoundRobin());
     gate.add('a');
     gate.add('b');
@@ -86,7 +86,7 @@ describe('a weight of 0', () => {
     expect([gate.pick().node, gate.pick().node, gate.pickNode('a')?.node]).toEqual(['b', 'b', 'a']);
   });
 
-  it('ends when the node is removed', () => {
+  it('a removed and re-added node is no longer draining', () => {
     const balancer = new RoundRobin(['a']);
     balancer.add('a', 0);
     balancer.remove('a');

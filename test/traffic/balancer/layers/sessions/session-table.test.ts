@@ -16,7 +16,7 @@ import { seedsFor } from '../../../../support/budget.js';
 
 type Options = Partial<SessionTableOptions<string | undefined>>;
 
-/** A table around a round robin, whose contexts are keys, and the time, which the test sets. */
+/** Creates a SessionTable over round robin, with a manual clock. The context is the session key. */
 function tableOf(nodes: readonly string[], options: Options = {}) {
   const time = { now: 0 };
   const key = (context: string | undefined): string | undefined => context;
@@ -27,22 +27,22 @@ function tableOf(nodes: readonly string[], options: Options = {}) {
 }
 
 describe('SessionTable', () => {
-  it('gives a key to the node that it was given to first', () => {
+  it('routes a key to the node that first served it', () => {
     const { pick } = tableOf(['a', 'b', 'c']);
     expect(pick('x', 'y', 'x', 'z', 'y', 'x')).toBe('abacba');
   });
 
-  it.each([undefined, '', 'k'.repeat(1025)])('has no session for the key %j', (key) => {
+  it.each([undefined, '', 'k'.repeat(1025)])('creates no session for the key %j', (key) => {
     const { table, pick } = tableOf(['a', 'b']);
     expect(pick(key, key, key)).toBe('aba');
     expect(table.status().sessions).toBe(0);
   });
 
-  it('takes a key of 1024 characters', () => {
+  it('accepts a key of 1024 characters', () => {
     expect(tableOf(['a', 'b']).pick('k'.repeat(1024), 'k'.repeat(1024))).toBe('aa');
   });
 
-  it('forgets a session after idleMs without a request, and not before', () => {
+  it('expires a session exactly `idleMs` after its last request', () => {
     const { table, time, pick } = tableOf(['a', 'b'], { idleMs: 100 });
     pick('x');
     time.now = 99;
@@ -55,7 +55,7 @@ describe('SessionTable', () => {
     expect(table.status()).toEqual({ sessions: 1, started: 2, moved: 0, expired: 1, evicted: 0 });
   });
 
-  it('lasts half an hour by default', () => {
+  it('defaults `idleMs` to 30 minutes', () => {
     const { table, time, pick } = tableOf(['a']);
     pick('x');
     time.now = 1_799_999;
@@ -64,14 +64,14 @@ describe('SessionTable', () => {
     expect(table.nodeOf('x')).toBeUndefined();
   });
 
-  it('forgets the session that was not used for longest when there are too many', () => {
+  it('evicts the least recently used session beyond `maxSessions`', () => {
     const { table, pick } = tableOf(['a', 'b', 'c', 'd'], { maxSessions: 3 });
     pick('x', 'y', 'z', 'x', 'w');
     expect(['x', 'y', 'z', 'w'].map((key) => table.nodeOf(key))).toEqual(['a', undefined, 'c', 'd']);
     expect(table.status()).toMatchObject({ sessions: 3, evicted: 1 });
   });
 
-  it('is not kept from forgetting by looking', () => {
+  it('does not count `nodeOf` as a use for eviction', () => {
     const { table, pick } = tableOf(['a', 'b', 'c'], { maxSessions: 2 });
     pick('x', 'y');
     table.nodeOf('x');
@@ -79,7 +79,7 @@ describe('SessionTable', () => {
     expect(table.nodeOf('x')).toBeUndefined();
   });
 
-  it('never remembers more than maxSessions, of any number of keys', () => {
+  it('never holds more than `maxSessions` sessions', () => {
     const { table } = tableOf(['a', 'b'], { maxSessions: 50 });
     for (let i = 0; i < 5000; i++) {
       table.pick(`key ${i}`);
@@ -88,19 +88,19 @@ describe('SessionTable', () => {
     expect(table.activeSessions('a') + table.activeSessions('b')).toBe(50);
   });
 
-  it('drops what has expired while other keys are picked', () => {
+  it('purges expired sessions while other keys are picked', () => {
     const { table, time, pick } = tableOf(['a'], { idleMs: 100 });
     for (let i = 0; i < 10; i++) pick(`old ${i}`);
     time.now = 100;
     for (let i = 0; i < 5; i++) pick('new');
-    time.now = 0; // what is left was dropped by picks, not by this look
+    time.now = 0; // so that `status` itself expires nothing
     expect(table.status()).toMatchObject({ sessions: 1, expired: 10 });
   });
 
   describe('with keepWhileOpen', () => {
     const options = { keepWhileOpen: true, idleMs: 100, maxSessions: 2 };
 
-    it('a session lasts as long as any of its requests', () => {
+    it('a session does not expire while any of its requests is open', () => {
       const { table, time } = tableOf(['a', 'b'], options);
       const open = [table.pick('x'), table.pick('x')];
       time.now = 1000;
@@ -109,7 +109,7 @@ describe('SessionTable', () => {
       expect([table.pick('x').node, table.activeSessions('a')]).toEqual(['a', 1]);
     });
 
-    it('idleMs count from the end of the last request', () => {
+    it('`idleMs` counts from the end of the last request', () => {
       const { table, time } = tableOf(['a', 'b'], options);
       const { done } = table.pick('x');
       time.now = 1000;
@@ -120,7 +120,7 @@ describe('SessionTable', () => {
       expect([table.nodeOf('x'), table.activeSessions('a')]).toEqual([undefined, 0]);
     });
 
-    it('sessions without a request give way first, and then the one that was not used for longest', () => {
+    it('idle sessions are evicted first, then the least recently used session', () => {
       const { table } = tableOf(['a', 'b'], options);
       table.pick('x');
       table.pick('y').done();
@@ -130,7 +130,7 @@ describe('SessionTable', () => {
       expect(['x', 'z', 'w'].map((key) => table.nodeOf(key))).toEqual([undefined, 'a', 'b']);
     });
 
-    it('a request that ends after its session brings nothing back', () => {
+    it('a request that ends after `forget` does not restore its session', () => {
       const { table } = tableOf(['a', 'b'], options);
       const { done } = table.pick('x');
       table.forget('x');
@@ -139,7 +139,7 @@ describe('SessionTable', () => {
     });
   });
 
-  it('moves the session of a node that is down, and leaves it there when the node is back', () => {
+  it('moves a session off a node that is down, and does not move it back on recovery', () => {
     const { table, pick } = tableOf(['a', 'b']);
     pick('x');
     table.setAvailable('a', false);
@@ -150,7 +150,7 @@ describe('SessionTable', () => {
     expect([table.activeSessions('a'), table.activeSessions('b')]).toEqual([0, 1]);
   });
 
-  it('moves the session of a node that a layer inside does not allow', () => {
+  it('moves a session off a node that an inner layer marks unhealthy', () => {
     const gate = new HealthGate<string>(new RoundRobin());
     const table = new SessionTable(gate, { key: (key: string) => key });
     for (const node of ['a', 'b']) table.add(node);
@@ -159,7 +159,7 @@ describe('SessionTable', () => {
     expect(table.pick('x').node).toBe('b');
   });
 
-  it('refuses instead when that is wished, and keeps the session', () => {
+  it('with `whenUnavailable: refuse`, throws while the node is down and keeps the session', () => {
     const { table, pick } = tableOf(['a', 'b'], { whenUnavailable: 'refuse' });
     pick('x');
     table.setAvailable('a', false);
@@ -174,14 +174,14 @@ describe('SessionTable', () => {
     expect(pick('x')).toBe('a');
   });
 
-  it('moves the session of a node that was removed even then', () => {
+  it('moves a session off a removed node, even with `whenUnavailable: refuse`', () => {
     const { table, pick } = tableOf(['a', 'b'], { whenUnavailable: 'refuse' });
     pick('x');
     table.remove('a');
     expect(pick('x')).toBe('b');
   });
 
-  it('keeps a session for which there is no node at all', () => {
+  it('keeps a session while all nodes are down', () => {
     const { table, pick } = tableOf(['a', 'b']);
     pick('x');
     for (const node of ['a', 'b']) table.setAvailable(node, false);
@@ -192,7 +192,7 @@ describe('SessionTable', () => {
     expect(table.nodeOf('y')).toBeUndefined();
   });
 
-  it('leaves sessions on a node that drains, gives it no new ones, and tells when it has none', () => {
+  it('keeps sessions on a draining node until they expire, and assigns it no new sessions', () => {
     const { table, time, pick } = tableOf(['a', 'b'], { idleMs: 100 });
     pick('x');
     table.add('a', 0);
@@ -202,7 +202,7 @@ describe('SessionTable', () => {
     expect(table.activeSessions('a')).toBe(0);
   });
 
-  it('moves the session of a request that is tried again elsewhere', () => {
+  it('moves a session when pickExcept excludes its node', () => {
     const { table, pick } = tableOf(['a', 'b']);
     pick('x');
     expect(pickExcept(table, 'x', ['a']).node).toBe('b');
@@ -210,7 +210,7 @@ describe('SessionTable', () => {
   });
 
   it.each([{ failed: true }, { aborted: true }])(
-    'moves back when the request for which it moved ends so: %j',
+    'moves a session back when the request that moved it ends with %j',
     (result) => {
       const { table, pick } = tableOf(['a', 'b']);
       pick('x');
@@ -223,7 +223,7 @@ describe('SessionTable', () => {
     },
   );
 
-  it('stays where it moved when another request was given there meanwhile, or its former node is gone', () => {
+  it('does not move a session back if it was used again or its old node was removed', () => {
     const { table, pick } = tableOf(['a', 'b']);
     pick('x', 'y');
     table.setAvailable('a', false);
@@ -239,7 +239,7 @@ describe('SessionTable', () => {
     expect(table.nodeOf('y')).toBe('a');
   });
 
-  it('is not brought back by a request that ends when it is over', () => {
+  it('ignores a late failure from a request whose session has expired', () => {
     const { table, time, pick } = tableOf(['a', 'b'], { idleMs: 100 });
     pick('x');
     table.setAvailable('a', false);
@@ -251,7 +251,7 @@ describe('SessionTable', () => {
     expect([table.activeSessions('a'), table.activeSessions('b')]).toEqual([1, 0]);
   });
 
-  it('goes with a retry once that is answered', async () => {
+  it("moves a session to a retry's node only once the retry succeeds", async () => {
     const { table, pick } = tableOf(['a', 'b', 'c']);
     pick('x');
     const seen: (string | undefined)[] = [];
@@ -265,21 +265,21 @@ describe('SessionTable', () => {
     expect(table.nodeOf('x')).toBe('c');
   });
 
-  it('ends a session', () => {
+  it('`forget` ends a session, and returns whether it existed', () => {
     const { table, pick } = tableOf(['a', 'b']);
     pick('x');
     expect([table.forget('x'), table.forget('x')]).toEqual([true, false]);
     expect(pick('x')).toBe('b');
   });
 
-  it('gives leases of the balancer inside', () => {
+  it('returns working leases from the inner balancer', () => {
     const { table } = tableOf(['a']);
     table.pick('x').done();
     table.pick('x').done({ failed: true });
     expect(table.pickNode('a')!.node).toBe('a');
   });
 
-  it('refuses a table within a table', () => {
+  it('rejects a nested SessionTable', () => {
     const inner = new SessionTable<string>(new RoundRobin(), { key: (key) => key });
     expect(() => new SessionTable(new HealthGate(inner), { key: (key: string) => key })).toThrow(LayerOrderError);
   });
@@ -290,11 +290,11 @@ describe('SessionTable', () => {
     [{ maxSessions: 0 }, 'maxSessions is 0; it must be a whole number at least 1'],
     [{ keepWhileOpen: 'yes' as never }, 'keepWhileOpen is "yes"; it must be true or false'],
     [{ whenUnavailable: 'wait' as never }, `whenUnavailable is "wait"; it must be 'another' or 'refuse'`],
-  ])('names the option that is wrong: %j', (options, message) => {
+  ])('names the invalid option in %j', (options, message) => {
     expect(() => tableOf([], options)).toThrow(message);
   });
 
-  it('has nothing to forget of a session that has expired', () => {
+  it('`forget` returns false for an expired session', () => {
     const clock = new VirtualClock();
     const table = new SessionTable<void>(new RoundRobin(), { key: () => 'ann', idleMs: 10, now: () => clock.now() });
     table.add('a');
@@ -316,7 +316,7 @@ describe('a session table', () => {
     { weight: 1, arbitrary: fc.record({ forget: fc.constantFrom('u', 'v', 'w') }) },
   );
 
-  it('does what a list does that is sorted and filtered each time', () => {
+  it('matches a list-based reference model under random events', () => {
     fc.assert(
       fc.property(fc.array(event, { maxLength: 100 }), (events) => {
         const { table, time } = tableOf(['a', 'b', 'c'], { idleMs: IDLE_MS, maxSessions: MAX_SESSIONS });
@@ -364,7 +364,7 @@ describe('a session table', () => {
   });
 });
 
-it('counts the sessions of each server rightly through moves, evictions and open requests', () => {
+it('`activeSessions` stays correct across moves, evictions and open requests', () => {
   const nodes = ['a', 'b', 'c'];
   const keys = [...'tuvwxyz'];
   for (const seed of seedsFor(3, 100)) {
@@ -386,7 +386,7 @@ it('counts the sessions of each server rightly through moves, evictions and open
   }
 });
 
-it('a session stays with the first of two further attempts that is answered', () => {
+it('a session moves to whichever of two concurrent retries succeeds first', () => {
   const { table, pick } = tableOf(['a', 'b', 'c']);
   pick('x');
   table.setAvailable('a', false);
