@@ -86,11 +86,11 @@ class Measurement {
   readonly #warmUp: number;
   readonly #start: number;
   readonly #end: number;
-  /** Since when, or from when on, the process is suspected unless another heartbeat comes. */
+  /** The time, past or future, from which the process is suspected unless another heartbeat arrives. */
   #suspectedFrom = Infinity;
-  /** Crashes right after heartbeats below this number have been considered. */
+  /** The next crash to evaluate. Crashes after all lower sequence numbers have been evaluated. */
   #crash = 0;
-  /** How many heartbeats below that number were not lost. */
+  /** How many heartbeats below `#nextCrash` were not lost. */
   #unlost = 0;
   #maxDetection = 0;
   readonly #mistakes = new Float64Array(BATCHES);
@@ -123,7 +123,10 @@ class Measurement {
     return this.#result();
   }
 
-  /** Considers crashes after heartbeats below this one, which is the next to arrive and the first of its number or above. */
+  /**
+   * Evaluates a crash after each heartbeat below `sequence`, which is the next heartbeat to arrive and the highest so
+   * far.
+   */
   #crashBefore(sequence: number, place: number): void {
     const first = this.#crash;
     for (let crash = first; crash < sequence; crash++) if (this.#arrivedAt[crash]! < Infinity) this.#unlost++;
@@ -134,7 +137,7 @@ class Measurement {
     }
   }
 
-  /** Those before this one that arrive after it, in the order in which they do. */
+  /** Returns the heartbeats that were sent before `sequence` but arrive after it, in arrival order. */
   #late(sequence: number, place: number): number[] {
     const late: number[] = [];
     for (let next = place; late.length < this.#unlost - place; next++) {
@@ -143,7 +146,10 @@ class Measurement {
     return late;
   }
 
-  /** From when on the process is suspected if it crashed after this heartbeat and those of them that it had sent arrive. */
+  /**
+   * Returns when suspicion starts if the process crashes after heartbeat `crash`, and its `late` heartbeats up to
+   * `crash` still arrive.
+   */
   #suspectedAfter(crash: number, late: readonly number[]): number {
     let from = this.#suspectedFrom;
     const state = this.#detector.state();
@@ -198,8 +204,8 @@ class Measurement {
 }
 
 /**
- * A heartbeat arrives at a process that is suspected from some time on, past or to come; from when on it is suspected now. It
- * stays suspected when it was and the deadline is not put off beyond now.
+ * Feeds a heartbeat to the detector, and returns the new start of suspicion, given the previous start `before`. A
+ * suspected process stays suspected unless the deadline moves past `at`.
  */
 function suspectedFrom(detector: FailureDetector, before: number, at: number, sequence: number): number {
   detector.heartbeat(at, sequence);
@@ -217,14 +223,14 @@ export interface Estimate {
   readonly standardError: number;
 }
 
-/** How many parts a trace is cut into: enough that the error is known to 7 %, and each is long. */
+/** The number of batches per trace: enough to estimate the error to within 7 %, while keeping each batch long. */
 const BATCHES = 100;
 
 /**
- * The ratio of two sums, and its error by batch means: sums of long parts of a trace hardly depend on each other, whatever
- * neighbouring events do.
+ * Estimates the ratio of two sums, with its standard error by batch means. The sums of long batches are nearly
+ * independent, even if neighbouring events are correlated.
  *
- * @param denominators - of each part, or of all together when it is the same for each
+ * @param denominators - one per batch, or the total if all batches have the same denominator
  */
 function ratioOf(numerators: Float64Array, denominators: Float64Array | number): Estimate {
   const even = typeof denominators === 'number';

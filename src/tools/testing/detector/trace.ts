@@ -16,7 +16,10 @@ export interface HeartbeatTrace {
   readonly arrivedAt: Float64Array;
 }
 
-/** A trace of heartbeats that are sent at exact intervals from time 0, with the delay of each; `Infinity` for a lost one. */
+/**
+ * Builds a trace of heartbeats sent at exact intervals from time 0. `delayMs` returns each delay, or `Infinity` for a
+ * lost heartbeat.
+ */
 export function regularTrace(heartbeats: number, intervalMs: number, delayMs: () => number): HeartbeatTrace {
   const sentAt = new Float64Array(heartbeats);
   const arrivedAt = new Float64Array(heartbeats);
@@ -28,8 +31,8 @@ export function regularTrace(heartbeats: number, intervalMs: number, delayMs: ()
 }
 
 /**
- * The sequence numbers of what arrived, in the order of arrival; of what arrived at once, in the order of sending. O(n), and
- * as much again for each pair that changed places.
+ * Returns the sequence numbers of delivered heartbeats in arrival order, with ties in send order. An insertion sort:
+ * O(n) plus the number of reordered pairs.
  */
 export function arrivalOrder(arrivedAt: Float64Array): Uint32Array {
   const order = new Uint32Array(arrivedAt.length);

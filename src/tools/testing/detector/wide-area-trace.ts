@@ -16,12 +16,12 @@ const INTERVAL = 103.5;
 const LEAST_DELAY = 135;
 const LOST = 0.004;
 const LONGEST_BURST = 1093;
-/** What delays are longer than the least: the sum of four uniform numbers, each up to this. */
+/** The extra delay above the minimum is the sum of four uniform numbers, each up to one of these scales. */
 const [CALM, SLOW, VERY_SLOW] = [1.6, 24, 56];
-/** How many messages are slow or very slow, and how many of these very slow. */
+/** The fraction of messages that are slow or very slow, and the fraction of those that are very slow. */
 const SLOW_SHARE = 0.068;
 const VERY_SLOW_SHARE = 1 / 17;
-/** How many messages a spell of slow ones has on average. */
+/** The mean length of a run of slow messages. */
 const SPELL = 40;
 
 /**
@@ -55,7 +55,7 @@ function byChance(random: RandomState): () => number {
 }
 
 function inBursts(random: RandomState): () => number {
-  // The mean of bursts of which one in n is at least n long, but none longer than the longest: 1 + 1/2 + 1/3 ...
+  // The mean burst length. With P(length >= n) = 1/n up to `LONGEST_BURST`, it is the harmonic sum 1 + 1/2 + 1/3 ...
   let meanBurst = 0;
   for (let n = 1; n <= LONGEST_BURST; n++) meanBurst += 1 / n;
   const burstBegins = LOST / (1 - LOST) / meanBurst;

@@ -2,19 +2,19 @@ import type { Budget } from './budget.js';
 import type { Space } from './space.js';
 import { grown, TupleTable } from './tuple-table.js';
 
-/** What a search calls for each new state, which is in `space.found`; `chain` is how it came there. */
+/** Called for each new state, which is in `space.successor`. `chain` returns the path to that state. */
 export type Visit = (chain: () => readonly Uint32Array[]) => void;
 
-/** What a search counted. */
+/** The statistics of a search. */
 export interface Counts {
   readonly distinct: number;
   readonly generated: number;
   readonly depth: number;
-  /** What its own tables took. */
+  /** The size of the search's own tables. */
   readonly bytes: number;
-  /** When it ended, so that its clock does not run on. */
+  /** The duration of the search, captured when it ended. */
   readonly elapsedMs: number;
-  /** What was in memory while its tables still were. */
+  /** The memory in use, measured before the tables were released. */
   readonly memory: number | null;
 }
 
@@ -22,9 +22,8 @@ export interface Counts {
 const NONE = 0xffff_ffff;
 
 /**
- * Breadth-first search. States are numbered as they are found, so the table is the queue as well: what has a number
- * above that of the state in hand waits. The parent of each state is kept, for the path to it; what the step was is found
- * again by taking it again.
+ * Breadth-first search. States get ids in discovery order, so the table doubles as the queue: all ids above the current
+ * state are pending. Only each state's parent is stored, and the steps of a path are recovered by replaying them.
  */
 export function breadthFirst<State>(space: Space<State>, visit: Visit, budget: Budget): Counts {
   return new BreadthFirst(space, visit, budget).run();
@@ -38,7 +37,7 @@ class BreadthFirst<State> {
   #parents = new Uint32Array(256);
   #generated = 0;
   #depth = 0;
-  /** The state that is gone on from. */
+  /** The id of the state being expanded. */
   #current = 0;
 
   constructor(space: Space<State>, visit: Visit, budget: Budget) {
@@ -69,7 +68,7 @@ class BreadthFirst<State> {
       this.#space.expand(current, () => this.#add(id));
       budget.tick();
     }
-    if (this.#states.size > levelEnd) this.#depth++; // stopped in the middle of a level that had found deeper ones
+    if (this.#states.size > levelEnd) this.#depth++; // stopped mid-level, after finding states of the next level
     const { distinct, generated, depth } = this.#progress();
     const { elapsedMs } = budget;
     const memory = budget.memoryUsed();

@@ -2,18 +2,21 @@ import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import type { ExploreOptions, ExploreProgress, StopReason } from './result.js';
 
-/** How often progress is told, in ticks; sooner when they take long. */
+/** The number of ticks between progress reports. Slow ticks are reported sooner. */
 const PERIOD = 4096;
-/** The clock is read at least so often when there is a limit to the time: the next tick may take a thousand times as long. */
+/**
+ * With `maxMs`, the clock is read at least once per this many ticks, since ticks can suddenly become a thousand times
+ * slower.
+ */
 const TIMED_PERIOD = 64;
 
-/** What a search may use, and why it had to stop. */
+/** The resource limits of a search, and the reason why it stopped. */
 export class Budget {
   readonly maxStates: number;
   readonly maxDepth: number;
-  /** Set once; the search ends as soon as it sees it. */
+  /** Set once. The search ends at its next check of this field. */
   stopped: StopReason | null = null;
-  /** How far the search is. */
+  /** Returns the search's current progress. */
   progress: () => Omit<ExploreProgress, 'elapsedMs'> = () => ({ distinct: 0, generated: 0, depth: 0, waiting: 0 });
   readonly #maxMs: number;
   readonly #now: () => number;
@@ -48,28 +51,31 @@ export class Budget {
     this.#start = this.#now();
   }
 
-  /** Since the search began. */
+  /** The time since the search began. */
   get elapsedMs(): number {
     return this.#now() - this.#start;
   }
 
-  /** What the search has taken in memory so far; `null` when it is not measured. */
+  /** The memory that the search has used so far; `null` if it is not measured. */
   memoryUsed(): number | null {
     return this.#memory === undefined ? null : this.#memory() - this.#memoryBefore;
   }
 
-  /** Stops the search. The first reason is the one that is told. */
+  /** Stops the search. Only the first reason is reported. */
   stop(reason: StopReason): void {
     this.stopped ??= reason;
   }
 
-  /** To be called for whatever a model is asked to do, before or after. Returns whether to go on. */
+  /** Call this once for each unit of work that the model does. Returns whether the search may continue. */
   tick(): boolean {
     if (this.stopped === null && --this.#ticksLeft === 0) this.#look();
     return this.stopped === null;
   }
 
-  /** Reads the clock: each time after twice as many ticks, or half as many when they took a millisecond. */
+  /**
+   * Checks the time limit and reports progress. The interval between checks doubles, or halves if the last one took a
+   * millisecond or more.
+   */
   #look(): void {
     const { elapsedMs } = this;
     if (elapsedMs >= this.#maxMs) this.stop('maxMs');

@@ -1,7 +1,7 @@
-/** What a run may have a limited number of. */
+/** The kinds of event whose number per run can be limited. */
 export type Counter = 'crashes' | 'commands' | 'notices' | 'losses' | 'duplications';
 
-/** The most that each counter holds. */
+/** The maximum value of each counter. */
 export const MAX_COUNTS: Readonly<Record<Counter, number>> = {
   crashes: 127,
   commands: 1023,
@@ -18,12 +18,12 @@ const SHIFTS: Readonly<Record<Counter, number>> = {
   duplications: 28,
 };
 
-/** A counter among those packed into a word, so that a state takes one word for all. */
+/** Extracts one counter. All counters are packed into a single word to keep states small. */
 export function countOf(word: number, counter: Counter): number {
   return (word >>> SHIFTS[counter]) & MAX_COUNTS[counter];
 }
 
-/** The word with a counter raised by one. */
+/** Returns `word` with a counter incremented. */
 export function counted(word: number, counter: Counter): number {
   return word + (1 << SHIFTS[counter]);
 }

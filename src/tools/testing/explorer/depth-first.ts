@@ -4,14 +4,14 @@ import { FingerprintSet } from './fingerprint-set.js';
 import type { ExploreProgress } from './result.js';
 import type { Space } from './space.js';
 
-/** A state on the path, and where its steps lead: one after the other in one array. */
+/** A state on the search path, with its successors concatenated in one array. */
 export interface Frame {
   readonly words: Uint32Array;
   readonly successors: Uint32Array;
   next: number;
 }
 
-/** Collects where the steps from a state lead, those beyond the boundary left out. Returns also how many there were. */
+/** Collects the successors of a state that are within the model's bounds, and counts all generated steps. */
 export class Expander<State> {
   /** How many steps {@link frame} has taken. */
   generated = 0;
@@ -20,14 +20,14 @@ export class Expander<State> {
   readonly #skipsStill: boolean;
   #buffer = new Uint32Array(1024);
 
-  /** @param skipsStill - whether steps that leave everything as it is are left out as well */
+  /** @param skipsStill - whether to also omit stuttering steps, which leave the state unchanged */
   constructor(space: Space<State>, budget: Budget, skipsStill = false) {
     this.#space = space;
     this.#budget = budget;
     this.#skipsStill = skipsStill;
   }
 
-  /** The state with its successors. */
+  /** Expands a state into a frame. */
   frame(words: Uint32Array): Frame {
     const { width, found } = this.#space;
     let used = 0;
@@ -59,8 +59,8 @@ export function nextSuccessor(frame: Frame, width: number): Uint32Array | undefi
 }
 
 /**
- * Depth-first search. Of a state that was visited only a fingerprint is kept; whole states are on the path only, with
- * the successors that wait there.
+ * Depth-first search. Visited states are stored only as fingerprints. Full states are kept only for the current path
+ * and its pending successors.
  */
 export function depthFirst<State>(space: Space<State>, visit: Visit, budget: Budget): Counts {
   const seen = new FingerprintSet();

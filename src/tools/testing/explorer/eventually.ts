@@ -3,20 +3,20 @@ import { Expander, nextSuccessor, type Frame } from './depth-first.js';
 import type { Space } from './space.js';
 import { TupleTable } from './tuple-table.js';
 
-/** A run that never comes to a state for which the property holds. */
+/** A counterexample to a liveness property: a run that never reaches a state in which the property holds. */
 export interface Escape {
   readonly chain: readonly Uint32Array[];
-  /** Where in the chain its end leads back to; `null` for a run that ends. */
+  /** The index in `chain` to which the last state loops back; `null` for a finite run. */
   readonly loopsTo: number | null;
 }
 
-/** A state that was left: no escape leads through it. Others on the path have their place in it. */
+/** Marks a fully explored state, through which no counterexample leads. */
 const DONE = -1;
 
 /**
- * Looks for a run without a state for which `holds` is true: depth-first through the states for which it is false, until
- * one has no step to another state, or a step leads back to one on the path. Nothing is known when the budget has stopped it.
- * O(states and transitions among those).
+ * Searches for a run in which `holds` is never true. It goes depth-first through the states where `holds` is false,
+ * until it finds a dead end or a cycle. The result is inconclusive if the budget stopped the search. Linear in those
+ * states and their transitions.
  */
 export function findEscape<State>(
   space: Space<State>,
@@ -32,7 +32,7 @@ class EscapeSearch<State> {
   readonly #budget: Budget;
   readonly #expander: Expander<State>;
   readonly #seen = new TupleTable();
-  /** For each state seen, its place on the path, or `DONE`. */
+  /** For each visited state, its index in `#path`, or `DONE`. */
   readonly #places: number[] = [];
   readonly #path: { frame: Frame; id: number; moves: boolean }[] = [];
 
@@ -62,7 +62,7 @@ class EscapeSearch<State> {
     return null;
   }
 
-  /** All steps from the last state of the path were tried; when none led elsewhere, the run ends there. */
+  /** Backtracks from the last state of the path. If that state is a dead end, returns the path as a counterexample. */
   #leave(): Escape | null {
     const { moves, id } = this.#path.at(-1)!;
     if (!moves) return { chain: this.#chain(), loopsTo: null };
@@ -78,7 +78,9 @@ class EscapeSearch<State> {
     return place === DONE ? null : { chain: this.#chain(), loopsTo: place };
   }
 
-  /** Goes on from a state unless that was done; returns its place when it is on the path already. */
+  /**
+   * Pushes an unvisited state onto the path. Returns the state's index if it is already on the path, otherwise `DONE`.
+   */
   #enter(words: Uint32Array): number {
     if (this.#holds(this.#space.state(words))) return DONE;
     const known = this.#seen.size;

@@ -44,14 +44,14 @@ function checkModel<State, Action>(model: Model<State, Action>): void {
   checkSynchronous('symmetry.permute', permute);
 }
 
-/** A function without `return` must not look like a property that holds. */
+/** Wraps a property to require a boolean result, so that a predicate without `return` cannot appear to hold. */
 function checked<State>({ kind, name, holds }: Property<State>): Property<State> {
   checkSynchronous(`the property ${name}`, holds);
   const answer = (state: State): boolean => checkBoolean(`the result of the property ${name}`, holds(state));
   return { kind, name, holds: answer };
 }
 
-/** Searches any space. */
+/** Searches a state space, and checks the properties. */
 export function search<State>(
   space: Space<State>,
   properties: readonly Property<State>[],
@@ -66,7 +66,7 @@ export function search<State>(
   const run: (space: Space<State>, visit: Visit, budget: Budget) => Counts =
     order === 'breadth-first' ? breadthFirst : depthFirst;
   const { distinct, generated, depth, bytes, elapsedMs, memory } = run(space, watch.visit, budget);
-  // Nothing was checked, which must not look as if all were well.
+  // No state was checked, and that must not look like success.
   if (distinct === 0 && budget.stopped === null)
     throw new InvalidOptionError('within', false, 'true for at least one initial state');
   const results = watch.results(budget.stopped === null);
@@ -85,14 +85,14 @@ export function search<State>(
   };
 }
 
-/** Holds each new state against the properties. */
+/** Checks each new state against the properties. */
 class Watch<State> {
   readonly #space: Space<State>;
   readonly #properties: readonly Property<State>[];
   readonly #budget: Budget;
   /** The path to the state that decided a property, once there is one. */
   readonly #chains: (readonly Uint32Array[] | undefined)[];
-  /** Properties that a state may still decide, by place. */
+  /** The indexes of the properties that are still undecided. */
   #open: number[];
 
   constructor(space: Space<State>, properties: readonly Property<State>[], budget: Budget) {

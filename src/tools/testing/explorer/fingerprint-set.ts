@@ -2,8 +2,8 @@ import { hashWords } from './tuple-table.js';
 
 /**
  * A set that remembers 64 bits of each tuple instead of the tuple ("hash compaction": Wolper and Leroy, "Reliable
- * Hashing without Collision Detection", 1993): 11 to 22 bytes a tuple, whatever its length. Two tuples are taken for one
- * with a probability of about n squared / 2 to the 65th for n tuples: one in 370,000 for ten million.
+ * Hashing without Collision Detection", 1993): 11 to 22 bytes a tuple, whatever its length. For n tuples, the
+ * probability of a collision is about n^2 / 2^65: one in 370,000 for ten million.
  */
 export class FingerprintSet {
   #low = new Uint32Array(1024);
@@ -15,12 +15,12 @@ export class FingerprintSet {
     return this.#size;
   }
 
-  /** The memory it takes, in bytes. */
+  /** The set's size in memory, in bytes. */
   get bytes(): number {
     return 8 * this.#low.length;
   }
 
-  /** Adds a tuple; false when its fingerprint was there. */
+  /** Adds a tuple. Returns false if its fingerprint was already present. */
   add(tuple: Uint32Array): boolean {
     const low = hashWords(tuple, 0, tuple.length, 0);
     // Both halves being 0 marks an empty slot.

@@ -16,10 +16,13 @@ export function formatPath<State>(path: readonly Step<State>[], loopsTo: number 
   return lines.join('\n');
 }
 
-/** What nobody would read to its end. */
+/** Longer lines are truncated. */
 const MOST_CHARACTERS = 240;
 
-/** A line for each field that changed; fields of objects that were objects before, or are long, are looked at one by one. */
+/**
+ * Returns one line per changed field. Descends into an object if the old value was an object too, or if its text is too
+ * long.
+ */
 function describeChanges(before: unknown, after: unknown, name = ''): readonly string[] {
   if (before === after) return [];
   const text = describePlain(after);

@@ -3,47 +3,48 @@ import { QuorateError } from '../../../base/core/errors.js';
 import { isPlain } from '../../../base/core/is-plain.js';
 import { TupleTable } from './tuple-table.js';
 
-/** The first word of the tuple of a compound value. */
+/** Type tags, stored as the first word of a compound value's tuple. */
 const ARRAY = 0;
 const SET = 1;
 const MAP = 2;
 const BYTES = 3;
-/** Plain objects: this and upwards, one for each list of field names. */
+/** The first tag for plain objects. Each distinct list of field names gets its own tag. */
 const SHAPES = 4;
 
-/** Deeper values are a cycle, or nothing that a model should hold. */
+/** Deeper nesting indicates a cycle, or a value that does not belong in a model. */
 const MAX_DEPTH = 64;
 
 /**
- * Gives equal values equal numbers, by structure ("hash consing"): the parts of a value are interned first, and a
- * compound is the tuple of its parts' numbers. The order of the fields of an object, of the members of a `Set` and of
- * the keys of a `Map` does not matter. The values that it returns are shared, and what is equal is identical: who changes
- * one changes all states that hold it.
+ * Assigns equal ids to structurally equal values ("hash consing"). A value's parts are interned first, and a compound
+ * value is the tuple of its parts' ids. The order of object fields, `Set` members and `Map` keys does not matter. Equal
+ * values share one object, so mutating a returned value corrupts every state that contains it.
  */
 export class Interner {
   readonly #freeze: boolean;
   readonly #primitives = new Map<unknown, number>();
-  /** Interned objects by identity: what models pass on unchanged is found without a look inside. */
+  /** Interned objects by identity, so that an object that a model passes on unchanged needs no traversal. */
   readonly #objects = new Map<object, number>();
   readonly #values: unknown[] = [];
   readonly #shapes = new Map<string, number>();
   readonly #compounds = new TupleTable();
-  /** The value of each tuple of `#compounds`. */
+  /** The value id of each tuple in `#compounds`. */
   readonly #compoundIds: number[] = [];
   readonly #scratches: Uint32Array[] = [];
 
-  /** @param freeze - whether values are frozen, so that a change throws; engines are slower with frozen arrays */
+  /**
+   * @param freeze - whether to freeze values, so that a mutation throws. Frozen arrays are slower in JavaScript engines
+   */
   constructor(freeze: boolean) {
     this.#freeze = freeze;
   }
 
-  /** The value with a number. */
+  /** Returns the value with an id. */
   value(id: number): unknown {
     return this.#values[id];
   }
 
   /**
-   * The number of a value.
+   * Interns a value, and returns its id.
    *
    * @throws QuorateError with code `not-plain-data` for functions, symbols, class instances and cycles
    */
@@ -76,7 +77,7 @@ export class Interner {
     return id;
   }
 
-  /** Leaves the tuple of a compound in the scratch of its depth, and returns its length. */
+  /** Writes a compound value's tuple into the scratch buffer for `depth`, and returns its length. */
   #encode(value: object, depth: number): number {
     if (Array.isArray(value)) return this.#list(ARRAY, value, depth);
     if (value instanceof Set)
@@ -104,7 +105,7 @@ export class Interner {
     return value.length + 1;
   }
 
-  /** Members in the order of their numbers: any order does, as long as equal sets have the same. */
+  /** Encodes members sorted by id. Any order works, as long as equal sets get the same order. */
   #sortedPairs(kind: number, pairs: readonly (readonly unknown[])[], depth: number): number {
     const numbers = pairs.map((pair) => pair.map((part) => this.id(part, depth + 1)));
     numbers.sort((a, b) => a[0]! - b[0]!);

@@ -9,15 +9,18 @@ import type { Space, Step } from './space.js';
 import { SymmetryCheck } from './symmetry-check.js';
 import { TupleTable } from './tuple-table.js';
 
-/** A message was delivered, and what took it in is in the outcome. */
+/** Sentinel for a step that delivered no message. */
 const NO_ENVELOPE = 0xffff_ffff;
 const NO_NETWORK = 0xffff_ffff;
-/** Nodes that answer each other for ever without a change do something. */
+/**
+ * The maximum depth of replies that `#isObsolete` follows. Nodes that reply to each other endlessly count as having an
+ * effect.
+ */
 const MAX_ANSWERS = 3;
 
 /**
- * Machines as a search sees them. A state is the numbers of its nodes, of the network and of the history, and how many
- * crashes, commands, notices, losses and duplications there were; a step replaces some of them.
+ * The state space of a cluster of machines. A state is a tuple of the ids of its nodes, network and history, plus the
+ * packed counts of crashes, commands, notices, losses and duplications. A step replaces some of these words.
  */
 export class MachineSpace<Message, Command, Output, Write, State, History> implements Space<
   MachinesState<Message, State, History>
@@ -33,16 +36,16 @@ export class MachineSpace<Message, Command, Output, Write, State, History> imple
   readonly #maxInFlight: number;
   readonly #maxLosses: number;
   readonly #maxDuplications: number;
-  // Places in a state behind the nodes.
+  // The indexes of the words that follow the nodes in a state.
   readonly #network: number;
   readonly #history: number;
   readonly #counters: number;
   /** `null` without symmetry. */
   readonly #renamings: Renamings<Message, Command, Output, Write, State, History> | null;
   readonly #check: SymmetryCheck | null;
-  /** With symmetry, what `found` was before it was renamed. */
+  /** With symmetry, the value of `successor` before canonicalization. */
   readonly #actual: Uint32Array<ArrayBuffer>;
-  /** What the step did that led to `found`. */
+  /** Describes the step that led to `successor`. */
   #label: () => string = () => 'start';
 
   constructor(model: MachineModel<Message, Command, Output, Write, State, History>) {
@@ -52,7 +55,7 @@ export class MachineSpace<Message, Command, Output, Write, State, History> imple
     const { maxInFlight = Infinity, lossy = false, duplicating = false } = model.network ?? {};
     this.#maxInFlight = maxInFlight;
     this.#maxLosses = lossy === true ? Infinity : Number(lossy);
-    this.#maxDuplications = duplicating === true ? 0 : Number(duplicating); // without a limit it is for the network
+    this.#maxDuplications = duplicating === true ? 0 : Number(duplicating); // `Networks` handles unlimited duplication
     this.#network = model.nodes.length;
     this.#history = this.#network + 1;
     this.#counters = this.#network + 2;
@@ -98,7 +101,7 @@ export class MachineSpace<Message, Command, Output, Write, State, History> imple
     this.#expand(words, () => this.#represent(found));
   }
 
-  /** Makes the state in `found` the one that stands for its group. */
+  /** Replaces `successor` with the representative of its symmetry class. */
   #represent(found: () => void): void {
     this.#actual.set(this.found);
     this.#renamings?.represent(this.found);
@@ -139,14 +142,17 @@ export class MachineSpace<Message, Command, Output, Write, State, History> imple
         if (!maySpare || unchanged(words[place]!, outcome)) continue;
         this.#label = () => `${this.#describe(envelope)}, which also stays in flight`;
         this.#apply(words, place, outcome, network, envelope);
-        if (this.found[this.#network] === withoutCopy) continue; // the copy would do nothing
+        if (this.found[this.#network] === withoutCopy) continue; // the duplicate would have no effect
         this.#counting('duplications', found)();
       }
       this.#lose(words, envelope, found);
     }
   }
 
-  /** Of an ordered pair only the next message: later ones get there by being next. */
+  /**
+   * Drops a message. In an ordered network only the head of a queue can be lost; later messages can be lost once they
+   * reach the head.
+   */
   #lose(words: Uint32Array, envelope: number, found: () => void): void {
     if (countOf(words[this.#counters]!, 'losses') >= this.#maxLosses) return;
     this.found.set(words);
@@ -174,7 +180,7 @@ export class MachineSpace<Message, Command, Output, Write, State, History> imple
     }
   }
 
-  /** `found`, for a step that counts. */
+  /** Wraps `emit` so that it first increments a counter. */
   #counting(counter: Counter, found: () => void): () => void {
     return () => {
       this.found[this.#counters] = counted(this.found[this.#counters]!, counter);
@@ -211,7 +217,7 @@ export class MachineSpace<Message, Command, Output, Write, State, History> imple
     }
   }
 
-  /** A step that no message caused; one that changes nothing is none. */
+  /** Generates a step that is not a delivery. A step that changes nothing is skipped, unless `always` is set. */
   #step(
     words: Uint32Array,
     place: number,
@@ -228,7 +234,7 @@ export class MachineSpace<Message, Command, Output, Write, State, History> imple
     }
   }
 
-  /** Leaves in `found` what an outcome makes of a state whose network has become `network`. */
+  /** Writes into `successor` the result of applying an outcome to `words`, with its network replaced by `network`. */
   #apply(
     words: Uint32Array,
     place: number,
@@ -244,7 +250,7 @@ export class MachineSpace<Message, Command, Output, Write, State, History> imple
     this.found[this.#history] = this.#remember(words[this.#history]!, place, outcome, received);
   }
 
-  /** Takes what does nothing out of the network in `found`. */
+  /** Removes messages that have no effect from the network of `successor`. */
   #removeSpent(): void {
     for (const envelope of this.#networks.envelopes(this.found[this.#network]!)) {
       if (!this.#isSpent(envelope)) continue;
@@ -252,7 +258,7 @@ export class MachineSpace<Message, Command, Output, Write, State, History> imple
     }
   }
 
-  /** Whether a message would change nothing in `found`, nor would the answers to it, and the answers to those. */
+  /** Whether neither a message nor its transitive replies would change anything in `successor`. */
   #isSpent(envelope: number, answers = 0): boolean {
     if (answers > MAX_ANSWERS) return false;
     const place = this.#nodes.destination(envelope);
@@ -311,7 +317,10 @@ export class MachineSpace<Message, Command, Output, Write, State, History> imple
     };
   }
 
-  /** From real state to real state, so that nodes keep their names where `chain` has what stands for a group. */
+  /**
+   * Replays `chain` through actual states, so that nodes keep their ids even though `chain` holds symmetry
+   * representatives.
+   */
   follow(chain: readonly Uint32Array[]): readonly Step<MachinesState<Message, State, History>>[] {
     let actual: Uint32Array | undefined;
     return chain.map((words) => {

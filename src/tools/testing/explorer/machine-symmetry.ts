@@ -16,8 +16,8 @@ export type Rename = <T>(value: T) => T;
  *
  * The machines, `commands`, `mayFire`, `mayNotice`, `history`, `within` and the properties must treat all nodes of a
  * group alike. If a rule prefers one node (the lowest id wins a tie, the first node campaigns), states are missed. The
- * explorer checks symmetry for the initial states, for the steps from the first 1000 states, and then for one state in
- * 64. It does not check the properties for symmetry.
+ * explorer checks symmetry for the initial states, for the steps from the first 1000 states, and then for every 64th
+ * state. It does not check the properties for symmetry.
  *
  * Each function returns a copy of a value with the nodes renamed, and must not change its arguments. The default for
  * all is `rename`, which replaces strings that are ids. Write a function where that is not enough: to re-sort a list
@@ -41,7 +41,7 @@ export interface MachineSymmetry<Message, Output, Write, State, History> {
   history?(history: History, rename: Rename): History;
 }
 
-/** A {@link Rename} by a table. */
+/** Creates a {@link Rename} from a map of old ids to new ids. */
 export function renameBy(names: ReadonlyMap<NodeId, NodeId>): Rename {
   const name = (text: string): string => names.get(text) ?? text;
   const rename = (value: unknown): unknown => {

@@ -8,8 +8,8 @@ import type { Space, Step } from './space.js';
 import { representative } from './symmetry.js';
 
 /**
- * A {@link Model} as a search sees it: a state that is a plain object is the tuple of its interned fields, anything else
- * the tuple of one. A field that a step passed on unchanged costs a comparison and no more.
+ * The state space of a {@link Model}. A plain-object state is the tuple of its interned fields, and any other state is
+ * a tuple of one id. A field that a step leaves unchanged costs only one comparison.
  */
 export class ModelSpace<State, Action> implements Space<State> {
   readonly width: number;
@@ -17,12 +17,12 @@ export class ModelSpace<State, Action> implements Space<State> {
   readonly #model: Model<State, Action>;
   readonly #interner: Interner;
   readonly #freeze: boolean;
-  /** Whether the search goes on. What is found is of no use to it once it has stopped. */
+  /** Whether the search is still running. Once it has stopped, it ignores further successors. */
   readonly #goOn: () => boolean;
-  /** The fields of a state; `null` when it is no plain object. */
+  /** The field names of a state; `null` if states are not plain objects. */
   readonly #names: readonly string[] | null;
   #foundState!: State;
-  /** With symmetry, what was found before it was renamed. */
+  /** With symmetry, the last successor before canonicalization. */
   #actual!: State;
 
   constructor(model: Model<State, Action>, freeze: boolean, budget: Budget) {
@@ -67,8 +67,8 @@ export class ModelSpace<State, Action> implements Space<State> {
   }
 
   /**
-   * With symmetry the chain holds representatives, and a step from one may lead to another member of the next one's
-   * group. The path goes from real state to real state, so that parts keep their names.
+   * With symmetry, `chain` holds representatives, and a step may lead to a different member of the next symmetry class.
+   * So the path is replayed through actual states, and parts keep their names.
    */
   follow(chain: readonly Uint32Array[]): readonly Step<State>[] {
     const start = this.#model.initial.find((state) => this.#matches(state, chain[0]!))!;
@@ -98,7 +98,7 @@ export class ModelSpace<State, Action> implements Space<State> {
     return typeof action === 'string' ? action : JSON.stringify(action);
   }
 
-  /** Leaves the words of a state in `found`; those of fields that it shares with `known` are taken from there. */
+  /** Encodes a state into `successor`. Fields that it shares with `parent` reuse the parent's ids. */
   #encode(actual: State, known: State | null, knownWords: Uint32Array | null, goOn = this.#goOn): void {
     const { symmetry } = this.#model;
     let state = actual;

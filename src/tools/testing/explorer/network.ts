@@ -2,12 +2,16 @@ import type { NetworkModel } from './machine-model.js';
 import { TupleTable } from './tuple-table.js';
 
 /**
- * Networks by number: each is a list of envelopes' numbers. Unordered ones are sorted, so that equal multisets (or, when
- * it duplicates, sets) are equal lists; ordered ones hold the messages of each pair of nodes in sequence, pair by pair.
+ * Interns network states, each a list of envelope ids. An unordered network's list is sorted, so that equal multisets
+ * (or sets, with duplication) are equal lists. An ordered network's list is grouped by pair of nodes, in send order
+ * within each pair.
  */
 export class Networks {
   readonly #ordered: boolean;
-  /** Any number of times: how often it may happen in a run is not for one state of the network to know. */
+  /**
+   * Whether duplication is unlimited. A per-run limit is tracked by the caller, since it is not part of a network
+   * state.
+   */
   readonly #duplicating: boolean;
   /** The pair of nodes of each envelope. */
   readonly #pairOf: (envelope: number) => number;
@@ -25,17 +29,17 @@ export class Networks {
     return this.#lists.add(this.#scratch, 0);
   }
 
-  /** How many messages are under way. */
+  /** The number of messages in flight. */
   size(network: number): number {
     return this.#lists.length(network);
   }
 
-  /** The envelopes under way, repeated ones too. */
+  /** The envelopes in flight, including duplicates. */
   envelopes(network: number): Uint32Array {
     return this.#lists.get(network);
   }
 
-  /** Those that may arrive next, each once. */
+  /** The distinct envelopes that may be delivered next. */
   deliverable(network: number): readonly number[] {
     const list = this.#lists.get(network);
     const differs = (envelope: number, i: number): boolean => {
@@ -46,18 +50,18 @@ export class Networks {
     return Array.from(list).filter(differs);
   }
 
-  /** Whether a node that ignores a message makes way for the next one. */
+  /** Whether delivery is FIFO, in which case an ignored message is removed so that the next can arrive. */
   get ordered(): boolean {
     return this.#ordered;
   }
 
-  /** What the network may be after an envelope was delivered. */
+  /** The possible networks after an envelope is delivered. */
   afterDelivery(network: number, envelope: number): readonly number[] {
     if (!this.#duplicating) return [this.without(network, envelope)];
     return this.#ordered ? [this.without(network, envelope), network] : [network];
   }
 
-  /** The network with one fewer of an envelope. */
+  /** Returns the network with one copy of an envelope removed. */
   without(network: number, envelope: number): number {
     const list = this.#lists.get(network);
     const place = list.indexOf(envelope);
@@ -65,7 +69,7 @@ export class Networks {
     return this.#lists.add(list, list.length - 1);
   }
 
-  /** The network with an envelope sent. */
+  /** Returns the network with an envelope added. */
   with(network: number, envelope: number): number {
     const start = this.#lists.start(network);
     const length = this.#lists.length(network);

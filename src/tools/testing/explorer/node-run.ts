@@ -8,13 +8,13 @@ import type { Envelope, ExploredNode, MachineModel, NetworkModel } from './machi
 import { clonePlain } from './plain.js';
 import { drawsTaken, IDLE_RANDOM } from './scripted-random.js';
 
-/** How often a machine may have effects after one input before it counts as spinning. */
+/** The maximum rounds of effects after one input. Beyond this, the machine is considered to loop forever. */
 const MAX_TURNS = 1000;
 
-/** The deadline of every armed timer while a machine rests: not yet. */
+/** The normalized deadline of every armed timer in an idle machine: far in the future. */
 const ARMED = 1e15;
 
-/** What leaves a node during a step, in order. */
+/** A message or output that a node emits during a step. */
 export type Event<Message, Output> =
   | { readonly type: 'sent'; readonly envelope: Envelope<Message> }
   | { readonly type: 'output'; readonly output: Output };
@@ -25,20 +25,20 @@ export interface Held<Message, Output> {
   readonly event: Event<Message, Output>;
 }
 
-/** What machines keep in their states by convention. */
+/** The fields that machines keep in their state by convention. */
 interface Conventions {
   timers?: Record<string, number>;
   random?: RandomState;
 }
 
 /**
- * One step of one node: a machine made from a copy of its state takes an input in and is driven until it rests. The
- * machine is then thrown away; its state and what waits in its host are the new node.
+ * Runs one step of one node. It creates a machine from a copy of the node's state, gives it an input, and runs it until
+ * it is idle. The machine is then discarded. Its state, pending writes and deferred effects form the new node.
  */
 export class NodeRun<Message, Command, Output, Write, State, History> {
-  /** The time at which it takes inputs in. */
+  /** The time that is passed to the machine with each input. */
   now = 0;
-  /** What left the node. */
+  /** The messages and outputs that the node emitted, in order. */
   readonly events: Event<Message, Output>[] = [];
   readonly #model: MachineModel<Message, Command, Output, Write, State, History>;
   readonly #id: NodeId;
@@ -69,7 +69,7 @@ export class NodeRun<Message, Command, Output, Write, State, History> {
     this.#stored = node.stored;
   }
 
-  /** Takes an input in. */
+  /** Gives the machine an input, and runs it until it is idle. */
   input(input: Input<Message, Command>): void {
     this.#inputs.push(input);
     let turns = 0;
@@ -86,7 +86,7 @@ export class NodeRun<Message, Command, Output, Write, State, History> {
     else this.#drain();
   }
 
-  /** The oldest write under way, with all that was issued together with it, becomes durable. */
+  /** Makes the oldest batch of pending writes durable. */
   storeOldest(): void {
     const writes = this.#pending.shift()!;
     this.#keep(writes);
@@ -117,7 +117,10 @@ export class NodeRun<Message, Command, Output, Write, State, History> {
     };
   }
 
-  /** Takes what is durable out of the write numbers of the state, where it is known how. Returns how many writes that were. */
+  /**
+   * Subtracts the durable writes from the state's write numbers, if the machine supports that. Returns the amount
+   * subtracted.
+   */
   #renumber(state: State): number {
     if (this.#stored === 0) return 0;
     if (this.#model.renumber !== undefined) this.#model.renumber(state, this.#stored);
@@ -175,8 +178,8 @@ export class NodeRun<Message, Command, Output, Write, State, History> {
 }
 
 /**
- * Effects that wait, in their normal form. The order in which messages were sent shows neither in a network that does not
- * keep it nor in a history that is not told of it, so they are sorted and come last; outputs stay in their order.
+ * Normalizes deferred effects. If neither the network nor the history observes the send order, messages are sorted and
+ * put last. Outputs keep their order.
  */
 export function inAnyOrder<Message, Output>(
   { network, history }: { readonly network?: NetworkModel; readonly history?: { readonly sent?: unknown } },
@@ -187,7 +190,7 @@ export function inAnyOrder<Message, Output>(
   return [...held.filter(({ event }) => event.type !== 'sent'), ...messages.sort(compareValues)];
 }
 
-/** Makes a timer of a state come due. */
+/** Returns a copy of the state in which `timer` is due. */
 export function makeDue<State>(state: State, timer: string): State {
   const { timers } = state as Conventions;
   return { ...state, timers: { ...timers, [timer]: 0 } };
@@ -199,7 +202,7 @@ export function armedTimers(state: unknown): readonly string[] | undefined {
   return timers === undefined ? undefined : Object.keys(timers).filter((name) => timers[name]! < Infinity);
 }
 
-/** What a machine that rests has in its timers and its generator: whether they are armed, and nothing else. */
+/** Normalizes an idle machine's state: timers record only whether they are armed, and the random generator is reset. */
 function rest(state: Conventions | null): void {
   if (typeof state !== 'object' || state === null) return;
   const { timers } = state;
@@ -209,7 +212,7 @@ function rest(state: Conventions | null): void {
   withoutRandom(state);
 }
 
-/** Takes the generator's position from a state: where a step draws from is decided at its beginning. */
+/** Resets a state's random generator in place, since each step starts with a scripted generator. */
 export function withoutRandom<State>(state: State): State {
   const conventions = state as Conventions | null;
   if (conventions?.random !== undefined) conventions.random = { ...IDLE_RANDOM };

@@ -8,7 +8,7 @@ import { clonePlain } from './plain.js';
 import { scriptedRandom } from './scripted-random.js';
 import { TupleTable } from './tuple-table.js';
 
-/** What may happen to one node. */
+/** An input for one step of a node. */
 export type NodeInput =
   | { readonly type: 'message'; readonly envelope: number }
   | { readonly type: 'command'; readonly command: number }
@@ -36,9 +36,8 @@ const WAKE = 'wake';
 const KINDS = ['message', 'command', 'timer', 'peer', 'store', 'crash', 'start'] as const;
 
 /**
- * Nodes, messages and commands by number, and what steps of a node lead to. A step depends on the node's state and its
- * input only, so each is taken once and remembered: systems have millions of states that are made of a few thousand
- * states of their nodes.
+ * Interns nodes, messages and commands, and memoizes node steps. A step depends only on the node's state and its input,
+ * so each is computed once. Millions of system states are typically built from a few thousand node states.
  */
 export class NodeTable<Message, Command, Output, Write, State, History> {
   readonly interner = new Interner(true);
@@ -49,7 +48,7 @@ export class NodeTable<Message, Command, Output, Write, State, History> {
   readonly #steps = new TupleTable();
   readonly #outcomes: (readonly Outcome<Message, Output>[])[] = [];
   readonly #timerNames: string[] = [];
-  /** For each node at each place, its timers that may come due. */
+  /** Caches the timers that may fire, by node state and node index. */
   readonly #timers: (readonly number[])[] = [];
   readonly #notices: (readonly number[])[] = [];
   #outcomeCount = 0;
@@ -59,17 +58,17 @@ export class NodeTable<Message, Command, Output, Write, State, History> {
     this.#places = new Map(model.nodes.map((id, place) => [id, place]));
   }
 
-  /** A node by its number. */
+  /** Returns the node state with an id. */
   node(id: number): ExploredNode<State> {
     return this.interner.value(id) as ExploredNode<State>;
   }
 
-  /** The number of a node that has not started yet. */
+  /** Returns the id of a node's state before its first start. */
   unborn(id: NodeId): number {
     return this.#born(this.#model.initialState(id));
   }
 
-  /** An envelope by its number. */
+  /** Returns the envelope with an id. */
   envelope(number: number): Envelope<Message> {
     const start = this.#envelopes.start(number);
     const { words } = this.#envelopes;
@@ -78,18 +77,18 @@ export class NodeTable<Message, Command, Output, Write, State, History> {
     return { from: nodes[words[start]!]!, to: nodes[words[start + 1]!]!, message };
   }
 
-  /** The place of the node that an envelope goes to. */
+  /** The index of the node that receives an envelope. */
   destination(number: number): number {
     return this.#envelopes.words[this.#envelopes.start(number) + 1]!;
   }
 
-  /** The pair of nodes that an envelope goes between, as a number. */
+  /** A number that identifies an envelope's sender and receiver. */
   pair(number: number): number {
     const start = this.#envelopes.start(number);
     return this.#envelopes.words[start]! * this.#model.nodes.length + this.#envelopes.words[start + 1]!;
   }
 
-  /** The armed timers of a node that may come due, by the number of their names. */
+  /** The ids of a node's armed timers that may fire. */
   timers(place: number, node: number): readonly number[] {
     const key = node * this.#model.nodes.length + place;
     return (this.#timers[key] ??= this.#findTimers(place, node));
@@ -116,13 +115,13 @@ export class NodeTable<Message, Command, Output, Write, State, History> {
     return this.#timerNames[timer]!;
   }
 
-  /** The commands that a node may be given, by number. */
+  /** The ids of the commands that a node may receive. */
   commands(place: number, node: number, given: number): readonly number[] {
     const commands = this.#model.commands?.(this.#model.nodes[place]!, this.node(node).state, given) ?? [];
     return commands.map((command) => this.interner.id(command));
   }
 
-  /** What a node may be told of the others, by number: {@link peerOf} says what. */
+  /** The peer notifications that a node may receive, encoded as numbers. {@link peerOf} decodes them. */
   notices(place: number, node: number): readonly number[] {
     const key = node * this.#model.nodes.length + place;
     return (this.#notices[key] ??= this.#findNotices(place, node));
@@ -138,12 +137,12 @@ export class NodeTable<Message, Command, Output, Write, State, History> {
     });
   }
 
-  /** The peer that a notice is about, and whether it came. */
+  /** Decodes a notice into the peer's id and whether the peer connected. */
   peerOf(notice: number): { readonly id: NodeId; readonly up: boolean } {
     return { id: this.#model.nodes[notice >> 1]!, up: (notice & 1) === 1 };
   }
 
-  /** Where an input may lead: one outcome for each way that random draws can go. */
+  /** Returns the possible outcomes of an input, one for each distinct result of the random draws. */
   step(place: number, node: number, input: NodeInput): readonly Outcome<Message, Output>[] {
     this.#tuple[0] = place;
     this.#tuple[1] = node;
@@ -157,7 +156,7 @@ export class NodeTable<Message, Command, Output, Write, State, History> {
     const { draws = [0.5] } = this.#model;
     const [first] = draws;
     const run = this.#run(place, node, input, first!, first!);
-    const drawn = run.drawn(); // before the outcome is in its normal form, which has no trace of it
+    const drawn = run.drawn(); // read before normalization resets the generator
     const outcomes = [this.#outcome(run)];
     if (drawn === 0 || draws.length === 1) return outcomes;
     for (const one of draws) {
@@ -176,7 +175,7 @@ export class NodeTable<Message, Command, Output, Write, State, History> {
     return { id: this.#outcomeCount++, node, sent, events };
   }
 
-  /** The number of an envelope. */
+  /** Interns an envelope, and returns its id. */
   envelopeId({ from, to, message }: Envelope<Message>): number {
     this.#tuple[0] = this.#places.get(from)!;
     this.#tuple[1] = this.#places.get(to)!;
@@ -201,10 +200,10 @@ export class NodeTable<Message, Command, Output, Write, State, History> {
     return run;
   }
 
-  /** The node that takes the input in: with a timer that is due, or anew after a crash. */
+  /** Prepares a node for an input: makes the timer due, or restarts the node from its durable state after a crash. */
   #prepared(node: ExploredNode<State>, input: NodeInput): ExploredNode<State> {
     if (input.type === 'timer') {
-      if (armedTimers(node.state) === undefined) return node; // its own time will come
+      if (armedTimers(node.state) === undefined) return node; // the caller advances `now` instead
       return { ...node, state: makeDue(node.state, this.#timerNames[input.timer]!) };
     }
     if (input.type !== 'crash') return node;
@@ -245,7 +244,7 @@ function argument(input: NodeInput): number {
   }
 }
 
-/** Whether two outcomes are one: `sent` and the node decide, and outputs by what they say. */
+/** Whether two outcomes have the same node state and structurally equal events. */
 function sameOutcome<Message, Output>(a: Outcome<Message, Output>, b: Outcome<Message, Output>): boolean {
   return a.node === b.node && findDifference(a.events, b.events) === null;
 }

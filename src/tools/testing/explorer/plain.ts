@@ -16,7 +16,7 @@ function cloneObject(value: object): unknown {
   return copy;
 }
 
-/** Plain data as text for people: JSON, with names for what JSON lacks. */
+/** Formats plain data as readable JSON, with substitutes for the types that JSON lacks. */
 export function describePlain(value: unknown): string {
   return JSON.stringify(value, brief) ?? 'undefined';
 }

@@ -6,13 +6,13 @@ import type { Networks } from './network.js';
 import { inAnyOrder, type Held } from './node-run.js';
 import type { NodeTable } from './node-table.js';
 
-/** More would take longer than the states that they save. */
+/** With more permutations, the reduction would cost more time than it saves. */
 const MAX_RENAMINGS = 5040;
 
-/** A way to exchange names, and what came of what it was applied to, by number. */
+/** One permutation of node ids, with its cached results by interned id. */
 interface Renaming {
   readonly rename: Rename;
-  /** For each place the one whose node comes there. */
+  /** For each node index, the index of the node that moves there. */
   readonly sources: readonly number[];
   readonly nodes: number[];
   readonly networks: number[];
@@ -20,14 +20,14 @@ interface Renaming {
 }
 
 /**
- * All ways to exchange the names of nodes that are interchangeable, applied to states as tuples of numbers. A node, a
- * network or a history is renamed once in each way and then looked up.
+ * All permutations of interchangeable nodes, applied to encoded states. Each node, network and history is renamed once
+ * per permutation, and then cached.
  */
 export class Renamings<Message, Command, Output, Write, State, History> {
   readonly #model: MachineModel<Message, Command, Output, Write, State, History>;
   readonly #nodes: NodeTable<Message, Command, Output, Write, State, History>;
   readonly #networks: Networks;
-  /** All but the one that changes nothing. */
+  /** All permutations except the identity. */
   readonly #all: readonly Renaming[];
   readonly #places: number;
   #best: Uint32Array<ArrayBuffer>;
@@ -56,14 +56,14 @@ export class Renamings<Message, Command, Output, Write, State, History> {
     }));
   }
 
-  /** How many ways there are besides leaving everything as it is. */
+  /** The number of permutations, excluding the identity. */
   get count(): number {
     return this.#all.length;
   }
 
   /**
-   * Replaces a state by the one that stands for its group: the least of all renamed ones, word by word. Numbers never
-   * change once they are given, so it does not matter which of the group comes first or when.
+   * Replaces a state with the representative of its symmetry class: its lexicographically smallest renaming. Interned
+   * ids never change, so the result does not depend on the order of discovery.
    */
   represent(words: Uint32Array): void {
     this.#best.set(words);
@@ -73,13 +73,13 @@ export class Renamings<Message, Command, Output, Write, State, History> {
     words.set(this.#best);
   }
 
-  /** A state renamed in one way. */
+  /** Returns a copy of a state with one permutation applied. */
   renamed(way: number, words: Uint32Array): Uint32Array<ArrayBuffer> {
     this.#rename(way, words, null);
     return this.#candidate.slice();
   }
 
-  /** Leaves a renamed state in the candidate; gives up and returns false as soon as it is not below `bound`. */
+  /** Writes the renamed state into `#candidate`. Returns false as soon as the result cannot be smaller than `bound`. */
   #rename(way: number, words: Uint32Array, bound: Uint32Array | null): boolean {
     const renaming = this.#all[way]!;
     let isLess = bound === null;
@@ -152,7 +152,7 @@ export class Renamings<Message, Command, Output, Write, State, History> {
   }
 }
 
-/** Every order of the members of each group, in all combinations, the given one first. */
+/** All combinations of the permutations of each group, with the identity first. */
 function arrangements(
   groups: readonly (readonly number[])[],
   orders: readonly (readonly number[])[],
@@ -175,7 +175,7 @@ function permutations(items: readonly number[]): readonly (readonly number[])[] 
   return items.flatMap((item, i) => permutations(items.toSpliced(i, 1)).map((rest) => [item, ...rest]));
 }
 
-/** @throws InvalidOptionError for nodes that are not there, or in two groups */
+/** @throws InvalidOptionError if a node is unknown or listed twice */
 export function checkGroups(groups: readonly (readonly NodeId[])[], nodes: readonly NodeId[]): void {
   const members = groups.flat();
   if (new Set(members).size === members.length && members.every((id) => nodes.includes(id))) return;

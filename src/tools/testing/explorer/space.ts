@@ -1,26 +1,26 @@
 /**
- * What a search works on: states as tuples of words, all of one width. Behind it is a plain model or a set of machines;
- * the searches know neither.
+ * The state space that a search explores, with states encoded as fixed-width tuples of words. It hides whether the
+ * states come from a plain model or from machines.
  */
 export interface Space<State> {
   /** The number of words of a state. */
   readonly width: number;
-  /** Where {@link expand} and {@link initial} leave the state that they call `found` for. */
+  /** The output buffer. {@link expand} and {@link initial} write each state here before they call `emit`. */
   readonly found: Uint32Array<ArrayBuffer>;
-  /** Calls `found` for each initial state. */
+  /** Calls `emit` for each initial state. */
   initial(found: () => void): void;
-  /** Calls `found` for each transition from the state in `words`, in an order that only depends on that state. */
+  /** Calls `emit` for each transition from the state in `words`, in an order that only depends on that state. */
   expand(words: Uint32Array, found: () => void): void;
   /**
-   * Whether the step to {@link found} left the state in `words` just as it was. A step that exchanges names of parts that
-   * are interchangeable does not, though what represents the states is the same.
+   * Whether the step to {@link found} left the state `words` unchanged. A step that only swaps interchangeable parts
+   * counts as a change, even though both states have the same representative.
    */
   still(words: Uint32Array): boolean;
-  /** Whether the state left in {@link found} is inside the boundary. */
+  /** Whether the state in {@link found} is within the model's bounds. */
   within(): boolean;
-  /** The state as properties see it. */
+  /** Decodes a state into the form that properties receive. */
   state(words: Uint32Array): State;
-  /** The steps along a chain of states, each a successor of the one before; the first is an initial one. */
+  /** Reconstructs the steps along a chain of successive states that starts with an initial state. */
   follow(chain: readonly Uint32Array[]): readonly Step<State>[];
 }
 

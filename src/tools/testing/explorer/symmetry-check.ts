@@ -2,11 +2,11 @@ import { QuorateError } from '../../../base/core/errors.js';
 import { formatPath } from './format-path.js';
 import type { Space } from './space.js';
 
-/** The first states that are gone on from are all checked, and then one of so many. */
+/** The first `ALWAYS_CHECKED` expanded states are all checked, and then one in every `SAMPLE_INTERVAL`. */
 const ALL_OF = 1000;
 const ONE_OF = 64;
 
-/** What exchanges names in states: {@link Renamings}. */
+/** The part of {@link Renamings} that the check uses. */
 interface Renames {
   readonly count: number;
   represent(words: Uint32Array): void;
@@ -14,8 +14,8 @@ interface Renames {
 }
 
 /**
- * Holds what is promised of a symmetry against what machines do: that the initial states renamed are initial states, and
- * that a state renamed leads to renamed states, and is inside of the boundary if it is. Samples, so that it costs little.
+ * Verifies a declared symmetry against the machines' behaviour. Renamed initial states must be initial states, and a
+ * renamed state must lead to the renamed successors, with the same bounds. It samples states to keep the cost low.
  */
 export class SymmetryCheck {
   readonly #space: Pick<Space<unknown>, 'found' | 'within' | 'state'>;
@@ -49,12 +49,12 @@ export class SymmetryCheck {
     if (one !== other) this.#refuse('a state', words, renamed, 'leads to different states');
   }
 
-  /** What a state leads to, but for names, as text. */
+  /** Returns a string that describes a state's successors, up to renaming. */
   #successors(words: Uint32Array, expand: (words: Uint32Array, found: () => void) => void): string {
     const texts: string[] = [];
     const { found } = this.#space;
     expand(words, () => {
-      const isWithin = this.#space.within(); // before it is renamed, or it would be that of the representative
+      const isWithin = this.#space.within(); // evaluate the actual state, before canonicalization
       this.#renamings.represent(found);
       texts.push(`${found.join()} ${isWithin}`);
     });

@@ -23,17 +23,17 @@ export interface Symmetry<State> {
   key?(state: State, part: number): unknown;
 }
 
-/** Above that a search would not get on: ten parts that are alike have so many orders. */
+/** 10!, the number of orders of ten parts with equal keys. With more orders, a search would make no progress. */
 const MOST_ORDERS = 3_628_800;
-/** Among fewer parts it takes less time to try all orders than to find those that are the same. */
+/** With fewer parts than this, trying all orders is faster than finding the equivalent ones. */
 const LEAST_TWINS = 5;
 
 /**
- * The one member of a state's group that stands for all: the least, by structure, of all renamings that sort the parts by
- * their keys. Renamed states have the same set of such renamings, so it does not depend on which of them came first or
- * on how ties are broken. O(product of the factorials of the numbers of parts with equal keys).
+ * Returns the representative of a state's symmetry class: the structurally smallest of all renamings that sort the
+ * parts by key. All states of a class have the same set of such renamings, so the result does not depend on discovery
+ * order or tie-breaking. O(product of the factorials of the numbers of parts with equal keys).
  *
- * @param goOn - asked before each order; with false it ends, and what it returns is of no use
+ * @param goOn - called before each order. If it returns false, the function stops early and its result is meaningless
  * @throws InvalidOptionError when there are too many orders
  */
 export function representative<State>(
@@ -61,8 +61,8 @@ function inverse(order: readonly number[]): number[] {
 }
 
 /**
- * For each part the first one, in their order, that it can change places with such that the state stays as it is: all orders of
- * these are the same. Looks for them only where there are many parts with equal keys.
+ * Maps each part to its first twin. Two parts are twins if swapping them leaves the state unchanged, so their order is
+ * irrelevant. Twins are searched for only where many parts have equal keys.
  */
 function twinsOf<State>(
   symmetry: Symmetry<State>,
@@ -84,7 +84,7 @@ function twinsOf<State>(
       twins[part] = twin;
       orders *= (i + 1) / count;
     });
-    if (orders <= MOST_ORDERS * 1.001) continue; // it may be rounded
+    if (orders <= MOST_ORDERS * 1.001) continue; // allow for rounding errors
     const allowed = `a function that gives different parts different keys: ${alike.length} parts of one state have the same key, too many to try in every order`;
     throw new InvalidOptionError('symmetry.key', 'key' in symmetry ? 'not selective enough' : undefined, allowed);
   }
@@ -98,8 +98,8 @@ function areTwins<State>(symmetry: Symmetry<State>, state: State, one: number, o
 }
 
 /**
- * Calls `visit` with each order of the parts in which the keys ascend: those with equal keys change places, but not with their
- * twins. Ends when `visit` returns false, which it returns, too.
+ * Calls `visit` with each order of the parts that is sorted by key. Parts with equal keys are permuted, except among
+ * twins. Stops and returns false as soon as `visit` does.
  */
 function forEachOrder(
   parts: number[],
@@ -120,7 +120,7 @@ function forEachOrder(
   return true;
 }
 
-/** Whether a part before `to` is a twin of the one there, so that it has been tried in its place. */
+/** Whether a twin of the part at `to` has already been tried at index `from`. */
 function hasTwin(parts: readonly number[], twins: readonly number[], from: number, to: number): boolean {
   const twin = twins[parts[to]!];
   for (let i = from; i < to; i++) if (twins[parts[i]!] === twin) return true;

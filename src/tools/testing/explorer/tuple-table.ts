@@ -16,7 +16,7 @@ export function hashWords(words: Uint32Array, from: number, length: number, seed
   return (hash ^ (hash >>> 16)) >>> 0;
 }
 
-/** A copy of `array` with room for half as much again, and for `least` elements. */
+/** Returns a copy of `array` that is 1.5 times as long, and has at least `minLength` elements. */
 export function grown(array: Uint32Array<ArrayBuffer>, least: number): Uint32Array<ArrayBuffer> {
   const larger = new Uint32Array(Math.max(least, array.length + (array.length >> 1)));
   larger.set(array);
@@ -24,24 +24,23 @@ export function grown(array: Uint32Array<ArrayBuffer>, least: number): Uint32Arr
 }
 
 /**
- * A set of tuples of 32-bit words, each with a number: 0, 1, 2 ... in the order in which they were added. Tuples are
- * compared word by word, so that no two are ever taken for one. Open addressing with linear probing over typed arrays:
- * no object for a tuple, hence nothing for the garbage collector to follow. Adding is O(length) on average; memory is
- * the words, and 9 to 20 bytes for each tuple.
+ * A set of tuples of 32-bit words, which assigns ids 0, 1, 2 ... in insertion order. Tuples are compared in full, so
+ * hash collisions never merge them. It uses open addressing with linear probing over typed arrays, so the garbage
+ * collector has no objects to trace. Adding is O(length) on average, and the overhead is 9 to 20 bytes per tuple.
  */
 export class TupleTable {
-  /** The words of all tuples, one after the other. Replaced when it grows: do not hold on to it. */
+  /** The concatenated words of all tuples. The array is replaced when it grows, so do not keep a reference. */
   words = new Uint32Array(256);
   #starts = new Uint32Array(32);
   #slots = new Uint32Array(32).fill(EMPTY);
   #size = 0;
 
-  /** How many tuples it holds. */
+  /** The number of tuples. */
   get size(): number {
     return this.#size;
   }
 
-  /** The memory it takes, in bytes. */
+  /** The table's size in memory, in bytes. */
   get bytes(): number {
     return 4 * (this.words.length + this.#starts.length + this.#slots.length);
   }
@@ -61,14 +60,14 @@ export class TupleTable {
     return this.words.slice(this.#starts[id], this.#starts[id + 1]);
   }
 
-  /** Adds the first `length` words of `tuple` unless they are there, and returns their number. */
+  /** Adds the first `length` words of `tuple` if absent, and returns the tuple's id. */
   add(tuple: Uint32Array, length: number): number {
     const slot = this.#find(tuple, length);
     const known = this.#slots[slot]!;
     return known === EMPTY ? this.#insert(slot, tuple, length) : known;
   }
 
-  /** Whether a tuple is there. */
+  /** Whether the table contains a tuple. */
   has(tuple: Uint32Array, length: number): boolean {
     return this.#slots[this.#find(tuple, length)]! !== EMPTY;
   }

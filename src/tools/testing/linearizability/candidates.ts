@@ -1,25 +1,25 @@
-/** An operation that a search has to place or may place. */
+/** The time span of an operation that the search must or may linearize. */
 export interface Interval {
   readonly calledAt: number;
   /** `Infinity` when the outcome is unknown. */
   readonly returnedAt: number;
 }
 
-/** No operation, and no return. */
+/** Sentinel for a missing operation or return. */
 export const NONE = -1;
 
 /**
- * Which operations may come next. Calls and returns stand in the order of time in a doubly linked list, from which an
- * operation that is placed is taken out (and later put back exactly there: Knuth's dancing links). What is called before
- * the first return that is left may come next, and nothing else may: whatever is called later must come after the
- * operation that returned there. Operations that never return stand in a list of their own, so that they are tried last.
+ * Tracks the operations that may be linearized next. Calls and returns are kept in time order in a doubly linked list.
+ * A linearized operation is unlinked, and relinked on backtracking (Knuth's dancing links). The candidates are exactly
+ * the operations called before the first remaining return, since any later call must follow the operation that
+ * returned. Operations that never return have a separate list, so that they are tried last.
  *
  * Entry `2 * i` is the call of operation `i`, entry `2 * i + 1` its return.
  */
 export class Candidates {
   readonly #next: Int32Array;
   readonly #previous: Int32Array;
-  /** The place of each entry in the order of time. */
+  /** Each entry's index in time order. */
   readonly #rank: Int32Array;
   readonly #isOpen: Uint8Array;
   readonly #known: number;
@@ -38,14 +38,14 @@ export class Candidates {
     this.#link(inOrder(operations));
   }
 
-  /** The first return of what is not placed; {@link NONE} when everything that returned is placed. */
+  /** The earliest return among the remaining operations; {@link NONE} if all completed operations are linearized. */
   firstReturn(): number {
     let entry = this.#next[this.#known]!;
     while (entry !== this.#known && (entry & 1) === 0) entry = this.#next[entry]!;
     return entry === this.#known ? NONE : entry;
   }
 
-  /** How far in the order of time an entry is. */
+  /** An entry's index in time order. */
   rankOf(entry: number): number {
     return entry === NONE ? Infinity : this.#rank[entry]!;
   }
@@ -55,39 +55,39 @@ export class Candidates {
     return this.#isOpen[operation] === 1;
   }
 
-  /** Whether an operation that is not placed was called before that return. */
+  /** Whether a remaining operation was called before `firstReturn`. */
   isCandidate(operation: number, firstReturn: number): boolean {
     return this.#rank[2 * operation]! < this.#rank[firstReturn]!;
   }
 
-  /** The first operation that may come next, before that return; {@link NONE} when there is none. */
+  /** The first candidate that was called before `firstReturn`; {@link NONE} if there is none. */
   first(firstReturn: number): number {
     return this.#from(this.#next[this.#known]!, firstReturn);
   }
 
-  /** The one that is tried after that one. */
+  /** The candidate to try after `operation`. */
   after(operation: number, firstReturn: number): number {
     const entry = this.#next[2 * operation]!;
     return this.#isOpen[operation] === 1 ? this.#fromOpen(entry, firstReturn) : this.#from(entry, firstReturn);
   }
 
-  /** Takes an operation out: it is placed. */
+  /** Removes an operation that has been linearized. */
   take(operation: number): void {
     this.#unlink(2 * operation);
     if (this.#isOpen[operation] === 0) this.#unlink(2 * operation + 1);
   }
 
-  /** Puts the operation that was taken last back. */
+  /** Restores the most recently removed operation. */
   putBack(operation: number): void {
     if (this.#isOpen[operation] === 0) this.#relink(2 * operation + 1);
     this.#relink(2 * operation);
   }
 
   /**
-   * Everything that tells this moment of a search from others: the state, the first return, and what may come next. These
-   * determine which operations are placed: of those called before that return the ones that are not listed, and none of
-   * the others. So this stands for the usual bit set, and its length depends on how many operations overlap and not on
-   * how long the history is. The array is valid until the next call.
+   * The memoization key of a search node: the model state, the first return, and the candidates. These determine the
+   * linearized operations, which are those called before that return and not listed. The key replaces the usual bit
+   * set, and its length depends on the number of overlapping operations, not on the history's length. The array is
+   * valid until the next call.
    */
   configuration(state: number, firstReturn: number): { readonly words: Uint32Array; readonly length: number } {
     const words = this.#scratch;
@@ -135,7 +135,7 @@ export class Candidates {
   }
 }
 
-/** Calls and returns in the order of time; at the same time calls come first, so that those operations are concurrent. */
+/** Sorts calls and returns by time. On a tie calls come first, so that the operations count as concurrent. */
 function inOrder(operations: readonly Interval[]): number[] {
   const timeOf = (entry: number): number =>
     (entry & 1) === 0 ? operations[entry >> 1]!.calledAt : operations[entry >> 1]!.returnedAt;

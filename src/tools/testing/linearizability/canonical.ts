@@ -26,7 +26,7 @@ export function canonicalText(value: unknown): string {
   }
 }
 
-/** Whether two pieces of plain data have the same content. */
+/** Whether two plain values are structurally equal. */
 export function isSame(a: unknown, b: unknown): boolean {
   if (a === b) return true;
   return typeof a === 'object' && typeof b === 'object' ? canonicalText(a) === canonicalText(b) : Object.is(a, b);

@@ -48,10 +48,13 @@ export type LinearizabilityResult =
     }
   | { readonly verdict: 'unknown'; readonly steps: number; readonly undecided: readonly string[] };
 
-/** How many steps each partition gets in the first round. In each further round it is twice as many. */
+/** The step budget of each partition in the first round. It doubles in each further round. */
 const FIRST_SLICE = 1000;
 
-/** What it may cost to say where a partition becomes impossible, of which it is known that it is: well below a second. */
+/**
+ * The step budget for locating the violation in a partition that is known not to be linearizable. It takes well under a
+ * second.
+ */
 const EXPLANATION_STEPS = 100_000;
 
 const MIB = 1024 * 1024;
@@ -99,7 +102,7 @@ interface Undecided<State, Input, Output> {
   readonly search: Search<State, Input, Output>;
 }
 
-/** One check: the searches of its partitions, and what they have taken together. */
+/** One linearizability check: the searches of all partitions, and their shared step and memory budgets. */
 class Check<State, Input, Output> {
   readonly #history: History<Input, Output>;
   readonly #model: SequentialModel<State, Input, Output>;
@@ -137,7 +140,10 @@ class Check<State, Input, Output> {
     return { verdict: 'ok', steps: this.#steps, orders: this.#orders };
   }
 
-  /** The first turn of a partition. Most are decided in it, and their searches never exist at the same time. */
+  /**
+   * Runs a partition's first slice. Most partitions are decided here, so their searches never occupy memory at the same
+   * time.
+   */
   #begin(name: string, operations: readonly number[]): LinearizabilityResult | null {
     if (this.#steps >= this.#maxSteps) {
       this.#givenUp.push(name);
@@ -155,7 +161,7 @@ class Check<State, Input, Output> {
     return this.#turn({ name, operations: placeables, search }, FIRST_SLICE);
   }
 
-  /** One turn for each partition that is undecided. */
+  /** Runs one slice for each undecided partition. */
   #goOn(slice: number): LinearizabilityResult | null {
     const waiting = this.#undecided;
     this.#undecided = [];
@@ -199,8 +205,8 @@ class Check<State, Input, Output> {
 }
 
 /**
- * Whether the operations follow one another in this order, and the model allows that. Then nothing needs to be searched,
- * which is the lot of most partitions of a large map.
+ * Whether the operations are sequential in the given order, and the model allows them. Then no search is needed, as for
+ * most partitions of a large map.
  */
 function happensInTurn<State, Input, Output>(
   model: SequentialModel<State, Input, Output>,
@@ -226,7 +232,7 @@ function placeable<Input, Output>(history: History<Input, Output>, index: number
   return { index, input, output: operation.output, calledAt, returnedAt: operation.returnedAt };
 }
 
-/** What there is to place, by partition, in the order in which partitions first occur. */
+/** Groups the operations that need linearizing by partition, in order of first occurrence. */
 function partitionsOf<State, Input, Output>(
   history: History<Input, Output>,
   model: SequentialModel<State, Input, Output>,
@@ -245,7 +251,7 @@ function partitionsOf<State, Input, Output>(
   return partitions;
 }
 
-/** Everything of a partition, also what there was no need to place. */
+/** All operations of a partition, including those that needed no linearizing. */
 function membersOf<State, Input, Output>(
   name: string,
   history: History<Input, Output>,

@@ -8,10 +8,10 @@ export interface ExplanationBudget {
 }
 
 /**
- * How far one can get in a partition that is known to be impossible by hindsight: which refuses early, and so does not show
- * where it becomes impossible. The shortest beginning of the history that is impossible is found by bisection: all that
- * returned in it must be placed, what was only called in it may be. An impossible beginning makes every longer one
- * impossible, so bisection is exact; only where the budget runs out the operation that is named may be a later one.
+ * Locates the violation in a partition that failed a search with hindsight. Hindsight prunes early, so that search does
+ * not show where the history goes wrong. This bisects for the shortest non-linearizable prefix, in which completed
+ * operations are required and pending ones optional. Every extension of such a prefix fails too, so the result is
+ * exact. Only if the budget runs out may a later operation be blamed.
  */
 export function explain<State, Input, Output>(
   model: SequentialModel<State, Input, Output>,
@@ -37,7 +37,7 @@ export function explain<State, Input, Output>(
   return { order, stuckAt: returned[impossible - 1]!.index, state: stateAfter(order, model, operations) };
 }
 
-/** The key of the model itself: with hindsight one may stand for several states. */
+/** Returns the model's own key for the state after `order`, since a hindsight key may represent several states. */
 function stateAfter<State, Input, Output>(
   order: readonly number[],
   model: SequentialModel<State, Input, Output>,
@@ -52,7 +52,9 @@ function stateAfter<State, Input, Output>(
   return String(model.key(state));
 }
 
-/** Where these have returned, and of the others nobody knows yet whether they happen. */
+/**
+ * The prefix of the history in which exactly `returned` have completed. The other calls in it have unknown outcomes.
+ */
 function beginning<Input, Output>(
   operations: readonly Placeable<Input, Output>[],
   returned: readonly Placeable<Input, Output>[],

@@ -47,7 +47,7 @@ export function parseKeyValueHistory(lines: Iterable<string>): KeyValueOperation
   return operations;
 }
 
-/** A time that is later: by a nanosecond, or by the least that such large numbers can tell apart. */
+/** Returns the next later time: one nanosecond later, or the smallest representable step for large values. */
 function after(at: number): number {
   return at === -Infinity ? at : at + Math.max(1 / NS_PER_MS, Math.abs(at) * Number.EPSILON);
 }
@@ -58,7 +58,7 @@ function parseLine(line: string, number: number): Fields {
     const value: unknown = JSON.parse(text);
     if (typeof value === 'object' && value !== null) return value as Fields;
   } catch {
-    // told below
+    // reported below
   }
   throw malformed(number, 'is not a JSON object');
 }
@@ -74,7 +74,7 @@ function parseCall(fields: Fields, calledAt: number, number: number): KeyValueOp
   return { process: by, input, calledAt, outcome: 'unknown', returnedAt: null };
 }
 
-/** A line that tells of a return. */
+/** A parsed `return` line. */
 interface ReturnLine {
   readonly id: number;
   readonly fields: Fields;

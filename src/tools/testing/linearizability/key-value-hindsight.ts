@@ -4,16 +4,19 @@ import type { Hindsight, HindsightOperation, SequentialModel } from './model.js'
 
 type Operation = HindsightOperation<KeyValueInput, KeyValueOutput>;
 
-/** Stands for each text with which nothing begins that is still to be read. Only a put or a delete ends it. */
+/**
+ * Represents every string that is not a prefix of any value still to be read. Only a put or a delete leaves this state.
+ */
 const UNREAD_TEXT: KeyValueState = { found: true, value: '' };
 
 /**
- * What the reads of a key tell of the writes. A text grows until it is replaced, so a text with which no value begins that
- * was read (or is still to be read, by those whose return lies behind the call of what was placed last) is not read
- * before it is replaced, and all such texts are one state: the orders of appends that matter are those that somebody saw.
+ * Prunes the search for one key, using the values that reads returned. A string only grows until it is replaced. So a
+ * string that is not a prefix of any remaining read's value is never observed, and all such strings collapse into one
+ * state. A read remains if it returns after the call of the last linearized operation. Thus only the append orders that
+ * some read observed matter.
  *
- * Refused is a write of unknown outcome of which no read shows a trace: between it and the next put or delete nobody read,
- * so the same order without it is as good.
+ * A write with an unknown outcome that no read observed is rejected. Nothing was read between it and the next put or
+ * delete, so the same order without it is equally valid.
  */
 export function keyValueHindsight(
   operations: readonly Operation[],
@@ -35,14 +38,14 @@ export function keyValueHindsight(
   };
 }
 
-/** What tells states of a key apart. */
+/** A string that identifies the state of a key. */
 export function keyOfValue({ found, value }: KeyValueState): string {
   return found ? canonicalText(value) : 'absent';
 }
 
-/** The texts that reads found. */
+/** The strings that reads returned. */
 class ReadTexts {
-  /** Ascending, each once, and beside each the last moment at which it can have been read. */
+  /** The distinct strings, sorted. `#until` has the latest time at which each could have been read. */
   readonly #texts: string[];
   readonly #until: number[];
 
@@ -56,7 +59,7 @@ class ReadTexts {
     this.#until = this.#texts.map((text) => until.get(text)!);
   }
 
-  /** Whether one that begins so can be read at that time or later. */
+  /** Whether a string with this prefix can be read at or after `since`. */
   mayCome(beginning: string, since: number): boolean {
     let [from, to] = [0, this.#texts.length];
     while (from < to) {
@@ -75,8 +78,8 @@ function idleWrites(operations: readonly Operation[]): Set<Operation> {
   return new Set(open.filter(({ input }) => 'value' in input && !seen.some((value) => shows(value, input.value))));
 }
 
-/** Whether a value may hold what was written, at its beginning or appended. */
+/** Whether `value` could contain `written`, from a put or an append. */
 function shows(value: unknown, written: unknown): boolean {
   if (typeof value !== 'string') return isSame(value, written);
-  return typeof written !== 'string' || value.includes(written); // what is no text counts as empty to an append
+  return typeof written !== 'string' || value.includes(written); // an append treats a non-string as empty
 }

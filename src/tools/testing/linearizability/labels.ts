@@ -6,8 +6,8 @@ import type { HistoryOperation } from './history.js';
 export type Describe<Input, Output> = (operation: HistoryOperation<Input, Output>) => string;
 
 /**
- * The words for an operation whose input is an object with `op`, as all models here have them, or anything else: what is
- * asked for with its arguments, then what came back.
+ * The default label of an operation: its name and arguments, then its result. It expects an input with `op`, as in the
+ * built-in models, and prints any other input as it is.
  */
 export function describeOperation(operation: HistoryOperation<unknown, unknown>): string {
   const asked = describeInput(operation.input);
@@ -21,7 +21,7 @@ function describeInput(input: unknown): string {
   return [op, ...Object.values(rest).map(textOf)].join(' ');
 }
 
-/** What was found, where the output says whether something was; the value, where it is in a box. */
+/** Formats an output, unwrapping `{ found, value }` and `{ value }`. */
 function describeOutput(output: unknown): string {
   if (!isObject(output)) return textOf(output);
   if (output['found'] === false) return 'nothing';
@@ -36,14 +36,14 @@ function textOf(value: unknown): string {
   return unlessThrown(() => canonicalText(value)) ?? String(value);
 }
 
-/** A text of at most so many characters. */
+/** Truncates a string to `length` characters. */
 export function shortened(text: string, length: number): string {
   return text.length <= length ? text : `${text.slice(0, length - 1)}…`;
 }
 
-/** A text inside of HTML or SVG. */
+/** Escapes a string for HTML or SVG. */
 export function escaped(text: string): string {
-  // What XML does not allow at all, an answer from a broken store may still contain.
+  // Replace characters that XML forbids, since a broken store's response may contain them.
   const plain = text.replace(/[\u0000-\u0008\u000b\u000c\u000e-\u001f\ufffe\uffff]/g, '\ufffd');
   return plain.replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('>', '&gt;').replaceAll('"', '&quot;');
 }

@@ -3,11 +3,11 @@ import type { HistoryOperation } from './history.js';
 
 /** An operation to draw. */
 export interface Shown {
-  /** Its place in the history. */
+  /** The operation's index in the history. */
   readonly index: number;
   readonly operation: HistoryOperation<unknown, unknown>;
   readonly label: string;
-  /** Its number in the order that was found, from 1; `null` when it is not in it. */
+  /** The operation's position in the linearization, from 1; `null` if it is not included. */
   readonly number: number | null;
 }
 
@@ -26,13 +26,13 @@ export interface Lane {
   readonly rows: number;
 }
 
-/** A moment of the history, and where it is drawn. */
+/** A timestamp and its x coordinate. */
 export interface Tick {
   readonly at: number;
   readonly x: number;
 }
 
-/** Where everything is. */
+/** The geometry of the whole timeline. */
 export interface Layout {
   readonly bars: readonly Bar[];
   readonly lanes: readonly Lane[];
@@ -41,7 +41,7 @@ export interface Layout {
   readonly right: number;
 }
 
-/** Between two things that happen one after the other, and beside a label. */
+/** Sizes in pixels: the gap between consecutive events, label padding, character width and badge width. */
 const GAP = 9;
 const PADDING = 8;
 const CHARACTER = 6.7;
@@ -54,9 +54,9 @@ interface Moment {
 }
 
 /**
- * Places calls and returns from left to right in the order of time. Distances say nothing: each bar is as long as its
- * label needs, or longer where more happens beside it. That keeps hundreds of operations readable whose lengths differ by
- * orders of magnitude.
+ * Lays out calls and returns from left to right in time order. The axis is not to scale: each bar is as long as its
+ * label, or longer if other events overlap it. This keeps hundreds of operations readable even if their durations
+ * differ by orders of magnitude.
  */
 export function layOut(shown: readonly Shown[], left: number): Layout {
   const lefts = new Map<Shown, number>();
@@ -90,7 +90,7 @@ function widthOf({ label, number }: Shown): number {
   return label.length * CHARACTER + 2 * PADDING + (number === null ? 0 : BADGE);
 }
 
-/** A lane for each process; where a process did several things at a time, its lane has several rows. */
+/** Assigns each process a lane, with several rows if the process has overlapping operations. */
 function intoLanes(placed: readonly Omit<Bar, 'row'>[]): Pick<Layout, 'bars' | 'lanes' | 'rows'> {
   const byProcess = grouped(placed, (bar) => String(bar.operation.process));
   const processes = [...byProcess.keys()].sort((a, b) => Number(a) - Number(b) || (a < b ? -1 : 1));

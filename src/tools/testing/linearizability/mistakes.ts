@@ -10,28 +10,28 @@ export interface Mistake {
 type Fields = Readonly<Record<string, unknown>>;
 type Check = (input: Fields, output: unknown) => Mistake | null;
 
-/** Finds what is wrong with operations whose input says in `op` what they are. */
+/** Creates a validator that selects a check by the input's `op` field. */
 export function mistakesBy(
   allowed: string,
   checks: Readonly<Record<string, Check>>,
 ): (input: unknown, output: unknown) => Mistake | null {
   return (input, output) => {
-    const fields = Object(input) as Fields; // also of what is no object
+    const fields = Object(input) as Fields; // also works for primitives
     const { op } = fields;
     if (typeof op === 'string' && Object.hasOwn(checks, op)) return checks[op]!(fields, output);
     return { part: 'input.op', value: op, allowed };
   };
 }
 
-/** For operations of which nothing can be wrong, since what they return says nothing. */
+/** Accepts any operation. For operations whose output is ignored. */
 export const anything: Check = () => null;
 
-/** For operations that return something of a certain form; `undefined` says nothing, and always fits. */
+/** Checks the shape of the output. `undefined` means that the output is unknown, and always passes. */
 export function returning(allowed: string, fits: (output: unknown) => boolean): Check {
   return (_, output) => (output === undefined || fits(output) ? null : { part: 'output', value: output, allowed });
 }
 
-/** For operations whose input has a name in a field. */
+/** Checks that a field of the input is a string or a number, and then runs `check`. */
 export function naming(field: string, check: Check): Check {
   return (input, output) => {
     const value = input[field];
