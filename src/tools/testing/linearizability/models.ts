@@ -182,6 +182,6 @@ function stepLock(state: LockState, { op, owner }: LockInput, output: LockOutput
     return held ? { ...state, holder: null } : state;
   }
   if (state.holder !== null) return output === undefined || output === null ? state : null;
-  if (output === undefined) return { holder: owner, token: state.token + 1 }; // its token is at least that
+  if (output === undefined) return { holder: owner, token: state.token + 1 }; // the real token is at least this
   return typeof output === 'number' && output > state.token ? { holder: owner, token: output } : null;
 }

@@ -1,10 +1,10 @@
-/** A pair of operations: the first must be placed before the second may be. */
+/** An ordering constraint: `before` must be linearized before `after`. */
 export type Pair = readonly [before: number, after: number];
 
-/** Which operations have to wait until others are placed, beyond what calls and returns say. */
+/** Tracks ordering constraints between operations, beyond those implied by call and return times. */
 export class Precedence {
   readonly #followers: readonly (readonly number[])[];
-  /** For each operation how many of those that it waits for are not placed. */
+  /** For each operation, the number of its predecessors that are not linearized yet. */
   readonly #waitsFor: Int32Array;
 
   constructor(operations: number, pairs: readonly Pair[]) {
@@ -17,17 +17,17 @@ export class Precedence {
     this.#followers = followers;
   }
 
-  /** Whether everything that must come before it is placed. */
+  /** Whether all predecessors of an operation are linearized. */
   isFree(operation: number): boolean {
     return this.#waitsFor[operation] === 0;
   }
 
-  /** That operation is placed. Takes time in proportion to the number of those that waited for it. */
+  /** Marks an operation as linearized. Linear in the number of its successors. */
   take(operation: number): void {
     for (const follower of this.#followers[operation]!) this.#waitsFor[follower]!--;
   }
 
-  /** That operation is not placed any more. */
+  /** Reverses `take`. */
   putBack(operation: number): void {
     for (const follower of this.#followers[operation]!) this.#waitsFor[follower]!++;
   }

@@ -8,7 +8,7 @@ export type QueueInput = { readonly op: 'enqueue'; readonly value: unknown } | {
 /** What a `dequeue` took: `null` when the queue was empty. An `enqueue` returns nothing. */
 export type QueueOutput = { readonly value: unknown } | null | undefined;
 
-/** An operation on a queue that is to be placed. */
+/** A queue operation to be linearized. */
 export type QueueOperation = HindsightOperation<QueueInput, QueueOutput>;
 
 /** The earliest and the latest time of an event. Both are `Infinity` if the event never happens. */
@@ -17,26 +17,28 @@ export interface Span {
   until: number;
 }
 
-/** What is known of a value that is put in once and taken once at most. */
+/** The possible lifetime of a value that is enqueued exactly once and dequeued at most once. */
 export interface Fate {
-  /** When it is put in; to `Infinity` when it need not be. */
+  /** When the value can be enqueued. The span ends at `Infinity` if the enqueue need not happen. */
   readonly put: Span;
-  /** When it is taken; to `Infinity` when it need not be. */
+  /** When the value can be dequeued. The span ends at `Infinity` if the dequeue need not happen. */
   readonly taken: Span;
-  /** Which operations do that, by their places; {@link NONE} when nobody knows which one takes it, if any. */
+  /**
+   * The indexes of the enqueue and dequeue operations. `takenBy` is {@link NONE} if the dequeue is unknown or absent.
+   */
   readonly putBy: number;
   readonly takenBy: number;
-  /** Whether an operation says that it took this value, even if that need not have happened. */
+  /** Whether some dequeue has this value as its output, even if that dequeue need not have happened. */
   readonly isSeen: boolean;
 }
 
-/** Everything that puts in or takes one value, by the places of the operations. */
+/** The indexes of the operations that enqueue and dequeue one value. */
 export interface Traffic {
   readonly puts: number[];
   readonly takes: number[];
 }
 
-/** What is put in and taken, by the text of the value. */
+/** Groups enqueues and dequeues by the canonical string of their value. */
 export function trafficOf(operations: readonly QueueOperation[]): Map<string, Traffic> {
   const traffic = new Map<string, Traffic>();
   const of = (value: unknown): Traffic => {
@@ -53,10 +55,10 @@ export function trafficOf(operations: readonly QueueOperation[]): Map<string, Tr
 }
 
 /**
- * The fate of a value that is put in once and taken once at most, as far as its own operations tell.
+ * Derives a value's lifetime from its own enqueue and its dequeue, if any.
  *
- * @param firstBlindCall - when the first dequeue was called of which nobody knows what it took: it may have been this, unless
- *   another one certainly took it
+ * @param firstBlindCall - the call time of the first dequeue with an unknown result. That dequeue may have removed this
+ *   value, unless another one certainly did
  */
 export function fateOf({ puts, takes }: Traffic, operations: readonly QueueOperation[], firstBlindCall: number): Fate {
   const put = spanOf(operations[puts[0]!]!);
@@ -66,7 +68,7 @@ export function fateOf({ puts, takes }: Traffic, operations: readonly QueueOpera
   return { put, taken, putBy: puts[0]!, takenBy: isBlind ? NONE : (takes[0] ?? NONE), isSeen: takes.length > 0 };
 }
 
-/** A dequeue that found the queue empty, as a value that is put in and taken at one moment. */
+/** Models a dequeue that found the queue empty as a value that is enqueued and dequeued at the same instant. */
 export function emptiness(operation: number, operations: readonly QueueOperation[]): Fate {
   const moment = spanOf(operations[operation]!);
   return { put: moment, taken: moment, putBy: operation, takenBy: operation, isSeen: true };

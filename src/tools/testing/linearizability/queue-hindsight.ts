@@ -16,8 +16,9 @@ import type { QueueState } from './queue.js';
 type QueueModel = SequentialModel<QueueState, QueueInput, QueueOutput>;
 
 /**
- * What all dequeues tell of the order of values. Dequeues of which nobody knows what they took are blind; they take what
- * nobody else was seen to take. Values that nobody saw again are all alike.
+ * Prunes the search for a queue, using the order in which values were dequeued. A dequeue with an unknown result is
+ * called blind, and can remove only values that no other dequeue is known to have removed. Values that no dequeue
+ * returned are interchangeable.
  */
 export function queueHindsight(
   operations: readonly QueueOperation[],
@@ -69,13 +70,16 @@ function windowsOf(fates: readonly Fate[], operations: readonly QueueOperation[]
   return windows;
 }
 
-/** What a step has to know of a value: what it is called in a key, and its fate, if that can be told. */
+/** A value's name in state keys, and its lifetime (`fate`), if known. */
 interface KnownValue {
   readonly name: string | number;
   readonly fate: Fate | undefined;
 }
 
-/** All values that may be in the queue. Those that are equal, and those that nobody saw again, have one name. */
+/**
+ * Describes every value that may be in the queue. Equal values share a name, and so do all values that no dequeue
+ * returned.
+ */
 function knownValues(
   operations: readonly QueueOperation[],
   fates: ReadonlyMap<string, Fate>,
@@ -93,9 +97,14 @@ function knownValues(
 }
 
 /**
- * Refuses to put in what need not have been put in; to put a value behind another that stands behind it in `ordered`; to put
- * a value that must be taken behind more values that nobody saw again than there are blind dequeues; and a blind dequeue of
- * what another one took. Of values that are alike nothing is asked that differs, because a state stands for all of them.
+ * Wraps `step` so that it also rejects:
+ *
+ * - an enqueue that need not have happened;
+ * - an enqueue behind a value that comes later in `ordered`;
+ * - an enqueue of a value that must be dequeued, behind more unobserved values than there are blind dequeues;
+ * - a blind dequeue of a value that another dequeue returned.
+ *
+ * No rule may distinguish interchangeable values, because one state represents them all.
  */
 function wiserStep(
   step: QueueModel['step'],
@@ -107,7 +116,7 @@ function wiserStep(
   const isOutOfTurn = (tail: Fate | undefined, fate: Fate): boolean =>
     tail !== undefined && tail.takenBy !== NONE && fate.takenBy !== NONE && places.get(tail)! > places.get(fate)!;
   const mayPut = (state: QueueState, fate: Fate): boolean => {
-    if (fate.put.until === Infinity) return false; // it may as well never have happened
+    if (fate.put.until === Infinity) return false; // omitting this enqueue is equally valid
     if (state.length > 0 && isOutOfTurn(fateOfValue(state.at(-1)), fate)) return false;
     return (
       fate.taken.until === Infinity || state.filter((value) => fateOfValue(value)?.isSeen === false).length <= blind

@@ -2,10 +2,10 @@ import type { Pair } from './precedence.js';
 import type { Fate } from './queue-fates.js';
 
 /**
- * Narrows when values can have been put in and taken until nothing changes any more: what is put in before another value
- * is taken before it, and what is taken before it was put in before it. Returns whether everything can still happen; if
- * not, there is no order. (Of complete histories of different values that is all there is to know: Henzinger, Sezgin &
- * Vafeiadis, "Aspect-oriented linearizability proofs", 2013, section 4.) Takes n log n time.
+ * Narrows the enqueue and dequeue spans to a fixed point, using the FIFO rule: a value is enqueued before another
+ * exactly if it is dequeued before it. Returns false if a span becomes empty, in which case no valid order exists. For
+ * complete histories of distinct values this test is sufficient (Henzinger, Sezgin & Vafeiadis, "Aspect-oriented
+ * linearizability proofs", 2013, section 4). Takes O(n log n) time.
  */
 export function narrow(fates: readonly Fate[]): boolean {
   for (;;) {
@@ -15,7 +15,7 @@ export function narrow(fates: readonly Fate[]): boolean {
   }
 }
 
-/** A value is put in before it is taken. */
+/** Applies the rule that a value is enqueued before it is dequeued. Returns whether a span changed. */
 function putBeforeTaken(fates: readonly Fate[]): boolean {
   let hasChanged = false;
   for (const { put, taken } of fates) {
@@ -27,7 +27,10 @@ function putBeforeTaken(fates: readonly Fate[]): boolean {
   return hasChanged;
 }
 
-/** Of two values, if the one comes certainly first in one respect, it comes first in the other too. */
+/**
+ * If one value's `source` event certainly precedes another's, narrows their `target` spans to the same order. Returns
+ * whether a span changed.
+ */
 function follow(fates: readonly Fate[], known: 'put' | 'taken', other: 'put' | 'taken'): boolean {
   const byEnd = fates.map((fate) => ({ at: fate[known].until, span: fate[other] })).sort(inTime);
   const byBegin = fates.map((fate) => ({ at: fate[known].from, span: fate[other] })).sort(inTime);
@@ -58,14 +61,14 @@ function inTime(a: Moment, b: Moment): number {
 }
 
 /**
- * One order of narrowed fates in which each comes behind all that certainly come before it: where one does, none of its
- * four moments is later than that of the other, and not all are equal.
+ * Sorts narrowed lifetimes so that each value follows all values that certainly precede it. This works because none of
+ * such a predecessor's four bounds is later, and not all are equal.
  *
- * Two neighbours in the queue of which none certainly comes first can change places, if it is known by which operation
- * each is taken, if at all. Say y is put in at p and right after it x at q: then x can as well be put in at
- * max(p, x.put.from) and y at min(q, y.put.until), which is no earlier, and both can be taken so. Nothing else is put in or
- * taken between them, and the queue is empty wherever it was before, except between y and x. So where there is a complete
- * order, there is one in which neighbours in the queue stand as they do here.
+ * Two adjacent values with no certain order can be swapped, provided that the dequeue of each, if any, is known.
+ * Suppose y is enqueued at p, and x directly after it at q. Then x can instead be enqueued at max(p, x.put.from), and y
+ * at min(q, y.put.until), which is no earlier. Their dequeues can be swapped likewise. No other enqueue or dequeue lies
+ * between them, and the queue is still empty wherever it was, except between y and x. So if any valid order exists, one
+ * exists in which adjacent values follow this sort order.
  */
 export function inTurn(fates: readonly Fate[]): Fate[] {
   const moments = ({ put, taken }: Fate): readonly number[] => [taken.until, put.until, put.from, taken.from];
@@ -79,10 +82,10 @@ export function inTurn(fates: readonly Fate[]): Fate[] {
 }
 
 /**
- * Which values must be put in before which others, of those that can be put in at the same time: what is certainly taken
- * before. Takes time in proportion to the pairs that can be put in at the same time.
+ * Returns ordering constraints between overlapping enqueues: a value that is certainly dequeued first must be enqueued
+ * first. Linear in the number of overlapping pairs.
  *
- * @param mayPass - whether the later one of two, in the order of {@link inTurn}, may be put in first all the same
+ * @param mayPass - whether the later of two values in the order of {@link inTurn} may still be enqueued first
  */
 export function putPairs(ordered: readonly Fate[], mayPass: (later: Fate, earlier: Fate) => boolean): Pair[] {
   const places = new Map(ordered.map((fate, place) => [fate, place]));
@@ -102,8 +105,8 @@ export function putPairs(ordered: readonly Fate[], mayPass: (later: Fate, earlie
 }
 
 /**
- * Whether a value can be put in and taken, the queue be found empty, and only then another be put in: the one reason for
- * which two values might have to stand in another order than that of {@link inTurn}, where everything is known of all.
+ * Whether a dequeue can find the queue empty after `first` is dequeued and before `second` is enqueued. If all
+ * lifetimes are known, this is the only reason why two values might have to deviate from the order of {@link inTurn}.
  */
 export function mayBeEmptyBetween(first: Fate, second: Fate, empty: readonly Fate[]): boolean {
   const [from, until] = [first.taken.from, second.put.until];

@@ -21,7 +21,7 @@ export interface HistoryRecorderOptions {
   readonly maxOperations?: number;
 }
 
-/** An operation that is being recorded: changed in place, because there may be a million of them. */
+/** An operation that is being recorded. It is mutated in place, because a history may have a million operations. */
 interface Recorded<Input, Output> {
   readonly process: number | string;
   readonly input: Input;
@@ -31,7 +31,10 @@ interface Recorded<Input, Output> {
   returnedAt: number | null;
 }
 
-/** Far below what any clock here can tell, and far above the precision of a number of milliseconds in a long run. */
+/**
+ * The increment that separates equal times: far below any clock's resolution, and far above floating-point precision in
+ * a long run.
+ */
 const TICK_MS = 1e-6;
 
 /**

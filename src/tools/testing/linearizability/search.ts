@@ -7,36 +7,34 @@ import { twinsOf } from './twins.js';
 
 /** An operation of a partition. */
 export interface Placeable<Input, Output> extends Interval, Step<Input, Output> {
-  /** Its place in the history. */
+  /** The operation's index in the history. */
   readonly index: number;
 }
 
-/** How far a search is. */
+/** The status of a search. */
 export type SearchState = 'going on' | 'found' | 'impossible';
 
-/** How far a search came at best. Numbers are places in the history. */
+/** The furthest point that a failed search reached. Operations are identified by their index in the history. */
 export interface Furthest {
   readonly order: readonly number[];
-  /** The first operation to return that could not be placed. */
+  /** The earliest-returning operation that could not be linearized. */
   readonly stuckAt: number;
   readonly state: string;
 }
 
-/** So many open operations cost one step more: what is remembered of a configuration is as long as their list. */
+/** Each group of this many open operations costs one extra step, because a memoization key lists them all. */
 const OPEN_PER_STEP = 16;
 
 /**
- * Looks for an order of the operations of one partition that the model allows and that respects which operation returned
- * before which was called. Depth first over what may come next (Wing & Gong 1993), never twice from the same set of placed
- * operations in the same state (Lowe 2017), a few steps at a time. Of orders that differ in nothing that matters it tries
- * one:
+ * Searches for a linearization of one partition: an order that the model allows and that respects real-time precedence.
+ * The search is depth-first (Wing & Gong 1993), memoizes each combination of linearized operations and state (Lowe
+ * 2017), and can be run in slices. It tries only one of several equivalent orders:
  *
- * - What is eager (a read, above all) is placed as soon as it fits, and nothing is tried in its stead.
- * - Of operations that are alike the one that must return first is placed first ({@link twinsOf}).
- * - An open operation is not placed where it changes nothing, nor right before one that hides what it did: without it the
- *   order is as good.
+ * - An eager operation, typically a read, is linearized as soon as it fits, and no alternative is tried.
+ * - Among identical operations, the earliest to return is linearized first ({@link twinsOf}).
+ * - An operation with an unknown outcome is skipped if it changes nothing, or if the next operation hides its effect.
  *
- * The time is exponential in the number of operations that overlap, at worst; with a bounded overlap it is linear in the
+ * The worst case is exponential in the number of overlapping operations. With bounded overlap, it is linear in the
  * length of the history.
  */
 export class Search<State, Input, Output> {
@@ -44,13 +42,15 @@ export class Search<State, Input, Output> {
   readonly #candidates: Candidates;
   readonly #precedence: Precedence;
   readonly #states: States<State, Input, Output>;
-  /** The configurations that the search has been in. */
+  /** The memoization keys of all visited configurations. */
   readonly #visited = new TupleTable();
-  /** What is placed, in order; beside it the state and the first return before each. */
+  /**
+   * The stack of linearized operations. The next two stacks hold the state and the first return before each operation.
+   */
   readonly #placed: number[] = [];
   readonly #statesBefore: number[] = [];
   readonly #returnsBefore: number[] = [];
-  /** For each operation one that is alike and comes first; see {@link twinsOf}. */
+  /** For each operation, an identical operation that must be tried first; see {@link twinsOf}. */
   readonly #twins: Int32Array;
   readonly #isPlaced: Uint8Array;
   readonly #isEager: Uint8Array;
@@ -58,14 +58,14 @@ export class Search<State, Input, Output> {
   #firstReturn: number;
   #next: number;
   #steps = 0;
-  /** The greatest rank of a first return so far, and the number of operations that were placed then. */
+  /** The highest rank of a first return so far, and the number of linearized operations at that point. */
   #bestRank: number;
   #bestCount = 0;
   #best: Furthest | null = null;
-  /** Whether what is placed now is the best so far and not noted yet. */
+  /** Whether the current order is the best so far, and not yet saved in `#best`. */
   #isBest = true;
 
-  /** @param hindsight - that of the model for these operations, if it is to be used */
+  /** @param hindsight - the model's pruning hints for these operations, if any */
   constructor(
     model: SequentialModel<State, Input, Output>,
     operations: readonly Placeable<Input, Output>[],
@@ -87,27 +87,27 @@ export class Search<State, Input, Output> {
     this.#next = this.#firstToTry();
   }
 
-  /** How many steps this took so far. */
+  /** The number of steps taken so far. */
   get steps(): number {
     return this.#steps;
   }
 
-  /** About how much memory this takes, apart from the operations themselves. */
+  /** The approximate memory use, excluding the operations themselves. */
   get bytes(): number {
     return this.#visited.bytes + this.#states.bytes;
   }
 
-  /** The order that was found, as places in the history. */
+  /** The order that was found, as indexes into the history. */
   order(): number[] {
     return this.#placed.map((operation) => this.#operations[operation]!.index);
   }
 
-  /** How far it came, once it is known to be impossible. */
+  /** The furthest point reached. Valid only after `run` has returned `impossible`. */
   furthest(): Furthest {
     return this.#best!;
   }
 
-  /** Goes on for about so many steps, or until this takes more memory than that. */
+  /** Continues the search for about `steps` steps, or until it uses more than `maxBytes`. */
   run(steps: number, maxBytes: number): SearchState {
     const end = this.#steps + steps;
     while (this.#steps < end) {
@@ -132,7 +132,7 @@ export class Search<State, Input, Output> {
     else this.#candidates.putBack(operation);
   }
 
-  /** What to try first from here: what is eager and fits, so that nothing else need be tried. */
+  /** Picks the first candidate. An eager operation that fits is preferred, since then no other needs trying. */
   #firstToTry(): number {
     if (this.#firstReturn === NONE) return NONE;
     const first = this.#candidates.first(this.#firstReturn);
@@ -143,14 +143,17 @@ export class Search<State, Input, Output> {
     return first;
   }
 
-  /** Whether something else has to be placed, or is to be tried, before it. */
+  /** Whether a predecessor or a twin of `operation` must come first. */
   #mustWait(operation: number): boolean {
     if (!this.#precedence.isFree(operation)) return true;
     const twin = this.#twins[operation]!;
     return twin !== NONE && this.#isPlaced[twin] === 0 && this.#candidates.isCandidate(twin, this.#firstReturn);
   }
 
-  /** Whether an order is as good without an open operation: this one, or the last one before this one. */
+  /**
+   * Whether `operation` or the previous operation has an unknown outcome, and could be omitted without changing the
+   * state.
+   */
   #isNeedless(operation: number, state: number): boolean {
     if (state === this.#state && this.#candidates.isOpen(operation)) return true;
     const last = this.#placed.at(-1);
@@ -181,7 +184,7 @@ export class Search<State, Input, Output> {
     this.#isBest = true;
   }
 
-  /** Placing one more never makes it worse, so the best is always where the search turns back. */
+  /** Undoes the last operation. Extending an order never makes it worse, so the best order needs saving only here. */
   #goBack(): void {
     if (this.#isBest) this.#noteBest();
     const operation = this.#placed.pop()!;

@@ -1,9 +1,9 @@
 import type { Hindsight, HindsightOperation } from './model.js';
 
-/** What a step that the model does not allow leads to. */
+/** The result of a step that the model does not allow. */
 export const IMPOSSIBLE = -1;
 
-/** Rough sizes in bytes of what is kept for a state (with its entry and its table) and for a step. */
+/** The approximate memory cost of a cached state (with its map entry and step table), and of a cached step. */
 const STATE_BYTES = 240;
 const STEP_BYTES = 32;
 
@@ -14,8 +14,8 @@ export interface Step<Input, Output> {
 }
 
 /**
- * The states that a search has met, as small numbers: equal states have equal numbers, and a model is asked for each step
- * from each state only once, however often a search comes back to it.
+ * Interns model states as small integers, and memoizes transitions, so that the model computes each step from each
+ * state only once.
  */
 export class States<State, Input, Output> {
   readonly #model: Pick<Hindsight<State, Input, Output>, 'step' | 'key'>;
@@ -25,7 +25,7 @@ export class States<State, Input, Output> {
   readonly #steps: Map<number, number>[] = [];
   #bytes = 0;
 
-  /** The state before the first operation is number 0. */
+  /** The initial state gets the id 0. */
   constructor(
     first: State,
     model: Pick<Hindsight<State, Input, Output>, 'step' | 'key'>,
@@ -36,12 +36,12 @@ export class States<State, Input, Output> {
     this.#idOf(first);
   }
 
-  /** About how much memory this takes. */
+  /** The approximate memory use. */
   get bytes(): number {
     return this.#bytes;
   }
 
-  /** The state after that operation, or {@link IMPOSSIBLE}. */
+  /** The id of the state after `operation`, or {@link IMPOSSIBLE}. */
   next(from: number, operation: number): number {
     const known = this.#steps[from]!.get(operation);
     if (known !== undefined) return known;
@@ -64,7 +64,7 @@ export class States<State, Input, Output> {
     const id = this.#states.push(state) - 1;
     this.#ids.set(key, id);
     this.#steps.push(new Map());
-    this.#bytes += STATE_BYTES + (typeof key === 'string' ? 4 * key.length : 0); // the key, and as much for the state
+    this.#bytes += STATE_BYTES + (typeof key === 'string' ? 4 * key.length : 0); // the key, plus the same again for the state
     return id;
   }
 }

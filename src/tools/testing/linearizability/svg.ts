@@ -20,13 +20,13 @@ const CULPRIT: Colours = { fill: '#ffd8d3', stroke: '#cf222e', text: '#82071e' }
 const LEFT_OUT: Colours = { fill: '#f6f8fa', stroke: '#8c959f', text: '#424a53' };
 const FAILED: Colours = { fill: '#ffffff', stroke: '#d0d7de', text: '#8c959f' };
 
-/** A timeline, and its names once more: they stay where they are while the timeline is scrolled. */
+/** The timeline SVG, and a second SVG of the process names, which stays fixed while the timeline scrolls. */
 export interface Drawing {
   readonly timeline: string;
   readonly names: string;
 }
 
-/** Bars from call to return in a lane for each process, as a picture that stands for itself. */
+/** Draws a standalone SVG with a lane for each process, and a bar from call to return for each operation. */
 export function drawTimeline(shown: readonly Shown[], culprit: number | null, title: string): Drawing {
   const layout = layOut(shown, NAMES_WIDTH);
   const bottom = TOP + layout.rows * ROW_HEIGHT;
@@ -71,7 +71,7 @@ function drawAxis(ticks: readonly Tick[], bottom: number): string {
   return parts.join('');
 }
 
-/** Nobody saw the end of it: it may still happen. */
+/** Draws an arrow after an operation with an unknown outcome, since it may take effect at any later time. */
 function drawTail({ operation, right, row }: Bar, end: number): string {
   if (operation.outcome !== 'unknown') return '';
   const y = middleOf(row);
@@ -80,7 +80,7 @@ function drawTail({ operation, right, row }: Bar, end: number): string {
   return line + head;
 }
 
-/** Whatever ends left of this line must be placed before the offending operation, or with it. */
+/** Draws a line at the culprit's return. A valid order would have to include every operation that ends left of it. */
 function drawLimit({ bars }: Layout, culprit: number | null, bottom: number): string {
   const bar = bars.find(({ index }) => index === culprit);
   if (bar === undefined) return '';

@@ -20,11 +20,11 @@ export interface TimelineOptions<Input, Output> {
   readonly maxOperations?: number;
 }
 
-/** Characters of a label in a bar, and of a state. */
+/** The maximum length of a bar's label, and of a state's description. */
 const LABEL_LENGTH = 30;
 const STATE_LENGTH = 300;
 
-/** How much of the order is written out below the picture. */
+/** How many operations of the order are listed below the timeline. */
 const LISTED = 15;
 
 /**
@@ -89,7 +89,7 @@ function windowOf(all: readonly number[], culprit: number | null, size: number):
   return { from, to: Math.min(all.length, from + size) };
 }
 
-/** The places in the order that was found, from 1; each partition has an order of its own. */
+/** Maps each operation to its position in its partition's linearization, from 1. */
 function numbersOf(result: LinearizabilityResult): Map<number, number> {
   if (result.verdict === 'unknown') return new Map();
   const orders = result.verdict === 'ok' ? [...result.orders.values()] : [result.prefix];

@@ -3,10 +3,10 @@ import { canonicalText } from './canonical.js';
 import type { Step } from './states.js';
 
 /**
- * For each operation another one that asks for the same and returned the same, and that has to return before it does (or
- * was called before it, where neither need happen); {@link NONE} where there is none. While both may come next, only that
- * other one is tried: in any order in which it comes later the two can change places. So n of them are placed in one order
- * and not in n!, and n whose outcome is unknown in n + 1 ways and not in 2 to the n.
+ * Maps each operation to its twin, or {@link NONE}. A twin has the same input and output, and returns earlier (or, if
+ * both outcomes are unknown, was called earlier). While both are candidates only the twin is tried, since the two can
+ * be swapped in any order where the twin comes later. So n identical operations have one order instead of n!, and n
+ * with unknown outcomes have n + 1 options instead of 2^n.
  */
 export function twinsOf(
   operations: readonly Step<unknown, unknown>[],
@@ -31,7 +31,7 @@ function inOrderOfReturn(windows: readonly Interval[]): number[] {
   return Array.from(windows.keys()).sort(inTurn);
 }
 
-/** What is no plain data is equal only to itself. */
+/** A key that is equal for identical operations. Values that are not plain data are compared by identity. */
 function keyOf(operation: Step<unknown, unknown>): unknown {
   const { input, output } = operation;
   try {

@@ -9,13 +9,13 @@ type Sent = RecordedEvent & { readonly type: 'send' };
 interface Wanted {
   readonly at: number;
   readonly value: unknown;
-  /** Its place among the recorded events. */
+  /** The message's index in the recorded events. */
   readonly place: number;
 }
 
-/** What is expected in one order. */
+/** A sequence of messages that must arrive in order. */
 interface Expected {
-  /** To whom and where, as a person reads it. */
+  /** A readable description of the peer, channel and stream. */
   readonly name: string;
   readonly messages: Wanted[];
   next: number;
@@ -28,18 +28,21 @@ export function withoutClusterId(message: unknown): unknown {
   return rest;
 }
 
-/** What the node must send, in order for each peer, channel and stream, and what it has sent of that. */
+/**
+ * Tracks the messages that the node must send, in order per peer, channel and stream, and compares them with the actual
+ * messages.
+ */
 export class Expectations {
   readonly #rules: ReplayRules;
   readonly #expected = new Map<string, Expected>();
-  /** The number of each recorded message among those of its stream. */
+  /** The position of each recorded message within its stream, from 1. */
   readonly #ordinals = new Map<RecordedEvent, number>();
   #horizon = Infinity;
   #ended = false;
   #compared = 0;
   #mismatch: string | null = null;
 
-  /** @param events - those that a peer would see: what was not taken is not among them */
+  /** @param events - the recorded events. Messages that the transport dropped are not expected */
   constructor(events: readonly RecordedEvent[], rules: ReplayRules) {
     this.#rules = rules;
     for (const [place, event] of events.entries()) if (event.type === 'send' && event.taken) this.#expect(event, place);
@@ -50,35 +53,35 @@ export class Expectations {
     return this.#compared;
   }
 
-  /** What was first not as expected, as a sentence; `null` while all is. */
+  /** A description of the first mismatch; `null` if there is none. */
   get mismatch(): string | null {
     return this.#mismatch;
   }
 
-  /** Whether the message of a recorded event has come, or need not come. */
+  /** Whether a recorded message has arrived, or is not required. */
   has(event: Sent): boolean {
     return (this.#expected.get(this.#key(event))?.next ?? 0) >= (this.#ordinals.get(event) ?? 0);
   }
 
   /**
-   * The node has been told nothing from that place of the recording on, so no message covers one that it answered later:
-   * an acknowledgement of what was never sent is found.
+   * Marks the events from `index` on as not replayed yet. No message may match a response beyond that point, so an
+   * acknowledgement of an unsent message is detected.
    */
   toldUpTo(place: number): void {
     this.#horizon = place;
   }
 
-  /** The recording is over: what the node sends beyond it is its own business. */
+  /** Marks the end of the recording. Extra messages from the node are ignored from now on. */
   end(): void {
     this.#ended = true;
   }
 
-  /** Whether all have come. */
+  /** Whether all expected messages have arrived. */
   get complete(): boolean {
     return [...this.#expected.values()].every(({ messages, next }) => next >= messages.length);
   }
 
-  /** Compares a message that has come with the next one that is expected. */
+  /** Compares a received message with the next expected message. */
   came(channel: string, peer: NodeId, message: unknown): void {
     if (this.#mismatch !== null) return;
     const seen = this.#normalise(channel, peer, message);
@@ -101,7 +104,7 @@ export class Expectations {
     }
   }
 
-  /** Takes note that what is expected did not come in time. */
+  /** Records a mismatch because an expected message did not arrive in time. */
   missed(waitedMs: number): void {
     for (const { name, messages, next } of this.#expected.values()) {
       const wanted = messages[next];
@@ -111,7 +114,9 @@ export class Expectations {
     }
   }
 
-  /** Messages that the one that has come covers need not come, if that is what came of them in the recording too. */
+  /**
+   * Skips expected messages that `actual` supersedes, provided that the next expected message is before the horizon.
+   */
   #skipCovered(expected: Expected, seen: unknown): void {
     let next = expected.next;
     while (next < expected.messages.length && this.#covers(seen, expected.messages[next]!.value)) next++;

@@ -2,11 +2,16 @@ import { toBase64 } from '../../../base/core/binary-text.js';
 import { isBytes } from '../../../base/core/bytes.js';
 import { MalformedError } from '../../../base/core/errors.js';
 
-/** The field that stands for bytes; objects that have it, or {@link ESCAPED}, themselves are wrapped. */
+/**
+ * The field that marks encoded bytes. An object that already has this field or {@link ESCAPED} is wrapped in
+ * {@link ESCAPED}.
+ */
 const BYTES = '$bytes';
 const ESCAPED = '$object';
 
-/** A message as JSON can say it: bytes become `{"$bytes": base64}`. Linear in the size of the value. */
+/**
+ * Converts a message to a JSON-compatible value: bytes become `{"$bytes": base64}`. Linear in the size of the value.
+ */
 export function toJson(value: unknown): unknown {
   if (typeof value !== 'object' || value === null) return value;
   if (isBytes(value)) return { [BYTES]: toBase64(value) };
@@ -19,9 +24,9 @@ export function toJson(value: unknown): unknown {
 const MAX_DEPTH = 64;
 
 /**
- * The other way round.
+ * Reverses {@link toJson}.
  *
- * @throws MalformedError when what should be base64 is not, a number is too large for one, or the nesting too deep
+ * @throws MalformedError if base64 is invalid, a number is not finite, or the nesting is too deep
  */
 export function fromJson(value: unknown, depth = 1): unknown {
   if (depth > MAX_DEPTH) throw new MalformedError(`a message is nested deeper than ${MAX_DEPTH}`);

@@ -34,9 +34,9 @@ export function zabReplayRules(group = 'zab'): ReplayRules {
 }
 
 /**
- * @param name - of the channel
- * @param campaigns - the kinds of messages that the server's own timers cause
- * @param unplayed - the kinds of its peers that are not played, besides replies
+ * @param name - the channel's name
+ * @param campaigns - the message types that the server's own timers trigger
+ * @param unplayed - the peers' message types that are not replayed, in addition to replies
  */
 function followerRules(name: string, campaigns: readonly string[], unplayed: readonly string[]): ReplayRules {
   const codec = raftCodec();
@@ -50,13 +50,14 @@ function followerRules(name: string, campaigns: readonly string[], unplayed: rea
 }
 
 /**
- * What is compared: all but campaigns, without what depends on the moment, and all but introductions, since a fresh
- * server has another journal. So a server that leads is found.
+ * Normalizes a message for comparison, dropping timing-dependent fields. Campaigns are ignored, and so are
+ * introductions, since a fresh server has a different journal. All other messages are compared, so a server that
+ * becomes leader is detected.
  */
 function compared(message: RaftMessage, campaigns: readonly string[]): unknown {
   if (campaigns.includes(message.type) || message.type === 'introduction') return undefined;
   if (message.type !== 'appendEntriesReply' || message.round === 0) return message;
-  const { type, term, round } = message; // a heartbeat is answered at once, for what is durable just then
+  const { type, term, round } = message; // a heartbeat reply reports whatever is durable at that instant
   return { type, term, round };
 }
 
@@ -64,7 +65,10 @@ function isAnswer({ type }: RaftMessage, others: readonly string[]): boolean {
   return type.endsWith('Reply') || others.includes(type);
 }
 
-/** Answers of one kind leave in order; those that wait for the disk fall behind those that do not. */
+/**
+ * Assigns a message to a stream. Replies of one kind are sent in order, but replies that wait for the disk can be
+ * overtaken by other kinds.
+ */
 function kindOf(message: RaftMessage): string {
   if (message.type !== 'appendEntriesReply') return message.type;
   if (message.round > 0) return 'heartbeat';

@@ -40,10 +40,10 @@ export type RecordedEvent =
       readonly up: boolean;
     };
 
-/** What this version writes. It reads all before it, too. */
+/** The format version that this release writes. It also reads all earlier versions. */
 const VERSION = 1;
 
-/** What a recording that reached a limit ends with. */
+/** The last line of a recording that reached a limit. */
 const CUT = { type: 'cut' };
 
 /** The first line of a recording. */

@@ -94,7 +94,7 @@ class Replay {
   /** The peers that are connected with the node. */
   readonly #connected = new Set<NodeId>();
   readonly #waiters = new Set<() => void>();
-  /** When the last message was played, by the recording and by the clock. */
+  /** When the last message was replayed: `at` in recorded time, and `now` by the clock. */
   #lastPlayed = { at: 0, now: 0 };
   #played = 0;
 
@@ -125,7 +125,10 @@ class Replay {
     await Promise.all(Array.from(this.#peers.values(), (transport) => transport.close()));
   }
 
-  /** What one peer said at one time was handed over together; others get a turn of their own. */
+  /**
+   * Replays an event at its recorded time. Simultaneous events from one peer are delivered together; any other event
+   * waits for its own tick.
+   */
   async #atItsTime(events: readonly RecordedEvent[], index: number): Promise<void> {
     const event = events[index]!;
     const before = events[index - 1];
@@ -149,7 +152,7 @@ class Replay {
     }
   }
 
-  /** No message comes sooner after the one before than it did when it was recorded. */
+  /** With `pace: 'both'`, waits until at least the recorded gap since the previous message has passed. */
   async #keepGap(at: number): Promise<void> {
     const { clock, pace } = this.#options;
     if (pace === 'both') await this.#pause(this.#lastPlayed.now + at - this.#lastPlayed.at - clock.now());
@@ -204,7 +207,7 @@ class Replay {
     if (late) this.#expectations.missed(this.#options.timeoutMs);
   }
 
-  /** Resolves with false once the condition holds, with true when that takes too long. */
+  /** Resolves with false once the condition holds, or with true on a timeout. */
   #until(condition: () => boolean): Promise<boolean> {
     return new Promise((resolve, reject) => {
       const end = (settle: () => void): void => {
@@ -232,7 +235,7 @@ class Replay {
   }
 }
 
-/** Where the next message is that the node is sent, from a place on. */
+/** The index of the first `receive` event at or after `from`. */
 function placeOfReceive(events: readonly RecordedEvent[], from: number): number {
   for (let place = from; place < events.length; place++) if (events[place]!.type === 'receive') return place;
   return Infinity;
