@@ -5,7 +5,7 @@ import { configurationOf, Server } from './script.js';
 
 const five = ['a', 'b', 'c', 'd', 'e'];
 
-/** A founding member whose journal is `identity`. */
+/** An initial member with a new journal. */
 function founder(
   id: string,
   members = ['a', 'b', 'c'],
@@ -21,7 +21,7 @@ function founder(
 
 const reply = (identity: string, known = identity) => ({ type: 'introductionReply', identity, known }) as const;
 
-describe('how many must know a journal', () => {
+describe('introductionsNeeded', () => {
   it.each([
     [1, 0],
     [2, 1],
@@ -30,23 +30,23 @@ describe('how many must know a journal', () => {
     [5, 3],
     [6, 4],
     [7, 5],
-  ])('of %d members: %d', (members, needed) => {
+  ])('a cluster of %d members needs %d introductions', (members, needed) => {
     expect(introductionsNeeded(members)).toBe(needed);
   });
 
-  it('is so many that any two groups share one that remembers, when a minority has lost its journals', () => {
+  it('any two sets of confirming peers share an intact journal, even if a minority is wiped', () => {
     for (let members = 2; members <= 64; members++) {
       const others = members - 1;
       const needed = introductionsNeeded(members);
       const shared = 2 * needed - others;
-      const otherLost = Math.ceil(members / 2) - 1 - 1; // a minority, without the member that asks
+      const otherLost = Math.ceil(members / 2) - 1 - 1; // a minority, excluding the member that introduces itself
       expect(needed).toBeLessThanOrEqual(others);
       expect(shared).toBeGreaterThan(Math.max(0, otherLost));
     }
   });
 });
 
-describe('a founding member', () => {
+describe('an initial member', () => {
   it('introduces itself to all others at once, and again until enough have answered', () => {
     const server = founder('a', five);
     expect(server.pass(0).messages.map(({ to, message }) => [to, message])).toEqual(
@@ -62,13 +62,13 @@ describe('a founding member', () => {
     expect(server.state.timers.introduction).toBe(Infinity);
   });
 
-  it('wakes to introduce itself again', () => {
+  it('schedules a wake-up to repeat its introduction', () => {
     const server = founder('a');
     server.pass(0);
-    expect(server.machine.wakeAt).toBe(10); // the interval of heartbeats
+    expect(server.machine.wakeAt).toBe(10); // the heartbeat interval
   });
 
-  it('introduces itself to whoever comes into reach', () => {
+  it('introduces itself to a peer that connects, unless the peer has already replied', () => {
     const server = founder('a');
     server.pass(0);
     expect(server.step({ type: 'peer', id: 'b', up: true }).sent('introduction', 'b')).toHaveLength(1);
@@ -76,7 +76,7 @@ describe('a founding member', () => {
     expect(server.step({ type: 'peer', id: 'b', up: true }).messages).toEqual([]);
   });
 
-  it('takes part once enough know its journal, and writes that down', () => {
+  it('is admitted once enough peers know its journal, and persists the admission', () => {
     const server = founder('a');
     server.pass(0);
     expect(server.receive('b', reply('new a')).writes).toEqual([]);
@@ -86,7 +86,7 @@ describe('a founding member', () => {
     expect(server.step({ type: 'wake' }).sent('preVote')).toHaveLength(2);
   });
 
-  it('neither votes, nor acknowledges, nor campaigns before that', () => {
+  it('does not vote, acknowledge or campaign before it is admitted', () => {
     const server = founder('a');
     server.pass(0);
     const request = { term: 2, lastLogIndex: 9, lastLogTerm: 1 };
@@ -103,7 +103,7 @@ describe('a founding member', () => {
     expect(server.step({ type: 'wake' }).messages.every(({ message }) => message.type === 'introduction')).toBe(true);
   });
 
-  it('does not count one answer twice, nor that of a stranger, nor one to another journal', () => {
+  it('ignores duplicate replies, replies from non-members and replies about another journal', () => {
     const server = founder('a');
     server.pass(0);
     server.receive('b', reply('new a'));
@@ -113,7 +113,7 @@ describe('a founding member', () => {
     expect(server.state.admitted).toBe(false);
   });
 
-  it('of a cluster of two needs the other', () => {
+  it("needs the other member's reply in a cluster of two", () => {
     const server = founder('a', ['a', 'b']);
     server.pass(0);
     expect(server.state.admitted).toBe(false);
@@ -121,22 +121,22 @@ describe('a founding member', () => {
     expect(server.state.admitted).toBe(true);
   });
 
-  it('that says it is of a new cluster takes part at once, and introduces itself all the same', () => {
+  it('campaigns without waiting when the cluster is declared new, but still introduces itself', () => {
     const server = founder('a', five, { admitted: true });
     expect(server.pass(0).sent('introduction')).toHaveLength(4);
     server.now = server.state.timers.election;
     expect(server.step({ type: 'wake' }).sent('preVote')).toHaveLength(4);
   });
 
-  it('that was admitted does not ask again after a restart', () => {
+  it('does not introduce itself again after a restart once admitted', () => {
     const server = founder('a', five, { admitted: true, introduced: true });
     expect(server.pass(0).messages).toEqual([]);
     expect(server.state.timers.introduction).toBe(Infinity);
   });
 });
 
-describe('a member that came back with another journal', () => {
-  it('is told so, and takes part in nothing', () => {
+describe('a member that restarts with a different journal', () => {
+  it('emits `denied` and stops participating', () => {
     const server = founder('a', five);
     server.pass(0);
     const taken = server.receive('b', reply('new a', 'old a'));
@@ -147,14 +147,14 @@ describe('a member that came back with another journal', () => {
     expect(server.state.admitted).toBe(false);
   });
 
-  it('is told once', () => {
+  it('emits `denied` only once', () => {
     const server = founder('a');
     server.pass(0);
     server.receive('b', reply('new a', 'old a'));
     expect(server.receive('c', reply('new a', 'old a')).outputs).toEqual([]);
   });
 
-  it('that said it was of a new cluster steps down for good', () => {
+  it('steps down permanently, even if the cluster was declared new', () => {
     const server = founder('a', five, { admitted: true });
     server.pass(0);
     server.now = server.state.timers.election;
@@ -167,17 +167,17 @@ describe('a member that came back with another journal', () => {
   });
 });
 
-describe('the others', () => {
+describe('a member that receives an introduction', () => {
   const introduction = { type: 'introduction', identity: 'new b' } as const;
 
-  it('note a journal durably before they answer', () => {
+  it("persists the peer's journal identity before replying", () => {
     const server = new Server('a');
     const taken = server.receive('b', introduction);
     expect(taken.writes).toEqual([{ type: 'introduced', member: 'b', identity: 'new b' }]);
     expect(taken.messages).toEqual([{ to: 'b', message: reply('new b'), after: server.written }]);
   });
 
-  it('answer again what they noted, and write nothing', () => {
+  it('answers a repeated introduction without writing again', () => {
     const server = new Server('a');
     server.receive('b', introduction);
     server.stored();
@@ -185,7 +185,7 @@ describe('the others', () => {
     expect([taken.writes, taken.sent('introductionReply')]).toEqual([[], [reply('new b')]]);
   });
 
-  it('say which journal they knew first, for ever', () => {
+  it('always replies with the first identity that it recorded for the peer', () => {
     const server = new Server('a');
     server.receive('b', { type: 'introduction', identity: 'old b' });
     for (let again = 0; again < 2; again++) {
@@ -193,18 +193,18 @@ describe('the others', () => {
     }
   });
 
-  it('answer also when they are not admitted themselves, or nobody would be', () => {
+  it('replies even before its own admission, so that bootstrap cannot deadlock', () => {
     const server = founder('a');
     expect(server.receive('b', introduction).sent('introductionReply')).toEqual([reply('new b')]);
   });
 
-  it('do not note strangers, of which there may be any number', () => {
+  it('does not record introductions from non-members', () => {
     const server = new Server('a');
     expect(server.receive('stranger', introduction)).toMatchObject({ writes: [], messages: [] });
     expect(server.state.acquaintances).toEqual({});
   });
 
-  it('carry what they noted through a snapshot', () => {
+  it('carries the recorded identities into a snapshot', () => {
     const server = founder('a', five, { admitted: true, introduced: true });
     server.receive('b', introduction);
     server.state.commitIndex = server.state.applying = server.state.lastApplied = 1;
@@ -218,7 +218,7 @@ describe('the others', () => {
   });
 });
 
-it('a founder that has always led alone is denied when another leader knows it', () => {
+it('the leader of a cluster bootstrapped alone is denied when another leader contacts it', () => {
   const server = founder('a', ['a'], { admitted: true, introduced: true });
   server.pass(0);
   server.lead();
@@ -226,21 +226,21 @@ it('a founder that has always led alone is denied when another leader knows it',
   expect(server.state).toMatchObject({ admitted: false, role: 'follower' });
 });
 
-it('no more than 1024 journals are noted', () => {
+it('records at most 1024 journal identities', () => {
   const server = founder('a');
   for (let i = 0; i < 1023; i++) server.state.acquaintances[`former${i}`] = 'old';
   const writes = ['b', 'c'].flatMap((id) => server.receive(id, { type: 'introduction', identity: `new ${id}` }).writes);
   expect(writes).toEqual([{ type: 'introduced', member: 'b', identity: 'new b' }]);
 });
 
-describe('a running server that is told to found a cluster', () => {
+describe('bootstrapping a server that already has state', () => {
   const found = { type: 'found', voters: configurationOf(['a', 'b']).voters } as const;
 
-  it('keeps the log that it has', () => {
+  it('keeps the existing log', () => {
     expect(new Server('a', { log: [1, 1] }).command(found).writes).toEqual([]);
   });
 
-  it('keeps the term and the vote that it has', () => {
+  it('keeps the existing term and vote', () => {
     const server = new Server('a', { members: [], term: 3, votedFor: 'b' });
     server.command(found);
     expect(server.state).toMatchObject({ currentTerm: 3, votedFor: 'b', log: { lastIndex: 1 } });

@@ -10,7 +10,7 @@ const nodeId = fc.stringMatching(/^[\x21-\x7e]{1,8}$/).filter(isNodeId);
 const place = fc.constantFrom('voter', 'leaving', 'both', 'demoted', 'learner');
 const placed = fc.record({ member: fc.record({ id: nodeId, address: fc.option(fc.string()) }), place });
 
-/** Any configuration, joint ones and such with learners too. */
+/** An arbitrary configuration, possibly joint or with learners. */
 export const configuration: fc.Arbitrary<Configuration> = fc
   .uniqueArray(placed, { selector: ({ member }) => member.id, maxLength: 5 })
   .map((list) => {
@@ -24,7 +24,7 @@ export const configuration: fc.Arbitrary<Configuration> = fc
     };
   });
 
-/** What an entry says, without its place. */
+/** An entry's type and data, without its index and term. */
 const content = fc.oneof(
   fc.record({ type: fc.constant('command' as const), data: bytes }),
   fc.constant({ type: 'noop' as const, data: null }),

@@ -14,8 +14,8 @@ function violations(options: { localReads?: boolean; forgetful?: boolean }): num
   return verdicts.filter((verdict) => verdict === 'violation').length;
 }
 
-describe('what clients of a simulated replicated map see', () => {
-  it('is linearizable, whatever crashes, is cut off or slow, and whoever is a member or leads', () => {
+describe('the client history of a simulated replicated map', () => {
+  it('is linearizable under crashes, partitions, delays, and membership and leader changes', () => {
     const outcomes = { ok: 0, failed: 0, unknown: 0 };
     for (const seed of seeds) {
       const history = clientHistory({ protocol: raft, seed });
@@ -28,11 +28,11 @@ describe('what clients of a simulated replicated map see', () => {
     expect(outcomes.unknown).toBeGreaterThan(seeds.length);
   });
 
-  it.runIf(isThorough)('is not where servers answer reads from what they have themselves', () => {
+  it.runIf(isThorough)('is not linearizable if servers answer reads from local state', () => {
     expect(violations({ localReads: true })).toBeGreaterThan(10);
   });
 
-  it.runIf(isThorough)('is not where a write that was repeated is applied again', () => {
+  it.runIf(isThorough)('is not linearizable if a retried write is applied twice', () => {
     expect(violations({ forgetful: true })).toBeGreaterThan(5);
   });
 });

@@ -14,19 +14,19 @@ import type { LeaderLogOutput } from '../../../src/replication/consensus/leader-
 import type { LeaderLogState } from '../../../src/replication/consensus/leader-log/state.js';
 import { readEntries, type LogMachine, type LogMessage, type LogModule } from './raft-simulation.js';
 
-/** What one incarnation of a server has besides its machine: a map, and the calls that wait here for an answer. */
+/** The application state of one server incarnation: the map and the pending reads. */
 interface Application {
   readonly map: Map<string, string>;
-  /** The ids of the writes that were applied: each counts once, however often it is in the log. */
+  /** The ids of applied writes, used to skip duplicates in the log. */
   readonly applied: Set<number>;
   index: number;
-  /** Reads that wait until so much is applied. */
+  /** Reads that wait until `index` is applied. */
   readonly reads: { readonly call: number; readonly index: number }[];
 }
 
 type Host = SimulatedHost<RaftCommand, RaftRecord, LeaderLogState, Application, null>;
 
-/** A call under way: where it was sent, and what was asked for. */
+/** An in-flight client call, with the servers that it was sent to. */
 interface Call {
   readonly sentTo: Set<Application>;
   attempts: number;
@@ -38,18 +38,24 @@ interface Call {
 export interface ClientHistoryOptions {
   readonly protocol: LogModule;
   readonly seed: number;
-  /** Whether reads are answered at once from the map of whoever is asked: wrong, and to be found. @defaultValue `false` */
+  /**
+   * Injects a bug that the checker must find: servers answer reads from their local map.
+   * @defaultValue `false`
+   */
   readonly localReads?: boolean;
-  /** Whether a write counts as often as it is in the log: wrong where clients repeat. @defaultValue `false` */
+  /**
+   * Injects a bug that the checker must find: retried writes are not deduplicated.
+   * @defaultValue `false`
+   */
   readonly forgetful?: boolean;
 }
 
 const KEYS = ['a', 'b'];
 const CLIENTS = 4;
-/** The id of what an operator asks for: it waits for no answer. */
+/** The call id for operator commands, whose replies are ignored. */
 const OPERATOR = 0;
 const TIMEOUT_MS = 400;
-/** After so long without an answer, a client repeats a write, under its id, at a server that may be another one. */
+/** How long a client waits before retrying a write with the same id, possibly on another server. */
 const REPEAT_MS = 100;
 const FAULTY_MS = 4000;
 const founders: readonly NodeId[] = ['n1', 'n2', 'n3'];
@@ -59,8 +65,8 @@ const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 
 /**
- * Runs a replicated map of three servers, and one to spare, through faults, changes of members and transfers, and returns
- * what its clients did and saw.
+ * Runs a replicated map on three servers and one spare through faults, membership changes and leadership transfers, and
+ * returns the client history.
  */
 export function clientHistory(options: ClientHistoryOptions): History<KeyValueInput, KeyValueOutput> {
   return new ReplicatedMap(options).run();
@@ -122,7 +128,7 @@ class ReplicatedMap implements SimulatedProtocol<
   }
 
   check(): void {
-    // What clients see is all that is judged here.
+    // Only the client history is checked.
   }
 
   deliver(host: Host, output: LeaderLogOutput): void {
@@ -164,7 +170,7 @@ class ReplicatedMap implements SimulatedProtocol<
     this.#recorder.ok(call.recorded, { found: value !== undefined, value: value ?? null });
   }
 
-  /** The call, when it was sent to this incarnation of a server and nobody gave it up. Ends it. */
+  /** Removes and returns the call, if it is still pending and was sent to this server incarnation. */
   #taken(id: number, application: Application): Call | null {
     const call = this.#calls.get(id);
     if (call?.sentTo.has(application) !== true) return null;
@@ -172,14 +178,14 @@ class ReplicatedMap implements SimulatedProtocol<
     return call;
   }
 
-  /** Nothing came of one attempt: nothing of the call either, if there was no other. */
+  /** Records a refused call as failed, unless it has other attempts that may still succeed. */
   #refused(id: number, application: Application): void {
     if (this.#calls.get(id)?.attempts !== 1) return;
     const call = this.#taken(id, application);
     if (call !== null) this.#recorder.failed(call.recorded);
   }
 
-  /** An operator changes the members, in one step or several, and hands leadership over. */
+  /** Simulates an operator who makes random membership changes and leadership transfers. */
   #operate(): void {
     this.#simulation.after(400 * this.#simulation.random(), () => {
       if (this.#simulation.now > FAULTY_MS) return;
@@ -202,7 +208,7 @@ class ReplicatedMap implements SimulatedProtocol<
     return choices[Math.floor(choices.length * this.#simulation.random())]!;
   }
 
-  /** The leader most of the time. */
+  /** Picks a running host, usually the leader. */
   #someHost(): Host | undefined {
     const hosts = [...this.#simulation.nodes.values()].filter(({ up }) => up);
     const leaders = hosts.filter((host) => host.state().role === 'leader');
@@ -210,7 +216,7 @@ class ReplicatedMap implements SimulatedProtocol<
     return choices.length === 0 ? undefined : this.#one(choices);
   }
 
-  /** A client makes a call, waits until it has returned or its patience is over, and makes the next one. */
+  /** Starts the client's next call after a random delay, then waits for the result or a timeout. */
   #think(client: number): void {
     this.#simulation.after(60 * this.#simulation.random(), () => {
       const id = this.#call(client);

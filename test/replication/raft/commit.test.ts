@@ -12,7 +12,7 @@ function appliedIndexes(taken: Taken): number[][] {
 }
 
 describe('the commit index (figure 2)', () => {
-  it('is the highest that a majority has', () => {
+  it('is the highest index stored by a majority', () => {
     const server = leader({ members: ['a', 'b', 'c', 'd', 'e'] });
     server.propose(1, 2, 3);
     server.stored();
@@ -24,7 +24,7 @@ describe('the commit index (figure 2)', () => {
     expect(server.state.commitIndex).toBe(3);
   });
 
-  it('counts the leader only for what its own disk has', () => {
+  it("counts the leader's own entries only once they are durable", () => {
     const server = leader();
     server.accept('b', 1);
     expect(server.state.commitIndex).toBe(0);
@@ -32,7 +32,7 @@ describe('the commit index (figure 2)', () => {
     expect(server.state.commitIndex).toBe(1);
   });
 
-  it('needs the disk of the leader no more than any other', () => {
+  it("advances before the leader's write is durable if the followers form a majority", () => {
     const server = leader();
     server.accept('b', 1);
     server.accept('c', 1);
@@ -40,7 +40,7 @@ describe('the commit index (figure 2)', () => {
     expect(server.state.storedIndex).toBe(0);
   });
 
-  it('of a cluster of one is what its disk has', () => {
+  it('equals the stored index in a single-node cluster', () => {
     const server = new Server('a', { members: ['a'] });
     server.passToWake();
     server.propose(1);
@@ -49,7 +49,7 @@ describe('the commit index (figure 2)', () => {
     expect(server.state.commitIndex).toBe(2);
   });
 
-  it('of a cluster of one follows each write, not the last', () => {
+  it('advances with each completed write in a single-node cluster', () => {
     const server = new Server('a', { members: ['a'] });
     server.passToWake(); // writes 1 and 2: term and vote, and the entry that begins the term
     server.propose(1); // write 3
@@ -57,14 +57,14 @@ describe('the commit index (figure 2)', () => {
     expect(server.state.commitIndex).toBe(1);
   });
 
-  it('of a follower is not moved by what its own disk has', () => {
+  it('does not advance on a follower just because its own write completes', () => {
     const server = new Server('a', { log: [1] });
     server.append('b', { entries: entries(1, 1) });
     server.stored();
     expect(server.state.commitIndex).toBe(0);
   });
 
-  it('does not count strangers', () => {
+  it('does not count non-members', () => {
     const server = leader();
     server.accept('b', 0);
     server.accept('x', 1);
@@ -83,7 +83,7 @@ describe('the commit index (figure 2)', () => {
 });
 
 describe('entries of older terms (section 5.4.2)', () => {
-  it('are not committed by counting, also when all have them', () => {
+  it('are not committed by counting replicas, even if all members have them', () => {
     const server = leader({ log: [1, 2, 2] });
     server.stored();
     server.accept('b', 3);
@@ -91,7 +91,7 @@ describe('entries of older terms (section 5.4.2)', () => {
     expect(server.state.commitIndex).toBe(0);
   });
 
-  it('are committed by the first entry of the new term behind them', () => {
+  it('are committed together with the first entry of the new term', () => {
     const server = leader({ log: [1, 2, 2] });
     server.stored();
     server.accept('b', 4);
@@ -107,7 +107,7 @@ describe('entries of older terms (section 5.4.2)', () => {
     const s4 = new Server('s4', { members, log: [1], term: 3 });
     const s5 = new Server('s5', { members, log: [1, 3], term: 3 });
     const group = new Group(s1, s2, s3, s4, s5);
-    // (c) s1 leads in term 4 and brings index 2 to s3, so that a majority has it. Its own entry gets nowhere.
+    // (c) s1 leads in term 4 and replicates index 2 to s3, so that a majority has it. Its own entry gets nowhere.
     const taken = s1.elect();
     s1.stored();
     expect(taken.sent('appendEntries')).toHaveLength(4);
@@ -121,7 +121,7 @@ describe('entries of older terms (section 5.4.2)', () => {
     // (d) s5 leads in term 5 with the votes of s2, s3 and s4, and overwrites index 2 everywhere.
     group.cut('s1');
     for (const server of [s2, s3, s4, s5]) server.now = 1000;
-    s5.receive('s2', { type: 'requestVoteReply', term, voteGranted: false }); // tells it of term 4
+    s5.receive('s2', { type: 'requestVoteReply', term, voteGranted: false }); // s5 learns of term 4
     group.campaign('s5');
     expect(s5.state.role).toBe('leader');
     group.heartbeat('s5');
@@ -150,7 +150,7 @@ describe('entries of older terms (section 5.4.2)', () => {
 });
 
 describe('applying (figure 2)', () => {
-  it('hands committed entries over, in order, each once', () => {
+  it('delivers committed entries in order, exactly once', () => {
     const server = new Server('a', { log: [1] });
     const first = server.append('b', { entries: entries(1, 1, 1), leaderCommit: 2 });
     expect(appliedIndexes(first)).toEqual([[1, 2]]);
@@ -160,15 +160,15 @@ describe('applying (figure 2)', () => {
     expect(appliedIndexes(server.append('b', { leaderCommit: 3 }))).toEqual([]);
   });
 
-  it('is one batch at a time: the next comes when the last is applied', () => {
+  it('delivers the next batch only after the previous batch is applied', () => {
     const server = new Server('a', { log: [1, 1, 1] });
     expect(appliedIndexes(server.append('b', { leaderCommit: 1, prevLogIndex: 3 }))).toEqual([[1]]);
     expect(appliedIndexes(server.append('b', { leaderCommit: 3 }))).toEqual([]);
     expect(appliedIndexes(server.command({ type: 'applied', index: 1 }))).toEqual([[2, 3]]);
   });
 
-  it('is bounded by bytes, and at least one entry', () => {
-    const server = new Server('a', { log: [1, 1, 1, 1, 1], maxApplyBytes: 140 }); // an entry counts for 65
+  it('limits a batch to `maxApplyBytes`, but includes at least one entry', () => {
+    const server = new Server('a', { log: [1, 1, 1, 1, 1], maxApplyBytes: 140 }); // each entry counts as 65 bytes
     expect(appliedIndexes(server.append('b', { leaderCommit: 5 }))).toEqual([[1, 2]]);
     expect(appliedIndexes(server.command({ type: 'applied', index: 2 }))).toEqual([[3, 4]]);
     const small = new Server('a', { log: [1, 1, 1], maxApplyBytes: 1 });
@@ -176,16 +176,16 @@ describe('applying (figure 2)', () => {
   });
 
   it.each([
-    ['that is late', 1],
-    ['of more than was handed over', 4],
-  ])('takes no notice of an answer %s', (_, index) => {
+    ['that is stale', 1],
+    ['beyond the delivered entries', 4],
+  ])('ignores an applied index %s', (_, index) => {
     const server = new Server('a', { log: [1, 1, 1, 1], committed: 2 });
     server.append('b', { leaderCommit: 3, prevLogIndex: 4 });
     server.command({ type: 'applied', index });
     expect(server.state).toMatchObject({ lastApplied: 2, applying: 3 });
   });
 
-  it('goes on while the leader changes', () => {
+  it('continues across a leader change', () => {
     const server = new Server('a', { log: [1, 1] });
     server.append('b', { leaderCommit: 2 });
     server.append('c', { term: 5 });
@@ -194,13 +194,13 @@ describe('applying (figure 2)', () => {
   });
 });
 
-describe('applying what is no longer in memory', () => {
-  /** A server that was started anew: its log is in the journal, and nothing of it in memory. */
+describe('applying entries that are no longer in memory', () => {
+  /** A restarted server whose log is only in the journal. */
   function restarted(): Server {
     return new Server('a', { log: [1, 1, 1, 1], logMemoryBytes: 0, maxApplyBytes: 500 });
   }
 
-  it('reads it from the journal', () => {
+  it('reads the entries from the journal', () => {
     const server = restarted();
     const taken = server.append('b', { leaderCommit: 3 });
     expect(taken.said('readLog')).toEqual([{ type: 'readLog', reader: 'a', from: 1, to: 3, maxBytes: 500 }]);
@@ -211,7 +211,7 @@ describe('applying what is no longer in memory', () => {
     expect(next.said('readLog')).toMatchObject([{ reader: 'a', from: 3, to: 3 }]);
   });
 
-  it('asks once at a time', () => {
+  it('runs one journal read at a time', () => {
     const server = restarted();
     server.append('b', { leaderCommit: 2 });
     expect(server.append('b', { leaderCommit: 3 }).said('readLog')).toEqual([]);
@@ -224,7 +224,7 @@ describe('applying what is no longer in memory', () => {
     expect(appliedIndexes(server.command({ type: 'logRead', reader: 'a', entries: found }))).toEqual([[1, 2, 3]]);
   });
 
-  it('asks again when entries come that are not next', () => {
+  it('reads again if the result does not start at the next index', () => {
     const server = restarted();
     server.append('b', { leaderCommit: 3 });
     const found = [2, 3].map((index) => server.journal.get(index)!);

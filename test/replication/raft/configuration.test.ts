@@ -20,7 +20,7 @@ type Target = Pick<Configuration, 'voters' | 'learners'>;
 /** More steps than any change takes. */
 const MANY = 10;
 
-/** All configurations on the way to a target, the first one included. */
+/** The sequence of configurations from `from` to `target`, including `from`. */
 function wayTo(target: Target, from: Configuration): Configuration[] {
   const way = [from];
   while (way.length < MANY) {
@@ -31,7 +31,7 @@ function wayTo(target: Target, from: Configuration): Configuration[] {
   return way;
 }
 
-/** From text as `inShort` makes it. */
+/** Parses the short notation for configurations: `voters|outgoing +learner`. */
 function parse(text: string): Configuration {
   const [voting = '', ...learners] = text.split(' +');
   const [voters = '', outgoing = ''] = voting.split('|').map((part) => part.trim());
@@ -43,7 +43,7 @@ function ids(text: string): string[] {
 }
 
 describe('a configuration', () => {
-  it('has its members in ascending order, and nothing but what a member has', () => {
+  it('sorts its members by id and strips unknown fields', () => {
     const extra = { id: 'b', address: 'x', note: 1 };
     expect(newConfiguration([extra, { id: 'a', address: null }], membersOf(['d', 'c']))).toEqual({
       voters: [
@@ -55,14 +55,14 @@ describe('a configuration', () => {
     });
   });
 
-  it('counts voters from before among those who vote, and learners among the members only', () => {
+  it('counts outgoing voters as voters, and learners only as members', () => {
     const configuration = parse('a b|b c +d');
     expect(isJoint(configuration)).toBe(true);
     expect(voterIdsIn(configuration)).toEqual(['a', 'b', 'c']);
     expect(memberIdsIn(configuration)).toEqual(['a', 'b', 'c', 'd']);
   });
 
-  it('names a member once, with the address that holds from here on', () => {
+  it('lists each member once, with its new address', () => {
     const at = (id: string, address: string): Member => ({ id, address });
     const voters = [at('a', 'new'), at('b', 'new')];
     const configuration = { voters, outgoing: [at('a', 'old'), at('c', 'old')], learners: [at('c', 'new')] };
@@ -75,54 +75,54 @@ describe('a configuration', () => {
     ['a b c +d +e', [['a', 'b']], [['a', 'd', 'e']]],
     ['a b c|a d e', [['a', 'b', 'd'], ['b', 'c', 'd', 'e']], [['a', 'b', 'c'], ['a', 'd', 'e'], ['b', 'd']]], // prettier-ignore
     ['a b c|d e f', [['a', 'b', 'd', 'e']], [['a', 'b', 'c'], ['d', 'e', 'f'], ['a', 'b', 'c', 'd']]], // prettier-ignore
-  ])('%s decides by a majority of each of its sets of voters', (text, quorums, others) => {
+  ])('%s requires a majority in each of its voter sets', (text, quorums, others) => {
     const quorum = quorumIn(parse(text));
     for (const set of quorums) expect([set, isQuorum(quorum, set)]).toEqual([set, true]);
     for (const set of others) expect([set, isQuorum(quorum, set)]).toEqual([set, false]);
   });
 });
 
-/* The cases of `confchange/testdata` of etcd's raft that have a meaning here, by the names of their files. */
-describe('the way from one configuration to another', () => {
+/* The applicable cases from `confchange/testdata` in etcd's raft, labelled with their file names. */
+describe('the steps of a membership change', () => {
   it.each([
     // simple_idempotency
-    ['a voter that is one', 'a b', 'a b', []],
-    ['a learner that is one', 'a +b', 'a +b', []],
+    ['adding an existing voter does nothing', 'a b', 'a b', []],
+    ['adding an existing learner does nothing', 'a +b', 'a +b', []],
     // simple_promote_demote
     ['a learner becomes a voter in a single step', 'a +b', 'a b', ['a b']],
     ['a voter becomes a learner in a single step', 'a b', 'a +b', ['a +b']],
-    ['one is promoted and another demoted: two voters differ', 'a b +c', 'a c +b', ['a c|a b +b', 'a c +b']],
+    ['a promotion plus a demotion uses joint consensus', 'a b +c', 'a c +b', ['a c|a b +b', 'a c +b']],
     // simple_safety: two voters cannot be added at once in a single step
     ['two voters are added', 'a', 'a b c', ['a +b +c', 'a b c|a', 'a b c']],
     ['two voters are removed', 'a b c', 'a', ['a|a b c', 'a']],
     // update_node
-    ['another address', 'a b', 'a b', []],
+    ['updating a member without changing it does nothing', 'a b', 'a b', []],
     // joint_autoleave and joint_idempotency
-    ['a joint configuration that leads to the target is left', 'a b c|a', 'a b c', ['a b c']],
-    ['a joint configuration that leads elsewhere is left first', 'a b c|a', 'a', ['a b c', 'a|a b c', 'a']],
-    // joint_learners_next: who is demoted votes until the joint configuration is left
+    ['leaves a joint configuration that leads to the target', 'a b c|a', 'a b c', ['a b c']],
+    ['first leaves a joint configuration that leads elsewhere', 'a b c|a', 'a', ['a b c', 'a|a b c', 'a']],
+    // joint_learners_next: a demoted member votes until the joint configuration is left
     ['two voters become learners', 'a b c', 'a +b +c', ['a|a b c +b +c', 'a +b +c']],
     // joint_safety
-    ['a joint configuration is left also before learners change', 'a|a b', 'a +c', ['a', 'a +c']],
-    // and what etcd leaves to its callers
+    ['leaves a joint configuration before changing learners', 'a|a b', 'a +c', ['a', 'a +c']],
+    // cases that etcd leaves to its callers
     ['a new voter is a learner first', 'a b c', 'a b c d', ['a b c +d', 'a b c d']],
-    ['a new learner', 'a', 'a +b', ['a +b']],
-    ['a learner goes', 'a +b', 'a', ['a']],
-    ['a voter goes', 'a b', 'a', ['a']],
-    ['one replaces another', 'a b c', 'a b d', ['a b c +d', 'a b d|a b c', 'a b d']],
-    ['all are replaced', 'a b', 'c d', ['a b +c +d', 'c d|a b', 'c d']],
-    ['all change places', 'a b +c +d', 'c d +a +b', ['c d|a b +a +b', 'c d +a +b']],
+    ['a learner is added', 'a', 'a +b', ['a +b']],
+    ['a learner is removed', 'a +b', 'a', ['a']],
+    ['a voter is removed', 'a b', 'a', ['a']],
+    ['one voter is replaced', 'a b c', 'a b d', ['a b c +d', 'a b d|a b c', 'a b d']],
+    ['all voters are replaced', 'a b', 'c d', ['a b +c +d', 'c d|a b', 'c d']],
+    ['voters and learners swap roles', 'a b +c +d', 'c d +a +b', ['c d|a b +a +b', 'c d +a +b']],
   ])('%s: %s to %s', (_, from, to, way) => {
     expect(wayTo(parse(to), parse(from)).slice(1).map(inShort)).toEqual(way);
   });
 
-  it.each(['a', 'b'])('takes a new address of %s in one step, which is not joint', (moved) => {
+  it.each(['a', 'b'])('changes the address of %s in one step, without joint consensus', (moved) => {
     const at = (id: string, address: string) => [{ id, address: id === moved ? address : 'stays' }];
     const [from, to] = ['x', 'y'].map((address) => newConfiguration(at('a', address), at('b', address)));
     expect(wayTo(to!, from!)).toEqual([from, to]);
   });
 
-  it('gives a learner that is to vote its new address first: it may have been out of reach at the old one', () => {
+  it("updates a learner's address before promoting it, since the old one may be unreachable", () => {
     const at = (address: string) => [{ id: 'b', address }];
     const alone = [{ id: 'a', address: null }];
     const next = nextConfiguration(
@@ -133,7 +133,7 @@ describe('the way from one configuration to another', () => {
     expect(next).toEqual(newConfiguration(alone, at('y')));
   });
 
-  it('gives new servers as learners the address that they have', () => {
+  it('adds new servers as learners with their target address', () => {
     const to = newConfiguration([
       { id: 'a', address: null },
       { id: 'b', address: 'here' },
@@ -141,12 +141,12 @@ describe('the way from one configuration to another', () => {
     expect(nextConfiguration(parse('a'), to, () => false)!.learners).toEqual([{ id: 'b', address: 'here' }]);
   });
 
-  it('leaves a joint configuration without a target, and goes nowhere else', () => {
+  it('without a target, only leaves a joint configuration', () => {
     expect(inShort(nextConfiguration(parse('a b c|a d +d'), null, () => false)!)).toBe('a b c +d');
     expect(nextConfiguration(parse('a b c +d'), null, () => true)).toBe(null);
   });
 
-  it('waits for each voter to be until it has caught up', () => {
+  it('waits for every future voter to catch up', () => {
     const late = (name: string) => nextConfiguration(parse('a +b +c'), parse('a b c'), (id) => id !== name);
     expect(late('b')).toBe(undefined);
     expect(late('c')).toBe(undefined);
@@ -177,7 +177,7 @@ const anyTarget: fc.Arbitrary<Configuration> = fc
   })
   .filter(({ voters }) => voters.length > 0);
 
-/** Joint ones too: as a new leader may find one in its log. */
+/** Includes joint configurations, which a new leader may find in its log. */
 const anyConfiguration = fc.oneof(
   anyTarget,
   fc.tuple(anyTarget, anyTarget).map(([next, before]) => ({ ...next, outgoing: before.voters })),
@@ -197,8 +197,8 @@ function forAnyWay(check: (way: Configuration[], target: Configuration) => void)
   );
 }
 
-describe('any set of members to any other', () => {
-  it('ends at the target, and in no joint configuration', () => {
+describe('a change between arbitrary configurations', () => {
+  it('ends at the target configuration', () => {
     forAnyWay((way, target) => expect(way.at(-1)).toEqual(target));
   });
 
@@ -206,7 +206,7 @@ describe('any set of members to any other', () => {
     forAnyWay((way) => expect(way.length).toBeLessThanOrEqual(5));
   });
 
-  it('has quorums that meet, of each configuration and the next', () => {
+  it('has intersecting quorums in every two consecutive configurations', () => {
     forAnyWay((way) => {
       for (let i = 1; i < way.length; i++) {
         requireIntersection(quorumIn(way[i - 1]!), quorumIn(way[i]!), [inShort(way[i - 1]!), inShort(way[i]!)]);
@@ -225,7 +225,7 @@ describe('any set of members to any other', () => {
     });
   });
 
-  it('makes nobody a voter who was no member before', () => {
+  it('promotes only existing members to voter', () => {
     forAnyWay((way) => {
       for (let i = 1; i < way.length; i++) {
         const before = memberIdsIn(way[i - 1]!);
@@ -234,13 +234,13 @@ describe('any set of members to any other', () => {
     });
   });
 
-  it('has only configurations that other servers take', () => {
+  it('produces only configurations that the parser accepts', () => {
     forAnyWay((way) => {
       for (const configuration of way) expect(parseConfiguration(configuration)).toEqual(configuration);
     });
   });
 
-  it('can be left by a new leader that knows no target, wherever the old one was', () => {
+  it('lets a new leader leave any joint step safely without knowing the target', () => {
     forAnyWay((way) => {
       for (const configuration of way) {
         const next = nextConfiguration(configuration, null, () => false);
@@ -252,7 +252,7 @@ describe('any set of members to any other', () => {
     });
   });
 
-  it('never leads back: each configuration is another one', () => {
+  it('never repeats a configuration', () => {
     forAnyWay((way) => {
       expect(new Set(way.map((configuration) => JSON.stringify(configuration))).size).toBe(way.length);
     });

@@ -38,19 +38,19 @@ function run(seed: number, seen?: Seen): unknown[] {
 }
 
 describe('a Raft machine', () => {
-  it('does the same for the same inputs', () => {
+  it('produces the same effects for the same inputs', () => {
     for (const seed of seedsFor(2, 20)) expect(run(seed), `seed ${seed}`).toEqual(run(seed));
   });
 
-  it('goes on alike from a copy of its state, at every step', () => {
+  it('behaves identically when resumed from a copy of its state at any step', () => {
     const seen: Seen = { leader: 0, reads: 0, sending: 0, receiving: 0 };
     for (const seed of seedsFor(12, 60)) namingSeed(run)(seed, seen);
     if (!hasDefaultSeeds) return;
-    // The random inputs must have led somewhere.
+    // Check that the random inputs reached each counted state.
     for (const count of Object.values(seen)) expect(count).toBeGreaterThan(budget(1, 20));
   });
 
-  it('says NOTHING after inputs that lead to nothing, and that only', () => {
+  it('returns NOTHING from take() exactly when there are no effects', () => {
     const server = new Server('a', { log: [1] });
     expect(server.machine.take()).toBe(NOTHING);
     server.machine.step({ type: 'stored', upTo: 0 }, 0);
@@ -61,7 +61,7 @@ describe('a Raft machine', () => {
     expect(server.machine.take()).toBe(NOTHING);
   });
 
-  it('does not touch again what it gave away', () => {
+  it('does not mutate effects that it has already returned', () => {
     const server = new Server('a', { log: [1] });
     server.machine.step({ type: 'command', command: { type: 'read', id: 1 } }, 0);
     const first = server.machine.take();
@@ -71,7 +71,7 @@ describe('a Raft machine', () => {
     expect(first).toEqual(before);
   });
 
-  it('wants its first wake at once, and arms its timers then', () => {
+  it('requests an immediate first wake-up, which arms its timers', () => {
     const options = { id: 'a' };
     const machine = create(options, initialState(options));
     expect(machine.wakeAt).toBe(-Infinity);

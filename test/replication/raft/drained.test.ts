@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import { Server, type ServerOptions, type Taken } from './script.js';
 
-/** What the entry of a payload of one byte counts for. */
+/** The accounted size of an entry with a one-byte payload. */
 const ENTRY = 65;
 const ROOM_FOR_FOUR = { maxUncommittedBytes: 4 * ENTRY };
 
-/** A leader that has finished all it took on. */
+/** A leader with an empty backlog. */
 function leader(options: ServerOptions = ROOM_FOR_FOUR): Server {
   const server = new Server('a', options).lead();
   server.command({ type: 'applied', index: 1 });
@@ -13,7 +13,7 @@ function leader(options: ServerOptions = ROOM_FOR_FOUR): Server {
   return server;
 }
 
-/** Everything up to an index is durable, committed and applied. */
+/** Makes all entries up to `index` durable, committed and applied. */
 function finish(server: Server, index: number): Taken {
   server.accept('b', index);
   server.accept('c', index);
@@ -29,7 +29,7 @@ function overloaded(): Server {
   return server;
 }
 
-/** Applies one entry after the other, each in its turn. */
+/** Finishes the entries one by one, and returns the indexes at which `drained` was emitted. */
 function finishOneByOne(server: Server, from: number, to: number): number[] {
   const drained: number[] = [];
   for (let index = from; index <= to; index++) {
@@ -39,18 +39,18 @@ function finishOneByOne(server: Server, from: number, to: number): number[] {
   return drained;
 }
 
-describe('a leader that refused a proposal as too much', () => {
-  it('says when half of the room is free, and says so once', () => {
+describe('a leader that refused a proposal as `overloaded`', () => {
+  it('emits `drained` once, when half of the capacity is free', () => {
     expect(finishOneByOne(overloaded(), 2, 5)).toEqual([3]);
   });
 
-  it('takes proposals again when it says so', () => {
+  it('accepts proposals again after `drained`', () => {
     const server = overloaded();
     finishOneByOne(server, 2, 3);
     expect(server.propose(1).said('accepted')).toHaveLength(1);
   });
 
-  it('says so again after it refused again', () => {
+  it('emits `drained` again after another refusal', () => {
     const server = overloaded();
     finishOneByOne(server, 2, 3);
     for (let i = 0; i < 2; i++) expect(server.propose(1).said('accepted')).toHaveLength(1);
@@ -58,13 +58,13 @@ describe('a leader that refused a proposal as too much', () => {
     expect(finishOneByOne(server, 4, 7)).toEqual([5]);
   });
 
-  it('says nothing when it refused nothing', () => {
+  it('does not emit `drained` without an earlier refusal', () => {
     const server = leader();
     for (let i = 0; i < 4; i++) server.propose(1);
     expect(finishOneByOne(server, 2, 5)).toEqual([]);
   });
 
-  it('does not say so at once to one that is too large for what is free: it would ask for ever', () => {
+  it('delays `drained` until the refused proposal fits, to avoid a retry loop', () => {
     const server = leader();
     server.propose(1);
     const payloads = [new Uint8Array(3 * ENTRY)];
@@ -74,7 +74,7 @@ describe('a leader that refused a proposal as too much', () => {
     expect(server.command({ type: 'propose', id: 9, payloads }).said('accepted')).toHaveLength(1);
   });
 
-  it('waits until all is done for one that is larger than all room', () => {
+  it('delays `drained` until the backlog is empty if the proposal exceeds the whole capacity', () => {
     const server = leader();
     for (let i = 0; i < 3; i++) server.propose(1);
     const payloads = [new Uint8Array(1000)];
@@ -83,13 +83,13 @@ describe('a leader that refused a proposal as too much', () => {
     expect(server.command({ type: 'propose', id: 9, payloads }).said('accepted')).toHaveLength(1);
   });
 
-  it('has refused nothing any more when it leads no more', () => {
+  it('clears `refusedBytes` without emitting `drained` when it steps down', () => {
     const server = overloaded();
     expect(server.append('b', { term: 2 }).said('drained')).toEqual([]);
     expect(server.state.refusedBytes).toBe(0);
   });
 
-  it('begins anew in its next term', () => {
+  it('does not carry the refusal into its next term', () => {
     const server = overloaded();
     server.stored();
     server.append('b', { term: 2 });
@@ -99,20 +99,20 @@ describe('a leader that refused a proposal as too much', () => {
   });
 });
 
-describe('room is free when an entry is', () => {
+describe("a leader's backlog", () => {
   const applied = (server: Server): Taken => server.command({ type: 'applied', index: 5 });
 
   it.each([
     ['committed and durable', (server: Server) => [server.stored(), server.accept('b', 5)]],
     ['durable', (server: Server) => [server.stored()]],
     ['committed and applied', (server: Server) => [server.accept('b', 5), server.accept('c', 5), applied(server)]],
-  ])('committed, applied and durable here, not when it is only %s', (_, happens) => {
+  ])('still includes an entry that is only %s', (_, happens) => {
     const server = overloaded();
     for (const taken of happens(server)) expect(taken.said('drained')).toEqual([]);
     expect(server.propose(1).said('refused')).toHaveLength(1);
   });
 
-  it('durable here last, after the others have it and it is applied', () => {
+  it('drains when the local write completes last, after commit and apply', () => {
     const server = overloaded();
     server.accept('b', 5);
     server.accept('c', 5);
@@ -121,7 +121,7 @@ describe('room is free when an entry is', () => {
     expect(server.state.backlogBytes).toBe(0);
   });
 
-  it('counts configurations and the entry that begins a term as well', () => {
+  it('includes configuration entries and the no-op that starts a term', () => {
     const server = new Server('a');
     server.elect();
     expect(server.state.backlogBytes).toBe(64);

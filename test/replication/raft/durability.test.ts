@@ -5,28 +5,28 @@ import { entries, entry, Server, type Taken } from './script.js';
 describe('term and vote (figure 2: updated on stable storage before responding)', () => {
   const requestVote: RaftMessage = { type: 'requestVote', term: 4, lastLogIndex: 9, lastLogTerm: 3, transfer: false };
 
-  it('are one record, and a vote leaves after it', () => {
+  it('are written as one record before a vote is sent', () => {
     const server = new Server('a', { log: [1] });
     const taken = server.receive('b', requestVote);
     expect(taken.writes).toEqual([{ type: 'hardState', term: 4, votedFor: 'b' }]);
     expect(taken.after('requestVoteReply')).toEqual([1]);
   });
 
-  it('of a candidate are one record, and its requests leave after it', () => {
+  it('are written as one record before a candidate requests votes', () => {
     const server = new Server('a', { preVote: false });
     const taken = server.passToWake();
     expect(taken.writes).toEqual([{ type: 'hardState', term: 1, votedFor: 'a' }]);
     expect(taken.after('requestVote')).toEqual([1, 1]);
   });
 
-  it('are durable before a refusal leaves that tells the new term', () => {
+  it('are durable before a refusal with the new term is sent', () => {
     const server = new Server('a', { log: [1, 2], term: 2 });
     const taken = server.receive('b', { ...requestVote, lastLogIndex: 1, lastLogTerm: 1 });
     expect(taken.sent('requestVoteReply')).toMatchObject([{ voteGranted: false, term: 4 }]);
     expect(taken.after('requestVoteReply')).toEqual([1]);
   });
 
-  it('are written again for a vote that is given in a known term, which leaves after it', () => {
+  it('are written again before a vote is granted in an already stored term', () => {
     const server = new Server('a', { log: [1] });
     server.receive('b', { ...requestVote, lastLogIndex: 0, lastLogTerm: 0 });
     server.stored();
@@ -36,14 +36,14 @@ describe('term and vote (figure 2: updated on stable storage before responding)'
     expect(taken.after('requestVoteReply')).toEqual([2]);
   });
 
-  it('are durable before an append of a new term is answered, also a heartbeat', () => {
+  it('are durable before replying to an append in a new term, even a heartbeat', () => {
     const server = new Server('a', { log: [1] });
     const taken = server.append('b', { term: 4, round: 1 });
     expect(taken.writes).toEqual([{ type: 'hardState', term: 4, votedFor: null }]);
     expect(taken.after('appendEntriesReply')).toEqual([1]);
   });
 
-  it('hold back everything that is sent while their write is outstanding, and nothing afterwards', () => {
+  it('delay all outgoing messages until their write completes, but no later messages', () => {
     const server = new Server('a', { log: [1] });
     server.append('b', { term: 4 });
     expect(server.append('b', { round: 2 }).after('appendEntriesReply')).toEqual([1]);
@@ -66,18 +66,18 @@ describe('term and vote (figure 2: updated on stable storage before responding)'
     expect(server.append('b', { term: 4, round: 1 }).writes).toEqual([]);
   });
 
-  it('are written with the vote of the new term gone', () => {
+  it('are written with the vote cleared when a new term starts', () => {
     const server = new Server('a', { log: [1], term: 3, votedFor: 'b' });
     expect(server.append('c', { term: 4 }).writes).toEqual([{ type: 'hardState', term: 4, votedFor: null }]);
   });
 
-  it('keep the vote when a leader of the same term comes', () => {
+  it('are unchanged by an append from a leader of the same term', () => {
     const server = new Server('a', { log: [1], term: 3, votedFor: 'b' });
     expect(server.append('b', { term: 3 }).writes).toEqual([]);
     expect(server.state.votedFor).toBe('b');
   });
 
-  it('come back from the journal, the last record counts', () => {
+  it('are restored from the last `hardState` record in the journal', () => {
     const options = { id: 'a' };
     const state = initialState(options);
     replay(state, { type: 'hardState', term: 3, votedFor: 'b' });
@@ -85,7 +85,7 @@ describe('term and vote (figure 2: updated on stable storage before responding)'
     expect(state).toMatchObject({ currentTerm: 4, votedFor: null });
   });
 
-  it('come back also when the entry of a higher term was the last to be written', () => {
+  it('are restored from a later journal entry if it has a higher term', () => {
     const options = { id: 'a' };
     const state = initialState(options);
     replay(state, { type: 'hardState', term: 3, votedFor: 'b' });
@@ -95,14 +95,14 @@ describe('term and vote (figure 2: updated on stable storage before responding)'
 });
 
 describe('an acknowledgement', () => {
-  it('leaves after the write of the last entry that it speaks of', () => {
+  it('is sent after the last acknowledged entry is written', () => {
     const server = new Server('a', { log: [1] });
     const taken = server.append('b', { entries: entries(1, 1, 1, 1) });
     expect(taken.after('appendEntriesReply')).toEqual([3]);
     expect(taken.sent('appendEntriesReply')).toMatchObject([{ success: true, matchIndex: 4 }]);
   });
 
-  it('of entries that are under way already leaves after their write', () => {
+  it('waits for the pending write when entries arrive a second time', () => {
     const server = new Server('a', { log: [1] });
     const append = { prevLogIndex: 1, prevLogTerm: 1, entries: entries(1, 1) };
     server.append('b', append);
@@ -112,7 +112,7 @@ describe('an acknowledgement', () => {
     expect(again.after('appendEntriesReply')).toEqual([1]);
   });
 
-  it('of entries that are durable leaves at once', () => {
+  it('is sent immediately if the entries are already durable', () => {
     const server = new Server('a', { log: [1] });
     const append = { prevLogIndex: 1, prevLogTerm: 1, entries: entries(1, 1) };
     server.append('b', append);
@@ -120,7 +120,7 @@ describe('an acknowledgement', () => {
     expect(server.append('b', append).after('appendEntriesReply')).toEqual([0]);
   });
 
-  /** Appends of one entry each that arrive in one turn. */
+  /** Delivers one single-entry append per index, all in one turn. */
   function appendAtOnce(server: Server, ...places: readonly number[]): Taken {
     const append = (index: number): RaftMessage => ({
       type: 'appendEntries',
@@ -134,18 +134,18 @@ describe('an acknowledgement', () => {
     return server.step(...places.map((index) => ({ type: 'message', from: 'b', message: append(index) }) as const));
   }
 
-  it('is one for all appends of a turn', () => {
+  it('is sent once for all appends received in one batch', () => {
     const taken = appendAtOnce(new Server('a', { log: [1] }), 2, 3, 4);
     expect(taken.sent('appendEntriesReply')).toMatchObject([{ matchIndex: 4 }]);
     expect(taken.after('appendEntriesReply')).toEqual([3]);
   });
 
-  it('speaks of the furthest append of a turn, also when that did not come last', () => {
+  it('reports the highest index in a batch of appends, even if it did not arrive last', () => {
     const taken = appendAtOnce(new Server('a', { log: [1] }), 2, 3, 2);
     expect(taken.sent('appendEntriesReply')).toMatchObject([{ matchIndex: 3 }]);
   });
 
-  it('speaks of what the newer of two leaders compared, when both appended in one turn', () => {
+  it("reports the newer leader's match index when two leaders append in one batch", () => {
     const append = { type: 'appendEntries', prevLogIndex: 1, prevLogTerm: 1, leaderCommit: 0, round: 0 } as const;
     const taken = new Server('a', { log: [1] }).step(
       { type: 'message', from: 'b', message: { ...append, term: 1, entries: entries(1, 1, 1, 1) } },
@@ -154,7 +154,7 @@ describe('an acknowledgement', () => {
     expect(taken.sent('appendEntriesReply', 'c')).toMatchObject([{ success: true, matchIndex: 2 }]);
   });
 
-  it('is not sent when a higher term came in the same turn', () => {
+  it('is not sent if a higher term arrives in the same batch', () => {
     const server = new Server('a', { log: [1], checkQuorum: false });
     const append = {
       type: 'appendEntries',
@@ -174,7 +174,7 @@ describe('an acknowledgement', () => {
 });
 
 describe('a heartbeat', () => {
-  it('is answered at once with what is durable, not with what is under way', () => {
+  it('is answered immediately with the durable index, excluding pending writes', () => {
     const server = new Server('a', { log: [1] });
     server.append('b', { entries: entries(1, 1, 1) });
     const taken = server.append('b', { round: 5 });
@@ -184,15 +184,15 @@ describe('a heartbeat', () => {
     expect(server.append('b', { round: 6 }).sent('appendEntriesReply')).toMatchObject([{ matchIndex: 3 }]);
   });
 
-  it('is not answered with what is durable behind the place that was compared', () => {
+  it('is answered with a match index no higher than its `prevLogIndex`', () => {
     const server = new Server('a', { log: [1, 1, 1] });
     const taken = server.append('b', { prevLogIndex: 2, prevLogTerm: 1, round: 1 });
     expect(taken.sent('appendEntriesReply')).toMatchObject([{ success: true, matchIndex: 2 }]);
   });
 });
 
-describe('an answer of the disk that is late (ABA)', () => {
-  it('for an entry that was replaced does not confirm the one in its place', () => {
+describe('a late write confirmation (ABA)', () => {
+  it('does not mark the replacement of an overwritten entry as durable', () => {
     const server = new Server('a', { log: [1] });
     server.append('b', { entries: entries(1, 1) }); // write 1: index 2 of term 1
     const replacing = server.append('c', { term: 3, prevLogIndex: 1, entries: entries(1, 3) }); // writes 2 and 3
@@ -206,23 +206,23 @@ describe('an answer of the disk that is late (ABA)', () => {
     expect(server.state.storedIndex).toBe(2);
   });
 
-  it('for entries of which only the last were replaced confirms none that it cannot tell apart', () => {
+  it("does not mark a replaced entry as durable when only the batch's tail was replaced", () => {
     const server = new Server('a', { log: [1] });
     server.append('b', { entries: entries(1, 1, 1, 1) }); // writes 1 to 3: indexes 2 to 4
-    server.append('c', { term: 3, prevLogIndex: 3, entries: entries(3, 3) }); // index 4 anew
+    server.append('c', { term: 3, prevLogIndex: 3, entries: entries(3, 3) }); // replaces index 4
     server.stored(3);
     expect(server.state.storedIndex).toBeLessThan(4);
     server.stored();
     expect(server.state.storedIndex).toBe(4);
   });
 
-  it('for an entry that was durable, and was replaced, takes the replaced one back', () => {
+  it('`storedIndex` rolls back when a durable entry is replaced', () => {
     const server = new Server('a', { log: [1, 1, 1] });
     server.append('b', { term: 3, prevLogIndex: 1, entries: entries(1, 3) });
     expect(server.state.storedIndex).toBe(1);
   });
 
-  it('that comes twice, or for more than was written, changes nothing', () => {
+  it('changes nothing if it is a duplicate or out of date', () => {
     const server = new Server('a', { log: [1] });
     server.append('b', { entries: entries(1, 1) });
     server.stored();
@@ -244,13 +244,13 @@ describe('write numbers', () => {
     const first = server.append('b', { entries: entries(1, 1) });
     const second = server.append('b', { term: 2, prevLogIndex: 1, entries: entries(1, 2) });
     expect(first.after('appendEntriesReply')).toEqual([1]);
-    expect(second.after('appendEntriesReply')).toEqual([3]); // 2 is the term
+    expect(second.after('appendEntriesReply')).toEqual([3]); // write 2 stores the term
     expect(server.state.writeCount).toBe(3);
   });
 });
 
-describe('a disk that hangs', () => {
-  /** A leader that hears from its followers while its disk does not answer. */
+describe('stalled disk detection', () => {
+  /** Runs up to `count` heartbeats that the followers answer, without completing any write. */
   function beats(server: Server, count: number): void {
     for (let beat = 0; beat < count && server.state.role === 'leader'; beat++) {
       server.pass(10);
@@ -258,7 +258,7 @@ describe('a disk that hangs', () => {
     }
   }
 
-  it('makes its leader step down', () => {
+  it('a leader steps down when a write takes `stalledWriteMs`', () => {
     const server = new Server('a', { stalledWriteMs: 50 });
     server.elect();
     beats(server, 4);
@@ -267,14 +267,14 @@ describe('a disk that hangs', () => {
     expect(server.state).toMatchObject({ role: 'follower', leader: null });
   });
 
-  it('sends no heartbeat with which its leader would hold office', () => {
+  it('a leader with a stalled disk stops sending heartbeats', () => {
     const server = new Server('a', { stalledWriteMs: 50 });
     server.elect();
     server.now += 50;
     expect(server.step({ type: 'wake' }).messages).toEqual([]);
   });
 
-  it('does not campaign', () => {
+  it('a server with a stalled disk does not campaign', () => {
     const server = new Server('a', { stalledWriteMs: 50 });
     server.elect();
     beats(server, 5);
@@ -282,7 +282,7 @@ describe('a disk that hangs', () => {
     expect(server.state).toMatchObject({ role: 'follower', currentTerm: 1 });
   });
 
-  it('lets its server campaign again once it answered', () => {
+  it('a server campaigns again once the stalled write completes', () => {
     const server = new Server('a', { stalledWriteMs: 50 });
     server.elect();
     beats(server, 5);
@@ -290,7 +290,7 @@ describe('a disk that hangs', () => {
     expect(server.passToWake().sent('preVote')).toHaveLength(2);
   });
 
-  it('is not one that is slow but answers', () => {
+  it('a slow disk that completes each write in time is not stalled', () => {
     const server = new Server('a', { stalledWriteMs: 50 });
     server.elect();
     for (let i = 0; i < 10; i++) {
@@ -301,7 +301,7 @@ describe('a disk that hangs', () => {
     expect(server.state.role).toBe('leader');
   });
 
-  it('is not one on which more waits than it writes in that time, while it writes', () => {
+  it('a disk with a long backlog is not stalled while it makes progress', () => {
     const server = new Server('a', { stalledWriteMs: 50 });
     server.elect();
     server.stored();
@@ -318,7 +318,7 @@ describe('a disk that hangs', () => {
     expect(server.state.role).toBe('follower');
   });
 
-  it('is not one that had nothing to do for long', () => {
+  it('idle time does not count towards `stalledWriteMs`', () => {
     const server = new Server('a', { stalledWriteMs: 50 });
     server.elect();
     server.stored();
@@ -330,13 +330,13 @@ describe('a disk that hangs', () => {
     expect(server.state.role).toBe('follower');
   });
 
-  it('leaves the only voter in office: it has nobody to give way to', () => {
+  it('the only voter keeps leading despite a stalled disk', () => {
     const server = new Server('a', { members: ['a'], learners: ['b'], stalledWriteMs: 50, maxUncommittedBytes: 150 });
     server.passToWake();
     server.stored();
     server.propose(1);
     for (let beat = 0; beat < 30; beat++) server.pass(10);
     expect(server.state.role).toBe('leader');
-    expect(server.propose(2).said('refused')).toMatchObject([{ reason: 'overloaded' }]); // and what waits goes on counting
+    expect(server.propose(2).said('refused')).toMatchObject([{ reason: 'overloaded' }]); // pending entries still count towards the limit
   });
 });

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { RaftMessage } from '../../../src/entries/raft.js';
 import { entries, Group, Server } from './script.js';
 
-/** Times at which a server that hears nothing campaigns. */
+/** The times at which an isolated server campaigns. */
 function campaigns(server: Server, count: number): number[] {
   return Array.from({ length: count }, () => {
     server.passToWake();
@@ -15,7 +15,7 @@ function gaps(times: readonly number[]): number[] {
 }
 
 describe('the election timeout', () => {
-  it('is between once and twice what was chosen', () => {
+  it('is between one and two times `electionTimeoutMs`', () => {
     for (let seed = 0; seed < 50; seed++) {
       const server = new Server('a', { seed });
       expect(server.machine.wakeAt).toBeGreaterThanOrEqual(100);
@@ -23,7 +23,7 @@ describe('the election timeout', () => {
     }
   });
 
-  it('is drawn anew for each campaign', () => {
+  it('is randomized again for each campaign', () => {
     const lengths = gaps(campaigns(new Server('a'), 10));
     expect(new Set(lengths).size).toBe(lengths.length);
     for (const length of lengths) expect(length >= 100 && length < 200).toBe(true);
@@ -33,13 +33,13 @@ describe('the election timeout', () => {
     expect(new Server('a', { seed: 1 }).machine.wakeAt).not.toBe(new Server('b', { seed: 1 }).machine.wakeAt);
   });
 
-  it('is drawn anew so that two survivors of three do not tie for ever', () => {
+  it('is randomized so that two survivors of three do not split the vote forever', () => {
     for (let seed = 0; seed < 20; seed++) {
       const survivors = ['a', 'b'].map((id) => new Server(id, { seed, preVote: false, checkQuorum: false }));
       const group = new Group(...survivors);
       let rounds = 0;
       for (; !survivors.some(({ state }) => state.role === 'leader'); rounds++) {
-        // Both wake at the earlier deadline; what they send takes 20 ms, in which the other may campaign as well.
+        // Both wake at the earlier deadline; their messages take 20 ms, in which the other may campaign as well.
         const at = Math.min(...survivors.map(({ machine }) => machine.wakeAt)) + 20;
         const taken = survivors.map((server) => {
           server.now = at;
@@ -51,14 +51,14 @@ describe('the election timeout', () => {
     }
   });
 
-  it('begins anew when the leader is heard from', () => {
+  it('is reset by a message from the leader', () => {
     const server = new Server('a', { log: [1] });
     server.now = 90;
     server.append('b');
     expect(server.machine.wakeAt).toBeGreaterThanOrEqual(190);
   });
 
-  it('begins anew when a vote is granted, and not when one is refused', () => {
+  it('is reset when a vote is granted, but not when it is refused', () => {
     const server = new Server('a', { log: [1, 2] });
     const before = server.machine.wakeAt;
     server.now = 90;
@@ -68,20 +68,20 @@ describe('the election timeout', () => {
     expect(server.machine.wakeAt).toBeGreaterThanOrEqual(190);
   });
 
-  it('does not elapse at a wake that comes too early', () => {
+  it('does not fire on an early wake-up', () => {
     const server = new Server('a');
     const { wakeAt } = server.machine;
     expect(server.pass(50).messages).toEqual([]);
     expect([server.state.role, server.machine.wakeAt]).toEqual(['follower', wakeAt]);
   });
 
-  it('does not make a candidate of a server that is no member', () => {
+  it('does not start a campaign on a non-member', () => {
     const server = new Server('x', { members: ['a', 'b', 'c'] });
     for (let i = 0; i < 5; i++) expect(server.passToWake().messages).toEqual([]);
     expect(server.state).toMatchObject({ role: 'follower', currentTerm: 0 });
   });
 
-  it('does not make a candidate of a server that knows no members', () => {
+  it('does not start a campaign on a server with no configuration', () => {
     const server = new Server('a', { members: [] });
     for (let i = 0; i < 5; i++) expect(server.passToWake().messages).toEqual([]);
     expect(server.state.role).toBe('follower');
@@ -123,7 +123,7 @@ describe('a candidate (figure 2)', () => {
     expect(server.state.role).toBe('candidate');
   });
 
-  it('keeps no votes of strangers, however many there are', () => {
+  it('does not store votes from non-members', () => {
     const server = new Server('a', { members: ['a', 'b', 'c'] });
     server.passToWake();
     expect(server.state.role).toBe('preCandidate');
@@ -148,7 +148,7 @@ describe('a candidate (figure 2)', () => {
     { type: 'readIndex', term: 9, incarnation: 0, ask: 1 },
   ];
 
-  it.each(answers)('learns no term from the $type of a stranger, and does from that of a member', (answer) => {
+  it.each(answers)("adopts a higher term from a member's $type, but not from a non-member's", (answer) => {
     const server = new Server('a', { preVote: false, members: ['a', 'b', 'c', 'd', 'e'] });
     server.passToWake();
     server.receive('x', answer);
@@ -157,21 +157,21 @@ describe('a candidate (figure 2)', () => {
     expect(server.state).toMatchObject({ role: 'follower', currentTerm: 9 });
   });
 
-  it('does not campaign because a stranger of a newer term tells it to', () => {
+  it('ignores `timeoutNow` from a non-member with a newer term', () => {
     const server = new Server('a', { preVote: false, members: ['a', 'b', 'c', 'd', 'e'] });
     server.passToWake();
     server.receive('x', { type: 'timeoutNow', term: 9 });
     expect(server.state).toMatchObject({ role: 'candidate', currentTerm: 1 });
   });
 
-  it('gives way to a leader of its own term', () => {
+  it('steps down for a leader of the same term', () => {
     const server = new Server('a', { preVote: false });
     server.passToWake();
     server.append('b', { term: 1 });
     expect(server.state).toMatchObject({ role: 'follower', leader: 'b', currentTerm: 1, votedFor: 'a' });
   });
 
-  it('does not give way to a leader of an older term, which learns the newer one', () => {
+  it('rejects a leader of an older term, replying with the newer term', () => {
     const server = new Server('a', { preVote: false, log: [1] });
     server.passToWake();
     const [refusal] = server.append('b', { term: 1 }).sent('appendEntriesReply', 'b');
@@ -179,7 +179,7 @@ describe('a candidate (figure 2)', () => {
     expect(server.state.role).toBe('candidate');
   });
 
-  it('that lost waits for its next election timeout', () => {
+  it('waits for its next election timeout after losing', () => {
     const server = new Server('a', { preVote: false });
     server.passToWake();
     const { wakeAt } = server.machine;
@@ -189,14 +189,14 @@ describe('a candidate (figure 2)', () => {
     expect(server.machine.wakeAt).toBe(wakeAt);
   });
 
-  it('that neither won nor lost campaigns anew, in a new term', () => {
+  it('campaigns again in a new term after an undecided election', () => {
     const server = new Server('a', { preVote: false });
     server.passToWake();
     server.passToWake();
     expect(server.state).toMatchObject({ role: 'candidate', currentTerm: 2 });
   });
 
-  it('without others leads at once', () => {
+  it('becomes leader immediately in a single-node cluster', () => {
     const server = new Server('a', { members: ['a'] });
     server.passToWake();
     expect(server.state).toMatchObject({ role: 'leader', currentTerm: 1 });
@@ -214,7 +214,7 @@ describe('a new leader', () => {
     }
   });
 
-  it('tells its host once its vote for itself is durable', () => {
+  it('emits its new role once its own vote is durable', () => {
     const server = new Server('a', { members: ['a'] });
     server.now = server.machine.wakeAt;
     server.machine.step({ type: 'wake' }, server.now);
@@ -223,7 +223,7 @@ describe('a new leader', () => {
     expect(outputs).toContainEqual({ output: { type: 'role', role: 'leader', term: 1, leader: 'a' }, after: 1 });
   });
 
-  it('sends nothing at a wake that comes too early', () => {
+  it('sends nothing on an early wake-up', () => {
     const server = new Server('a');
     server.elect();
     server.now += 9;
@@ -231,7 +231,7 @@ describe('a new leader', () => {
     expect(server.machine.wakeAt).toBe(server.now + 1);
   });
 
-  it('sends heartbeats to all, as often as was chosen', () => {
+  it('sends heartbeats to all followers at the configured interval', () => {
     const server = new Server('a');
     server.elect();
     const start = server.now;
@@ -256,17 +256,20 @@ describe('a vote (section 5.4.1)', () => {
     ['no log at all', 0, 0, false],
   ];
 
-  it.each(table)('for a candidate with %s', (_, lastLogIndex, lastLogTerm, voteGranted) => {
+  it.each(table)('applies the up-to-date check to a candidate with %s', (_, lastLogIndex, lastLogTerm, voteGranted) => {
     const server = new Server('a', { log: [1, 4, 4], term: 5 });
     const taken = server.receive('b', { type: 'requestVote', term: 6, lastLogIndex, lastLogTerm, transfer: false });
     expect(taken.sent('requestVoteReply', 'b')).toEqual([{ type: 'requestVoteReply', term: 6, voteGranted }]);
   });
 
-  it.each(table)('before a vote, for one with %s', (_, lastLogIndex, lastLogTerm, granted) => {
-    const server = new Server('a', { log: [1, 4, 4], term: 5 });
-    const taken = server.receive('b', { type: 'preVote', term: 6, lastLogIndex, lastLogTerm });
-    expect(taken.sent('preVoteReply', 'b')).toEqual([{ type: 'preVoteReply', term: 5, campaignTerm: 6, granted }]);
-  });
+  it.each(table)(
+    'applies the up-to-date check to a pre-vote from a candidate with %s',
+    (_, lastLogIndex, lastLogTerm, granted) => {
+      const server = new Server('a', { log: [1, 4, 4], term: 5 });
+      const taken = server.receive('b', { type: 'preVote', term: 6, lastLogIndex, lastLogTerm });
+      expect(taken.sent('preVoteReply', 'b')).toEqual([{ type: 'preVoteReply', term: 5, campaignTerm: 6, granted }]);
+    },
+  );
 
   const ask = (term: number): RaftMessage => ({
     type: 'requestVote',
@@ -289,19 +292,19 @@ describe('a vote (section 5.4.1)', () => {
     expect(server.receive('c', ask(2)).sent('requestVoteReply', 'c')).toMatchObject([{ voteGranted: true }]);
   });
 
-  it('is given again to the candidate that has it, without writing it again', () => {
+  it('is granted again to the same candidate without another write', () => {
     const server = new Server('a', { term: 3, votedFor: 'b' });
     const taken = server.receive('b', ask(3));
     expect(taken.sent('requestVoteReply', 'b')).toMatchObject([{ voteGranted: true }]);
     expect(taken.writes).toEqual([]);
   });
 
-  it('holds after a restart', () => {
+  it('survives a restart', () => {
     const server = new Server('a', { term: 3, votedFor: 'b' });
     expect(server.receive('c', ask(3)).sent('requestVoteReply', 'c')).toMatchObject([{ voteGranted: false }]);
   });
 
-  it('is not lost when a leader of the same term is heard from', () => {
+  it('is not cleared by an append from a leader of the same term', () => {
     const server = new Server('a', { term: 3, votedFor: 'b', checkQuorum: false });
     server.append('b', { term: 3 });
     expect(server.receive('c', ask(3)).sent('requestVoteReply', 'c')).toMatchObject([{ voteGranted: false }]);
@@ -316,12 +319,12 @@ describe('a vote (section 5.4.1)', () => {
     expect(server.receive('b', ask(1)).sent('requestVoteReply', 'b')).toMatchObject([{ voteGranted: false }]);
   });
 
-  it('is given by a server that is no member as far as it knows', () => {
+  it('is granted even by a server that is not in its own configuration', () => {
     const server = new Server('x', { members: ['a', 'b', 'c'] });
     expect(server.receive('a', ask(1)).sent('requestVoteReply', 'a')).toMatchObject([{ voteGranted: true }]);
   });
 
-  it('is refused by a server that knows no members: it may have lost its journal, and with it a vote', () => {
+  it('is refused by a server with no configuration, which may have lost an earlier vote', () => {
     const server = new Server('x', { members: [] });
     expect(server.receive('a', ask(1)).sent('requestVoteReply', 'a')).toMatchObject([{ voteGranted: false }]);
   });
@@ -336,7 +339,7 @@ describe('a higher term (section 5.1)', () => {
     { type: 'installSnapshotReply', term: 9, lastIncludedIndex: 1, offset: 0, installed: false },
   ];
 
-  it.each(messages)('in $type makes a follower of a leader', (message) => {
+  it.each(messages)('makes a leader step down when received in $type', (message) => {
     const server = new Server('a');
     server.elect();
     const taken = server.receive('b', message);
@@ -346,7 +349,7 @@ describe('a higher term (section 5.1)', () => {
     expect(server.machine.wakeAt).toBeGreaterThan(server.now);
   });
 
-  it('in a pre-vote changes nothing', () => {
+  it('is not adopted from a pre-vote request', () => {
     const server = new Server('a', { term: 3 });
     const taken = server.receive('b', { type: 'preVote', term: 9, lastLogIndex: 0, lastLogTerm: 0 });
     expect(server.state.currentTerm).toBe(3);
@@ -355,7 +358,7 @@ describe('a higher term (section 5.1)', () => {
 });
 
 describe('a pre-vote (thesis, section 9.6)', () => {
-  it('raises no term at a server that is cut off, however long', () => {
+  it('keeps a partitioned server from raising its term', () => {
     const server = new Server('a', { log: [1], term: 7 });
     for (let i = 0; i < 20; i++) {
       expect(server.passToWake().sent('preVote')).toMatchObject([{ term: 8 }, { term: 8 }]);
@@ -364,7 +367,7 @@ describe('a pre-vote (thesis, section 9.6)', () => {
     expect(server.written).toBe(0);
   });
 
-  it('that a majority grants leads to a campaign in the next term', () => {
+  it('starts a campaign in the next term once a majority grants it', () => {
     const server = new Server('a', { log: [1], term: 7 });
     server.passToWake();
     const taken = server.receive('b', { type: 'preVoteReply', term: 7, campaignTerm: 8, granted: true });
@@ -372,7 +375,7 @@ describe('a pre-vote (thesis, section 9.6)', () => {
     expect(server.state).toMatchObject({ role: 'candidate', currentTerm: 8, votedFor: 'a' });
   });
 
-  it('is refused while the leader is alive, and granted an election timeout after it was last heard', () => {
+  it('is refused until the leader has been silent for an election timeout', () => {
     const server = new Server('a', { log: [1] });
     server.append('b');
     const ask: RaftMessage = { type: 'preVote', term: 2, lastLogIndex: 9, lastLogTerm: 9 };
@@ -390,7 +393,7 @@ describe('a pre-vote (thesis, section 9.6)', () => {
     expect(server.state.role).toBe('leader');
   });
 
-  it('is refused for a term that is not above that of the voter, which tells its own', () => {
+  it("is refused, with the voter's term, unless the proposed term is higher", () => {
     const server = new Server('a', { term: 8 });
     const [reply] = server
       .receive('b', { type: 'preVote', term: 8, lastLogIndex: 9, lastLogTerm: 9 })
@@ -415,7 +418,7 @@ describe('a pre-vote (thesis, section 9.6)', () => {
     expect(server.state).toMatchObject({ role: 'candidate', currentTerm: 8 });
   });
 
-  it('is granted to several: it is no vote', () => {
+  it('can be granted to several candidates in the same term', () => {
     const server = new Server('a');
     for (const from of ['b', 'c']) {
       const ask: RaftMessage = { type: 'preVote', term: 1, lastLogIndex: 0, lastLogTerm: 0 };
@@ -424,7 +427,7 @@ describe('a pre-vote (thesis, section 9.6)', () => {
     expect(server.state).toMatchObject({ currentTerm: 0, votedFor: null });
   });
 
-  it('that was granted late, for an older campaign, does not count', () => {
+  it('does not count if it was granted for an older campaign', () => {
     const server = new Server('a', { members: ['a', 'b', 'c', 'd', 'e'], log: [1], term: 7 });
     server.passToWake();
     server.append('b', { term: 9 });
@@ -435,7 +438,7 @@ describe('a pre-vote (thesis, section 9.6)', () => {
     expect(server.state.role).toBe('preCandidate');
   });
 
-  it('that was granted when the campaign is over has no effect', () => {
+  it('has no effect if granted after the campaign has ended', () => {
     const server = new Server('a', { log: [1] });
     server.passToWake();
     server.append('b');
@@ -443,14 +446,14 @@ describe('a pre-vote (thesis, section 9.6)', () => {
     expect(server.state).toMatchObject({ role: 'follower', leader: 'b', currentTerm: 1 });
   });
 
-  it('that is refused with a higher term brings that term along', () => {
+  it('makes the candidate adopt the higher term of a refusal', () => {
     const server = new Server('a', { log: [1], term: 7 });
     server.passToWake();
     server.receive('b', { type: 'preVoteReply', term: 12, campaignTerm: 8, granted: false });
     expect(server.state).toMatchObject({ role: 'follower', currentTerm: 12 });
   });
 
-  it('lets a server that comes back leave the leader alone', () => {
+  it('keeps a rejoining server from disrupting the leader', () => {
     const group = new Group(...['a', 'b', 'c'].map((id) => new Server(id, { log: [1] })));
     group.campaign('a');
     const [a, , c] = [...group.servers.values()] as [Server, Server, Server];
@@ -465,13 +468,13 @@ describe('a pre-vote (thesis, section 9.6)', () => {
     expect(c.state).toMatchObject({ role: 'follower', leader: 'a', currentTerm: term });
   });
 
-  it('can be left out', () => {
+  it('is skipped with `preVote: false`', () => {
     const server = new Server('a', { preVote: false });
     expect(server.passToWake().sent('requestVote')).toHaveLength(2);
   });
 });
 
-describe('a leader is not disturbed (thesis, section 4.2.3)', () => {
+describe('leader stickiness (thesis, section 4.2.3)', () => {
   const ask: RaftMessage = { type: 'requestVote', term: 9, lastLogIndex: 9, lastLogTerm: 9, transfer: false };
 
   it('a server that heard from its leader ignores candidates of higher terms', () => {
@@ -482,7 +485,7 @@ describe('a leader is not disturbed (thesis, section 4.2.3)', () => {
     expect(server.state).toMatchObject({ currentTerm: 1, leader: 'b' });
   });
 
-  it('an election timeout later it votes', () => {
+  it('a server votes once its leader has been silent for an election timeout', () => {
     const server = new Server('a', { log: [1] });
     server.append('b');
     server.now = 100;
@@ -501,7 +504,7 @@ describe('a leader is not disturbed (thesis, section 4.2.3)', () => {
     expect(server.receive('c', ask).sent('requestVoteReply')).toMatchObject([{ voteGranted: true }]);
   });
 
-  it('without check-quorum a candidate is answered: a leader that cannot hear would block elections for ever', () => {
+  it('a follower votes without `checkQuorum`, so an unreachable leader cannot block elections', () => {
     const server = new Server('a', { log: [1], checkQuorum: false });
     server.append('b');
     expect(server.receive('c', ask).sent('requestVoteReply')).toMatchObject([{ voteGranted: true }]);
@@ -526,7 +529,7 @@ describe('check-quorum (thesis, section 6.2)', () => {
     expect(server.state).toMatchObject({ role: 'follower', leader: null, currentTerm: 1, votedFor: 'a' });
   });
 
-  it('a leader that hears from a majority stays', () => {
+  it('a leader that hears from a majority keeps leading', () => {
     const server = new Server('a');
     server.elect();
     server.stored();
@@ -534,7 +537,7 @@ describe('check-quorum (thesis, section 6.2)', () => {
     expect(server.state.role).toBe('leader');
   });
 
-  it('one follower of four is no majority of five', () => {
+  it('a leader steps down if only one of four followers replies', () => {
     const server = new Server('a', { members: ['a', 'b', 'c', 'd', 'e'] });
     server.elect();
     server.stored();
@@ -542,7 +545,7 @@ describe('check-quorum (thesis, section 6.2)', () => {
     expect(server.state.role).toBe('follower');
   });
 
-  it('answers of an older term and of strangers do not keep it in office', () => {
+  it('replies from older terms or non-members do not count towards the quorum', () => {
     const server = new Server('a', { term: 4 });
     server.elect();
     server.stored();
@@ -553,7 +556,7 @@ describe('check-quorum (thesis, section 6.2)', () => {
     expect(server.state.role).toBe('follower');
   });
 
-  it('a refusal of entries keeps it in office: the follower is there', () => {
+  it('a rejected append counts as contact with the follower', () => {
     const server = new Server('a', { log: [1] });
     server.elect();
     server.stored();
@@ -564,7 +567,7 @@ describe('check-quorum (thesis, section 6.2)', () => {
     expect(server.state.role).toBe('leader');
   });
 
-  it('a leader without others stays', () => {
+  it('the leader of a single-node cluster keeps leading', () => {
     const server = new Server('a', { members: ['a'] });
     server.passToWake();
     server.stored();
@@ -572,7 +575,7 @@ describe('check-quorum (thesis, section 6.2)', () => {
     expect(server.state.role).toBe('leader');
   });
 
-  it('can be left out', () => {
+  it('an isolated leader keeps leading with `checkQuorum: false`', () => {
     const server = new Server('a', { checkQuorum: false });
     server.elect();
     server.stored();
@@ -581,8 +584,8 @@ describe('check-quorum (thesis, section 6.2)', () => {
   });
 });
 
-describe('messages without effect', () => {
-  it('those that claim to come from the server itself', () => {
+describe('ignored messages', () => {
+  it('a server ignores messages that claim to come from itself', () => {
     const server = new Server('a', { log: [1] });
     const before = structuredClone(server.state);
     const taken = server.append('a', { term: 5, entries: entries(1, 5) });
@@ -590,7 +593,7 @@ describe('messages without effect', () => {
     expect(server.state).toEqual(before);
   });
 
-  it('a second leader of the term that this server leads', () => {
+  it('a leader ignores appends from another leader of the same term', () => {
     const server = new Server('a');
     server.elect();
     expect(server.append('b', { entries: entries(1, 1) }).messages).toEqual([]);
@@ -601,7 +604,7 @@ describe('messages without effect', () => {
     { type: 'requestVoteReply', term: 2, voteGranted: true },
     { type: 'appendEntriesReply', success: true, term: 2, matchIndex: 5, round: 9 },
     { type: 'installSnapshotReply', term: 2, lastIncludedIndex: 5, offset: 5, installed: true },
-  ] as const)('late answers of an older term: $type', (message) => {
+  ] as const)('a leader ignores a late $type from an older term', (message) => {
     const server = new Server('a', { log: [1, 2] });
     server.elect();
     const before = structuredClone(server.state);
@@ -609,7 +612,7 @@ describe('messages without effect', () => {
     expect(server.state).toEqual(before);
   });
 
-  it('answers of a stranger', () => {
+  it('a leader ignores replies from a non-member', () => {
     const server = new Server('a', { log: [1, 2] });
     server.elect();
     const before = structuredClone(server.state);
@@ -619,7 +622,7 @@ describe('messages without effect', () => {
   });
 });
 
-it('a server tells its host of a newer term, though neither its role nor the leader changes', () => {
+it('a server emits `role` for a newer term, even if its role and leader are unchanged', () => {
   const server = new Server('a');
   const message = { type: 'requestVote', term: 5, lastLogIndex: 0, lastLogTerm: 0, transfer: false } as const;
   expect(server.receive('b', message).said('role')).toEqual([

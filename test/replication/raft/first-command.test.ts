@@ -4,7 +4,7 @@ import { Server, type ServerOptions } from './script.js';
 
 const FIRST = 100;
 
-/** A server that would begin a new log with a command. */
+/** A server with a first command set for a new log. */
 function beginning(options: ServerOptions = {}): Server {
   const server = new Server('a', options);
   server.command({ type: 'firstCommand', data: Uint8Array.of(FIRST) });
@@ -20,7 +20,7 @@ const payloads = (server: Server): number[] =>
     });
 
 describe('the first command of a log', () => {
-  it('comes before what is proposed in the turn in which the leader is elected', () => {
+  it('precedes a command proposed in the same batch as the election', () => {
     const server = beginning({ preVote: false });
     server.passToWake();
     server.step(
@@ -30,20 +30,20 @@ describe('the first command of a log', () => {
     expect(payloads(server)).toEqual([FIRST, 1]);
   });
 
-  it('is not added to a log that has commands, also where none is in memory', () => {
+  it('is not added to a log that has commands, even if none is in memory', () => {
     const server = beginning({ log: [1, 1], logMemoryBytes: 0 });
     server.elect();
     expect(payloads(server)).toEqual([1, 1]);
   });
 
-  it('is not added behind a snapshot', () => {
+  it('is not added after a snapshot', () => {
     const server = beginning();
     replaySnapshot(server.state, { index: 5, term: 1, configuration: server.configuration });
     server.elect();
     expect(payloads(server)).toEqual([]);
   });
 
-  it('is added once what was in the log has been replaced', () => {
+  it('is added if all earlier commands have been overwritten', () => {
     const server = beginning({ log: [1] });
     server.append('b', { term: 2, prevLogIndex: 0, entries: [{ type: 'noop', index: 1, term: 2, data: null }] });
     server.stored();

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import { Server, type Message, type ServerOptions } from './script.js';
 
-/** What the entry of a payload of one byte counts for. */
+/** The accounted size of an entry with a one-byte payload. */
 const ENTRY = 65;
 
-/** A leader whose followers are in step: appends follow each other without waiting. */
+/** A leader whose followers are caught up, so appends are pipelined. */
 function leaderInStep(options: ServerOptions = {}): Server {
   return new Server('a', options).lead();
 }
@@ -17,8 +17,8 @@ function indexes(appends: readonly Message<'appendEntries'>[]): number[][] {
   return appends.map(({ entries }) => entries.map(({ index }) => index));
 }
 
-describe('bytes on the way to a follower', () => {
-  it('are limited, and the next entries leave when some have arrived', () => {
+describe('flow control (`maxInflightBytes`)', () => {
+  it('pauses appends at the limit, and resumes on an acknowledgement', () => {
     const server = leaderInStep({ maxInflightBytes: 2 * ENTRY });
     expect(indexes(server.propose(1).sent('appendEntries', 'b'))).toEqual([[2]]);
     expect(indexes(server.propose(1).sent('appendEntries', 'b'))).toEqual([[3]]);
@@ -26,7 +26,7 @@ describe('bytes on the way to a follower', () => {
     expect(indexes(server.accept('b', 2).sent('appendEntries', 'b'))).toEqual([[4]]);
   });
 
-  it('of one append may be more: else it would never arrive', () => {
+  it('sends a single append that exceeds the limit', () => {
     const server = leaderInStep({ maxInflightBytes: 1 });
     const payloads = [new Uint8Array(1000)];
     expect(server.command({ type: 'propose', id: 1, payloads }).sent('appendEntries', 'b')).toHaveLength(1);
@@ -34,7 +34,7 @@ describe('bytes on the way to a follower', () => {
     expect(indexes(server.accept('b', 2).sent('appendEntries', 'b'))).toEqual([[3]]);
   });
 
-  it('of one follower do not hold up another', () => {
+  it('limits each follower independently', () => {
     const server = leaderInStep({ maxInflightBytes: ENTRY });
     server.propose(1);
     server.accept('c', 2);
@@ -43,19 +43,19 @@ describe('bytes on the way to a follower', () => {
     expect(indexes(taken.sent('appendEntries', 'c'))).toEqual([[3]]);
   });
 
-  it('do not hold up heartbeats', () => {
+  it('still sends heartbeats at the limit', () => {
     const server = leaderInStep({ maxInflightBytes: 1 });
     server.propose(1);
     expect(server.passToWake().sent('appendEntries', 'b')).toMatchObject([{ entries: [], round: 1 }]);
   });
 
-  it('do not count heartbeats', () => {
+  it('does not count heartbeats towards the limit', () => {
     const server = leaderInStep({ maxInflightBytes: 1 });
     for (let i = 0; i < 3; i++) server.passToWake();
     expect(server.propose(1).sent('appendEntries', 'b')).toHaveLength(1);
   });
 
-  it('arrive together when one answer covers several appends', () => {
+  it('releases the bytes of all appends that one reply covers', () => {
     const server = leaderInStep({ maxInflightBytes: 3 * ENTRY });
     for (let i = 0; i < 4; i++) server.propose(1);
     expect(peer(server, 'b').inflightBytes).toEqual([ENTRY, ENTRY, ENTRY]);
@@ -63,7 +63,7 @@ describe('bytes on the way to a follower', () => {
     expect(peer(server, 'b')).toMatchObject({ inflight: [5], inflightBytes: [ENTRY] });
   });
 
-  it('count as lost when the follower refuses what it was sent', () => {
+  it('resets the in-flight bytes when the follower rejects an append', () => {
     const server = leaderInStep({ maxInflightBytes: ENTRY });
     server.propose(1);
     const refusal = { success: false, prevLogIndex: 2, conflictTerm: 0, conflictIndex: 2, round: 0 } as const;
@@ -72,18 +72,18 @@ describe('bytes on the way to a follower', () => {
     expect(peer(server, 'b').inflightBytes).toEqual([ENTRY]);
   });
 
-  it('are bounded also by the number of appends', () => {
+  it('also limits the number of appends to `maxInflightAppends`', () => {
     const server = leaderInStep({ maxInflightAppends: 2 });
     for (let i = 0; i < 5; i++) server.propose(1);
     expect(peer(server, 'b').inflight).toEqual([2, 3]);
   });
 
-  it('are many by default: 8 MiB', () => {
+  it('defaults to 8 MiB', () => {
     expect(initialLimit()).toBe(8 * 1024 * 1024);
   });
 });
 
-/** How many bytes are on the way when no more leave. */
+/** Measures the in-flight bytes at which a leader with the default limit stops sending. */
 function initialLimit(): number {
   const server = leaderInStep({ maxAppendBytes: 2 ** 20, maxInflightAppends: 1000, maxUncommittedBytes: 2 ** 30 });
   const payloads = [new Uint8Array(2 ** 20 - 64)];

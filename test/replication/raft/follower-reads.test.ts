@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { NodeId } from '../../../src/entries/core.js';
 import { Group, Server, type Message, type ServerOptions, type Taken } from './script.js';
 
-/** A follower of a, in term 1. */
+/** A follower of `a` in term 1. */
 function follower(options: ServerOptions = {}): Server {
   const server = new Server('b', { log: [1], incarnation: 5, ...options });
   server.append('a');
@@ -18,7 +18,7 @@ function read(server: Server, id = 1): Taken {
   return server.command({ type: 'read', id });
 }
 
-/** The leader answers a question. */
+/** Delivers the leader's `readIndexReply`. */
 function answer(server: Server, fields: Partial<Message<'readIndexReply'>> = {}, from: NodeId = 'a'): Taken {
   const { currentTerm: term } = server.state;
   return server.receive(from, { type: 'readIndexReply', term, incarnation: 5, ask: 1, index: 1, ...fields });
@@ -33,8 +33,8 @@ function readable(taken: Taken): number[] {
   return taken.said('readable').map(({ id }) => id);
 }
 
-describe('a read on a server that does not lead (thesis, section 6.4)', () => {
-  it('asks the leader, and is readable at the index that it answers', () => {
+describe('a follower read (thesis, section 6.4)', () => {
+  it('sends `readIndex` to the leader, and becomes readable at the returned index', () => {
     const server = follower();
     const question = { type: 'readIndex', term: 1, incarnation: 5, ask: 1 };
     expect(read(server).messages).toEqual([{ to: 'a', message: question, after: 0 }]);
@@ -45,14 +45,14 @@ describe('a read on a server that does not lead (thesis, section 6.4)', () => {
     expect(read(follower({ members: ['a', 'c'], learners: ['b'] })).sent('readIndex', 'a')).toHaveLength(1);
   });
 
-  it('shares its question with all reads of its turn', () => {
+  it('shares one `readIndex` request with the other reads of its batch', () => {
     const server = follower();
     const reads = [1, 2, 3].map((id) => ({ type: 'command', command: { type: 'read', id } }) as const);
     expect(server.step(...reads).sent('readIndex')).toHaveLength(1);
     expect(readable(answer(server))).toEqual([1, 2, 3]);
   });
 
-  it('is not answered by the answer to an earlier question', () => {
+  it('is not confirmed by the reply to an earlier request', () => {
     const server = follower();
     read(server, 1);
     read(server, 2);
@@ -60,7 +60,7 @@ describe('a read on a server that does not lead (thesis, section 6.4)', () => {
     expect(readable(answer(server, { ask: 2 }))).toEqual([2]);
   });
 
-  it('is not answered by what comes in its own turn, before it was asked for', () => {
+  it('is not confirmed by a reply that arrives before its own request is sent', () => {
     const server = follower();
     read(server, 1);
     const index = { type: 'readIndexReply', term: 1, incarnation: 5, ask: 1, index: 1 } as const;
@@ -68,14 +68,14 @@ describe('a read on a server that does not lead (thesis, section 6.4)', () => {
     expect(readable(server.step(late, { type: 'message', from: 'a', message: index }))).toEqual([1]);
   });
 
-  it('is answered by the answer to a later question', () => {
+  it('is confirmed by the reply to a later request', () => {
     const server = follower();
     read(server, 1);
     read(server, 2);
     expect(readable(answer(server, { ask: 2 }))).toEqual([1, 2]);
   });
 
-  it('is answered once', () => {
+  it('is confirmed only once when the reply is duplicated', () => {
     const server = follower();
     read(server);
     answer(server);
@@ -83,26 +83,26 @@ describe('a read on a server that does not lead (thesis, section 6.4)', () => {
   });
 
   it.each([
-    ['an earlier run of this server', { incarnation: 4 }, 'a'],
-    ['an older term', { term: 0 }, 'a'],
-    ['somebody who does not lead', {}, 'c'],
-  ])('is not answered by an answer to or of %s', (_, fields, from) => {
+    ['meant for an earlier incarnation', { incarnation: 4 }, 'a'],
+    ['from an older term', { term: 0 }, 'a'],
+    ['from a non-leader', {}, 'c'],
+  ])('is not confirmed by a reply %s', (_, fields, from) => {
     const server = follower();
     read(server);
     expect(answer(server, fields, from).said('readable')).toEqual([]);
     expect(readable(answer(server))).toEqual([1]);
   });
 
-  it('asks again when a heartbeat shows that the leader is there and did not answer for one interval', () => {
+  it('resends its request on a heartbeat after one interval without a reply', () => {
     const server = follower();
     read(server, 1);
     expect(server.append('a', { round: 1 }).sent('readIndex')).toEqual([]);
-    server.now += 10; // the interval
+    server.now += 10; // the heartbeat interval
     expect(server.append('a', { round: 2 }).sent('readIndex')).toMatchObject([{ ask: 2 }]);
     expect(readable(answer(server, { ask: 2 }))).toEqual([1]);
   });
 
-  it('does not ask again when it was answered', () => {
+  it('does not resend a request that was answered', () => {
     const server = follower();
     read(server, 1);
     answer(server);
@@ -110,7 +110,7 @@ describe('a read on a server that does not lead (thesis, section 6.4)', () => {
     expect(server.append('a', { round: 1 }).sent('readIndex')).toEqual([]);
   });
 
-  it('is still answered by the first answer after it asked again', () => {
+  it('is confirmed by the first reply even after the request was resent', () => {
     const server = follower();
     read(server, 1);
     server.now += 10;
@@ -118,25 +118,25 @@ describe('a read on a server that does not lead (thesis, section 6.4)', () => {
     expect(readable(answer(server, { ask: 1 }))).toEqual([1]);
   });
 
-  it('waits for a disk that has not written the term yet', () => {
+  it('sends its request only once the new term is durable', () => {
     const server = new Server('b', { log: [1] });
     server.append('a', { term: 2 });
     expect(read(server).after('readIndex')).toEqual([1]);
   });
 
-  it('is refused when nobody leads', () => {
+  it('is refused when no leader is known', () => {
     const refused = { type: 'refused', id: 1, reason: 'notLeader', leader: null };
     expect(read(new Server('b')).outputs).toEqual([refused]);
   });
 
-  it('is refused when another one leads, and says who', () => {
+  it('is refused when the leader changes, naming the new leader', () => {
     const server = follower();
     read(server);
     const refused = { type: 'refused', id: 1, reason: 'notLeader', leader: 'c' };
     expect(server.append('c', { term: 2 }).said('refused')).toEqual([refused]);
   });
 
-  it('takes no place any more once another leader has refused it', () => {
+  it('stops counting towards `maxPendingReads` once refused after a leader change', () => {
     const server = follower({ maxPendingReads: 1 });
     read(server, 1);
     server.append('c', { term: 2 });
@@ -150,7 +150,7 @@ describe('a read on a server that does not lead (thesis, section 6.4)', () => {
     expect(server.passToWake().said('refused')).toEqual([refused]);
   });
 
-  it('is refused when this server leads itself, also when that takes one turn', () => {
+  it('is refused when the follower becomes leader, even within a single step', () => {
     const server = follower({ members: ['a', 'b'] });
     server.append('a', { entries: [{ type: 'configuration', index: 2, term: 1, data: { voters: [{ id: 'b', address: null }], outgoing: [], learners: [] } }] }); // prettier-ignore
     server.stored();
@@ -160,7 +160,7 @@ describe('a read on a server that does not lead (thesis, section 6.4)', () => {
     expect(taken.said('refused')).toEqual([{ type: 'refused', id: 1, reason: 'notLeader', leader: 'b' }]);
   });
 
-  it('is refused when there are too many, until some are answered', () => {
+  it('is refused at `maxPendingReads` until a pending read is confirmed', () => {
     const server = follower({ maxPendingReads: 2 });
     read(server, 1);
     read(server, 2);
@@ -170,7 +170,7 @@ describe('a read on a server that does not lead (thesis, section 6.4)', () => {
   });
 });
 
-describe('a leader that is asked for an index', () => {
+describe('a leader that receives `readIndex`', () => {
   it('answers with its commit index once a majority confirmed that it leads', () => {
     const server = leader();
     const asked = ask(server, 'b', 3);
@@ -180,7 +180,7 @@ describe('a leader that is asked for an index', () => {
     expect(server.accept('c', 1, round).messages).toContainEqual({ to: 'b', message: reply, after: 0 });
   });
 
-  it('answers with the commit index of when it was asked', () => {
+  it('replies with the commit index at the time of the request', () => {
     const server = leader();
     const { round } = ask(server, 'b').sent('appendEntries', 'c')[0]!;
     server.propose(1);
@@ -189,7 +189,7 @@ describe('a leader that is asked for an index', () => {
     expect(server.accept('c', 2, round).sent('readIndexReply')).toMatchObject([{ index: 1 }]);
   });
 
-  it('asks the others again for a question that came after they were asked', () => {
+  it('does not confirm a request with a heartbeat round that started before it', () => {
     const server = leader();
     const { round } = ask(server, 'b', 1).sent('appendEntries', 'c')[0]!;
     ask(server, 'b', 2);
@@ -206,7 +206,7 @@ describe('a leader that is asked for an index', () => {
     expect(server.accept('c', 2, round).sent('readIndexReply')).toMatchObject([{ index: 2 }]);
   });
 
-  it('asks all in one round, its own reads too', () => {
+  it('confirms follower reads and local reads in one heartbeat round', () => {
     const server = leader();
     const question = (from: NodeId) => {
       const message = { type: 'readIndex', term: 1, incarnation: 5, ask: 1 } as const;
@@ -219,7 +219,7 @@ describe('a leader that is asked for an index', () => {
     expect(readable(taken)).toEqual([9]);
   });
 
-  it('takes no more than it may have of both', () => {
+  it('counts local and follower reads together towards `maxPendingReads`', () => {
     const server = leader({ maxPendingReads: 2 });
     read(server, 1);
     ask(server, 'b', 1);
@@ -228,7 +228,7 @@ describe('a leader that is asked for an index', () => {
     expect(read(server, 2).said('refused')).toMatchObject([{ id: 2, reason: 'overloaded' }]);
   });
 
-  it('answers nothing when it leads no more, and refuses nothing to itself', () => {
+  it('silently drops follower requests when it steps down', () => {
     const server = leader();
     ask(server, 'b', 1);
     const taken = server.append('c', { term: 2 });
@@ -236,13 +236,13 @@ describe('a leader that is asked for an index', () => {
     expect(server.state.reads).toEqual([]);
   });
 
-  it('does not answer strangers', () => {
+  it('ignores requests from non-members', () => {
     const server = leader();
     expect(ask(server, 'x').messages).toEqual([]);
     expect(server.state.reads).toEqual([]);
   });
 
-  it('of an older term answers nothing', () => {
+  it('steps down without replying if the request has a newer term', () => {
     const server = leader();
     const taken = server.receive('b', { type: 'readIndex', term: 2, incarnation: 5, ask: 1 });
     expect(taken.sent('readIndexReply')).toEqual([]);
@@ -251,7 +251,7 @@ describe('a leader that is asked for an index', () => {
 });
 
 describe('reads on all servers of a cluster', () => {
-  it('see everything that was committed before them, also where that has not arrived', () => {
+  it('see all earlier commits, even on a lagging follower', () => {
     const group = new Group(...['a', 'b', 'c'].map((id) => new Server(id)));
     group.campaign('a');
     group.cut('c');
@@ -277,12 +277,12 @@ describe('reads on all servers of a cluster', () => {
   });
 });
 
-it('questions that a server repeats before the leader knows what is committed take one place among its reads', () => {
+it("a new leader merges a follower's repeated `readIndex` requests until its first commit", () => {
   const server = new Server('a', { maxPendingReads: 2 });
-  server.elect(); // and its entry is not committed yet
+  server.elect(); // the no-op is not committed yet
   for (let number = 1; number <= 300; number++) ask(server, 'b', number);
-  ask(server, 'b', 299); // late
-  ask(server, 'b', 1, 6); // of another run
+  ask(server, 'b', 299); // out of order
+  ask(server, 'b', 1, 6); // from another incarnation
   expect(server.state.reads).toMatchObject([
     { from: 'b', id: 300, incarnation: 5 },
     { from: 'b', id: 1, incarnation: 6 },

@@ -5,7 +5,7 @@ import { Forwarding } from '../../../src/replication/consensus/leader-log/forwar
 import { HeldCallers } from '../../../src/replication/consensus/leader-log/node/held-callers.js';
 import type { ResolvedNodeOptions } from '../../../src/replication/consensus/leader-log/node/options.js';
 
-it('a proposal that comes again is known among the last 16384, and forgotten in the end', () => {
+it('deduplicates the last 16384 forwarded proposals, and eventually evicts older ids', () => {
   let listener: ChannelListener;
   const channel: Channel = {
     name: 'raft/forward',

@@ -33,19 +33,22 @@ it.each(['c', null])('the refusal of a former leader names its successor %s', as
   expect(refusal).toMatchObject({ leader, outcome: 'failed' });
 });
 
-it.each(['answers', 'times out'])('an overloaded leader is asked once, and counts as full until it %s', async (end) => {
-  const { clock, room, host, drained, follower, propose } = refusedWith(new OverloadedError('the log', 1));
-  for (let i = 0; i < 3; i++) expect(await propose()).toMatchObject({ code: 'overloaded' });
-  await clock.run(900);
-  expect(['a', 'c', null].map((id) => follower.isFull(id))).toEqual([true, false, false]);
-  expect(host.drained).toHaveBeenCalledOnce();
-  if (end === 'answers') room.resolve();
-  await clock.run(end === 'answers' ? 1 : 200);
-  expect(follower.isFull('a')).toBe(false);
-  expect(drained).toHaveBeenCalledOnce();
-});
+it.each(['answers', 'times out'])(
+  'an overloaded leader gets one drain request, and counts as full until it %s',
+  async (end) => {
+    const { clock, room, host, drained, follower, propose } = refusedWith(new OverloadedError('the log', 1));
+    for (let i = 0; i < 3; i++) expect(await propose()).toMatchObject({ code: 'overloaded' });
+    await clock.run(900);
+    expect(['a', 'c', null].map((id) => follower.isFull(id))).toEqual([true, false, false]);
+    expect(host.drained).toHaveBeenCalledOnce();
+    if (end === 'answers') room.resolve();
+    await clock.run(end === 'answers' ? 1 : 200);
+    expect(follower.isFull('a')).toBe(false);
+    expect(drained).toHaveBeenCalledOnce();
+  },
+);
 
-it('a proposal that comes again right after its answer is not carried out again', async () => {
+it('a duplicate that arrives just after the reply is not proposed again', async () => {
   const { clock, network, host } = refusedWith(new NotLeaderError(null));
   const channel = network.transport('c').channel('raft/forward');
   for (const run of [1, 1, 2]) {

@@ -34,7 +34,7 @@ describe('members change when the entry is in the log, not when it is applied (m
     expect(server.passToWake().sent('preVote')).toHaveLength(4);
   });
 
-  it('at most one change is not committed, also while nothing is applied', () => {
+  it('at most one change is uncommitted, even while nothing is applied', () => {
     const server = new Server('a', { members: ['a', 'b', 'c', 'd', 'e'] }).lead();
     server.change(remove('e'), 1);
     server.command({ type: 'cancelChange', id: 1 });
@@ -46,7 +46,7 @@ describe('members change when the entry is in the log, not when it is applied (m
   });
 });
 
-describe('a change of members waits for a commit in the current term (membership)', () => {
+describe('a membership change waits for a commit in the current term (membership)', () => {
   it('a leader changes nothing before it has committed an entry of its own term', () => {
     const server = new Server('a', { log: [1, 1] });
     server.elect();
@@ -71,8 +71,8 @@ describe('only entries of the current term are committed by counting (commit, pa
   });
 });
 
-describe('servers that come back do not disturb the leader (election, removal)', () => {
-  it('one that was cut off raises no term, and the leader stays', () => {
+describe('rejoining servers do not disrupt the leader (election, removal)', () => {
+  it('a partitioned server does not raise the term or depose the leader', () => {
     const group = new Group(...['a', 'b', 'c'].map((id) => new Server(id)));
     const [a, b, c] = [...group.servers.values()];
     group.campaign('a');
@@ -91,7 +91,7 @@ describe('servers that come back do not disturb the leader (election, removal)',
     ]);
   });
 
-  it('one that was removed or demoted inflates no term, whatever its own is', () => {
+  it("a removed server with a higher term does not raise the leader's term", () => {
     const server = new Server('a').lead();
     server.change(remove('c'));
     const refusal = { success: false, prevLogIndex: 1, conflictTerm: 0, conflictIndex: 1, round: 0 } as const;
@@ -112,7 +112,7 @@ describe('term and vote (durability)', () => {
     expect(taken.after('requestVoteReply')).toEqual([1]);
   });
 
-  it('and the vote is never cleared inside a term, by no message and no restart', () => {
+  it('neither a message nor a restart clears the vote within a term', () => {
     const server = new Server('a', { log: [1], term: 4, votedFor: 'b' });
     server.append('c', { term: 4 });
     server.receive('c', { type: 'timeoutNow', term: 3 });
@@ -127,14 +127,14 @@ describe('term and vote (durability)', () => {
 });
 
 describe('committed means durable on a quorum (commit, durability)', () => {
-  it('also in a cluster of one', () => {
+  it('a single-node cluster applies an entry only once it is durable', () => {
     const server = new Server('a', { members: ['a'] });
     server.passToWake();
     expect(server.propose(1).said('apply')).toEqual([]);
     expect(server.stored().said('apply')).toHaveLength(1);
   });
 
-  it('and a late answer of the disk does not confirm what a newer leader put in the place (ABA)', () => {
+  it("a late write confirmation does not cover a newer leader's replacement entry (ABA)", () => {
     const server = new Server('a', { log: [1] });
     server.append('b', { entries: entries(1, 1) });
     server.append('c', { term: 3, prevLogIndex: 1, entries: entries(1, 3) });
@@ -144,7 +144,7 @@ describe('committed means durable on a quorum (commit, durability)', () => {
 });
 
 describe('disks fail (durability, node-failures, storage)', () => {
-  it('one that hangs stops the heartbeats', () => {
+  it("a stalled disk stops the leader's heartbeats", () => {
     const server = new Server('a', { stalledWriteMs: 50 });
     server.elect();
     server.now += 50;
@@ -152,7 +152,7 @@ describe('disks fail (durability, node-failures, storage)', () => {
     expect(server.state.role).toBe('follower');
   });
 
-  it('one that failed ends the node, so that no index of the term is used twice; what was open is unknown', async () => {
+  it('a failed write closes the node, so no index is reused; pending outcomes are unknown', async () => {
     const cluster = await startCluster({ ids: ['a'] });
     const { node, journal } = await cluster.leader();
     const heard = listen(node);
@@ -165,14 +165,14 @@ describe('disks fail (durability, node-failures, storage)', () => {
   });
 });
 
-describe('recovery tells a torn tail from corruption (recovery; storage/file-journal-damage)', () => {
+describe('recovery distinguishes a torn tail from corruption (recovery; storage/file-journal-damage)', () => {
   it('a journal with a gap is refused', () => {
     const state = initialState({ id: 'a' });
     replay(state, entry(1, 1));
     expect(() => replay(state, entry(3, 1))).toThrow(expect.objectContaining({ code: 'journal-inconsistent' }));
   });
 
-  it('a follower whose log is shorter than what is committed gets the rest, and commits no more than it has', () => {
+  it('a follower with a short log asks for the rest, and commits only the entries it has', () => {
     const server = new Server('a', { log: [1, 1] });
     const taken = server.append('b', { prevLogIndex: 9, prevLogTerm: 1, leaderCommit: 9 });
     expect(taken.sent('appendEntriesReply')).toMatchObject([{ success: false, conflictIndex: 3 }]);
@@ -183,13 +183,13 @@ describe('recovery tells a torn tail from corruption (recovery; storage/file-jou
 });
 
 describe('snapshots and the log that they replace (snapshots, retention)', () => {
-  it('what follows the snapshot stays where the entry at its index is the same', () => {
+  it("a follower keeps its log if it matches the snapshot's last index and term", () => {
     const server = new Server('a', { log: [1, 1, 3, 3, 3], term: 4 });
     expect(server.receive('b', snapshotMessage).said('receiveSnapshot')).toEqual([]);
     expect(server.terms).toEqual([1, 1, 3, 3, 3]);
   });
 
-  it('else the whole log goes', () => {
+  it('a follower discards its whole log if it conflicts with the snapshot', () => {
     const server = new Server('a', { log: [1, 1, 2, 2, 2], term: 4 });
     server.receive('b', snapshotMessage);
     server.command({ type: 'snapshotReceived', index: 3, offset: 1 });
@@ -198,7 +198,7 @@ describe('snapshots and the log that they replace (snapshots, retention)', () =>
     expect(server.state.log).toMatchObject({ lastIndex: 3, snapshotTerm: 3 });
   });
 
-  it('an entry that a snapshot swallowed is no conflict', () => {
+  it('an append that overlaps compacted entries is not a conflict', () => {
     const server = new Server('a', { log: [1, 1, 1, 1], committed: 4 });
     server.command({ type: 'snapshot', index: 4 });
     server.command({ type: 'compacted', index: 4, firstIndex: 5 });
@@ -217,7 +217,7 @@ describe('snapshots and the log that they replace (snapshots, retention)', () =>
     expect(taken.said('readSnapshot')).toMatchObject([{ to: 'b', index: 2 }]);
   });
 
-  it('the log that a slow follower needs stays, up to a limit', () => {
+  it('a leader retains the entries that a slow follower needs, up to a limit', () => {
     const log = Array.from({ length: 49 }, () => 1);
     const server = new Server('a', { log, trailingEntries: 5, maxTrailingEntries: 20 }).lead();
     server.state.peers[0]!.matchIndex = 40;
@@ -225,7 +225,7 @@ describe('snapshots and the log that they replace (snapshots, retention)', () =>
     expect(server.command({ type: 'snapshot', index: 50 }).said('checkpoint')).toMatchObject([{ firstIndex: 41 }]);
   });
 
-  it('calls that a snapshot overtook reject as unknown', async () => {
+  it('a pending proposal covered by an installed snapshot rejects with an unknown outcome', async () => {
     const submitted: number[] = [];
     const proposals = new Proposals<string>({
       clock: new VirtualClock(),
@@ -246,13 +246,13 @@ describe('snapshots and the log that they replace (snapshots, retention)', () =>
 });
 
 describe('learners (learners, removal)', () => {
-  it('one that is asked to vote votes', () => {
+  it('a learner grants a vote when asked', () => {
     const server = new Server('d', { learners: ['d'], log: [1] });
     const request = { type: 'requestVote', term: 2, lastLogIndex: 1, lastLogTerm: 1, transfer: false } as const;
     expect(server.receive('b', request).sent('requestVoteReply')).toMatchObject([{ voteGranted: true }]);
   });
 
-  it('one that is promoted goes on where it was', () => {
+  it('a promoted learner keeps its replication progress', () => {
     const server = new Server('a', { learners: ['d'] }).lead();
     const [progress] = server.state.peers.filter(({ id }) => id === 'd');
     server.change({ type: 'add', member: { id: 'd', address: null }, as: 'voter' });
@@ -282,7 +282,7 @@ describe('learners (learners, removal)', () => {
 });
 
 describe('reads (reads, follower-reads, lease)', () => {
-  it('wait for the first entry of the term, and are reported when they will not be answered', () => {
+  it("wait for the term's first commit, and are refused if the leader steps down", () => {
     const server = new Server('a', { log: [1], committed: 1 });
     server.elect();
     server.stored();
@@ -299,7 +299,7 @@ describe('reads (reads, follower-reads, lease)', () => {
     expect(server.command({ type: 'read', id: 1 }).said('readable')).toEqual([]);
   });
 
-  it('use a lease that ends before an election can, and that a transfer revokes', () => {
+  it('use a lease that expires before the election timeout and is revoked by a transfer', () => {
     const server = new Server('a', { leaseReads: true, maxClockDrift: 0.1 }).lead();
     server.passToWake();
     server.accept('b', 1, server.state.round);
@@ -311,7 +311,7 @@ describe('reads (reads, follower-reads, lease)', () => {
 });
 
 describe('elections (election)', () => {
-  it('draw a new timeout for each campaign, or two survivors tie for ever', () => {
+  it('use a new random timeout for each campaign, to break split votes', () => {
     const server = new Server('a');
     const drawn = new Set<number>();
     for (let i = 0; i < 10; i++) {
@@ -323,7 +323,7 @@ describe('elections (election)', () => {
 });
 
 describe('throughput (replication, flow)', () => {
-  it('what is on the way to a follower is bounded, by count and by bytes', () => {
+  it('in-flight appends to a follower are limited by count and by bytes', () => {
     for (const limit of [{ maxInflightAppends: 2 }, { maxInflightBytes: 130 }]) {
       const server = new Server('a', limit).lead();
       for (let i = 0; i < 5; i++) server.propose(1);
@@ -331,7 +331,7 @@ describe('throughput (replication, flow)', () => {
     }
   });
 
-  it('proposals of one turn travel together, and are written together', () => {
+  it('proposals of one batch are sent and written together', () => {
     const server = new Server('a').lead();
     const propose = { type: 'command', command: { type: 'propose', id: 1, payloads: [Uint8Array.of(1)] } } as const;
     const taken = server.step(propose, propose, propose);
@@ -339,7 +339,7 @@ describe('throughput (replication, flow)', () => {
     expect(server.state.unstored).toHaveLength(1);
   });
 
-  it('a refusal hints at the place: a whole term at a time', () => {
+  it('a rejected append carries a hint that skips the whole conflicting term', () => {
     const server = new Server('a', { log: [1, 2, 2, 2, 2, 2] });
     const taken = server.append('b', { term: 9, prevLogIndex: 6, prevLogTerm: 5 });
     expect(taken.sent('appendEntriesReply')).toMatchObject([{ conflictTerm: 2, conflictIndex: 2 }]);
@@ -347,7 +347,7 @@ describe('throughput (replication, flow)', () => {
 });
 
 describe('the state machine filters repeated commands (host/sessions)', () => {
-  it('a command that comes twice is applied once, and answered as before', async () => {
+  it('a duplicate command is applied once and returns the original result', async () => {
     const ledger = new Ledger();
     const machine = withSessions(ledger);
     const command = { type: 'command', stampMs: 5, session: 1, sequence: 1, lowest: 1, payload: bytes('x') } as const;

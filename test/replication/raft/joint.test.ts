@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { inShort, membersOf, Server } from './script.js';
 
-/** In the middle of a change: both majorities of three share `a` only. */
+/** A joint configuration whose old and new voters share only `a`. */
 const JOINT = { members: ['a', 'b', 'c'], outgoing: ['a', 'd', 'e'] };
 const MAJORITIES: readonly [string, readonly [string, string], string][] = [
   ['of the new voters', ['b', 'c'], 'd'],
@@ -17,8 +17,8 @@ function changing(): Server {
   return server;
 }
 
-describe.each(MAJORITIES)('in a joint configuration (section 6) a majority %s alone', (_, [first, second], other) => {
-  it('commits nothing', () => {
+describe.each(MAJORITIES)('joint consensus (section 6) with only a majority %s', (_, [first, second], other) => {
+  it('the leader cannot commit an entry', () => {
     const server = new Server('a', JOINT);
     server.elect();
     server.stored();
@@ -29,13 +29,13 @@ describe.each(MAJORITIES)('in a joint configuration (section 6) a majority %s al
     expect(server.state.commitIndex).toBe(1);
   });
 
-  it('does not even commit the end of the joint configuration', () => {
+  it('the leader cannot leave the joint configuration', () => {
     const server = changing();
     for (const id of [first, second]) expect(server.accept(id).writes).toEqual([]);
     expect(server.accept(other).writes).toMatchObject([{ type: 'configuration' }]);
   });
 
-  it('elects nobody', () => {
+  it('a candidate cannot win an election', () => {
     const server = new Server('a', { ...JOINT, preVote: false });
     expect(server.passToWake().sent('requestVote')).toHaveLength(4);
     const vote = { type: 'requestVoteReply', term: 1, voteGranted: true } as const;
@@ -46,7 +46,7 @@ describe.each(MAJORITIES)('in a joint configuration (section 6) a majority %s al
     expect(server.state.role).toBe('leader');
   });
 
-  it('grants no pre-vote', () => {
+  it('a candidate cannot win a pre-vote', () => {
     const server = new Server('a', JOINT);
     expect(server.passToWake().sent('preVote')).toHaveLength(4);
     const grant = { type: 'preVoteReply', term: 0, campaignTerm: 1, granted: true } as const;
@@ -57,7 +57,7 @@ describe.each(MAJORITIES)('in a joint configuration (section 6) a majority %s al
     expect(server.state.role).toBe('candidate');
   });
 
-  it('refuses a candidate for good', () => {
+  it('refusals from that majority are enough to defeat a candidate', () => {
     const server = new Server('a', { ...JOINT, preVote: false });
     server.passToWake();
     const refusal = { type: 'requestVoteReply', term: 1, voteGranted: false } as const;
@@ -67,7 +67,7 @@ describe.each(MAJORITIES)('in a joint configuration (section 6) a majority %s al
     expect(server.state.role).toBe('follower');
   });
 
-  it('confirms no read', () => {
+  it('the leader cannot confirm a read', () => {
     const server = changing();
     const { round } = server.command({ type: 'read', id: 1 }).sent('appendEntries', first).at(-1)!;
     server.accept(first, 1, round);
@@ -75,7 +75,7 @@ describe.each(MAJORITIES)('in a joint configuration (section 6) a majority %s al
     expect(server.accept(other, 1, round).said('readable')).toHaveLength(1);
   });
 
-  it('does not keep a leader in office', () => {
+  it('the leader fails check-quorum and steps down', () => {
     const server = changing();
     for (let beat = 0; beat <= 11; beat++) {
       for (const id of [first, second]) if (server.state.role === 'leader') server.accept(id, 1);
@@ -84,7 +84,7 @@ describe.each(MAJORITIES)('in a joint configuration (section 6) a majority %s al
     expect(server.state.role).toBe('follower');
   });
 
-  it('does so with one of the others', () => {
+  it('the leader passes check-quorum once a voter of the other set also replies', () => {
     const server = changing();
     for (let beat = 0; beat <= 22; beat++) {
       for (const id of [first, other]) server.accept(id, 1);
@@ -95,8 +95,8 @@ describe.each(MAJORITIES)('in a joint configuration (section 6) a majority %s al
 });
 
 describe('a joint configuration', () => {
-  it('counts a server that is in both for both', () => {
-    const server = new Server('b', JOINT); // b is in the new one only
+  it('counts a server in both voter sets towards both majorities', () => {
+    const server = new Server('b', JOINT); // `b` is only in the new voter set
     server.elect();
     server.stored();
     server.accept('a', 1);
@@ -105,7 +105,7 @@ describe('a joint configuration', () => {
     expect(server.state.commitIndex).toBe(1);
   });
 
-  it('lets one that will be no member campaign, lead and bring it to its end', () => {
+  it('lets an outgoing voter be elected and complete the change', () => {
     const server = new Server('d', JOINT);
     server.lead();
     expect(inShort(server.configuration)).toBe('a b c');
@@ -114,7 +114,7 @@ describe('a joint configuration', () => {
     expect(server.state).toMatchObject({ role: 'follower', commitIndex: 2 });
   });
 
-  it('sends entries to all of both', () => {
+  it('replicates to both old and new voters', () => {
     const server = new Server('a', JOINT);
     const taken = server.elect();
     expect(taken.messages.map(({ to }) => to)).toEqual(['b', 'c', 'd', 'e']);

@@ -29,10 +29,13 @@ describe('the index after a restore', () => {
     expect(indexAfterRestore(50, now)).toBe(1000 * (now - Date.UTC(2020, 0)));
   });
 
-  it.each([0, NaN, Date.UTC(2020, 1), Date.UTC(2163, 0)])('jumps all the same when the clock says %d', (wallMs) => {
-    expect(indexAfterRestore(50, wallMs)).toBe(1e13);
-    expect(indexAfterRestore(3e14, wallMs)).toBe(3e14 + 1e12);
-  });
+  it.each([0, NaN, Date.UTC(2020, 1), Date.UTC(2163, 0)])(
+    'still jumps forward when the clock has the implausible value %d',
+    (wallMs) => {
+      expect(indexAfterRestore(50, wallMs)).toBe(1e13);
+      expect(indexAfterRestore(3e14, wallMs)).toBe(3e14 + 1e12);
+    },
+  );
 
   it('jumps when the clock is behind that of an earlier restore', () => {
     const last = indexAfterRestore(50, now);
@@ -51,7 +54,7 @@ describe.each([
     { all: ({ numbers }) => [...numbers] },
   );
 
-  it('keeps the numbers of the backup, and goes on above the lost ones and their session tokens', async () => {
+  it("keeps the backup's data, and continues above the lost indexes and their session tokens", async () => {
     const time = new VirtualTime();
     const { clock } = time;
     const network = new MemoryNetwork({ clock });
@@ -117,7 +120,7 @@ describe('a restored log', () => {
     return { time, network, journals, open };
   }
 
-  it('goes on where it ended for a state machine that does not ask for more', async () => {
+  it('does not jump its index if the state machine has no `restoredFromBackup`', async () => {
     const { time, open } = await restored(['x', 'y', 'z']);
     const nodes = [await open('x', plain), await open('y', plain), await open('z', plain)];
     await time.until(() => nodes[0]!.status().role === 'leader');
@@ -130,11 +133,11 @@ describe('a restored log', () => {
     ['Raft', { preVote: true }],
     ['Raft', { preVote: false }],
     ['Zab', {}],
-  ] as const)('of %s has no leader before its first member, with %o', async (protocol, options) => {
+  ] as const)('elects no %s leader while the first member is unreachable, with %o', async (protocol, options) => {
     const { time, network, open } = await restored(['x', 'y', 'z'], protocol);
     const nodes = [];
     for (const id of ['x', 'y', 'z']) nodes.push(await open(id, jumping, options));
-    await time.clock.run(500); // they have introduced themselves
+    await time.clock.run(500); // lets the members introduce themselves
     for (const id of ['y', 'z']) network.disconnect('x', id);
     await time.clock.run(20_000);
     expect(nodes.map((node) => node.status().leader)).toEqual([null, null, null]);
@@ -143,7 +146,7 @@ describe('a restored log', () => {
     await time.until(() => all.every((node) => node.status().appliedIndex > 1e14));
   });
 
-  it('jumps once, however often its member starts', async () => {
+  it('jumps its index only once across restarts', async () => {
     const { time, open } = await restored(['x', 'y']);
     const first = await open('x', jumping);
     const { appliedIndex } = first.status();
@@ -152,7 +155,7 @@ describe('a restored log', () => {
     expect((await open('x', jumping)).status().appliedIndex).toBe(appliedIndex);
   });
 
-  it('jumps at the next start when the snapshot failed', async () => {
+  it('jumps its index at the next start if the snapshot failed', async () => {
     const { open } = await restored(['x']);
     const snapshot = (): never => {
       throw new Error('no room');
@@ -161,7 +164,7 @@ describe('a restored log', () => {
     expect((await open('x', jumping)).status().appliedIndex).toBeGreaterThan(1e14);
   });
 
-  it('does not jump after a version that cannot has campaigned', async () => {
+  it('does not jump its index after an older version of the library has campaigned', async () => {
     const { journals, open } = await restored(['x', 'y']);
     await journals.get('x')!.append([encodeRecord('raft', { type: 'hardState', term: 5, votedFor: 'x' })]);
     expect((await open('x', jumping)).status().appliedIndex).toBe(0);
@@ -170,14 +173,14 @@ describe('a restored log', () => {
   it.each([
     { type: 'hardState', term: 5, votedFor: null },
     { type: 'noop', index: 3, term: 4, data: null },
-  ] as const)('does not jump after a version that cannot has written a $type', async (record) => {
+  ] as const)('does not jump its index after an older version of the library has written a $type', async (record) => {
     const { journals, open } = await restored(['x', 'y']);
     await journals.get('x')!.append([encodeRecord('raft', record)]);
     await using node = await open('x', jumping);
     expect(node.status().appliedIndex).toBe(0);
   });
 
-  it('still knows the journals of the others after the jump', async () => {
+  it("keeps its peers' journal identities after the index jump", async () => {
     const { journals, open } = await restored(['x', 'y']);
     const journal = journals.get('x')!;
     const record = encodeRecord('raft', { type: 'introduced', member: 'y', identity: 'first of y' });
@@ -197,7 +200,7 @@ describe('a restored log', () => {
     await expect(open('x', { ...jumping, apply })).rejects.toThrow('unknown command');
   });
 
-  it('jumps with sessions if the state machine inside them asks for it', () => {
+  it('withSessions() exposes `restoredFromBackup` only if the wrapped state machine has it', () => {
     expect(withSessions(plain)).not.toHaveProperty('restoredFromBackup');
     expect(withSessions(jumping)).toHaveProperty('restoredFromBackup');
   });

@@ -33,7 +33,7 @@ describe('a learner', () => {
     for (const id of ['d', 'e', 'f']) expect(server.accept(id, 1, round).said('readable')).toEqual([]);
   });
 
-  it('does not keep a leader in office', () => {
+  it('does not count for check-quorum', () => {
     const server = leader('d', 'e', 'f');
     for (let beat = 0; beat <= 11; beat++) {
       for (const id of ['d', 'e', 'f']) server.accept(id, 1);
@@ -42,14 +42,14 @@ describe('a learner', () => {
     expect(server.state.role).toBe('follower');
   });
 
-  it('is not asked for its vote, and one that comes does not count', () => {
+  it('is not asked to vote, and its unsolicited vote does not count', () => {
     const server = new Server('a', { learners: ['d', 'e'], preVote: false });
     expect(server.passToWake().messages.map(({ to }) => to)).toEqual(['b', 'c']);
     for (const id of ['d', 'e']) server.receive(id, { type: 'requestVoteReply', term: 1, voteGranted: true });
     expect(server.state.role).toBe('candidate');
   });
 
-  it('never campaigns, though it asks whether it could: it may have been removed', () => {
+  it('never campaigns, but sends pre-votes to find out whether it was removed', () => {
     const server = new Server('d', { learners: ['d'], log: [1] });
     for (let i = 0; i < 5; i++) {
       expect(server.passToWake().messages.map(({ message }) => message.type)).toEqual([
@@ -64,7 +64,7 @@ describe('a learner', () => {
     expect(server.state).toMatchObject({ role: 'follower', currentTerm: 1 });
   });
 
-  it('that hears nothing for an election timeout knows no leader any more, and refuses reads that wait for it', () => {
+  it('clears its leader and refuses pending reads after an election timeout of silence', () => {
     const server = new Server('d', { learners: ['d'], log: [1] });
     server.append('a');
     server.command({ type: 'read', id: 1 });
@@ -73,13 +73,13 @@ describe('a learner', () => {
     expect(server.state).toMatchObject({ role: 'follower', leader: null });
   });
 
-  it('does not campaign when it is told to', () => {
+  it('ignores `timeoutNow`', () => {
     const server = new Server('d', { learners: ['d'], log: [1] });
     server.append('a');
     expect(server.receive('a', { type: 'timeoutNow', term: 1 }).messages).toEqual([]);
   });
 
-  it('asked for its vote gives it: it may be a voter by now and not know it (etcd-io/etcd PR 10998)', () => {
+  it('votes when asked, since it may have been promoted without knowing (etcd-io/etcd PR 10998)', () => {
     const server = new Server('d', { learners: ['d'], log: [1] });
     const log = { lastLogIndex: 2, lastLogTerm: 1 };
     const granted = server.receive('b', { type: 'preVote', term: 2, ...log });
@@ -88,7 +88,7 @@ describe('a learner', () => {
     expect(voted.sent('requestVoteReply')).toMatchObject([{ voteGranted: true }]);
   });
 
-  it('elects a leader that knows it as a voter', () => {
+  it('helps elect a candidate whose configuration lists it as a voter', () => {
     const [a, b] = [
       new Server('a', { log: [1, 1] }),
       new Server('b', { learners: ['b'], members: ['a', 'c'], log: [1] }),
@@ -98,7 +98,7 @@ describe('a learner', () => {
     expect(a.state.role).toBe('leader');
   });
 
-  it('answers those who ask it for a read of theirs as a follower does: not at all', () => {
+  it('ignores `readIndex` requests, as a follower does', () => {
     const server = new Server('d', { learners: ['d'], log: [1] });
     server.append('a');
     expect(server.receive('b', { type: 'readIndex', term: 1, incarnation: 1, ask: 1 }).messages).toEqual([]);
@@ -106,25 +106,25 @@ describe('a learner', () => {
 });
 
 describe('promotion (thesis, section 4.2.1)', () => {
-  it('of a learner that has the whole log is immediate', () => {
+  it('is immediate for a learner that has the whole log', () => {
     const server = leader('d');
     promote(server, 'd');
     expect(inShort(server.configuration)).toBe('a b c d');
   });
 
-  it('waits until a learner has what the log had when the round began', () => {
+  it('waits until the learner has all entries that existed when the catch-up round began', () => {
     const server = new Server('a', { learners: ['d'], log: [1, 1, 1] }).lead();
     server.state.peers.find(({ id }) => id === 'd')!.matchIndex = 0;
     promote(server, 'd');
     expect(inShort(server.configuration)).toBe('a b c +d');
-    server.propose(1); // the round is not longer for that
+    server.propose(1); // does not extend the round
     server.accept('d', 3);
     expect(inShort(server.configuration)).toBe('a b c +d');
     server.accept('d', 4);
     expect(inShort(server.configuration)).toBe('a b c d');
   });
 
-  it('takes another round when one took longer than an election timeout', () => {
+  it('starts another catch-up round if the last took longer than an election timeout', () => {
     const server = new Server('a', { learners: ['d'], log: [1, 1, 1], checkQuorum: false }).lead();
     server.state.peers.find(({ id }) => id === 'd')!.matchIndex = 0;
     promote(server, 'd');
@@ -136,14 +136,14 @@ describe('promotion (thesis, section 4.2.1)', () => {
     server.pass(101);
     server.propose(1);
     server.stored();
-    server.accept('d', 9); // the second round took long, too
+    server.accept('d', 9); // the second round is too slow as well
     expect(inShort(server.configuration)).toBe('a b c +d');
     server.pass(100);
-    server.accept('d', 10); // and the third did not
+    server.accept('d', 10); // the third round is fast enough
     expect(inShort(server.configuration)).toBe('a b c d');
   });
 
-  it('of one that never answers never takes place, and costs the others nothing', () => {
+  it('never happens for an unresponsive learner, and does not block commits', () => {
     const server = leader('d');
     server.state.peers.find(({ id }) => id === 'd')!.matchIndex = 0;
     promote(server, 'd');
@@ -158,7 +158,7 @@ describe('promotion (thesis, section 4.2.1)', () => {
     expect(server.state.commitIndex).toBe(2);
   });
 
-  it('of several waits for all of them', () => {
+  it('waits for all learners when several are promoted together', () => {
     const server = leader('d', 'e');
     server.state.peers.find(({ id }) => id === 'e')!.matchIndex = 0;
     const { voters } = configurationOf(['a', 'b', 'c', 'd', 'e']);
@@ -168,7 +168,7 @@ describe('promotion (thesis, section 4.2.1)', () => {
     expect(inShort(server.configuration)).toBe('a b c d e|a b c');
   });
 
-  it('does not make a voter of one that fell silent after it had caught up', () => {
+  it('waits for a learner that went silent after catching up', () => {
     const server = leader('d', 'e');
     server.state.peers.find(({ id }) => id === 'e')!.matchIndex = 0;
     const { voters } = configurationOf(['a', 'b', 'c', 'd', 'e']);
@@ -177,14 +177,14 @@ describe('promotion (thesis, section 4.2.1)', () => {
       server.pass(10);
       for (const id of ['b', 'c']) server.accept(id);
     }
-    server.accept('e'); // that round took too long,
-    server.accept('e'); // the next one did not
+    server.accept('e'); // this round is too slow
+    server.accept('e'); // this round is fast enough
     expect(inShort(server.configuration)).toBe('a b c +d +e');
-    server.accept('d'); // it is back
+    server.accept('d'); // `d` responds again
     expect(inShort(server.configuration)).toBe('a b c d e|a b c');
   });
 
-  it('keeps what is known of the server: it goes on where it was', () => {
+  it("keeps the learner's replication progress", () => {
     const server = leader('d');
     server.propose(1);
     server.accept('d', 2);
@@ -194,7 +194,7 @@ describe('promotion (thesis, section 4.2.1)', () => {
     expect(before).toMatchObject({ matchIndex: 2, flow: 'replicate' });
   });
 
-  it('counts the server once it is in the log', () => {
+  it('counts the new voter as soon as the configuration is appended', () => {
     const server = leader('d');
     promote(server, 'd');
     server.stored();
@@ -206,7 +206,7 @@ describe('promotion (thesis, section 4.2.1)', () => {
 });
 
 describe('demotion', () => {
-  it('of a voter makes a learner of it that is still sent everything, and not counted', () => {
+  it('a demoted voter still receives entries but no longer counts towards a quorum', () => {
     const server = leader();
     server.change({ type: 'add', member: { id: 'c', address: null }, as: 'learner' });
     expect(inShort(server.configuration)).toBe('a b +c');
@@ -218,7 +218,7 @@ describe('demotion', () => {
     expect(server.propose(1).sent('appendEntries', 'c')).toHaveLength(1);
   });
 
-  it('of the leader ends its leadership once it is committed, and it stays a member', () => {
+  it('a demoted leader steps down once the change commits, and stays a learner', () => {
     const server = leader();
     server.change({ type: 'add', member: { id: 'a', address: null }, as: 'learner' });
     server.accept('b');

@@ -8,7 +8,7 @@ function leader(options: ServerOptions = {}): Server {
   return new Server('a', { ...LEASES, ...options }).lead();
 }
 
-/** A leader with a lease from its present time on, by the answers of these followers. */
+/** A leader whose lease starts now, granted by replies from the given followers. */
 function leaseholder(options: ServerOptions = {}, from: readonly string[] = ['b']): Server {
   const server = leader(options);
   server.passToWake();
@@ -20,7 +20,7 @@ function read(server: Server): Taken {
   return server.command({ type: 'read', id: 1 });
 }
 
-/** Whether a read is answered without asking anybody. */
+/** Whether a read is answered without contacting a follower. */
 function answersAtOnce(server: Server): boolean {
   const taken = read(server);
   expect(taken.said('readable').length + taken.sent('appendEntries', 'b').length).toBe(1);
@@ -33,17 +33,17 @@ describe('a lease (thesis, section 6.4.1)', () => {
     expect(read(server).outputs).toEqual([{ type: 'readable', id: 1, index: 1 }]);
   });
 
-  it('answers reads at once while a later round is under way', () => {
+  it('answers reads at once while a later round is in flight', () => {
     const server = leaseholder();
     server.passToWake();
     expect(read(server).said('readable')).toHaveLength(1);
   });
 
-  it('is not there by default: each read waits for a round', () => {
+  it('is not used without `leaseReads`, so each read waits for a heartbeat round', () => {
     expect(answersAtOnce(leaseholder({ leaseReads: false }))).toBe(false);
   });
 
-  it('is not there before a round was answered', () => {
+  it('does not start until a heartbeat round is answered', () => {
     const server = leader();
     expect(answersAtOnce(server)).toBe(false);
     server.passToWake();
@@ -56,7 +56,7 @@ describe('a lease (thesis, section 6.4.1)', () => {
     expect(answersAtOnce(leaseholder({ members }, ['b', 'c']))).toBe(true);
   });
 
-  it('is not had from learners', () => {
+  it('is not granted by replies from learners', () => {
     expect(answersAtOnce(leaseholder({ learners: ['d', 'e'] }, ['d', 'e']))).toBe(false);
   });
 
@@ -75,7 +75,7 @@ describe('a lease (thesis, section 6.4.1)', () => {
   it.each([
     [0.25, 80],
     [1, 50],
-  ])('is shorter by what clocks may drift: with %d it lasts %d of 100', (maxClockDrift, lasts) => {
+  ])('is shortened by `maxClockDrift`: with %d it lasts %d ms instead of 100', (maxClockDrift, lasts) => {
     const server = leaseholder({ maxClockDrift });
     const sent = server.now;
     server.now = sent + lasts - 0.1;
@@ -84,7 +84,7 @@ describe('a lease (thesis, section 6.4.1)', () => {
     expect(answersAtOnce(server)).toBe(false);
   });
 
-  it('is as old as the round that a majority answered, not as the newest answer', () => {
+  it('starts at the last round that a majority answered, not at the newest reply', () => {
     const server = leader({ members: ['a', 'b', 'c', 'd', 'e'] });
     server.passToWake();
     const [first, sent] = [server.state.round, server.now];
@@ -95,7 +95,7 @@ describe('a lease (thesis, section 6.4.1)', () => {
     expect(answersAtOnce(server)).toBe(false);
   });
 
-  it('goes on with each round that is answered, and late answers to older ones change nothing', () => {
+  it('is extended by each answered round, and unaffected by late replies to older rounds', () => {
     const server = leaseholder();
     const first = server.state.round;
     server.passToWake();
@@ -106,7 +106,7 @@ describe('a lease (thesis, section 6.4.1)', () => {
     expect(answersAtOnce(server)).toBe(true);
   });
 
-  it('counts the rounds of reads too', () => {
+  it('is also granted by a heartbeat round that a read triggered', () => {
     const server = leader();
     const { round } = read(server).sent('appendEntries', 'b')[0]!;
     server.accept('b', 1, round);
@@ -139,7 +139,7 @@ describe('a lease (thesis, section 6.4.1)', () => {
     expect(answersAtOnce(server)).toBe(false);
   });
 
-  it('remembers no more rounds than it needs, however many reads there are', () => {
+  it('tracks at most 64 rounds, however many reads are pending', () => {
     const server = leader();
     for (let i = 0; i < 500; i++) read(server);
     expect(server.state.rounds.length).toBeLessThanOrEqual(64);
@@ -148,7 +148,7 @@ describe('a lease (thesis, section 6.4.1)', () => {
     expect(answersAtOnce(server)).toBe(true);
   });
 
-  it('of a server alone is not needed: it asks nobody', () => {
+  it('is not needed for reads in a single-node cluster', () => {
     const server = new Server('a', { ...LEASES, members: ['a'] });
     server.passToWake();
     server.stored();
@@ -156,15 +156,15 @@ describe('a lease (thesis, section 6.4.1)', () => {
   });
 });
 
-describe('a lease is given up', () => {
-  it('while leadership is handed over', () => {
+describe('lease revocation', () => {
+  it('a leader does not use its lease during a leadership transfer', () => {
     const server = leaseholder();
     server.propose(1); // the successor lacks it, and is not told to campaign yet
     server.command({ type: 'transfer', id: 1, to: 'b' });
     expect(read(server).said('readable')).toEqual([]);
   });
 
-  it('for the rest of the term once a successor was told to campaign: it may do so at any time', () => {
+  it('sending `timeoutNow` revokes the lease for the rest of the term', () => {
     const server = leaseholder();
     server.command({ type: 'transfer', id: 1, to: 'c' });
     for (let beat = 0; beat < 12; beat++) {
@@ -175,11 +175,11 @@ describe('a lease is given up', () => {
     expect(answersAtOnce(server)).toBe(false);
   });
 
-  it('not for good when the successor was never told', () => {
+  it('the lease resumes if a transfer times out before `timeoutNow` is sent', () => {
     const server = leaseholder();
     server.propose(1);
     server.stored();
-    server.command({ type: 'transfer', id: 1, to: 'c' }); // which never gets that far
+    server.command({ type: 'transfer', id: 1, to: 'c' }); // `c` never catches up
     for (let beat = 0; beat < 12; beat++) {
       server.pass(10);
       server.accept('b', 2, server.state.round);
@@ -187,7 +187,7 @@ describe('a lease is given up', () => {
     expect(answersAtOnce(server)).toBe(true);
   });
 
-  it('with the leadership, and begins anew with the next term', () => {
+  it('stepping down clears the lease, and the next term must acquire a new one', () => {
     const server = leaseholder();
     server.passToWake(); // a round that nobody answers
     server.append('b', { term: 2, prevLogIndex: 1, prevLogTerm: 1 });
@@ -199,7 +199,7 @@ describe('a lease is given up', () => {
     expect(answersAtOnce(server)).toBe(true);
   });
 
-  it('until the next term: one that handed over before may have one again', () => {
+  it('a lease revoked by a transfer can be acquired again in a later term', () => {
     const server = leaseholder();
     server.command({ type: 'transfer', id: 1, to: 'b' });
     server.append('b', { term: 2, prevLogIndex: 1, prevLogTerm: 1 });
@@ -210,10 +210,10 @@ describe('a lease is given up', () => {
   });
 });
 
-describe('a server that the leader may hold a lease from', () => {
+describe('a follower whose leader may hold a lease', () => {
   const log = { lastLogIndex: 9, lastLogTerm: 9 };
 
-  /** It has heard from its leader, a, just now. */
+  /** A follower that has just received a heartbeat from its leader, `a`. */
   function follower(options: ServerOptions = {}): Server {
     const server = new Server('b', { ...LEASES, log: [1], ...options });
     server.now = 150;
@@ -231,7 +231,7 @@ describe('a server that the leader may hold a lease from', () => {
     expect(server.receive('c', request).sent('requestVoteReply')).toMatchObject([{ voteGranted: true }]);
   });
 
-  it('votes for nobody in its own term either, when it has learned of a higher one otherwise', () => {
+  it('still withholds its vote after learning the higher term from another message', () => {
     const server = follower();
     server.receive('c', { type: 'preVoteReply', term: 2, campaignTerm: 2, granted: false });
     expect(server.state).toMatchObject({ currentTerm: 2, votedFor: null });
@@ -248,7 +248,7 @@ describe('a server that the leader may hold a lease from', () => {
     }
   });
 
-  it('keeps to it after a restart, when it does not know whom it heard from', () => {
+  it('withholds its vote for an election timeout after a restart', () => {
     const restarted = new Server('b', { ...LEASES, log: [1] });
     restarted.now = 99;
     const request = { type: 'requestVote', term: 2, ...log, transfer: false } as const;
@@ -260,13 +260,13 @@ describe('a server that the leader may hold a lease from', () => {
     expect(restarted.receive('c', request).sent('requestVoteReply')).toMatchObject([{ voteGranted: true }]);
   });
 
-  it('votes right after a restart where nobody has leases', () => {
+  it('votes immediately after a restart if `leaseReads` is off', () => {
     const restarted = new Server('b', { log: [1] });
     const taken = restarted.receive('c', { type: 'requestVote', term: 2, ...log, transfer: false });
     expect(taken.sent('requestVoteReply')).toMatchObject([{ voteGranted: true }]);
   });
 
-  it('does not forget its leader when its host asks for that', () => {
+  it('ignores the `forgetLeader` command', () => {
     const server = follower();
     server.command({ type: 'forgetLeader' });
     expect(server.state.leader).toBe('a');
@@ -274,13 +274,13 @@ describe('a server that the leader may hold a lease from', () => {
     expect(server.receive('c', request).messages).toEqual([]);
   });
 
-  it('elects nobody before the lease is over', () => {
+  it('elects no new leader before the lease expires', () => {
     const group = new Group(...['a', 'b', 'c'].map((id) => new Server(id, LEASES)));
     const [a, b, c] = [...group.servers.values()];
     group.campaign('a');
     group.heartbeat('a');
     for (const server of [b!, c!]) server.now = a!.now;
-    group.heartbeat('a'); // the last one that arrives
+    group.heartbeat('a'); // the last heartbeat to arrive
     const sent = a!.now;
     for (const server of [b!, c!]) server.now = sent;
     expect(a!.state.leaseUntil).toBe(sent + 100);

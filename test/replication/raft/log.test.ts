@@ -23,7 +23,7 @@ function command(index: number, term: number, size = 1): Entry {
   return { type: 'command', index, term, data: new Uint8Array(size) };
 }
 
-/** The log as everybody pictures it: all entries since the first, and how far each kind of forgetting went. */
+/** A reference model of the log: an array of all entries, plus the snapshot and compaction positions. */
 class NaiveLog {
   entries: Entry[] = [];
   snapshotIndex = 0;
@@ -33,7 +33,7 @@ class NaiveLog {
     return this.entries.length;
   }
 
-  /** The term of an entry, whether it was forgotten or not. */
+  /** The term of an entry, even if it was compacted. */
   term(index: number): number {
     return index === 0 ? 0 : this.entries[index - 1]!.term;
   }
@@ -90,7 +90,7 @@ const append: fc.Arbitrary<Operation> = fc
 
 const truncate: fc.Arbitrary<Operation> = fc.nat({ max: 5 }).map((back) => ({ log, naive }: Twins) => {
   const index = naive.lastIndex + 1 - back;
-  if (index <= naive.snapshotIndex) return; // what a snapshot covers is committed
+  if (index <= naive.snapshotIndex) return; // entries covered by a snapshot are committed
   naive.entries.length = index - 1;
   truncateFrom(log, index);
 });
@@ -115,12 +115,12 @@ const release: fc.Arbitrary<Operation> = fc
     releaseMemory(log, upTo);
     if (before.bytes <= maxBytes) expect(memoryFrom(log)).toBe(before.from);
     else expect(log.bytes <= maxBytes / 2 || memoryFrom(log) > upTo).toBe(true);
-    // What must stay stays: everything above `upTo` that was in memory.
+    // Entries above `upTo` must not be evicted.
     expect(memoryFrom(log)).toBeLessThanOrEqual(Math.max(before.from, upTo + 1));
   });
 
 describe('the log', () => {
-  it('equals an array of all entries, whatever is appended, truncated, compacted and released', () => {
+  it('matches a plain array under any sequence of append, truncate, compact and evict', () => {
     const operation = fc.oneof({ weight: 3, arbitrary: append }, truncate, takeSnapshot, release);
     fc.assert(
       fc.property(fc.array(operation, { maxLength: 40 }), (operations) => {
@@ -146,7 +146,7 @@ describe('the log', () => {
     expect(termAt(log, 0)).toBe(0);
   });
 
-  it('begins behind a snapshot that took its place, and goes on from there', () => {
+  it('continues after the index of an installed snapshot', () => {
     const log = logAfterSnapshot(emptyLog(Infinity), 7, 3);
     expect([log.firstIndex, log.lastIndex, lastTerm(log)]).toEqual([8, 7, 3]);
     expect([termAt(log, 6), termAt(log, 7), termAt(log, 8)]).toEqual([undefined, 3, undefined]);
@@ -174,20 +174,20 @@ describe('the log', () => {
 
 describe('a slice of the log', () => {
   const log = emptyLog(Infinity);
-  for (let index = 1; index <= 5; index++) appendEntry(log, command(index, 1, 36)); // counts for 100 each
+  for (let index = 1; index <= 5; index++) appendEntry(log, command(index, 1, 36)); // each counts as 100 bytes
   const slice = (from: number, to: number, maxBytes: number): number[] =>
     sliceEntries(log, from, to, maxBytes).map((entry) => entry.index);
 
   it.each([
-    ['all that is asked for when it fits', [2, 4, 300], [2, 3, 4]],
-    ['what fits when not all does', [2, 5, 299], [2, 3]],
-    ['one entry when not even that fits', [2, 5, 1], [2]],
+    ['the whole range if it fits in `maxBytes`', [2, 4, 300], [2, 3, 4]],
+    ['only the entries that fit in `maxBytes`', [2, 5, 299], [2, 3]],
+    ['one entry even if it exceeds `maxBytes`', [2, 5, 1], [2]],
     ['the last entry', [5, 5, 1000], [5]],
-  ])('holds %s', (_, [from, to, maxBytes], indexes) => {
+  ])('contains %s', (_, [from, to, maxBytes], indexes) => {
     expect(slice(from!, to!, maxBytes!)).toEqual(indexes);
   });
 
-  it('starts where memory starts after entries were released', () => {
+  it('has the right entries after older entries were evicted from memory', () => {
     const released = emptyLog(500);
     for (let index = 1; index <= 6; index++) appendEntry(released, command(index, 1, 36));
     releaseMemory(released, 4);

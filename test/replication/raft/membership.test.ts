@@ -16,7 +16,7 @@ function appended(taken: Taken): string[] {
   return taken.writes.flatMap((record) => (record.type === 'configuration' ? [inShort(record.data)] : []));
 }
 
-/** All configurations in the log of a server, that of the beginning included. */
+/** All configurations in a server's log, including the initial configuration. */
 function history({ state }: Server): string[] {
   return state.configurations.map(({ configuration }) => inShort(configuration));
 }
@@ -30,7 +30,7 @@ const add = (id: string, as: 'voter' | 'learner' = 'voter') => {
 };
 const remove = (member: string) => ({ type: 'remove', member }) as const;
 
-/** Servers that are members, and others that know nobody; the first one leads. */
+/** A group of members, led by the first, plus `others` with no configuration. */
 function cluster(members: readonly string[], ...others: readonly string[]): Group {
   const servers = members.map((id) => new Server(id, { members }));
   const group = new Group(...servers, ...others.map((id) => new Server(id, { members: [] })));
@@ -38,8 +38,8 @@ function cluster(members: readonly string[], ...others: readonly string[]): Grou
   return group;
 }
 
-describe('a change of members (section 6; thesis, chapter 4)', () => {
-  it('adds a voter as a learner first, and all servers know', () => {
+describe('a membership change (section 6; thesis, chapter 4)', () => {
+  it('adds a voter as a learner first, and replicates both steps', () => {
     const group = cluster(['a', 'b', 'c'], 'd');
     group.command('a', { type: 'changeMembers', id: 7, change: add('d') });
     group.heartbeat('a');
@@ -50,11 +50,11 @@ describe('a change of members (section 6; thesis, chapter 4)', () => {
     expect(group.said('a', 'membersChanged')).toMatchObject([{ id: 7 }]);
   });
 
-  it('of one voter is one step', () => {
+  it('removes a single voter in one step', () => {
     expect(appended(new Server('a').lead().change(remove('c')))).toEqual(['a b']);
   });
 
-  it('of two voters goes through a joint configuration, which is left without being asked', () => {
+  it('removes two voters through a joint configuration, which it leaves automatically', () => {
     const server = new Server('a', { members: ['a', 'b', 'c', 'd', 'e'] }).lead();
     expect(appended(server.change(voters('a', 'b', 'c')))).toEqual(['a b c|a b c d e']);
     server.stored();
@@ -71,7 +71,7 @@ describe('a change of members (section 6; thesis, chapter 4)', () => {
     expect(inShort(group.servers.get(leaders[0]!)!.configuration)).toBe('d e');
   });
 
-  it('holds as soon as it is in the log', () => {
+  it('takes effect on the leader as soon as it is appended', () => {
     const server = new Server('a').lead();
     server.change(remove('c'));
     server.stored();
@@ -81,7 +81,7 @@ describe('a change of members (section 6; thesis, chapter 4)', () => {
     expect(server.state.commitIndex).toBe(2);
   });
 
-  it('holds on followers as soon as it is in the log', () => {
+  it('takes effect on a follower as soon as it is appended', () => {
     const server = new Server('a', { log: [1] });
     server.append('b', { entries: [configurationEntry(2, 1, configurationOf(['a', 'b', 'c', 'd', 'e']))] });
     server.stored();
@@ -95,7 +95,7 @@ describe('a change of members (section 6; thesis, chapter 4)', () => {
     expect(server.accept('b').said('membersChanged')).toEqual([{ type: 'membersChanged', id: 5, index: 2 }]);
   });
 
-  it('to what there is already is complete at once, and writes nothing', () => {
+  it('completes immediately, without a write, if nothing changes', () => {
     const server = new Server('a').lead();
     for (const change of [add('b'), remove('x'), voters('c', 'b', 'a')]) {
       const taken = server.change(change);
@@ -104,13 +104,13 @@ describe('a change of members (section 6; thesis, chapter 4)', () => {
     }
   });
 
-  it('gives a member another address', () => {
+  it("can update a member's address", () => {
     const server = new Server('a').lead();
     server.change({ type: 'add', member: { id: 'b', address: 'there' }, as: 'voter' });
     expect(server.configuration).toEqual({ ...configurationOf(['a', 'c']), voters: [{ id: 'a', address: null }, { id: 'b', address: 'there' }, { id: 'c', address: null }] }); // prettier-ignore
   });
 
-  it('of the only voter to another goes over to that', () => {
+  it('moves leadership when the only voter is replaced', () => {
     const group = cluster(['a'], 'b');
     group.command('a', { type: 'changeMembers', id: 1, change: voters('b') });
     const b = group.servers.get('b')!;
@@ -118,22 +118,22 @@ describe('a change of members (section 6; thesis, chapter 4)', () => {
     expect(b.state.role).toBe('leader');
   });
 
-  it('to one voter, which is then a quorum alone, is complete with its own disk', () => {
+  it("completes with the leader's own write if the leader is the only remaining voter", () => {
     const server = new Server('a', { members: ['a', 'b'] }).lead();
     server.change(remove('b'));
     expect(server.stored().said('membersChanged')).toHaveLength(1);
   });
 });
 
-describe('at most one configuration is not committed', () => {
-  it('a second change is refused while one is under way', () => {
+describe('at most one uncommitted configuration', () => {
+  it('a second change is refused while one is in progress', () => {
     const server = new Server('a').lead();
     server.change(add('d'), 1);
     const refused = { type: 'refused', id: 2, reason: 'changing', leader: 'a' };
     expect(server.change(remove('b'), 2).said('refused')).toEqual([refused]);
   });
 
-  it('a second change waits when the first was given up', () => {
+  it('a second change waits for the entry of a cancelled change to commit', () => {
     const server = new Server('a').lead();
     server.change(remove('c'), 1);
     server.command({ type: 'cancelChange', id: 1 });
@@ -142,15 +142,15 @@ describe('at most one configuration is not committed', () => {
     expect(appended(server.accept('b'))).toEqual(['a']);
   });
 
-  it('the steps of one change wait for each other', () => {
+  it('each step of a change waits for the previous step to commit', () => {
     const server = new Server('a').lead();
     expect(appended(server.change(add('d')))).toEqual(['a b c +d']);
     server.stored();
-    expect(appended(server.accept('d'))).toEqual([]); // d has it, and is no voter: it is not committed yet
+    expect(appended(server.accept('d'))).toEqual([]); // `d` is not a voter, so the entry is not committed yet
     expect(appended(server.accept('b'))).toEqual(['a b c d']);
   });
 
-  it('another change is taken once the one before is complete', () => {
+  it('a new change is accepted once the previous change is complete', () => {
     const server = new Server('a').lead();
     server.change(remove('c'), 1);
     server.stored();
@@ -169,24 +169,24 @@ describe('a new leader', () => {
     expect(appended(server.accept('b', 2))).toEqual(['a b']);
   });
 
-  it('and another one, who both change the same four servers, leave nothing lost (the example of raft-dev)', () => {
+  it('loses no committed entry when two leaders change the same four servers (raft-dev example)', () => {
     const servers = ['s1', 's2', 's3', 's4', 's5'];
     const options = { members: servers.slice(0, 4), learners: ['s5'] };
     const group = new Group(...servers.map((id) => new Server(id, options)));
     const [s1, s2, , s4] = [...group.servers.values()];
     group.campaign('s1');
-    // s1 adds s5, and brings that to s5 only.
+    // s1 adds s5, and replicates that to s5 only.
     group.cut('s2', 's3', 's4');
     group.command('s1', { type: 'changeMembers', id: 1, change: add('s5') });
     expect(inShort(s1!.configuration)).toBe('s1 s2 s3 s4 s5');
-    // s2 leads with the votes of s3 and s4, and brings its first entry to s3 only. It is to remove s1.
+    // s2 leads with the votes of s3 and s4, and replicates its first entry to s3 only. It is asked to remove s1.
     group.heal();
     group.cut('s1', 's5');
     group.lose = ({ to, message }) => to === 's4' && message.type === 'appendEntries';
     group.campaign('s2');
     expect(s2!.state).toMatchObject({ role: 'leader', currentTerm: 2 });
     group.command('s2', { type: 'changeMembers', id: 2, change: remove('s1') });
-    // Of the three servers that would be left, two have all this: with a removal it would now be committed.
+    // Two of the three remaining servers have the entry, so appending the removal would have committed it.
     expect(s2!.state.commitIndex).toBe(1);
     expect(inShort(s2!.configuration)).toBe('s1 s2 s3 s4 +s5');
     // s1 leads again with the votes of s4 and s5, a majority of five.
@@ -205,7 +205,7 @@ describe('a new leader', () => {
     expect(s4!.state.commitIndex).toBe(3);
   });
 
-  it('leaves a joint configuration that it finds, unasked', () => {
+  it('automatically leaves an inherited joint configuration', () => {
     const server = new Server('a', { members: ['a', 'b', 'd'], outgoing: ['a', 'b', 'c'], log: [1] });
     server.elect();
     server.stored();
@@ -213,7 +213,7 @@ describe('a new leader', () => {
     expect(appended(server.accept('b', 2))).toEqual(['a b d']);
   });
 
-  it('goes on where the leader before it died in the middle of a change', () => {
+  it('completes a joint change that the previous leader left unfinished', () => {
     const group = cluster(['a', 'b', 'c'], 'd', 'e');
     group.lose = ({ message }) => message.type === 'appendEntriesReply' && group.servers.get('b')!.state.configurations.length > 2; // prettier-ignore
     group.command('a', { type: 'changeMembers', id: 1, change: voters('b', 'd', 'e') });
@@ -227,7 +227,7 @@ describe('a new leader', () => {
     for (const id of ['b', 'd', 'e']) expect(inShort(group.servers.get(id)!.configuration)).toBe('b d e');
   });
 
-  it('does not go on with a change that it was not asked for', () => {
+  it('does not promote an inherited learner without a request', () => {
     const server = new Server('a', { learners: ['d'] }).lead();
     for (let i = 0; i < 5; i++) {
       expect(appended(server.passToWake())).toEqual([]);
@@ -236,8 +236,8 @@ describe('a new leader', () => {
   });
 });
 
-describe('a change whose leader leads no more', () => {
-  it('is refused when nothing of it is in the log', () => {
+describe('a membership change whose leader steps down', () => {
+  it('is refused if no step was appended', () => {
     const server = new Server('a');
     server.elect(); // and no entry of its term is committed
     server.change(remove('c'), 3);
@@ -246,7 +246,7 @@ describe('a change whose leader leads no more', () => {
     expect(taken.said('lost')).toEqual([]);
   });
 
-  it('is lost when something of it is: it may take place or not', () => {
+  it('is reported as `lost` if a step was appended, because it may still commit', () => {
     const server = new Server('a').lead();
     server.change(remove('c'), 3);
     const taken = server.append('b', { term: 9, prevLogIndex: 1 });
@@ -254,7 +254,7 @@ describe('a change whose leader leads no more', () => {
     expect(taken.said('refused')).toEqual([]);
   });
 
-  it('is taken back when its entry is replaced: the configuration before holds again', () => {
+  it('is rolled back when its entry is overwritten', () => {
     const server = new Server('a').lead();
     server.change(remove('c'));
     expect(inShort(server.configuration)).toBe('a b');
@@ -264,7 +264,7 @@ describe('a change whose leader leads no more', () => {
     expect(server.passToWake().sent('preVote')).toHaveLength(2);
   });
 
-  it('is not gone on with when the server leads again', () => {
+  it('is not resumed when the server is re-elected', () => {
     const server = new Server('a').lead();
     server.change(add('d'));
     server.append('b', { term: 9, prevLogIndex: 1, prevLogTerm: 1, entries: entries(1, 9) });
@@ -275,34 +275,34 @@ describe('a change whose leader leads no more', () => {
   });
 });
 
-describe('a change of members is refused', () => {
-  it('by a server that does not lead', () => {
+describe('a membership change request', () => {
+  it('is refused by a follower', () => {
     const server = new Server('a', { log: [1] });
     server.append('b');
     expect(server.change(remove('c')).said('refused')).toMatchObject([{ reason: 'notLeader', leader: 'b' }]);
   });
 
-  it('by a leader that hands over', () => {
+  it('is refused during a leadership transfer', () => {
     const server = new Server('a').lead();
     server.command({ type: 'transfer', id: 1, to: 'b' });
     expect(server.change(remove('c'), 2).said('refused')).toMatchObject([{ id: 2, reason: 'transferring' }]);
   });
 
-  it('when no voter would be left', () => {
+  it('is refused if no voter would remain', () => {
     const server = new Server('a', { members: ['a'], learners: ['b'] }).lead();
     for (const change of [remove('a'), add('a', 'learner'), voters()]) {
       expect(server.change(change).said('refused')).toMatchObject([{ reason: 'invalidChange' }]);
     }
   });
 
-  it(`when there would be more than ${MAX_MEMBERS} members, before and after together`, () => {
+  it(`is refused if old and new members together exceed ${MAX_MEMBERS}`, () => {
     const many = Array.from({ length: MAX_MEMBERS }, (_, i) => `m${i}`);
     const server = new Server('a', { members: ['a'] }).lead();
     expect(server.change(voters(...many)).said('refused')).toMatchObject([{ reason: 'invalidChange' }]);
     expect(server.change(voters('a', ...many.slice(1))).said('refused')).toEqual([]);
   });
 
-  it('when a member is named twice: no other server would take that configuration', () => {
+  it('is refused if it lists a member twice', () => {
     const server = new Server('a').lead();
     for (const list of [
       { voters: ['a', 'b', 'b'], learners: [] },
@@ -314,8 +314,8 @@ describe('a change of members is refused', () => {
   });
 });
 
-describe('a change that is given up', () => {
-  it('is lost, and goes no further than it is', () => {
+describe('cancelChange', () => {
+  it('reports the change as `lost` and appends no further steps', () => {
     const server = new Server('a').lead();
     server.change(add('d'), 4);
     server.stored();
@@ -324,7 +324,7 @@ describe('a change that is given up', () => {
     expect(inShort(server.configuration)).toBe('a b c +d');
   });
 
-  it('in a joint configuration leaves that, as ever', () => {
+  it('still lets the leader leave a joint configuration', () => {
     const server = new Server('a', { members: ['a', 'b', 'c', 'd', 'e'] }).lead();
     server.change(voters('a', 'b', 'c'), 4);
     server.command({ type: 'cancelChange', id: 4 });
@@ -333,14 +333,14 @@ describe('a change that is given up', () => {
     expect(appended(server.accept('c'))).toEqual(['a b c']);
   });
 
-  it('is the one that was meant, and no other', () => {
+  it('ignores an id that does not match the running change', () => {
     const server = new Server('a').lead();
     server.change(add('d'), 4);
     expect(server.command({ type: 'cancelChange', id: 3 }).outputs).toEqual([]);
     expect(server.state.change).toMatchObject({ id: 4 });
   });
 
-  it('makes room for another one', () => {
+  it('allows a new change to start', () => {
     const server = new Server('a').lead();
     server.change(add('d'), 4);
     server.command({ type: 'cancelChange', id: 4 });

@@ -2,15 +2,15 @@ import { describe, expect, it } from 'vitest';
 import { RECENT_BYTES } from '../../../src/replication/consensus/retention.js';
 import { entries, Server, type Taken } from './script.js';
 
-/** Which entries are in memory. */
+/** The indexes of the entries in memory. */
 function inMemory(server: Server): number[] {
   return server.state.log.entries.map(({ index }) => index);
 }
 
 const applied = (server: Server, index: number): Taken => server.command({ type: 'applied', index });
 
-describe('the log in memory of a leader', () => {
-  /** It has committed, stored and applied a large entry that only b has. */
+describe("a leader's in-memory log", () => {
+  /** A leader that has committed, stored and applied a large entry, which `c` lacks. */
   function leader(size: number): Server {
     const server = new Server('a').lead();
     applied(server, 1);
@@ -21,24 +21,24 @@ describe('the log in memory of a leader', () => {
     return server;
   }
 
-  it('keeps what a follower lacks', () => {
+  it('keeps entries that a follower lacks', () => {
     expect(inMemory(leader(RECENT_BYTES))).toEqual([1, 2]);
   });
 
-  it('loses what all have and have no use for, once that is much', () => {
+  it('evicts fully replicated, applied entries once they exceed RECENT_BYTES', () => {
     const server = leader(RECENT_BYTES);
     server.accept('c');
     expect(inMemory(server)).toEqual([]);
     expect(server.propose(1).sent('appendEntries', 'c')).toMatchObject([{ prevLogIndex: 2, entries: [{ index: 3 }] }]);
   });
 
-  it('keeps what all have while that is little', () => {
+  it('keeps fully replicated entries below RECENT_BYTES', () => {
     const server = leader(RECENT_BYTES / 2);
     server.accept('c');
     expect(inMemory(server)).toEqual([1, 2]);
   });
 
-  it('keeps entries of older terms that its own disk is still writing: the journal does not have them yet', () => {
+  it('keeps entries of older terms until they are written to the journal', () => {
     const server = new Server('a', { log: [1], logMemoryBytes: 0, stalledWriteMs: 1000 });
     server.append('b', { entries: entries(1, 1) });
     server.passToWake();
@@ -49,8 +49,8 @@ describe('the log in memory of a leader', () => {
   });
 });
 
-describe('the log in memory of a follower', () => {
-  it('keeps what is not applied yet, and loses it then', () => {
+describe("a follower's in-memory log", () => {
+  it('keeps entries until they are handed to the state machine', () => {
     const server = new Server('a', { log: [1] });
     const large = { type: 'command', index: 2, term: 1, data: new Uint8Array(RECENT_BYTES) } as const;
     server.append('b', { entries: [large], leaderCommit: 1 });

@@ -34,11 +34,11 @@ const rejected: RaftMessage = {
 };
 const hot = [append, accepted, rejected];
 
-/** Where an append may end: before the entries and behind each of them. */
+/** The lengths at which a truncated append is still valid: its entry boundaries. */
 const ends = [0, 1, 2].map((count) => codec.encode({ ...append, entries: append.entries.slice(0, count) }).length);
 
-describe('the codec of Raft messages', () => {
-  it('gives every message back as it was', () => {
+describe('raftCodec', () => {
+  it('round-trips every message', () => {
     fc.assert(
       fc.property(message, (sent) => {
         expect(parseMessage(codec.decode(codec.encode(sent)))).toEqual(sent);
@@ -47,7 +47,7 @@ describe('the codec of Raft messages', () => {
     );
   });
 
-  it('gives messages of any size back, one after the other', () => {
+  it('round-trips consecutive messages of very different sizes', () => {
     for (const length of [0, 1, 5000, 5 << 20, 100]) {
       const entry = { type: 'command', index: 6, term: 3, data: new Uint8Array(length).fill(7) } as const;
       const sent = { ...append, entries: [entry, { ...entry, index: 7 }] };
@@ -71,7 +71,7 @@ describe('the codec of Raft messages', () => {
     expect(codec.encode({ ...append, entries: [entry] })).toHaveLength(41 + 5 + 128);
   });
 
-  it('lends memory that the next message overwrites, where the caller asks for it', () => {
+  it('encodeShared() returns a buffer that the next call overwrites', () => {
     const first = codec.encodeShared!(append);
     const copy = first.slice();
     codec.encodeShared!(accepted);
@@ -79,7 +79,7 @@ describe('the codec of Raft messages', () => {
     expect(codec.encode(append)).toEqual(copy);
   });
 
-  it.each(hot)('refuses $type $success that is cut off anywhere', (sent) => {
+  it.each(hot)('rejects a truncated $type (success: $success)', (sent) => {
     const bytes = codec.encode(sent);
     for (let length = 0; length < bytes.length; length++) {
       const cut = bytes.subarray(0, length);
@@ -88,7 +88,7 @@ describe('the codec of Raft messages', () => {
     }
   });
 
-  it.each([accepted, rejected])('refuses $type $success with something behind it', (sent) => {
+  it.each([accepted, rejected])('rejects $type with trailing bytes (success: $success)', (sent) => {
     expect(() => codec.decode(Uint8Array.of(...codec.encode(sent), 0))).toThrow(MalformedError);
   });
 
@@ -97,16 +97,16 @@ describe('the codec of Raft messages', () => {
     ['an unknown kind of message', Uint8Array.of(4, ...new Uint8Array(40))],
     ['an unknown kind of entry', Uint8Array.of(...codec.encode({ ...append, entries: [] }), 4, 0, 0, 0, 0)],
     ['a no-op with a body', Uint8Array.of(...codec.encode({ ...append, entries: [] }), 2, 0, 0, 0, 1, 7)],
-    ['a configuration that is none', Uint8Array.of(...codec.encode({ ...append, entries: [] }), 3, 0, 0, 0, 1, 0xc1)],
+    ['an invalid configuration', Uint8Array.of(...codec.encode({ ...append, entries: [] }), 3, 0, 0, 0, 1, 0xc1)],
     [
-      'an entry that claims more than there is',
+      'an entry whose length exceeds the message',
       Uint8Array.of(...codec.encode({ ...append, entries: [] }), 1, 255, 255, 255, 255, 0),
     ],
   ])('refuses %s', (_, bytes) => {
     expect(() => codec.decode(bytes)).toThrow(MalformedError);
   });
 
-  it('reads or refuses any bytes, with no other error', () => {
+  it('throws only MalformedError on arbitrary bytes', () => {
     fc.assert(
       fc.property(fc.nat({ max: 4 }), fc.uint8Array({ maxLength: 80 }), (kind, rest) => {
         try {
@@ -119,7 +119,7 @@ describe('the codec of Raft messages', () => {
     );
   });
 
-  it('leaves to parseMessage what numbers may be', () => {
+  it('leaves validation of numbers to parseMessage', () => {
     expect(parseMessage(codec.decode(codec.encode({ ...accepted, matchIndex: 1.5 })))).toBeUndefined();
     expect(parseMessage(codec.decode(codec.encode({ ...append, term: -1 })))).toBeUndefined();
   });

@@ -4,17 +4,17 @@ import { raftCodec } from '../../../src/entries/raft.js';
 import { intercept } from '../../io/requests/intercept.js';
 import { startCluster, write } from './node-cluster.js';
 
-/** The largest message of the channel, what options may ask of it, and a command that fills that nearly. */
+/** The channel's message size limit, the largest payload that options allow, and a command that nearly fills it. */
 const MOST = 60_000;
 const PAYLOAD = MOST - 4096;
 const LARGE = 'x'.repeat(PAYLOAD - 500);
 
-/** Of the greatest length that a member may have. */
+/** An address of the maximum length. */
 const address = (id: NodeId): string => id.padEnd(1024, '.');
 const at = (...ids: readonly NodeId[]): { id: NodeId; address: string }[] =>
   ids.map((id) => ({ id, address: address(id) }));
 
-/** Drops what is too large, as a transport does. Tells how much that was. */
+/** Makes the transport drop oversized messages, and counts them. */
 function narrow(transport: Transport): { readonly dropped: number } {
   const codec = raftCodec();
   const counts = { dropped: 0 };
@@ -26,18 +26,21 @@ function narrow(transport: Transport): { readonly dropped: number } {
   return counts;
 }
 
-it.each(['entries', 'a snapshot'])('%s and long addresses of many members fit into one message', async (what) => {
-  const none = { trailingEntries: 0, maxTrailingEntries: 0 };
-  const cluster = await startCluster({ maxAppendBytes: PAYLOAD, snapshotChunkBytes: PAYLOAD, ...none });
-  const leader = await cluster.leader();
-  const sent = narrow(leader.transport);
-  const late = cluster.others(leader.id)[0]!;
-  cluster.isolate(late);
-  await write(cluster, leader, LARGE);
-  const change = { type: 'set', voters: at('a', 'b', 'c'), learners: at('d', 'e', 'f') } as const;
-  await cluster.settled(leader.node.changeMembers(change));
-  if (what === 'a snapshot') await cluster.settled(leader.node.snapshot());
-  cluster.rejoin(late);
-  await cluster.until('the late one', () => cluster.get(late).notebook.lines.length === 1);
-  expect(sent.dropped).toBe(0);
-});
+it.each(['entries', 'a snapshot'])(
+  'catching up with %s stays within the message limit when members have long addresses',
+  async (what) => {
+    const none = { trailingEntries: 0, maxTrailingEntries: 0 };
+    const cluster = await startCluster({ maxAppendBytes: PAYLOAD, snapshotChunkBytes: PAYLOAD, ...none });
+    const leader = await cluster.leader();
+    const sent = narrow(leader.transport);
+    const late = cluster.others(leader.id)[0]!;
+    cluster.isolate(late);
+    await write(cluster, leader, LARGE);
+    const change = { type: 'set', voters: at('a', 'b', 'c'), learners: at('d', 'e', 'f') } as const;
+    await cluster.settled(leader.node.changeMembers(change));
+    if (what === 'a snapshot') await cluster.settled(leader.node.snapshot());
+    cluster.rejoin(late);
+    await cluster.until('the late one', () => cluster.get(late).notebook.lines.length === 1);
+    expect(sent.dropped).toBe(0);
+  },
+);

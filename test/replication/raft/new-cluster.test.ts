@@ -21,7 +21,7 @@ const command = (index: number, term: number): RaftRecord => ({
   data: Uint8Array.of(index),
 });
 
-/** What a member of a, b and c in term 7 had: its vote, its identity, whom it knew, and four entries. */
+/** The journal of a member of `a`, `b`, `c` in term 7: its vote, its identity, a peer's identity and four entries. */
 const RECORDS: readonly RaftRecord[] = [
   { type: 'identity', identity: 'a'.repeat(24), admitted: true, introduced: true },
   { type: 'introduced', member: 'b', identity: 'b'.repeat(24) },
@@ -32,7 +32,7 @@ const RECORDS: readonly RaftRecord[] = [
   { type: 'hardState', term: 7, votedFor: 'b' },
 ];
 
-/** Five entries, of which two are more than one append takes. */
+/** Five entries, any two of which fill an append batch. */
 const LARGE = [1, 2, 3, 4, 5].map((index): RaftRecord => ({
   ...{ type: 'command', index, term: 1 },
   data: new Uint8Array(600 * 1024),
@@ -50,15 +50,15 @@ async function recordsOf(journal: MemoryJournal): Promise<RaftRecord[]> {
   return records;
 }
 
-/** The journal of `node` of a new cluster of x, or of x, y and z. */
+/** Seeds the journal of node `x` for a new cluster of `members`. */
 async function seeded(source: MemoryJournal, members: readonly string[] = ['x'], target = new MemoryJournal()) {
   const addresses = Object.fromEntries(members.map((id) => [id, `${id}:1`]));
   const groups = await seedNewCluster(source, target, { node: 'x', members: addresses });
   return { target, groups, records: await recordsOf(target) };
 }
 
-describe('the journal of a new cluster', () => {
-  it('has the commands of the old log where they were, and then the new members in a new term', async () => {
+describe('seedNewCluster', () => {
+  it('keeps the old commands at their indexes, then appends the new members in a new term', async () => {
     const { groups, records } = await seeded(await journalOf(RECORDS));
     expect(groups).toEqual([{ group: 'raft', lastIndex: 4, term: 8 }]);
     expect(records.filter(({ type }) => type === 'command')).toEqual([command(3, 6), command(4, 6)]);
@@ -66,26 +66,26 @@ describe('the journal of a new cluster', () => {
     expect(records.at(-1)).toEqual({ type: 'configuration', index: 5, term: 8, data });
   });
 
-  it('takes the place of no other', async () => {
+  it('rejects a target journal that is not empty', async () => {
     const members = { x: null };
     const seeding = seedNewCluster(await journalOf(RECORDS), await journalOf(RECORDS), { node: 'x', members });
     await expect(seeding).rejects.toMatchObject({ code: 'invalid-option', message: expect.stringContaining('target') });
   });
 
-  it('says nothing of the old members, in the log or besides', async () => {
+  it('removes all references to the old members', async () => {
     const { records } = await seeded(await journalOf(RECORDS));
     expect(records[0]).toEqual({ type: 'noop', index: 1, term: 1, data: null });
     expect(records.filter(({ type }) => type === 'introduced')).toEqual([]);
     expect(JSON.stringify(records)).not.toContain('old-');
   });
 
-  it('has entries without content in the terms of those that named old members', async () => {
+  it('replaces old configuration entries with no-ops of the same term', async () => {
     const changed: RaftRecord = { type: 'configuration', index: 5, term: 6, data: voters('a') };
     const { records } = await seeded(await journalOf([...RECORDS, changed]));
     expect(records).toContainEqual({ type: 'noop', index: 5, term: 6, data: null });
   });
 
-  it('gets a large log in parts, each entry once', async () => {
+  it('copies a large log in batches, each entry once', async () => {
     const target = new WatchedJournal();
     await seeded(await journalOf(LARGE), ['x'], target);
     expect(target.appended.map((part) => part.map(({ index }) => index))).toEqual([
@@ -95,14 +95,14 @@ describe('the journal of a new cluster', () => {
     ]);
   });
 
-  it('has voted for nobody, in the term of the new members', async () => {
+  it('starts the new term with no vote cast', async () => {
     const { records } = await seeded(await journalOf(RECORDS));
     expect(records.filter(({ type }) => type === 'hardState')).toEqual([
       { type: 'hardState', term: 8, votedFor: null },
     ]);
   });
 
-  it('has an identity of its own each time, and asks the others first unless it is alone', async () => {
+  it('creates a fresh journal identity, which starts as admitted only in a single-node cluster', async () => {
     const source = await journalOf(RECORDS);
     const identityOf = (records: readonly RaftRecord[]) => records.find((record) => record.type === 'identity')!;
     const alone = identityOf((await seeded(source)).records);
@@ -113,7 +113,7 @@ describe('the journal of a new cluster', () => {
     expect(three).toMatchObject({ admitted: false, introduced: false });
   });
 
-  it('has the snapshot, with the new members in its header, and the entries behind it', async () => {
+  it('copies the snapshot with the new members in its header, and the retained entries', async () => {
     const source = await journalOf(RECORDS);
     const header = { index: 3, term: 6, configuration: voters('a', 'b', 'c') };
     const state = withHeader(header, [new TextEncoder().encode('state of things')]);
@@ -132,7 +132,7 @@ describe('the journal of a new cluster', () => {
     }
   });
 
-  it('begins behind a snapshot without entries', async () => {
+  it("continues after the snapshot's index when the source has no entries", async () => {
     const source = new MemoryJournal();
     const header = { index: 50, term: 6, configuration: voters('a') };
     await source.checkpoint('raft', withHeader(header, []), { keepFrom: Infinity, carry: [] });
@@ -140,8 +140,8 @@ describe('the journal of a new cluster', () => {
   });
 });
 
-describe('a new cluster is not founded', () => {
-  it('on a group that Raft did not write', async () => {
+describe('seedNewCluster errors', () => {
+  it('rejects a group that Raft did not write', async () => {
     const source = new MemoryJournal();
     await source.append([{ group: 'orders', index: 1, data: Uint8Array.of(99) }]);
     await expect(seeded(source)).rejects.toMatchObject({
@@ -150,7 +150,7 @@ describe('a new cluster is not founded', () => {
     });
   });
 
-  it('on a checkpoint that Raft did not write', async () => {
+  it('rejects a checkpoint that Raft did not write', async () => {
     const source = new MemoryJournal();
     const chunks = withHeader({ index: 1, term: 1, configuration: voters() }, []);
     await chunks.next();
@@ -158,30 +158,30 @@ describe('a new cluster is not founded', () => {
     await expect(seeded(source)).rejects.toMatchObject({ code: 'not-raft' });
   });
 
-  it('in a journal that could not write a part of the log', async () => {
+  it('rejects when the target journal fails to write a batch', async () => {
     const target = new WatchedJournal();
     target.beforeAppend = () => (target.appended.length === 1 ? Promise.reject(new Error('busy')) : Promise.resolve());
     await expect(seeded(await journalOf(LARGE), ['x'], target)).rejects.toThrow('busy');
   });
 
-  it('on an empty journal', async () => {
+  it('rejects an empty source journal', async () => {
     await expect(seeded(new MemoryJournal())).rejects.toMatchObject({ code: 'empty' });
   });
 
-  it('on a log that ends before its snapshot', async () => {
+  it('rejects a log that ends before its snapshot', async () => {
     const source = await journalOf(RECORDS);
     const header = { index: 9, term: 6, configuration: voters('a') };
     await source.checkpoint('raft', withHeader(header, []), { keepFrom: 3, carry: [] });
     await expect(seeded(source)).rejects.toMatchObject({ code: 'journal-inconsistent' });
   });
 
-  it('by somebody who is not among its members', async () => {
+  it('rejects a `node` that is not in `members`', async () => {
     const source = await journalOf(RECORDS);
     await expect(seeded(source, ['y'])).rejects.toMatchObject({ code: 'invalid-option', option: 'members' });
   });
 });
 
-it('the check of a backup finds each log with its own term and protocol', async () => {
+it('checkSeed() reports each group with its own term and protocol', async () => {
   const source = await journalOf(RECORDS);
   await source.append([encodeRecord('second', command(1, 2), 'Zab')]);
   const header = { index: 50, term: 4, configuration: voters('a') };
@@ -193,7 +193,7 @@ it('the check of a backup finds each log with its own term and protocol', async 
   ]);
 });
 
-it('the check of a backup reads a snapshot to its end', async () => {
+it('checkSeed() reads a snapshot to the end to detect damage', async () => {
   function* damaged() {
     yield* [1, 2, 3].map((byte) => Uint8Array.of(byte));
     throw new Error('damaged');

@@ -20,14 +20,14 @@ describe('a proposal', () => {
     expect(await cluster.settled(leader.node.propose(line('two')))).toBe('2: two');
   });
 
-  it('is applied by all', async () => {
+  it('is applied on all members', async () => {
     const cluster = await startCluster();
     await write(cluster, await cluster.leader(), 'one', 'two');
     await cluster.run(20);
     for (const { notebook } of cluster.running.values()) expect(notebook.lines).toEqual(['one', 'two']);
   });
 
-  it('goes with the others of its turn as one batch, in order', async () => {
+  it('is batched in order with the other proposals of its tick', async () => {
     const cluster = await startCluster();
     const { node, notebook, journal } = await cluster.leader();
     const appends = journal.appended.length;
@@ -37,7 +37,7 @@ describe('a proposal', () => {
     expect(notebook.batches).toEqual([['1', '2', '3']]);
   });
 
-  it.each(PLACES)('may be changed once it was made at %s', async (where) => {
+  it.each(PLACES)('is unaffected if its buffer is mutated after propose() on %s', async (where) => {
     const { cluster, node } = await startAt(where);
     const command = line('one');
     const result = node.propose(command);
@@ -47,7 +47,7 @@ describe('a proposal', () => {
     for (const { notebook } of cluster.running.values()) expect(notebook.lines).toEqual(['one']);
   });
 
-  it('gets its own result when the state machine promises them', async () => {
+  it('resolves with its own result when apply() is asynchronous', async () => {
     const cluster = await startCluster();
     const { node, notebook } = await cluster.leader();
     const gates: (() => void)[] = [];
@@ -63,7 +63,7 @@ describe('a proposal', () => {
     expect(await cluster.settled(second)).toBe('2: second');
   });
 
-  it('elsewhere than on the leader is refused, and the error says who leads', async () => {
+  it('is rejected on a follower with a NotLeaderError that names the leader', async () => {
     const cluster = await startCluster();
     const { id } = await cluster.leader();
     const follower = cluster.get(cluster.others(id)[0]!);
@@ -72,17 +72,17 @@ describe('a proposal', () => {
     expect(error).toMatchObject({ code: 'not-leader', outcome: 'failed', leader: id, details: { leader: id } });
   });
 
-  it('without any leader is refused, and the error says that none is known', async () => {
+  it('is rejected with `leader: null` when no leader is known', async () => {
     const cluster = await startCluster();
     const error = await cluster.failure(cluster.get('a').node.propose(line('x')));
     expect(error).toMatchObject({ code: 'not-leader', leader: null });
   });
 
-  it('that another leader replaced has failed for good', async () => {
+  it('fails with `replaced` when a new leader overwrites its entry', async () => {
     const cluster = await startCluster();
     const old = await cluster.leader();
     cluster.isolate(old.id);
-    // In their places the new leader puts the entry that begins its term, and another command.
+    // The new leader overwrites these two with its no-op and another command.
     const lost = many(2, 'lost').map((text) => cluster.failure(old.node.propose(line(text))));
     await cluster.run(1);
     await write(cluster, await cluster.leader([old.id]), 'kept');
@@ -92,11 +92,11 @@ describe('a proposal', () => {
     for (const { notebook } of cluster.running.values()) expect(notebook.lines).toEqual(['kept']);
   });
 
-  it('of a leader that was deposed is answered when its entry is committed after all', async () => {
+  it('either commits or fails with `replaced` when its deposed leader rejoins', async () => {
     const cluster = await startCluster();
     const old = await cluster.leader();
     const proposal = old.node.propose(line('late'));
-    await cluster.run(1); // it has left
+    await cluster.run(1); // the entry has been sent
     cluster.isolate(old.id);
     await cluster.leader([old.id]);
     cluster.rejoin(old.id);
@@ -104,7 +104,7 @@ describe('a proposal', () => {
     expect(['no error but 1: late', 'replaced']).toContain(isQuorateError(result) ? result.code : result);
   });
 
-  it('that a snapshot overtook has an unknown outcome', async () => {
+  it('has an unknown outcome if an installed snapshot covers its index', async () => {
     const cluster = await startCluster({
       snapshotEveryEntries: 5,
       trailingEntries: 0,
@@ -121,7 +121,7 @@ describe('a proposal', () => {
     expect(await cluster.failure(lost)).toMatchObject({ code: 'proposal-lost', outcome: 'unknown' });
   });
 
-  it('that takes too long has an unknown outcome', async () => {
+  it('times out with an unknown outcome', async () => {
     const cluster = await startCluster({ callTimeoutMs: 300 });
     const { id, node } = await cluster.leader();
     cluster.isolate(id);
@@ -132,7 +132,7 @@ describe('a proposal', () => {
     expect(cluster.clock.now() - start).toBeLessThanOrEqual(301);
   });
 
-  it.each(PLACES)('at %s is given up by its signal, and may happen all the same', async (where) => {
+  it.each(PLACES)('can be aborted on %s, but may still be applied', async (where) => {
     const { cluster, node, notebook } = await startAt(where);
     const controller = new AbortController();
     const proposal = node.propose(line('x'), { signal: controller.signal });
@@ -142,7 +142,7 @@ describe('a proposal', () => {
     expect(notebook.lines).toEqual(['x']);
   });
 
-  it.each(PLACES)('whose signal has aborted is not made at %s', async (where) => {
+  it.each(PLACES)('is not submitted on %s if its signal is already aborted', async (where) => {
     const { cluster, node, notebook } = await startAt(where);
     const signal = AbortSignal.abort(new Error('no'));
     expect(await cluster.failure(node.propose(line('x'), { signal }))).toBe(signal.reason);
@@ -150,7 +150,7 @@ describe('a proposal', () => {
     expect(notebook.lines).toEqual([]);
   });
 
-  it('beyond what may be unfinished is refused as overload', async () => {
+  it('is rejected as `overloaded` beyond `maxUncommittedBytes`', async () => {
     const cluster = await startCluster({ maxUncommittedBytes: 1000 });
     const { id, node } = await cluster.leader();
     cluster.isolate(id);
@@ -162,7 +162,7 @@ describe('a proposal', () => {
   });
 
   it.each([['text'], [[1, 2]], [undefined], [null], [new Uint16Array(2)]])(
-    'of %j, which is no bytes, is refused and does no harm',
+    'is rejected, without harming the node, if it is %j instead of a Uint8Array',
     async (command) => {
       const cluster = await startCluster();
       const leader = await cluster.leader();
@@ -172,7 +172,7 @@ describe('a proposal', () => {
     },
   );
 
-  it('that is larger than a message is refused', async () => {
+  it('is rejected as `too-large` if it alone exceeds `maxUncommittedBytes`', async () => {
     const cluster = await startCluster({ maxUncommittedBytes: 1000 });
     const { node } = await cluster.leader();
     await expect(node.propose(new Uint8Array(1001))).rejects.toMatchObject({ code: 'too-large', outcome: 'failed' });
@@ -180,7 +180,7 @@ describe('a proposal', () => {
 });
 
 describe('a read', () => {
-  it('resolves on the leader when the state machine shows all that was acknowledged', async () => {
+  it('resolves on the leader once all acknowledged writes are applied', async () => {
     const cluster = await startCluster();
     const leader = await cluster.leader();
     await write(cluster, leader, 'one');
@@ -188,7 +188,7 @@ describe('a read', () => {
     expect(leader.notebook.lines).toEqual(['one']);
   });
 
-  it('waits until the state machine has applied what was committed', async () => {
+  it('waits until the state machine has applied all committed entries', async () => {
     const cluster = await startCluster();
     const { node, notebook } = await cluster.leader();
     await cluster.run(50);
@@ -205,7 +205,7 @@ describe('a read', () => {
     expect(notebook.lines).toEqual(['slow']);
   });
 
-  it('sees on a new leader what the old one acknowledged', async () => {
+  it("sees the previous leader's acknowledged writes after a failover", async () => {
     const cluster = await startCluster();
     const old = await cluster.leader();
     await write(cluster, old, 'one');
@@ -215,7 +215,7 @@ describe('a read', () => {
     expect(next.notebook.lines).toEqual(['one']);
   });
 
-  it('is not confirmed by a leader that is cut off', async () => {
+  it('is rejected by a partitioned leader', async () => {
     const cluster = await startCluster();
     const old = await cluster.leader();
     cluster.isolate(old.id);
@@ -223,7 +223,7 @@ describe('a read', () => {
     expect(await cluster.failure(read)).toMatchObject({ code: 'not-leader', leader: null });
   });
 
-  it('elsewhere than on the leader shows what was acknowledged before', async () => {
+  it('sees all acknowledged writes on a follower', async () => {
     const cluster = await startCluster();
     const { id, node } = await cluster.leader();
     const follower = cluster.get(cluster.others(id)[0]!);
@@ -232,7 +232,7 @@ describe('a read', () => {
     expect(follower.notebook.lines).toEqual(['x']);
   });
 
-  it('is given up by its signal', async () => {
+  it('can be aborted with a signal', async () => {
     const cluster = await startCluster();
     const { node } = await cluster.leader();
     const controller = new AbortController();
@@ -241,7 +241,7 @@ describe('a read', () => {
     await expect(read).rejects.toThrow('enough');
   });
 
-  it('that takes too long is given up, also when only the state machine is slow', async () => {
+  it('times out even if only the state machine is slow', async () => {
     const cluster = await startCluster({ callTimeoutMs: 300 });
     const { node, notebook } = await cluster.leader();
     await cluster.run(50);
@@ -251,7 +251,7 @@ describe('a read', () => {
     expect(await cluster.failure(node.read())).toBeInstanceOf(TimeoutError);
   });
 
-  it('beyond the limit is refused as overload, also when the others wait for the state machine', async () => {
+  it('is rejected beyond `maxPendingReads`, counting reads that wait for the state machine', async () => {
     const cluster = await startCluster({ maxPendingReads: 3 });
     const { node, notebook } = await cluster.leader();
     await cluster.run(50);

@@ -6,14 +6,14 @@ export { line, many, Notebook, WatchedJournal, write } from '../log/log-cluster.
 
 type Options = RaftNodeOptions<string>;
 
-/** A cluster of Raft: see {@link startLogCluster}. */
+/** Starts a Raft cluster. See {@link startLogCluster}. */
 export function startCluster(
   options: MemberOptions<Options> & { readonly ids?: readonly NodeId[] } = {},
 ): Promise<LogCluster<RaftNode<string>, Options>> {
   return startLogCluster<RaftNode<string>, Options>((all) => RaftNode.open(all), options);
 }
 
-/** Every event of a node, in order. */
+/** Records every event of a node, in order. */
 export function listen(node: RaftNode<string>): unknown[][] {
   const heard: unknown[][] = [];
   const names: (keyof RaftNodeEvents)[] = [
@@ -31,7 +31,7 @@ export function listen(node: RaftNode<string>): unknown[][] {
   return heard;
 }
 
-/** What surfaces as uncaught while something runs. */
+/** Returns the uncaught exceptions raised during `run`. */
 export async function uncaughtDuring(run: () => Promise<void>): Promise<unknown[]> {
   const errors: unknown[] = [];
   const others = process.listeners('uncaughtException');

@@ -7,7 +7,7 @@ import { MessageLimits } from '../../../src/replication/log/message-limits.js';
 import { intercept } from '../../io/requests/intercept.js';
 import { line, many, startCluster, write } from './node-cluster.js';
 
-/** Lets the channel of Raft drop the next message of a type to each member, as a full queue does. */
+/** Makes the Raft channel drop the next message of a type to each member, as a full queue does. */
 function dropNext(transport: Transport, type: LeaderLogMessage['type']): Set<NodeId> {
   const dropped = new Set<NodeId>();
   intercept(transport, 'raft', (to, message, send) => {
@@ -20,7 +20,7 @@ function dropNext(transport: Transport, type: LeaderLogMessage['type']): Set<Nod
 }
 
 describe('a message that the transport drops at once', () => {
-  it('is sent again without waiting for a heartbeat when it held entries', async () => {
+  it('is resent without waiting for a heartbeat if it carried entries', async () => {
     const cluster = await startCluster({ electionTimeoutMs: 1000, heartbeatIntervalMs: 400 });
     const leader = await cluster.leader();
     await write(cluster, leader, 'so that entries flow');
@@ -32,7 +32,7 @@ describe('a message that the transport drops at once', () => {
     expect(cluster.clock.now() - before).toBeLessThan(10);
   });
 
-  it('is sent again after a heartbeat when it held a piece of a snapshot', async () => {
+  it('is resent after a heartbeat if it carried a snapshot chunk', async () => {
     const cluster = await startCluster({
       electionTimeoutMs: 1000,
       snapshotEveryEntries: 10,
@@ -51,7 +51,7 @@ describe('a message that the transport drops at once', () => {
     expect(cluster.clock.now() - before).toBeLessThan(50);
   });
 
-  it('costs one report for each member and turn, and none when it was a heartbeat or an answer', async () => {
+  it('is reported once per peer and tick, and only if it carried entries or a snapshot', async () => {
     const told: RaftCommand[] = [];
     const sizes: Readonly<Record<NodeId, number>> = { b: 10_000 };
     const channel = { supports: { maxBytes: 20_000 }, maxBytesTo: (id: NodeId) => sizes[id] } as unknown as Channel;
@@ -66,7 +66,7 @@ describe('a message that the transport drops at once', () => {
     drops.note('c', piece);
     drops.note('d', { ...append, entries: [] } as unknown as LeaderLogMessage);
     drops.note('d', { type: 'timeoutNow' } as LeaderLogMessage);
-    expect(told).toEqual([]); // never while effects are carried out
+    expect(told).toEqual([]); // reports are deferred until the effects have been processed
     await Promise.resolve();
     expect(told).toEqual([
       { type: 'limit', peer: 'b', maxBytes: 5904 },

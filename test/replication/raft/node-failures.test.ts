@@ -34,7 +34,7 @@ describe('a broken state machine', () => {
     ],
   ];
 
-  it.each(broken)('that %s ends the node', async (_, breakIt, why) => {
+  it.each(broken)('fails the node when apply() %s', async (_, breakIt, why) => {
     const cluster = await startCluster({ ids: ['a'] });
     const { node, notebook } = await cluster.leader();
     const heard = listen(node);
@@ -46,7 +46,7 @@ describe('a broken state machine', () => {
     expect(error).toMatchObject({ code: 'closed', outcome: 'failed', cause: { code: 'node-failed' } });
   });
 
-  it('leaves open calls with an unknown outcome', async () => {
+  it('leaves pending calls with an unknown outcome', async () => {
     const cluster = await startCluster({ ids: ['a'] });
     const { node, notebook } = await cluster.leader();
     notebook.apply = () => {
@@ -64,7 +64,7 @@ describe('a broken state machine', () => {
 });
 
 describe('a node that has failed', () => {
-  it('says so in its status, and claims no leadership', async () => {
+  it('reports the failure in its status and stops claiming leadership', async () => {
     const cluster = await startCluster({ ids: ['a'] });
     const { node, notebook } = await cluster.leader();
     expect(node.status().failed).toBeNull();
@@ -74,14 +74,14 @@ describe('a node that has failed', () => {
     expect(node.status()).toMatchObject({ failed: { code: 'node-failed' }, role: 'follower', leader: null, peers: [] });
   });
 
-  it('is no failure when it was closed, but leads no more either', async () => {
+  it('a node that was merely closed reports no failure, but also stops claiming leadership', async () => {
     const cluster = await startCluster({ ids: ['a'] });
     const { node } = await cluster.leader();
     await node.close();
     expect(node.status()).toMatchObject({ failed: null, role: 'follower', leader: null });
   });
 
-  it('and to which nobody listens lets the error surface as uncaught', async () => {
+  it('raises an uncaught error if it has no `failed` listener', async () => {
     const cluster = await startCluster({ ids: ['a'] });
     const { node, journal } = await cluster.leader();
     await cluster.run(10);
@@ -93,8 +93,8 @@ describe('a node that has failed', () => {
   });
 });
 
-describe('a journal that fails', () => {
-  it('during a checkpoint ends the node at once, though nothing else is being written', async () => {
+describe('journal failures', () => {
+  it('a journal failure during a checkpoint fails the node, even with no other writes', async () => {
     const cluster = await startCluster({ ids: ['a'] });
     const leader = await cluster.leader();
     await write(cluster, leader, 'one');
@@ -107,7 +107,7 @@ describe('a journal that fails', () => {
     expect(heard.at(-1)).toEqual(['failed', full]);
   });
 
-  it('not, but whose checkpoint does, leaves the node as it is', async () => {
+  it('the node keeps running if only the checkpoint fails', async () => {
     const cluster = await startCluster({ ids: ['a'] });
     const leader = await cluster.leader();
     await write(cluster, leader, 'one');
@@ -116,7 +116,7 @@ describe('a journal that fails', () => {
     await write(cluster, leader, 'two');
   });
 
-  it('ends the node: open calls have an unknown outcome, and nothing more leaves', async () => {
+  it('a failed append stops the node sending, and pending calls get an unknown outcome', async () => {
     const cluster = await startCluster();
     const leader = await cluster.leader();
     await cluster.run(50);
@@ -133,7 +133,7 @@ describe('a journal that fails', () => {
     expect((await cluster.leader([leader.id])).id).not.toBe(leader.id);
   });
 
-  it('does not acknowledge what is not durable', async () => {
+  it('a proposal is not acknowledged until it is durable', async () => {
     const cluster = await startCluster({ ids: ['a'] });
     const { node, journal } = await cluster.leader();
     await cluster.run(10);
@@ -147,7 +147,7 @@ describe('a journal that fails', () => {
     await cluster.settled(proposal);
   });
 
-  it('that hangs makes the leader step down', async () => {
+  it('a stalled journal makes the leader step down', async () => {
     const cluster = await startCluster();
     const leader = await cluster.leader();
     await cluster.run(50);
@@ -158,7 +158,7 @@ describe('a journal that fails', () => {
     expect(leader.node.status().role).not.toBe('leader');
   });
 
-  it('lets the node be opened again', async () => {
+  it('the node can be reopened after a failed append', async () => {
     const cluster = await startCluster({ ids: ['a'] });
     const { node, journal } = await cluster.leader();
     await write(cluster, cluster.get('a'), 'kept');
@@ -171,7 +171,7 @@ describe('a journal that fails', () => {
     expect(again.notebook.lines).toEqual(['kept']);
   });
 
-  it('of another group or of no Raft refuses to open', async () => {
+  it('open() rejects a journal whose records were not written by Raft', async () => {
     const network = new MemoryNetwork();
     const transport = network.transport('a');
     const journal = new MemoryJournal();
@@ -181,8 +181,8 @@ describe('a journal that fails', () => {
   });
 });
 
-describe('closing', () => {
-  it('rejects open calls with an unknown outcome', async () => {
+describe('RaftNode.close', () => {
+  it('rejects pending calls with an unknown outcome', async () => {
     const cluster = await startCluster();
     const { id, node } = await cluster.leader();
     cluster.isolate(id);
@@ -197,7 +197,7 @@ describe('closing', () => {
     }
   });
 
-  it('twice is harmless, also at once', async () => {
+  it('can be called repeatedly, even concurrently', async () => {
     const cluster = await startCluster();
     const { node } = await cluster.leader();
     await Promise.all([node.close(), node.close()]);
@@ -205,7 +205,7 @@ describe('closing', () => {
     await node[Symbol.asyncDispose]();
   });
 
-  it('refuses calls that come later: nothing of them happens', async () => {
+  it('rejects later calls with the outcome `failed`', async () => {
     const cluster = await startCluster();
     const { node } = await cluster.leader();
     await node.close();
@@ -214,7 +214,7 @@ describe('closing', () => {
     }
   });
 
-  it('leaves no timer armed, with calls open, timers running and a snapshot under way', async () => {
+  it('leaves no timer armed, even with pending calls and a snapshot in progress', async () => {
     const cluster = await startCluster();
     const { node } = await cluster.leader();
     const open = [node.propose(line('x')), node.read(), node.snapshot()];
@@ -225,7 +225,7 @@ describe('closing', () => {
     expect(cluster.timers.armed).toBe(0);
   });
 
-  it('emits nothing later, not even when the state machine is at work', async () => {
+  it('emits no later events, even if apply() was still running', async () => {
     const cluster = await startCluster({ ids: ['a'], snapshotEveryEntries: 1 });
     const { node, notebook } = await cluster.leader();
     let release = (): void => {};

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { listen, startCluster, write } from './node-cluster.js';
 
-it('founding members of three elect nobody until all were up once', async () => {
+it('three initial members elect no leader until all of them have been online', async () => {
   const cluster = await startCluster();
   await cluster.stop('c');
   await cluster.run(3000);
@@ -11,13 +11,13 @@ it('founding members of three elect nobody until all were up once', async () => 
   for (const { node } of cluster.running.values()) expect(node.status().admitted).toBe(true);
 });
 
-it('of a new cluster elect a leader with a majority', async () => {
+it('with `newCluster`, a majority of the initial members can elect a leader', async () => {
   const cluster = await startCluster({ newCluster: true });
   await cluster.stop('c');
   expect((await cluster.leader()).node.status().term).toBeGreaterThan(1);
 });
 
-it('a member that was up late takes part in a cluster that works already', async () => {
+it('an initial member that starts late joins the running cluster', async () => {
   const cluster = await startCluster({ newCluster: true });
   await cluster.stop('c');
   const leader = await cluster.leader();
@@ -27,7 +27,7 @@ it('a member that was up late takes part in a cluster that works already', async
   expect(node.status().admitted).toBe(true);
 });
 
-it('a member whose journal is gone ends with an error that says what to do, and the others go on', async () => {
+it('a member that lost its journal fails with an actionable error, and the rest continue', async () => {
   const cluster = await startCluster();
   const leader = await cluster.leader();
   await write(cluster, leader, 'one');
@@ -42,7 +42,7 @@ it('a member whose journal is gone ends with an error that says what to do, and 
   await write(cluster, leader, 'two');
 });
 
-it('a member whose journal is gone is found out also when it says that the cluster is new', async () => {
+it('a lost journal is detected even if the member restarts with `newCluster`', async () => {
   const cluster = await startCluster();
   const leader = await cluster.leader();
   const [gone] = cluster.others(leader.id);
@@ -52,7 +52,7 @@ it('a member whose journal is gone is found out also when it says that the clust
   await cluster.until('the failure', () => heard.some(([name]) => name === 'failed'));
 });
 
-it('remembers the journals of others after a snapshot and a restart', async () => {
+it("members remember their peers' journal identities after a snapshot and a restart", async () => {
   const cluster = await startCluster();
   const leader = await cluster.leader();
   await write(cluster, leader, 'one');
@@ -65,6 +65,6 @@ it('remembers the journals of others after a snapshot and a restart', async () =
   await cluster.until('the failure', () => heard.some(([name]) => name === 'failed'));
 });
 
-it('refuses a newCluster that is neither true nor false, by name', async () => {
+it('rejects a non-boolean `newCluster`, naming the option', async () => {
   await expect(startCluster({ newCluster: 'yes' as unknown as boolean })).rejects.toThrow(/newCluster/);
 });

@@ -24,7 +24,7 @@ async function close(nodes: Nodes): Promise<void> {
   for (const { node } of nodes.values()) await node.close();
 }
 
-/** Proposes a line on each node, those that do not lead included. */
+/** Proposes a line on each node, including the followers. */
 async function writeOnAll(cluster: Cluster, nodes: Nodes, text: string): Promise<void> {
   await cluster.until('a leader', () => [...nodes.values()].every(({ node }) => node.status().leader !== null));
   for (const [id, { node }] of nodes) await cluster.settled(node.propose(line(`${text} ${id}`)));
@@ -35,7 +35,7 @@ const linesOf = (nodes: Nodes): string[][] => [...nodes.values()].map(({ noteboo
 const onAll = (text: string): string[][] => Array<string[]>(3).fill(['a', 'b', 'c'].map((id) => `${text} ${id}`));
 
 describe('two groups on the same transports and journals', () => {
-  it('get the proposals that their own followers pass on', async () => {
+  it('each group receives only the proposals forwarded by its own followers', async () => {
     const cluster = await startCluster({ group: 'left', forwardProposals: true });
     const right = await openBeside(cluster, 'right');
     await writeOnAll(cluster, cluster.running, 'left');
@@ -44,7 +44,7 @@ describe('two groups on the same transports and journals', () => {
     expect(linesOf(right)).toEqual(onAll('right'));
   });
 
-  it('come back each from their own snapshots', async () => {
+  it('each group restores from its own snapshot', async () => {
     const cluster = await startCluster({ group: 'left', forwardProposals: true });
     const right = await openBeside(cluster, 'right');
     for (const [nodes, text] of [

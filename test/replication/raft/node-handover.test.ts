@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { line, startCluster, write } from './node-cluster.js';
 
-describe('leadership', () => {
-  it('is handed over to the member that is named', async () => {
+describe('transferLeadership', () => {
+  it('transfers to the named member', async () => {
     const cluster = await startCluster();
     const leader = await cluster.leader();
     const to = cluster.others(leader.id)[1]!;
@@ -10,7 +10,7 @@ describe('leadership', () => {
     expect((await cluster.leader()).id).toBe(to);
   });
 
-  it('goes to one that answers when nobody is named, in less than an election timeout', async () => {
+  it('picks a responsive member by default, and takes less than an election timeout', async () => {
     const cluster = await startCluster();
     const leader = await cluster.leader();
     const [gone, there] = cluster.others(leader.id);
@@ -21,12 +21,12 @@ describe('leadership', () => {
     expect(cluster.clock.now() - before).toBeLessThan(20);
   });
 
-  it('stays when the successor does not take over, and proposals are taken again', async () => {
+  it('times out and accepts proposals again if the successor does not take over', async () => {
     const cluster = await startCluster();
     const leader = await cluster.leader();
     const to = cluster.others(leader.id)[0]!;
     const transfer = leader.node.transferLeadership(to);
-    cluster.get(to).journal.beforeAppend = () => new Promise(() => {}); // it answers, and cannot campaign
+    cluster.get(to).journal.beforeAppend = () => new Promise(() => {}); // the successor replies but cannot campaign
     void leader.node.propose(line('what it lacks'));
     await cluster.until('it has begun', () => leader.node.status().transferringTo === to);
     expect(await cluster.failure(leader.node.propose(line('x')))).toMatchObject({
@@ -38,7 +38,7 @@ describe('leadership', () => {
     expect(leader.node.status()).toMatchObject({ role: 'leader', transferringTo: null });
   });
 
-  it('is not handed to a member that has just died, and proposals go on meanwhile', async () => {
+  it('rejects a successor that has just died, without blocking proposals', async () => {
     const cluster = await startCluster();
     const leader = await cluster.leader();
     const to = cluster.others(leader.id)[0]!;
@@ -48,7 +48,7 @@ describe('leadership', () => {
     expect(await cluster.settled(refusal)).toMatchObject({ code: 'no-successor', outcome: 'failed' });
   });
 
-  it('may have gone over when the old leader is cut off meanwhile, and that says so', async () => {
+  it('reports an unknown outcome if the old leader is partitioned during the transfer', async () => {
     const cluster = await startCluster();
     const leader = await cluster.leader();
     const to = cluster.others(leader.id)[0]!;
@@ -60,16 +60,16 @@ describe('leadership', () => {
   });
 
   it.each([
-    ['a stranger', 'x'],
+    ['a non-member', 'x'],
     ['a learner', 'd'],
-  ])('is not handed over to %s', async (_, to) => {
+  ])('rejects %s as the successor', async (_, to) => {
     const cluster = await startCluster();
     const { node } = await cluster.leader();
     await cluster.settled(node.changeMembers({ type: 'add', member: { id: 'd', address: null }, as: 'learner' }));
     expect(await cluster.failure(node.transferLeadership(to))).toMatchObject({ code: 'no-successor' });
   });
 
-  it('cannot be given away by a member that does not have it', async () => {
+  it('rejects with `not-leader` on a follower', async () => {
     const cluster = await startCluster();
     const { id } = await cluster.leader();
     const { node } = cluster.get(cluster.others(id)[0]!);
@@ -77,8 +77,8 @@ describe('leadership', () => {
   });
 });
 
-describe('stop', () => {
-  it('hands leadership over first, and answers what is open', async () => {
+describe('RaftNode.stop', () => {
+  it('transfers leadership and completes pending proposals', async () => {
     const cluster = await startCluster();
     const leader = await cluster.leader();
     const open = Array.from({ length: 10 }, (_, i) => leader.node.propose(line(`${i}`)));
@@ -89,7 +89,7 @@ describe('stop', () => {
     expect(cluster.clock.now() - before).toBeLessThan(50); // an election timeout is 100 to 200
   });
 
-  it.each([false, true])('does not hand over to a member that has just gone (lease: %s)', async (leaseReads) => {
+  it.each([false, true])('does not hand over to a member that has just died (lease: %s)', async (leaseReads) => {
     const cluster = await startCluster({ ids: ['a', 'b', 'c', 'd', 'e'], leaseReads });
     const leader = await cluster.leader();
     await write(cluster, leader, 'one');
@@ -102,7 +102,7 @@ describe('stop', () => {
     expect(cluster.clock.now() - before).toBeLessThan(50);
   });
 
-  it('waits for a hand-over that is under way', async () => {
+  it('waits for a leadership transfer in progress', async () => {
     const cluster = await startCluster();
     const leader = await cluster.leader();
     const to = cluster.others(leader.id)[1]!;
@@ -116,7 +116,7 @@ describe('stop', () => {
     expect(await open).toBe('1: open');
   });
 
-  it('takes no more proposals', async () => {
+  it('rejects new proposals', async () => {
     const cluster = await startCluster();
     const { node } = await cluster.leader();
     const stopping = node.stop();
@@ -124,7 +124,7 @@ describe('stop', () => {
     await cluster.settled(stopping);
   });
 
-  it('asked for twice is the same stop', async () => {
+  it('performs a single graceful stop when called twice', async () => {
     const cluster = await startCluster();
     const leader = await cluster.leader();
     const open = leader.node.propose(line('open'));
@@ -135,12 +135,12 @@ describe('stop', () => {
     expect(cluster.clock.now() - before).toBeLessThan(50);
   });
 
-  it('answers what was proposed just before, also where a turn of the machine comes late', async () => {
+  it("completes a proposal made just before, even if the machine's next step is deferred", async () => {
     const cluster = await startCluster({ ids: ['a'] });
     const leader = await cluster.leader();
     await write(cluster, leader, 'so that nothing waits');
     leader.journal.beforeAppend = () => new Promise((resolve) => void cluster.clock.after(5, resolve));
-    // As the clock of the system does: when all sockets were read.
+    // Defer each step, as the system clock does until all sockets have been read.
     Object.assign(cluster.timers, { soon: (turn: () => void) => void cluster.clock.after(0, turn) });
     const open = leader.node.propose(line('open'));
     await cluster.settled(leader.node.stop());
@@ -160,7 +160,7 @@ describe('stop', () => {
     expect(cluster.timers.armed).toBe(0);
   });
 
-  it('closes at once a member that does not lead', async () => {
+  it('closes a follower immediately', async () => {
     const cluster = await startCluster();
     const { id } = await cluster.leader();
     const { node } = cluster.get(cluster.others(id)[0]!);
@@ -168,7 +168,7 @@ describe('stop', () => {
     expect(await cluster.failure(node.read())).toMatchObject({ code: 'closed' });
   });
 
-  it('does not wait for ever where nobody can take over', async () => {
+  it('stops waiting when no member can take over', async () => {
     const cluster = await startCluster();
     const leader = await cluster.leader();
     for (const id of cluster.others(leader.id)) await cluster.stop(id);
@@ -177,7 +177,7 @@ describe('stop', () => {
     expect(cluster.clock.now() - before).toBeLessThanOrEqual(210);
   });
 
-  it('answers what is open on a leader that is alone', async () => {
+  it('completes pending proposals in a single-node cluster', async () => {
     const cluster = await startCluster({ ids: ['a'] });
     const { node } = await cluster.leader();
     const open = node.propose(line('last'));
@@ -187,7 +187,7 @@ describe('stop', () => {
   });
 });
 
-it('a member that forgets its leader votes at once', async () => {
+it("forgetLeader() clears a follower's leader immediately", async () => {
   const cluster = await startCluster();
   const leader = await cluster.leader();
   const [first, second] = cluster.others(leader.id);
@@ -197,7 +197,7 @@ it('a member that forgets its leader votes at once', async () => {
   expect(cluster.get(first!).node.status().leader).toBeNull();
 });
 
-it('a leader that stops takes no proposals of others either', async () => {
+it('a stopping leader rejects forwarded proposals', async () => {
   const cluster = await startCluster({ forwardProposals: true });
   const leader = await cluster.leader();
   const { node } = cluster.get(cluster.others(leader.id)[0]!);

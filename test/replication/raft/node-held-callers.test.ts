@@ -16,13 +16,13 @@ function stage() {
   return { clock, counting, full, held, gone, hold, told };
 }
 
-it('holds nobody while nothing is refused', async () => {
+it('does not block callers when no call has been refused', async () => {
   const { counting, held } = stage();
   await held.hold();
   expect(counting.total).toBe(0);
 });
 
-it('holds whoever was refused for a moment, so that asking again in a loop blocks nothing', async () => {
+it('briefly blocks a refused caller, so that a retry loop cannot starve the event loop', async () => {
   const { clock, counting, held, gone, hold } = stage();
   held.refused();
   hold(1);
@@ -33,7 +33,7 @@ it('holds whoever was refused for a moment, so that asking again in a loop block
   expect(counting.armed).toBe(0);
 });
 
-it('lets a few go at first, then more, and begins anew when one is refused', async () => {
+it('releases callers in doubling batches, and starts over after another refusal', async () => {
   const { clock, held, gone, hold } = stage();
   held.refused();
   hold(100);
@@ -48,7 +48,7 @@ it('lets a few go at first, then more, and begins anew when one is refused', asy
   expect(gone).toEqual(Array.from({ length: 100 }, (_, i) => i));
 });
 
-it('lets nobody go while it is full', async () => {
+it('releases no callers while the node is full', async () => {
   const { clock, counting, full, held, gone, hold } = stage();
   full.now = true;
   held.refused();
@@ -62,7 +62,7 @@ it('lets nobody go while it is full', async () => {
   expect(gone).toEqual([0, 1, 2]);
 });
 
-it('tells once that it makes sense to ask again, and only after something was refused', () => {
+it('emits `drained` once, and only after a refusal', () => {
   const { full, held, told } = stage();
   held.drained();
   expect(told).toEqual([]);
@@ -76,7 +76,7 @@ it('tells once that it makes sense to ask again, and only after something was re
   expect(told).toHaveLength(1);
 });
 
-it('that is closed rejects who waits, and arms and tells nothing any more', async () => {
+it('close() rejects blocked callers, and stops all timers and notifications', async () => {
   const { counting, held, told } = stage();
   held.refused();
   const waiting = held.hold();
@@ -88,7 +88,7 @@ it('that is closed rejects who waits, and arms and tells nothing any more', asyn
   expect(told).toEqual([]);
 });
 
-it('lets the next one go in the place of one that gave up', async () => {
+it('releases the next caller in place of an aborted caller', async () => {
   const { clock, held, gone, hold } = stage();
   held.refused();
   const controller = new AbortController();
@@ -100,14 +100,14 @@ it('lets the next one go in the place of one that gave up', async () => {
   expect(gone).toEqual([0]);
 });
 
-it('arms no timer for what is refused once it is closed', () => {
+it('arms no timer for a refusal after close()', () => {
   const { counting, held } = stage();
   held.close('closed');
   held.refused();
   expect(counting.armed).toBe(0);
 });
 
-it('rejects every caller when it is closed', async () => {
+it('close() rejects every blocked caller', async () => {
   const { held } = stage();
   held.refused();
   const ends = Promise.allSettled([1, 2, 3].map(() => held.hold()));

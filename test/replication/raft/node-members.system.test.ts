@@ -5,10 +5,10 @@ import { line, listen, many, startCluster, write } from './node-cluster.js';
 
 const member = (id: string, address: string | null = null) => ({ id, address });
 const members = (...ids: string[]) => ids.map((id) => member(id));
-/** A server that is to join: a blank journal, and nobody whom it knows. */
+/** Options for a joining server, which has a blank journal and knows no members. */
 const JOINING = { members: {} };
 
-/** Gives a transport in memory addresses, as others have them: those that it dials from now on. */
+/** Makes a memory transport keep peer addresses, as network transports do. Returns the live map of addresses. */
 function dialedBy(
   transport: Transport,
   addresses: Readonly<Record<NodeId, string | null>>,
@@ -21,8 +21,8 @@ function dialedBy(
   return dialed;
 }
 
-describe('a change of members', () => {
-  it('makes a blank server a voter that has the whole log', async () => {
+describe('RaftNode.changeMembers', () => {
+  it('adds a blank server as a voter and replicates the whole log to it', async () => {
     const cluster = await startCluster();
     const leader = await cluster.leader();
     await write(cluster, leader, ...many(20));
@@ -34,11 +34,11 @@ describe('a change of members', () => {
     expect(joining.node.status()).toMatchObject({ members: ['a', 'b', 'c', 'd'], membership: 'voter' });
   });
 
-  it('adds a learner, which gets the log and is not counted', async () => {
+  it('adds a learner, which receives the log but does not count towards a quorum', async () => {
     const cluster = await startCluster({ ids: ['a'] });
     const leader = await cluster.leader();
     await cluster.settled(leader.node.changeMembers({ type: 'add', member: member('d'), as: 'learner' }));
-    await write(cluster, leader, 'while the learner is not there'); // so its word is not needed
+    await write(cluster, leader, 'while the learner is not there'); // commits without the learner
     const learner = await cluster.start('d', JOINING);
     await cluster.until('the learner has it', () => learner.notebook.lines.length === 1);
     expect(learner.node.status()).toMatchObject({ membership: 'learner', members: ['a'], learners: ['d'] });
@@ -46,7 +46,7 @@ describe('a change of members', () => {
     expect(leader.node.status().peers).toMatchObject([{ id: 'd', voter: false, lag: 0 }]);
   });
 
-  it('shows in the status where each member is reached, those included that do not vote', async () => {
+  it("shows every member's address in the status, including learners", async () => {
     const cluster = await startCluster({ members: { a: 'host:1', b: 'host:2', c: null } });
     const leader = await cluster.leader();
     expect(leader.node.status().addresses).toEqual({ a: 'host:1', b: 'host:2', c: null });
@@ -56,7 +56,7 @@ describe('a change of members', () => {
     for (const { node } of cluster.running.values()) expect(node.status().addresses).toEqual(addresses);
   });
 
-  it('replaces all members by others, whose clients miss nothing', async () => {
+  it('replaces all members without losing commands', async () => {
     const cluster = await startCluster();
     const leader = await cluster.leader();
     await write(cluster, leader, 'before');
@@ -71,7 +71,7 @@ describe('a change of members', () => {
     for (const { notebook } of cluster.running.values()) expect(notebook.lines).toEqual(['before', 'after']);
   });
 
-  it('removes the leader, and another one leads before an election timeout has passed', async () => {
+  it('removes the leader, and a successor takes over within an election timeout', async () => {
     const cluster = await startCluster();
     const leader = await cluster.leader();
     const heard = listen(leader.node);
@@ -84,7 +84,7 @@ describe('a change of members', () => {
     expect(heard.filter(([name]) => name === 'removed')).toHaveLength(1);
   });
 
-  it('tells the member that is removed, which troubles nobody from then on', async () => {
+  it('emits `removed` on the removed member, which does not disrupt the cluster afterwards', async () => {
     const cluster = await startCluster();
     const leader = await cluster.leader();
     const removed = cluster.others(leader.id)[0]!;
@@ -96,7 +96,7 @@ describe('a change of members', () => {
     expect(cluster.get(removed).node.status().term).toBe(leader.node.status().term);
   });
 
-  it('is told as the event `members` on all of them', async () => {
+  it('emits `members` on every member', async () => {
     const cluster = await startCluster();
     const leader = await cluster.leader();
     const heard = [...cluster.running.values()].map(({ node }) => listen(node));
@@ -106,7 +106,7 @@ describe('a change of members', () => {
     for (const events of heard) expect(events).toContainEqual(['members', configuration]);
   });
 
-  it('survives a restart, whatever `members` says', async () => {
+  it('persists the new membership across a restart, overriding the `members` option', async () => {
     catchWarnings();
     const cluster = await startCluster();
     const leader = await cluster.leader();
@@ -119,7 +119,7 @@ describe('a change of members', () => {
     expect(again.node.status().members).toEqual(['a', 'b', 'c'].filter((id) => id !== gone));
   });
 
-  it('of an address is known to all, and to the transport', async () => {
+  it("passes a member's new address to the transport", async () => {
     const cluster = await startCluster();
     const leader = await cluster.leader();
     const moved = cluster.others(leader.id)[0]!;
@@ -131,7 +131,7 @@ describe('a change of members', () => {
     expect(leader.node.status().members).toEqual(['a', 'b', 'c']);
   });
 
-  it('that another leader undoes leaves no address behind', async () => {
+  it("restores the transport's addresses when a new leader rolls the change back", async () => {
     const cluster = await startCluster({ members: { a: 'host:1', b: 'host:2', c: 'host:3' } });
     const { id: old } = await cluster.leader();
     await cluster.run(20);
@@ -159,7 +159,7 @@ describe('a change of members', () => {
   });
 });
 
-it('changes of members that are applied late leave those reached who were added since', async () => {
+it('applying a membership change late keeps the addresses of members added since', async () => {
   const cluster = await startCluster();
   const { node, notebook, transport } = await cluster.leader();
   const dialed = dialedBy(transport, node.status().addresses);
@@ -174,8 +174,8 @@ it('changes of members that are applied late leave those reached who were added 
   expect([dialed.get('d'), dialed.get('e')]).toEqual(['d:1', 'e:1']);
 });
 
-describe('a change of members is refused', () => {
-  it('when the transport does not understand an address, before any member hears of it', async () => {
+describe('RaftNode.changeMembers errors', () => {
+  it('rejects an address that the transport cannot parse, before appending anything', async () => {
     const cluster = await startCluster();
     const leader = await cluster.leader();
     const setAddress = leader.transport.setAddress.bind(leader.transport);
@@ -189,7 +189,7 @@ describe('a change of members is refused', () => {
     expect(leader.node.status().lastIndex).toBe(lastIndex);
   });
 
-  it('elsewhere than on the leader', async () => {
+  it('rejects with `not-leader` on a follower', async () => {
     const cluster = await startCluster();
     const { id } = await cluster.leader();
     const { node } = cluster.get(cluster.others(id)[0]!);
@@ -197,7 +197,7 @@ describe('a change of members is refused', () => {
     expect(error).toMatchObject({ code: 'not-leader', outcome: 'failed', leader: id });
   });
 
-  it('while another one waits, which its signal ends', async () => {
+  it('rejects a second change until the pending change is aborted', async () => {
     const cluster = await startCluster();
     const { node } = await cluster.leader();
     const controller = new AbortController();
@@ -210,10 +210,10 @@ describe('a change of members is refused', () => {
     controller.abort(new Error('enough'));
     expect(await cluster.failure(waiting)).toMatchObject({ message: 'enough' });
     await cluster.settled(node.changeMembers(second));
-    expect(node.status().learners).toEqual(['x', 'y']); // the one that never came has begun to be a learner
+    expect(node.status().learners).toEqual(['x', 'y']); // the aborted change had already added `x` as a learner
   });
 
-  it('when it would leave no voter', async () => {
+  it('rejects a change that would leave no voter', async () => {
     const cluster = await startCluster({ ids: ['a'] });
     const { node } = await cluster.leader();
     const error = await cluster.failure(node.changeMembers({ type: 'remove', member: 'a' }));
@@ -221,14 +221,14 @@ describe('a change of members is refused', () => {
   });
 
   it.each([
-    ['an id that is none', { type: 'add', member: member(''), as: 'voter' }, 'member'],
-    ['an address that is none', { type: 'add', member: { id: 'd', address: 1 }, as: 'voter' }, 'member.d'],
+    ['an invalid id', { type: 'add', member: member(''), as: 'voter' }, 'member'],
+    ['an invalid address', { type: 'add', member: { id: 'd', address: 1 }, as: 'voter' }, 'member.d'],
     ['no member', { type: 'add', id: 'd', address: null }, 'member'],
-    ['a role that is none', { type: 'add', member: member('d'), as: 'witness' }, 'role'],
-    ['a kind that is none', { type: 'promote', member: 'd' }, 'type'],
-    ['a voter twice', { type: 'set', voters: members('d', 'd'), learners: [] }, 'voters'],
-    ['a learner twice', { type: 'set', voters: members('a'), learners: members('d', 'd') }, 'learners'],
-  ])('with %s', async (_, change, option) => {
+    ['an unknown role', { type: 'add', member: member('d'), as: 'witness' }, 'role'],
+    ['an unknown type', { type: 'promote', member: 'd' }, 'type'],
+    ['a duplicate voter', { type: 'set', voters: members('d', 'd'), learners: [] }, 'voters'],
+    ['a duplicate learner', { type: 'set', voters: members('a'), learners: members('d', 'd') }, 'learners'],
+  ])('rejects a change with %s', async (_, change, option) => {
     const cluster = await startCluster({ ids: ['a'] });
     const { node } = await cluster.leader();
     const error = await cluster.failure(node.changeMembers(change as never));
@@ -236,7 +236,7 @@ describe('a change of members is refused', () => {
   });
 });
 
-it('a change whose leader is cut off has an unknown outcome once it has begun', async () => {
+it('a membership change has an unknown outcome if a partitioned leader has started it', async () => {
   const cluster = await startCluster();
   const leader = await cluster.leader();
   await write(cluster, leader, 'so that it may change the members');
@@ -245,7 +245,7 @@ it('a change whose leader is cut off has an unknown outcome once it has begun', 
   expect(await cluster.failure(change)).toMatchObject({ code: 'proposal-lost', outcome: 'unknown' });
 });
 
-it('a node that is closed rejects a change that waits', async () => {
+it('closing a node rejects a pending membership change', async () => {
   const cluster = await startCluster();
   const { node, id } = await cluster.leader();
   const waiting = node.changeMembers({ type: 'add', member: member('x'), as: 'voter' });
@@ -255,7 +255,7 @@ it('a node that is closed rejects a change that waits', async () => {
   expect(await cluster.failure(node.changeMembers({ type: 'remove', member: 'b' }))).toMatchObject({ code: 'closed' });
 });
 
-it('a member that was away for a change of members gets to know it with a snapshot, and tells so', async () => {
+it('a member that missed a membership change learns it from a snapshot and emits `members`', async () => {
   const cluster = await startCluster({ snapshotEveryEntries: 5, trailingEntries: 0, maxTrailingEntries: 0 });
   const leader = await cluster.leader();
   const away = cluster.others(leader.id)[0]!;
@@ -271,7 +271,7 @@ it('a member that was away for a change of members gets to know it with a snapsh
   await cluster.settled(leader.node.propose(line('more')));
 });
 
-it('a member that was away when it was removed hears so when it is back', async () => {
+it('a member removed while offline emits `removed` when it returns', async () => {
   const cluster = await startCluster();
   const leader = await cluster.leader();
   await write(cluster, leader, 'before');
@@ -286,7 +286,7 @@ it('a member that was away when it was removed hears so when it is back', async 
   expect(back.node.status()).toMatchObject({ membership: 'none', role: 'follower', leader: null });
 });
 
-it('a member that was removed is told so once, however often others say it', async () => {
+it('a removed member emits `removed` once, however many peers notify it', async () => {
   const cluster = await startCluster();
   const leader = await cluster.leader();
   const [removed, other] = cluster.others(leader.id);
@@ -303,7 +303,7 @@ it('a member that was removed is told so once, however often others say it', asy
   expect(heard.filter(([name]) => name === 'removed')).toHaveLength(1);
 });
 
-it('a member that was started with its removal in the log hears so when that is committed', async () => {
+it('a member restarted with its removal in the log emits `removed` once that commits', async () => {
   const cluster = await startCluster();
   const leader = await cluster.leader();
   await write(cluster, leader, 'for a snapshot');
@@ -324,7 +324,7 @@ it('a member that was started with its removal in the log hears so when that is 
   expect(heard.filter(([name]) => name === 'removed')).toHaveLength(1);
 });
 
-it('a member that is added again and removed again is told so again', async () => {
+it('a member that is re-added and removed again emits `removed` again', async () => {
   const cluster = await startCluster();
   const { node, id } = await cluster.leader();
   const away = cluster.others(id)[0]!;

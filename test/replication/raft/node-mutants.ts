@@ -4,38 +4,38 @@ const members = 'test/replication/raft/node-members.system.test.ts';
 const queues = 'test/replication/raft/node-queues.system.test.ts';
 const leadership = 'test/replication/consensus/leadership.system.test.ts';
 
-/** Mistakes of the node that runs the machine. */
+/** Bugs injected into the node that drives the Raft machine. */
 export const nodeMutants: readonly Mutant[] = [
   {
-    name: 'a proposal that the network brings twice counts as failed',
+    name: 'a proposal that the network delivers twice counts as failed',
     suite: queues,
     file: 'replication/consensus/leader-log/forwarding.ts',
     find: "'the network delivered this proposal twice', { outcome: 'unknown' }",
     replace: "'the network delivered this proposal twice'",
   },
   {
-    name: 'a change that is applied late takes the addresses of members that were added since',
+    name: 'a change that is applied late drops the addresses of members that were added since',
     suite: members,
     file: 'replication/consensus/leader-log/node/node.ts',
     find: 'filter((known) => known.index > index)',
     replace: 'filter((known) => known.index > this.#state.commitIndex)',
   },
   {
-    name: 'a member that is started with its removal in the log does not hear of it',
+    name: 'a member that is started with its removal in the log never emits removed',
     suite: members,
     file: 'replication/consensus/leader-log/node/node.ts',
     find: 'configurationAt(state, state.lastApplied)',
     replace: 'currentConfiguration(state)',
   },
   {
-    name: 'a leader that stops takes the proposals of others',
+    name: 'a stopping leader accepts forwarded proposals',
     suite: 'test/replication/raft/node-handover.test.ts',
     file: 'replication/consensus/leader-log/node/node.ts',
     find: '  async #proposeHere(command: Uint8Array, options?: CallOptions): Promise<Result> {\n    this.#requireTaking();\n',
     replace: '  async #proposeHere(command: Uint8Array, options?: CallOptions): Promise<Result> {\n',
   },
   {
-    name: 'a member that is removed again does not hear of it',
+    name: 'a member removed a second time does not emit removed',
     suite: members,
     file: 'replication/consensus/leader-log/node/node.ts',
     find: '    if (isMember) this.#isRemoved = false;\n',
@@ -49,49 +49,49 @@ export const nodeMutants: readonly Mutant[] = [
     replace: '  #ended(reason: Error): void {\n',
   },
   {
-    name: 'nobody hears that reads are taken again',
+    name: 'drained is not emitted when reads are accepted again',
     suite: queues,
     file: 'replication/consensus/leader-log/node/node.ts',
     find: '        this.#host.deliver(output);\n        return this.#held.drained();\n',
     replace: '        return this.#host.deliver(output);\n',
   },
   {
-    name: 'a proposal that comes again is forgotten when many came since',
+    name: "a forwarded proposal's id is evicted too early to detect a duplicate",
     suite: 'test/replication/raft/forwarding.',
     file: 'replication/consensus/leader-log/forwarding.ts',
     find: ' || this.#older.has(key)',
     replace: '',
   },
   {
-    name: 'remembers every proposal of others',
+    name: 'never evicts the ids of forwarded proposals',
     suite: 'test/replication/raft/forwarding.',
     file: 'replication/consensus/leader-log/forwarding.ts',
     find: 'this.#recent.size === REMEMBERED',
     replace: 'this.#recent.size === Infinity',
   },
   {
-    name: 'who gave up takes the place of who waits',
+    name: 'an aborted caller is released instead of a waiting caller',
     suite: 'test/replication/raft/node-held-callers.test.ts',
     file: 'replication/consensus/leader-log/node/held-callers.ts',
     find: '      this.#held.delete(held!); // in case the signal aborted the call\n',
     replace: '',
   },
   {
-    name: 'the vote is gone with the records that a snapshot of the leader replaces',
+    name: "installing the leader's snapshot discards the stored vote",
     suite: 'test/replication/raft/recovery.test.ts',
     file: 'replication/consensus/leader-log/checkpoints.ts',
     find: 'carry: encodeRecords(group, carry, protocol)',
     replace: 'carry: []',
   },
   {
-    name: 'the log stays behind a snapshot that it conflicts with',
+    name: 'keeps a log that conflicts with an installed snapshot',
     suite: 'test/replication/raft/recovery.test.ts',
     file: 'replication/consensus/leader-log/checkpoints.ts',
     find: 'keepFrom: Infinity',
     replace: 'keepFrom: index + 1',
   },
   {
-    name: 'a turn goes on behind an update that had no room',
+    name: 'a leadership continues after an update was rejected as overloaded',
     suite: leadership,
     file: 'replication/consensus/leader-log/node/leadership.ts',
     find: 'this.#overloads > overloads',
@@ -105,14 +105,14 @@ export const nodeMutants: readonly Mutant[] = [
     replace: 'after: 0',
   },
   {
-    name: 'other commands come between the updates of a turn',
+    name: 'other commands interleave with the updates of a leadership',
     suite: leadership,
     file: 'replication/consensus/leader-log/node/leadership.ts',
     find: 'if (this.#open === null) return;',
     replace: 'return;',
   },
   {
-    name: 'a turn begins before earlier commands are applied',
+    name: 'lead() resolves before earlier commands are applied',
     suite: leadership,
     file: 'replication/consensus/leader-log/node/node.ts',
     find: 'await this.#host.log.reached(this.#state.log.lastIndex, { signal });',

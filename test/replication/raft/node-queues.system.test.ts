@@ -4,8 +4,8 @@ import { NotLeaderError, type RaftNode } from '../../../src/entries/raft.js';
 import { intercept } from '../../io/requests/intercept.js';
 import { line, listen, many, startCluster, write } from './node-cluster.js';
 
-describe('back-pressure', () => {
-  it('refuses proposals, and drained() tells when they are taken again', async () => {
+describe('backpressure', () => {
+  it('rejects proposals when overloaded, and drained() resolves once they fit again', async () => {
     const cluster = await startCluster({ maxUncommittedBytes: 1000 });
     const { node } = await cluster.leader();
     const heard = listen(node);
@@ -18,12 +18,12 @@ describe('back-pressure', () => {
     const refused = await cluster.failure(node.propose(line('x'.repeat(300))));
     expect(refused).toMatchObject({ code: 'overloaded', outcome: 'failed' });
     await cluster.settled(node.drained());
-    expect(heard.filter(([name]) => name === 'drained')).toHaveLength(2); // once for each time
+    expect(heard.filter(([name]) => name === 'drained')).toHaveLength(2); // once per overload
     await cluster.settled(node.propose(line('x'.repeat(300))));
     await cluster.settled(Promise.all(held));
   });
 
-  it('tells that there is room again also when it was one turn that brought too much', async () => {
+  it('emits `drained` even if the overload came from a single batch', async () => {
     const cluster = await startCluster({ maxUncommittedBytes: 1000 });
     const { node } = await cluster.leader();
     const heard = listen(node);
@@ -33,7 +33,7 @@ describe('back-pressure', () => {
     expect(heard.filter(([name]) => name === 'drained')).toHaveLength(1);
   });
 
-  it('does not cost a leader its office when one turn brings more than its disk writes in an election timeout', async () => {
+  it('keeps the leader when one batch takes longer than an election timeout to write', async () => {
     const cluster = await startCluster();
     const { node, journal } = await cluster.leader();
     const { term } = node.status();
@@ -48,7 +48,7 @@ describe('back-pressure', () => {
     expect(node.status()).toMatchObject({ role: 'leader', term });
   });
 
-  it('counts only what it takes: a small proposal fits in behind a large one that did not', async () => {
+  it('accepts a small proposal after rejecting a large proposal of the same batch', async () => {
     const cluster = await startCluster({ maxUncommittedBytes: 2000 });
     const leader = await cluster.leader();
     await write(cluster, leader, 'so that nothing waits');
@@ -60,7 +60,7 @@ describe('back-pressure', () => {
     expect(outcomes.map(({ status }) => status)).toEqual(['fulfilled', 'rejected', 'fulfilled', 'fulfilled']);
   });
 
-  /** Asks until it is not refused for overload any more; tells how often it asked. */
+  /** Retries a call until it is no longer rejected as `overloaded`. Returns the number of attempts. */
   async function persist(node: RaftNode<string>, ask: () => Promise<unknown>): Promise<number> {
     for (let attempts = 1; ; attempts++) {
       try {
@@ -74,7 +74,7 @@ describe('back-pressure', () => {
   }
 
   it.each(['the leader', 'a follower that forwards'])(
-    'drained() holds back who proposes at %s more than fits, until it does',
+    'drained() throttles the retries of overloaded proposals on %s',
     async (where) => {
       const cluster = await startCluster({
         maxUncommittedBytes: 20_000,
@@ -90,7 +90,7 @@ describe('back-pressure', () => {
     },
   );
 
-  it('drained() holds back who reads more than is taken, and blocks nothing', async () => {
+  it('drained() throttles the retries of overloaded reads until all succeed', async () => {
     const cluster = await startCluster({ maxPendingReads: 10 });
     const { node } = await cluster.leader();
     const attempts = await cluster.settled(
@@ -99,7 +99,7 @@ describe('back-pressure', () => {
     expect(attempts.reduce((sum, count) => sum + count)).toBeLessThan(800);
   });
 
-  it('tells that there is room again also when it was a read that was refused', async () => {
+  it('emits `drained` after a rejected read too', async () => {
     const cluster = await startCluster({ maxPendingReads: 1 });
     const { node } = await cluster.leader();
     await cluster.run(50);
@@ -109,13 +109,13 @@ describe('back-pressure', () => {
     expect(heard.filter(([name]) => name === 'drained')).toHaveLength(1);
   });
 
-  it('does not hold up who was never refused', async () => {
+  it('drained() resolves immediately if no call was rejected', async () => {
     const cluster = await startCluster();
     const { node } = await cluster.leader();
     await node.drained();
   });
 
-  it('can be given up by its signal', async () => {
+  it('drained() can be aborted with a signal', async () => {
     const cluster = await startCluster({ maxUncommittedBytes: 1000 });
     const leader = await cluster.leader();
     await write(cluster, leader, 'so that nothing waits');
@@ -131,7 +131,7 @@ describe('back-pressure', () => {
     await expect(waiting).rejects.toThrow('enough');
   });
 
-  it('ends when the node is closed', async () => {
+  it('drained() rejects when the node closes', async () => {
     const cluster = await startCluster({ maxUncommittedBytes: 1000 });
     const leader = await cluster.leader();
     await write(cluster, leader, 'so that nothing waits');
@@ -144,7 +144,7 @@ describe('back-pressure', () => {
     expect(await waiting).toMatchObject({ code: 'closed', outcome: 'unknown' });
   });
 
-  it('ends when the server leads no more', async () => {
+  it('drained() resolves when the leader steps down', async () => {
     const cluster = await startCluster({ maxUncommittedBytes: 1000 });
     const leader = await cluster.leader();
     await write(cluster, leader, 'so that nothing waits');
@@ -159,32 +159,32 @@ describe('back-pressure', () => {
 });
 
 describe('forwarding of proposals', () => {
-  it('takes them to the leader, and its result back', async () => {
+  it('sends a proposal to the leader and returns its result', async () => {
     const cluster = await startCluster({ forwardProposals: true });
     const { id } = await cluster.leader();
     const { node } = cluster.get(cluster.others(id)[0]!);
     expect(await cluster.settled(node.propose(line('from afar')))).toBe('1: from afar');
   });
 
-  it('is off unless it is wanted', async () => {
+  it('is off by default', async () => {
     const cluster = await startCluster();
     const { id } = await cluster.leader();
     const { node } = cluster.get(cluster.others(id)[0]!);
     expect(await cluster.failure(node.propose(line('x')))).toMatchObject({ code: 'not-leader' });
   });
 
-  it('goes no further than to the one that was thought to lead, which says who does', async () => {
+  it('forwards only one hop, so a former leader rejects and names the new leader', async () => {
     const cluster = await startCluster({ forwardProposals: true });
     const old = await cluster.leader();
     const [from, next] = cluster.others(old.id);
-    cluster.network.disconnect(from!, next!); // so that it does not hear of its new leader
+    cluster.network.disconnect(from!, next!); // keeps the follower from learning of the new leader
     await cluster.settled(old.node.transferLeadership(next));
     const error = await cluster.failure(cluster.get(from!).node.propose(line('x')));
     expect(error).toBeInstanceOf(NotLeaderError);
     expect(error).toMatchObject({ outcome: 'failed', leader: next });
   });
 
-  it('proposes once what the network brings twice', async () => {
+  it('applies a proposal once when the network duplicates it', async () => {
     const cluster = await startCluster({ forwardProposals: true });
     const leader = await cluster.leader();
     const { node, transport } = cluster.get(cluster.others(leader.id)[0]!);
@@ -197,7 +197,7 @@ describe('forwarding of proposals', () => {
     expect(leader.notebook.lines).toEqual(['x']);
   });
 
-  it('says that the outcome is unknown when the answer is lost and the network brings the proposal again', async () => {
+  it('reports an unknown outcome if the reply is lost and the proposal is duplicated', async () => {
     const cluster = await startCluster({ forwardProposals: true });
     const leader = await cluster.leader();
     const { node, transport } = cluster.get(cluster.others(leader.id)[0]!);
@@ -212,7 +212,7 @@ describe('forwarding of proposals', () => {
     expect(error).toMatchObject({ code: 'proposal-lost', outcome: 'unknown' });
   });
 
-  it('says that the outcome is unknown when the leader dies with a proposal', async () => {
+  it('reports an unknown outcome if the leader dies with the proposal in flight', async () => {
     const cluster = await startCluster({ forwardProposals: true });
     const leader = await cluster.leader();
     const { node } = cluster.get(cluster.others(leader.id)[0]!);
@@ -222,7 +222,7 @@ describe('forwarding of proposals', () => {
     expect(await cluster.failure(proposal)).toMatchObject({ outcome: 'unknown' });
   });
 
-  it('is given up by its signal', async () => {
+  it('can be aborted with a signal', async () => {
     const cluster = await startCluster({ forwardProposals: true });
     const leader = await cluster.leader();
     const { node } = cluster.get(cluster.others(leader.id)[0]!);
@@ -233,8 +233,8 @@ describe('forwarding of proposals', () => {
   });
 });
 
-describe('the status', () => {
-  it('tells an operator what waits', async () => {
+describe('RaftNode.status', () => {
+  it('reports pending proposals, pending reads and follower lag', async () => {
     const cluster = await startCluster();
     const leader = await cluster.leader();
     await write(cluster, leader, 'so that nothing waits');
@@ -259,7 +259,7 @@ describe('the status', () => {
     expect({ changing, joint }).toEqual({ changing: false, joint: false });
   });
 
-  it('tells of a change of members, and of entries that the journal and the state machine are behind with', async () => {
+  it('reports a membership change in progress, and unstored and unapplied entries', async () => {
     const cluster = await startCluster();
     const leader = await cluster.leader();
     await write(cluster, leader, 'so that it may change the members');
@@ -276,13 +276,13 @@ describe('the status', () => {
     expect(leader.node.status()).toMatchObject({ changing: true, queues: { unstoredEntries: 2, unappliedEntries: 2 } });
   });
 
-  it('tells how much may wait', async () => {
+  it('reports the configured queue limits', async () => {
     const cluster = await startCluster({ maxPendingReads: 7, maxUncommittedBytes: 10_000 });
     const leader = await cluster.leader();
     expect(leader.node.status().limits).toEqual({ reads: 7, proposedBytes: 10_000 });
   });
 
-  it('tells how much of a snapshot a follower has', async () => {
+  it("reports a follower's progress in receiving a snapshot", async () => {
     const often = { snapshotEveryEntries: 10, trailingEntries: 0, maxTrailingEntries: 0 };
     const cluster = await startCluster({ ...often, snapshotChunkBytes: 50 });
     const leader = await cluster.leader();
@@ -294,7 +294,7 @@ describe('the status', () => {
     for (const bytes of [0, 50, 100, null]) await cluster.until(`it has ${bytes}`, () => has() === bytes);
   });
 
-  it('tells of the last snapshot', async () => {
+  it('reports the index and size of the last snapshot', async () => {
     const cluster = await startCluster();
     const leader = await cluster.leader();
     expect(leader.node.status().lastSnapshot).toBeNull();
@@ -305,7 +305,7 @@ describe('the status', () => {
   });
 });
 
-it('a snapshot is taken after so many bytes of commands', async () => {
+it('takes a snapshot after `snapshotEveryBytes` of commands', async () => {
   const cluster = await startCluster({ snapshotEveryBytes: 1000, snapshotEveryEntries: 0 });
   const leader = await cluster.leader();
   await write(cluster, leader, 'x'.repeat(900));
@@ -316,5 +316,5 @@ it('a snapshot is taken after so many bytes of commands', async () => {
   expect(leader.node.status().snapshotIndex).toBe(leader.node.status().appliedIndex);
   await write(cluster, leader, 'x'.repeat(900));
   await cluster.run(50);
-  expect(leader.node.status().appliedIndex - leader.node.status().snapshotIndex).toBe(1); // counted from the last one
+  expect(leader.node.status().appliedIndex - leader.node.status().snapshotIndex).toBe(1); // the count restarts at each snapshot
 });

@@ -2,8 +2,8 @@ import { describe, expect, it } from 'vitest';
 import { intercept } from '../../io/requests/intercept.js';
 import { listen, many, startCluster, write } from './node-cluster.js';
 
-describe('a restart', () => {
-  it('brings back everything from the journal', async () => {
+describe('RaftNode after a restart', () => {
+  it('restores its term and its log from the journal', async () => {
     const cluster = await startCluster();
     const leader = await cluster.leader();
     await write(cluster, leader, 'one', 'two');
@@ -16,7 +16,7 @@ describe('a restart', () => {
     expect(next.notebook.lines).toEqual(['one', 'two']);
   });
 
-  it('brings back the snapshot and what is behind it', async () => {
+  it('restores the snapshot and then applies the later entries', async () => {
     const cluster = await startCluster({ ids: ['a'] });
     const before = await cluster.leader();
     await write(cluster, before, 'one', 'two');
@@ -29,7 +29,7 @@ describe('a restart', () => {
     expect(notebook.lines).toEqual(['one', 'two', 'three']);
   });
 
-  it('of a member that was away during an election does not make the new leader send it the log that it has', async () => {
+  it('is not resent its whole log if it was offline during an election', async () => {
     const cluster = await startCluster({ snapshotEveryEntries: 30 });
     const old = await cluster.leader();
     await write(cluster, old, ...many(100));
@@ -51,7 +51,7 @@ describe('a restart', () => {
     expect([...sent]).toEqual([lastIndex, lastIndex - 1]); // the no-op of the new term, and one command to compare
   });
 
-  it('reads the log once in a heartbeat while the journal has nothing of it, since a checkpoint cuts it', async () => {
+  it('waits for a heartbeat before retrying a journal read left empty by compaction', async () => {
     const cluster = await startCluster({ ids: ['a'], logMemoryBytes: 0 });
     await write(cluster, await cluster.leader(), 'one');
     await cluster.stop('a');
@@ -62,7 +62,7 @@ describe('a restart', () => {
     expect(reads).toBe(1);
   });
 
-  it('takes no notice of the members option: those in the log count', async () => {
+  it('uses the membership in its log and ignores the `members` option', async () => {
     const cluster = await startCluster();
     await cluster.leader();
     await cluster.stop('a');
@@ -70,7 +70,7 @@ describe('a restart', () => {
     expect(node.status().members).toEqual(['a', 'b', 'c']);
   });
 
-  it('writes the founding members once, however often a blank server is opened', async () => {
+  it('does not write the initial configuration again', async () => {
     const cluster = await startCluster({ ids: ['a'] });
     const configurations = (): number => cluster.store('a').records.filter(({ index }) => index === 1).length;
     expect(configurations()).toBe(1);
@@ -80,7 +80,7 @@ describe('a restart', () => {
     expect(node.status()).toMatchObject({ members: ['a'], lastIndex: 1 });
   });
 
-  it('in a term that it voted in does not found a cluster', async () => {
+  it('keeps its log instead of bootstrapping again', async () => {
     const cluster = await startCluster();
     await cluster.leader();
     await cluster.stop('a');
@@ -89,7 +89,7 @@ describe('a restart', () => {
     expect(lastIndex).toBeGreaterThan(1);
   });
 
-  it('without members and with a blank journal waits to be told', async () => {
+  it('stays an idle follower if it has a blank journal and no `members`', async () => {
     const cluster = await startCluster({ ids: ['a'], members: {} });
     const { node } = cluster.get('a');
     await cluster.run(1000);
@@ -97,8 +97,8 @@ describe('a restart', () => {
   });
 });
 
-describe('founding members', () => {
-  it('may be as many as is allowed, with addresses as long: the journal can be opened again', async () => {
+describe('initial members', () => {
+  it('a journal with 64 members and the longest addresses can be reopened', async () => {
     const ids = Array.from({ length: 64 }, (_, i) => `n${String(i).padStart(3, '0')}`);
     const members = Object.fromEntries(ids.map((id) => [id, 'x'.repeat(1024)]));
     const cluster = await startCluster({ ids: ['n000'], members });
@@ -107,7 +107,7 @@ describe('founding members', () => {
     expect((await cluster.start('n000')).node.status().members).toHaveLength(64);
   });
 
-  it('write the same first entry, whatever the order of the option', async () => {
+  it('are sorted by id, whatever their order in `members`', async () => {
     const cluster = await startCluster({ ids: ['a', 'b'] });
     await cluster.stop('a');
     cluster.store('x');
@@ -117,7 +117,7 @@ describe('founding members', () => {
 });
 
 describe('entries that are no longer in memory', () => {
-  it('are read from the journal, for applying and for a follower that was away', async () => {
+  it('are read from the journal, both to apply them and to catch up a follower', async () => {
     const cluster = await startCluster({ logMemoryBytes: 0, maxAppendBytes: 200, snapshotEveryEntries: 0 });
     const leader = await cluster.leader();
     const [away] = cluster.others(leader.id);
@@ -130,7 +130,7 @@ describe('entries that are no longer in memory', () => {
     expect(notebook.lines).toEqual([...many(5, 'early'), ...many(20)]);
   });
 
-  it('end the node when the journal cannot read them', async () => {
+  it('fail the node when the journal cannot read them', async () => {
     const cluster = await startCluster({ logMemoryBytes: 0, snapshotEveryEntries: 0 });
     const leader = await cluster.leader();
     const [away] = cluster.others(leader.id);

@@ -2,10 +2,10 @@ import { describe, expect, it } from 'vitest';
 import { MemoryJournal } from '../../../src/entries/storage/memory.js';
 import { line, listen, many, startCluster, write } from './node-cluster.js';
 
-/** Snapshots often, and nothing behind them: who needs more gets a snapshot. */
+/** Frequent snapshots with no trailing entries, so any lagging member needs a snapshot. */
 const EVERY_TEN = { snapshotEveryEntries: 10, trailingEntries: 0, maxTrailingEntries: 0 };
 
-/** A cluster of which one server is away and lacks entries that the others have in a snapshot only. */
+/** Starts a cluster in which one stopped server lacks entries that the others have compacted. */
 async function leaveBehind() {
   const cluster = await startCluster(EVERY_TEN);
   const leader = await cluster.leader();
@@ -15,8 +15,8 @@ async function leaveBehind() {
   return { away, cluster, leader };
 }
 
-describe('a snapshot', () => {
-  it('is taken automatically, and the log before it goes', async () => {
+describe('RaftNode snapshots', () => {
+  it('takes a snapshot after `snapshotEveryEntries`, and compacts the log', async () => {
     const cluster = await startCluster({ snapshotEveryEntries: 10, trailingEntries: 2, maxTrailingEntries: 2 });
     const leader = await cluster.leader();
     await write(cluster, leader, ...many(25));
@@ -27,7 +27,7 @@ describe('a snapshot', () => {
     expect(Math.min(...indexes.filter((index) => index > 0))).toBe(snapshotIndex - 1);
   });
 
-  it('leaves no more bytes of commands behind it than are applied between two, however few these are', async () => {
+  it('retains only about `snapshotEveryBytes` of commands behind a snapshot', async () => {
     const cluster = await startCluster({ snapshotEveryBytes: 1000 });
     const leader = await cluster.leader();
     for (const text of many(50)) await write(cluster, leader, text.padEnd(100));
@@ -38,14 +38,14 @@ describe('a snapshot', () => {
     expect(kept.length).toBeLessThan(12);
   });
 
-  it('is not taken when that is switched off', async () => {
+  it('takes no automatic snapshot when `snapshotEveryEntries` is 0', async () => {
     const cluster = await startCluster({ snapshotEveryEntries: 0 });
     const leader = await cluster.leader();
     await write(cluster, leader, ...many(25));
     expect(leader.node.status().snapshotIndex).toBe(0);
   });
 
-  it('can be asked for, and tells its index once it is durable', async () => {
+  it("snapshot() resolves with the snapshot's index once it is durable", async () => {
     const cluster = await startCluster();
     const leader = await cluster.leader();
     await write(cluster, leader, 'one');
@@ -55,7 +55,7 @@ describe('a snapshot', () => {
     expect(await cluster.settled(leader.node.snapshot())).toBe(index); // nothing new since
   });
 
-  it('is one when two are asked for', async () => {
+  it('concurrent snapshot() calls share one snapshot', async () => {
     const cluster = await startCluster();
     const leader = await cluster.leader();
     await write(cluster, leader, 'one');
@@ -65,7 +65,7 @@ describe('a snapshot', () => {
     expect(heard).toEqual([['snapshot', indexes[0]]]);
   });
 
-  it('that a closed node was taking is given up, and cuts no log under the one that is opened after it', async () => {
+  it('abandons a snapshot in progress on close, so that the reopened node is unaffected', async () => {
     const cluster = await startCluster({ ids: ['a'], ...EVERY_TEN });
     const leader = await cluster.leader();
     await write(cluster, leader, 'one');
@@ -79,7 +79,7 @@ describe('a snapshot', () => {
     expect(await cluster.settled(again.node.snapshot())).toBe(again.node.status().appliedIndex);
   });
 
-  it('that a closed node was receiving is given up, and begins anew when the member is back', async () => {
+  it('abandons an incoming snapshot on close, and receives it again after a restart', async () => {
     const cluster = await startCluster({ ...EVERY_TEN, snapshotChunkBytes: 50 });
     const leader = await cluster.leader();
     const away = cluster.others(leader.id)[0]!;
@@ -94,7 +94,7 @@ describe('a snapshot', () => {
     await cluster.until('it has all', () => notebook.lines.length === 30);
   });
 
-  it('that fails says so, and the node goes on and takes the next', async () => {
+  it('keeps running when snapshot() rejects, and can take another snapshot', async () => {
     const cluster = await startCluster();
     const leader = await cluster.leader();
     await write(cluster, leader, 'one');
@@ -109,7 +109,7 @@ describe('a snapshot', () => {
     expect(await cluster.settled(leader.node.snapshot())).toBe(leader.node.status().appliedIndex);
   });
 
-  it('that fails and was not asked for is told all the same, until one succeeds', async () => {
+  it('emits `snapshotFailed` for an automatic snapshot, and clears the failure on success', async () => {
     const cluster = await startCluster({ snapshotEveryEntries: 10 });
     const leader = await cluster.leader();
     expect(leader.node.status().snapshotFailure).toBeNull();
@@ -127,7 +127,7 @@ describe('a snapshot', () => {
     expect(heard.slice(1)).toEqual([['snapshot', null]]);
   });
 
-  it('brings a follower that was away up to date, in pieces, and it goes on from there', async () => {
+  it('catches up a lagging follower with a chunked snapshot, then resumes replication', async () => {
     const cluster = await startCluster({ ...EVERY_TEN, snapshotChunkBytes: 50 });
     const leader = await cluster.leader();
     const [away] = cluster.others(leader.id);
@@ -145,14 +145,14 @@ describe('a snapshot', () => {
     expect(again.notebook.lines).toEqual([...many(50), 'after']);
   });
 
-  it('reaches a follower that was wiped and lets it continue', async () => {
+  it('sends a snapshot to a follower with a blank journal', async () => {
     const { away, cluster } = await leaveBehind();
     const { notebook } = await cluster.start(away, { journal: new MemoryJournal(), members: {} });
     await cluster.until('all of it', () => notebook.lines.length === 30);
     expect(notebook.lines).toEqual(many(30));
   });
 
-  it('is not needed by a member that lost its journal, while the leader has the whole log', async () => {
+  it('catches up a wiped learner from the log while the leader still has all entries', async () => {
     const cluster = await startCluster();
     const leader = await cluster.leader();
     await write(cluster, leader, ...many(30));
@@ -166,7 +166,7 @@ describe('a snapshot', () => {
     await cluster.until('all of it', () => notebook.lines.length === 30);
   });
 
-  it('may be taken again after one from the leader', async () => {
+  it("takes its own snapshots again after installing the leader's", async () => {
     const { away, cluster, leader } = await leaveBehind();
     const { node, notebook } = await cluster.start(away);
     await cluster.until('the snapshot', () => notebook.restored > 0);
@@ -175,7 +175,7 @@ describe('a snapshot', () => {
     await cluster.until('one of its own', () => node.status().snapshotIndex > snapshotIndex + 10);
   });
 
-  it('brings the addresses of the members along', async () => {
+  it('passes the member addresses in an installed snapshot to the transport', async () => {
     const addresses = { a: 'host:1', b: 'host:2', c: 'host:3' };
     const cluster = await startCluster({ ...EVERY_TEN, members: addresses });
     const leader = await cluster.leader();
@@ -194,7 +194,7 @@ describe('a snapshot', () => {
     expect(told).toEqual(others.map((id) => [id, addresses[id]]));
   });
 
-  it('that cannot be restored ends the node', async () => {
+  it('fails when restore() rejects', async () => {
     const { away, cluster } = await leaveBehind();
     const { node, notebook } = await cluster.start(away);
     notebook.restore = () => Promise.reject(new Error('torn page'));
@@ -203,7 +203,7 @@ describe('a snapshot', () => {
     expect(heard.at(-1)).toMatchObject(['failed', { message: 'torn page' }]);
   });
 
-  it('that was restored by half is restored whole when the node is opened again', async () => {
+  it('restores the whole snapshot on reopening after an interrupted restore', async () => {
     const { away, cluster } = await leaveBehind();
     const { node, notebook } = await cluster.start(away);
     notebook.restore = async (chunks) => {
@@ -217,7 +217,7 @@ describe('a snapshot', () => {
     expect(again.notebook.lines).toEqual(many(30));
   });
 
-  it('that the journal cannot read ends the node that was to send it', async () => {
+  it('fails when the journal cannot read a snapshot for sending', async () => {
     const { away, cluster, leader } = await leaveBehind();
     const heard = listen(leader.node);
     leader.journal.readCheckpoint = () => Promise.reject(new Error('bad sector'));
@@ -226,7 +226,7 @@ describe('a snapshot', () => {
     expect(heard.at(-1)).toMatchObject(['failed', { message: 'bad sector' }]);
   });
 
-  it('is told of no more when the node was closed while it was being restored', async () => {
+  it('emits no event if closed while restoring a snapshot', async () => {
     const { away, cluster } = await leaveBehind();
     const { node, notebook } = await cluster.start(away);
     let release = (): void => {};
@@ -243,7 +243,7 @@ describe('a snapshot', () => {
     expect(heard).toEqual([]);
   });
 
-  it('is told of no more when the node was closed while it was being stored', async () => {
+  it('emits no event if closed while storing a snapshot', async () => {
     const cluster = await startCluster({ ids: ['a'] });
     const leader = await cluster.leader();
     await write(cluster, leader, 'one');
@@ -262,7 +262,7 @@ describe('a snapshot', () => {
     expect(await outcome).toMatchObject({ code: 'closed', outcome: 'unknown' });
   });
 
-  it('that was half received when the node was closed leaves the journal as it was', async () => {
+  it('leaves the journal unchanged if closed with a snapshot half received', async () => {
     const cluster = await startCluster({ ...EVERY_TEN, snapshotChunkBytes: 10 });
     const leader = await cluster.leader();
     const [away] = cluster.others(leader.id);
@@ -280,7 +280,7 @@ describe('a snapshot', () => {
     expect(notebook.lines).toEqual(many(30));
   });
 
-  it('can be taken right after one from the leader was given up', async () => {
+  it('can take a snapshot right after an incoming snapshot is abandoned', async () => {
     const cluster = await startCluster({ ...EVERY_TEN, snapshotEveryEntries: 0, snapshotChunkBytes: 10 });
     const old = await cluster.leader();
     const [away, next] = cluster.others(old.id);
@@ -292,16 +292,16 @@ describe('a snapshot', () => {
     const { node } = cluster.get(away!);
     const received = (): number => old.node.status().peers.find(({ id }) => id === away)!.snapshotBytes ?? 0;
     await cluster.until('a part of the snapshot', () => received() > 0);
-    const own = node.snapshot(); // waits for what becomes of the leader's
+    const own = node.snapshot(); // waits until the incoming snapshot completes or is abandoned
     cluster.isolate(old.id);
     cluster.get(next!).node.forgetLeader();
     node.forgetLeader();
-    await cluster.leader([old.id]); // and that one has the whole log
+    await cluster.leader([old.id]); // the new leader has the whole log
     expect(await cluster.settled(own)).toBeGreaterThan(0);
     expect(node.status()).toMatchObject({ snapshotFailure: null, snapshotIndex: await own });
   });
 
-  it('under way of its own does not keep that of the leader away for ever', async () => {
+  it("installs the leader's snapshot once its own snapshot has finished", async () => {
     const cluster = await startCluster(EVERY_TEN);
     const leader = await cluster.leader();
     await write(cluster, leader, 'first');
@@ -326,7 +326,7 @@ describe('a snapshot', () => {
   });
 });
 
-it('a follower gets a snapshot though the log goes on growing faster than the snapshot travels', async () => {
+it('a follower installs a snapshot even if new snapshots are taken faster than they transfer', async () => {
   const cluster = await startCluster({ snapshotEveryEntries: 10, snapshotChunkBytes: 8 });
   const leader = await cluster.leader();
   await write(cluster, leader, ...many(50));

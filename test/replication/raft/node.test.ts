@@ -4,8 +4,8 @@ import { MemoryJournal } from '../../../src/entries/storage/memory.js';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
 import { listen, many, Notebook, startCluster, uncaughtDuring, write } from './node-cluster.js';
 
-describe('a change of the leader', () => {
-  it('keeps all that was acknowledged', async () => {
+describe('a leader change', () => {
+  it('keeps all acknowledged writes', async () => {
     const cluster = await startCluster();
     const old = await cluster.leader();
     await write(cluster, old, ...many(10));
@@ -17,7 +17,7 @@ describe('a change of the leader', () => {
     for (const { notebook } of cluster.running.values()) expect(notebook.lines).toEqual([...many(10), 'after']);
   });
 
-  it('leaves a leader that comes back a follower', async () => {
+  it('makes the old leader a follower when it rejoins', async () => {
     const cluster = await startCluster();
     const old = await cluster.leader();
     cluster.isolate(old.id);
@@ -29,7 +29,7 @@ describe('a change of the leader', () => {
 });
 
 describe('status', () => {
-  it('tells where the node stands', async () => {
+  it("reports the leader's role, indexes and replication progress", async () => {
     const cluster = await startCluster();
     const leader = await cluster.leader();
     await write(cluster, leader, 'one');
@@ -45,14 +45,14 @@ describe('status', () => {
     for (const { silentMs } of status.peers) expect(silentMs).toBeLessThanOrEqual(12);
   });
 
-  it('of a follower has no peers', async () => {
+  it('lists no peers on a follower', async () => {
     const cluster = await startCluster();
     const { id } = await cluster.leader();
     const status = cluster.get(cluster.others(id)[0]!).node.status();
     expect(status).toMatchObject({ role: 'follower', leader: id, peers: [] });
   });
 
-  it('tells for how long a follower was silent', async () => {
+  it('reports how long a follower has been silent', async () => {
     const cluster = await startCluster();
     const { id, node } = await cluster.leader();
     const [away] = cluster.others(id);
@@ -61,7 +61,7 @@ describe('status', () => {
     expect(node.status().peers.find((peer) => peer.id === away)!.silentMs).toBeGreaterThanOrEqual(499);
   });
 
-  it('counts messages that are none of Raft, and the node goes on', async () => {
+  it('counts malformed messages, which do not stop the node', async () => {
     const cluster = await startCluster();
     const leader = await cluster.leader();
     const stranger = cluster.network.transport('x');
@@ -75,7 +75,7 @@ describe('status', () => {
 });
 
 describe('events', () => {
-  it('tell of roles and leaders, on the leader and on the others', async () => {
+  it('emits `role` and `leader` on the leader and on followers', async () => {
     const cluster = await startCluster();
     const heard = new Map([...cluster.running].map(([id, { node }]) => [id, listen(node)]));
     const { id, node } = await cluster.leader();
@@ -92,7 +92,7 @@ describe('events', () => {
     }
   });
 
-  it('go on after a listener throws, and so does the node', async () => {
+  it('keeps running when a listener throws, and raises the error as uncaught', async () => {
     const cluster = await startCluster();
     const errors = await uncaughtDuring(async () => {
       for (const { node } of cluster.running.values()) {
@@ -105,7 +105,7 @@ describe('events', () => {
     expect(errors).toEqual(Array.from({ length: 3 }, () => new Error('mistake of the listener')));
   });
 
-  it('tell when the leader is gone', async () => {
+  it('emits `leader` with null when the leader is lost', async () => {
     const cluster = await startCluster();
     const { id, node } = await cluster.leader();
     const heard = listen(node);
@@ -115,7 +115,7 @@ describe('events', () => {
     expect(heard).toContainEqual(['leader', null, term]);
   });
 
-  it('tell of snapshots, taken and installed', async () => {
+  it('emits `snapshot` for a snapshot taken and `installed` for a snapshot received', async () => {
     const cluster = await startCluster({ snapshotEveryEntries: 5, trailingEntries: 0, maxTrailingEntries: 0 });
     const leader = await cluster.leader();
     const [away] = cluster.others(leader.id);
@@ -175,7 +175,7 @@ describe('options', () => {
     ],
   ];
 
-  it.each(wrong)('%s is checked (%#)', async (option, options, message) => {
+  it.each(wrong)('rejects an invalid %s without writing to the journal (%#)', async (option, options, message) => {
     const network = new MemoryNetwork();
     const journal = new MemoryJournal();
     const open = RaftNode.open({

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { Server, type Message, type Taken } from './script.js';
 
-/** A leader whose followers are in step, with two entries on the way to both. */
+/** A leader with two entries in flight to each of its caught-up followers. */
 function leader(): Server {
   const server = new Server('a').lead();
   server.propose(1);
@@ -18,41 +18,41 @@ function indexes(appends: readonly Message<'appendEntries'>[]): number[][] {
 }
 
 describe('a follower that cannot be reached', () => {
-  it('is probed from where its log is known to be equal: what was on the way may be lost', () => {
+  it('is probed from its match index, since in-flight entries may be lost', () => {
     const server = leader();
     expect(indexes(unreachable(server).sent('appendEntries', 'b'))).toEqual([[2, 3]]);
     expect(server.state.peers[0]).toMatchObject({ flow: 'probe', nextIndex: 2, inflight: [3] });
   });
 
-  it('is sent no more at each notice, or a host that notices at once would never come to rest', () => {
+  it('is not probed again on each `unreachable` command, which would cause a busy loop', () => {
     const server = leader();
     unreachable(server);
     for (let i = 0; i < 3; i++) expect(unreachable(server).messages).toEqual([]);
     expect(indexes(server.passToWake().sent('appendEntries', 'b'))).toEqual([[], [2, 3]]);
   });
 
-  it('goes on as before once it answers', () => {
+  it('returns to normal replication once it replies', () => {
     const server = leader();
     unreachable(server);
     server.accept('b', 3);
     expect(server.state.peers[0]).toMatchObject({ flow: 'replicate', nextIndex: 4 });
   });
 
-  it('does not hold up the others', () => {
+  it('does not affect replication to other followers', () => {
     const server = leader();
     unreachable(server);
     expect(server.state.peers[1]).toMatchObject({ id: 'c', flow: 'replicate', inflight: [2, 3] });
   });
 
-  it('is not one of whom nothing is known', () => {
+  it('`unreachable` is ignored for an unknown peer, and on a non-leader', () => {
     const server = leader();
     expect(unreachable(server, 'x').messages).toEqual([]);
     expect(unreachable(new Server('a', { log: [1] })).messages).toEqual([]);
   });
 });
 
-describe('a piece of a snapshot that did not arrive', () => {
-  /** A leader that has sent b the first piece of a snapshot. */
+describe('a lost snapshot chunk', () => {
+  /** A leader that has sent `b` the first chunk of a snapshot. */
   function sending(): Server {
     const server = new Server('a', { log: [1, 1], committed: 2 });
     server.command({ type: 'snapshot', index: 2 });
@@ -76,13 +76,13 @@ describe('a piece of a snapshot that did not arrive', () => {
     expect(server.pass(10).said('readSnapshot')).toMatchObject([{ to: 'b', offset: 0 }]);
   });
 
-  it('is sent again also when its receiver could not be reached, and the snapshot goes on', () => {
+  it('is also resent after an `unreachable` command for its receiver', () => {
     const server = sending();
     expect(unreachable(server).messages).toEqual([]);
     expect(server.pass(10).said('readSnapshot')).toMatchObject([{ to: 'b', index: 2, offset: 0 }]);
   });
 
-  it('is not read twice when it is being read', () => {
+  it('is not read again while a read is pending', () => {
     const server = sending();
     server.command({ type: 'snapshotFailed', peer: 'b' });
     server.pass(10);
@@ -90,29 +90,29 @@ describe('a piece of a snapshot that did not arrive', () => {
     expect(server.pass(10).said('readSnapshot')).toEqual([]);
   });
 
-  it('is none of a follower that gets no snapshot, or of a stranger', () => {
+  it('`snapshotFailed` is ignored for a peer that is not receiving a snapshot', () => {
     const server = sending();
     for (const peer of ['c', 'x']) expect(server.command({ type: 'snapshotFailed', peer }).outputs).toEqual([]);
     expect(server.state.peers[1]).toMatchObject({ id: 'c', flow: 'replicate' });
   });
 });
 
-describe('a server that is to forget its leader', () => {
+describe('the forgetLeader command', () => {
   const log = { lastLogIndex: 1, lastLogTerm: 1 };
 
-  /** It has heard from its leader, a, just now. */
+  /** A follower that has just received a heartbeat from its leader, `a`. */
   function follower(): Server {
     const server = new Server('b', { log: [1] });
     server.append('a', { round: 1 });
     return server;
   }
 
-  it('tells that it knows none', () => {
+  it('emits `role` with no leader', () => {
     const taken = follower().command({ type: 'forgetLeader' });
     expect(taken.outputs).toEqual([{ type: 'role', role: 'follower', term: 1, leader: null }]);
   });
 
-  it('votes at once, and in pre-votes', () => {
+  it('lets the follower grant votes and pre-votes immediately', () => {
     const server = follower();
     server.command({ type: 'forgetLeader' });
     const asked = server.receive('c', { type: 'preVote', term: 2, ...log });
@@ -121,34 +121,34 @@ describe('a server that is to forget its leader', () => {
     expect(voted.sent('requestVoteReply')).toMatchObject([{ voteGranted: true }]);
   });
 
-  it('campaigns no earlier for that: only one that has the votes needs to', () => {
+  it('leaves the election timer unchanged', () => {
     const server = follower();
     const { election } = server.state.timers;
     expect(server.command({ type: 'forgetLeader' }).messages).toEqual([]);
     expect(server.state.timers.election).toBe(election);
   });
 
-  it('keeps its vote and its term', () => {
+  it("keeps the follower's vote and term", () => {
     const server = new Server('b', { log: [1], term: 3, votedFor: 'a' });
     server.append('a');
     server.command({ type: 'forgetLeader' });
     expect(server.state).toMatchObject({ currentTerm: 3, votedFor: 'a' });
   });
 
-  it('refuses the reads that it asked that leader for', () => {
+  it('refuses reads that were waiting for that leader', () => {
     const server = follower();
     server.command({ type: 'read', id: 1 });
     expect(server.command({ type: 'forgetLeader' }).said('refused')).toMatchObject([{ id: 1, leader: null }]);
   });
 
-  it('knows it again when it hears from it', () => {
+  it("is undone by the leader's next append", () => {
     const server = follower();
     server.command({ type: 'forgetLeader' });
     server.append('a', { round: 2 });
     expect(server.state).toMatchObject({ leader: 'a', leaderContact: server.now });
   });
 
-  it('does not when it leads itself', () => {
+  it('is ignored by a leader', () => {
     const server = new Server('a').lead();
     server.command({ type: 'forgetLeader' });
     expect(server.state).toMatchObject({ role: 'leader', leader: 'a' });

@@ -8,8 +8,8 @@ import type { ResolvedNodeOptions } from '../../../src/replication/consensus/lea
 import { resolveOptions } from '../../../src/replication/raft/options.js';
 import { Notebook } from './node-cluster.js';
 
-describe('the options of a machine', () => {
-  it('have defaults that depend on each other', () => {
+describe('Raft machine options', () => {
+  it('derives dependent defaults from `electionTimeoutMs` and `trailingEntries`', () => {
     expect(resolveOptions({ id: 'a', electionTimeoutMs: 300, trailingEntries: 20_000 })).toMatchObject({
       heartbeatIntervalMs: 30,
       stalledWriteMs: 300,
@@ -17,11 +17,11 @@ describe('the options of a machine', () => {
     });
   });
 
-  it('leave a follower time to get a snapshot, however often snapshots are taken', () => {
+  it('defaults `maxTrailingEntries` to 100,000 even when `trailingEntries` is small', () => {
     expect(resolveOptions({ id: 'a', trailingEntries: 1 })).toMatchObject({ maxTrailingEntries: 100_000 });
   });
 
-  it('are on the safe side by default', () => {
+  it('has safe defaults', () => {
     expect(resolveOptions({ id: 'a' })).toMatchObject({
       preVote: true,
       checkQuorum: true,
@@ -56,7 +56,7 @@ describe('the options of a machine', () => {
     ['electionTimeoutMs', '300'],
     ['trailingEntries', '300'],
     ['id', ''],
-  ])('are checked: %s is not %s', (option, value) => {
+  ])('rejects %s = %s', (option, value) => {
     const options = { id: 'a', [option]: value };
     const check = (): unknown => initialState(options);
     expect(check).toThrow(InvalidOptionError);
@@ -75,30 +75,30 @@ describe('the options of a machine', () => {
     { checkQuorum: false },
     { incarnation: Number.MAX_SAFE_INTEGER },
     { heartbeatIntervalMs: 500 },
-  ])('may be %j', (options) => {
+  ])('accepts %j', (options) => {
     expect(resolveOptions({ id: 'a', ...options })).toMatchObject(options);
   });
 
-  it('keep no fewer entries for the slow than for all', () => {
+  it('rejects `maxTrailingEntries` below `trailingEntries`', () => {
     expect(() => resolveOptions({ id: 'a', trailingEntries: 10, maxTrailingEntries: 9 })).toThrow(/maxTrailingEntries/);
   });
 
-  it('have no leases without check-quorum: nobody would keep to them', () => {
+  it('rejects `leaseReads` without `checkQuorum`', () => {
     expect(() => resolveOptions({ id: 'a', leaseReads: true, checkQuorum: false })).toThrow(/leaseReads.*checkQuorum/s);
   });
 
-  it('are checked where a machine is made, too', () => {
+  it('validates the options in create() too', () => {
     expect(() => create({ id: 'a', electionPriority: 2 }, initialState({ id: 'a' }))).toThrow(InvalidOptionError);
   });
 });
 
-describe('the options of a node', () => {
+describe('RaftNode options', () => {
   function resolved(options: Partial<RaftNodeOptions<string>> = {}): ResolvedNodeOptions<string> {
     const transport = new MemoryNetwork().transport('a');
     return resolveNodeOptions({ transport, journal: new MemoryJournal(), stateMachine: new Notebook(), ...options });
   }
 
-  it('have the defaults that are documented', () => {
+  it('has the documented defaults', () => {
     expect(resolved({ electionTimeoutMs: 300 })).toMatchObject({
       group: 'raft',
       callTimeoutMs: 3000,
@@ -109,12 +109,12 @@ describe('the options of a node', () => {
     });
   });
 
-  it('keep a tenth of the entries between two snapshots', () => {
+  it('defaults `trailingEntries` to a tenth of `snapshotEveryEntries`, up to its maximum', () => {
     expect(resolved({ snapshotEveryEntries: 50 }).tuning.trailingEntries).toBe(5);
     expect(resolved({ maxTrailingEntries: 70 }).tuning.trailingEntries).toBe(70);
   });
 
-  it('tell each run from the others', () => {
+  it('generates a different incarnation on each start', () => {
     expect(resolved().tuning.incarnation).not.toBe(resolved().tuning.incarnation);
   });
 });

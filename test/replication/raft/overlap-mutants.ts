@@ -1,9 +1,9 @@
 import type { Mutant } from '../../support/mutants.js';
 
-/** What simulations and the explorer found in this machine, planted again. */
+/** Bugs that simulations and the explorer found in this machine, reintroduced as mutants. */
 export const overlapMutants: readonly Mutant[] = [
   {
-    name: 'a server that an open configuration removes does not campaign',
+    name: 'a server removed by an uncommitted configuration does not campaign',
     suite: 'test/replication/raft/overlapping-changes.test.ts',
     file: 'replication/consensus/leader-log/roles.ts',
     find: ' || voterIdsIn(configurationBefore(server.state)).includes(server.options.id)',
@@ -17,14 +17,14 @@ export const overlapMutants: readonly Mutant[] = [
     replace: 'const open = configurationIndex(state) >= state.commitIndex;',
   },
   {
-    name: 'a checkpoint brings back what an earlier one has not kept',
+    name: 'a checkpoint claims entries that an earlier checkpoint discarded',
     suite: 'test/replication/raft/overlapping-changes.test.ts',
     file: 'replication/consensus/leader-log/applying.ts',
     find: 'Math.max(firstIndex, state.log.firstIndex)',
     replace: 'firstIndex',
   },
   {
-    name: 'a second checkpoint at the same index is not heard of',
+    name: 'a second checkpoint at the same index is ignored',
     suite: 'test/replication/raft/overlapping-changes.test.ts',
     file: 'replication/consensus/leader-log/applying.ts',
     find: 'if (index < state.log.snapshotIndex || termAt(state.log, index) === undefined) return;\n  const configuration',
@@ -32,7 +32,7 @@ export const overlapMutants: readonly Mutant[] = [
       'if (index <= state.log.snapshotIndex || termAt(state.log, index) === undefined) return;\n  const configuration',
   },
   {
-    name: 'a founding member that is a learner is not introduced',
+    name: 'the introduction of an initial member that is now a learner is ignored',
     suite: 'test/replication/raft/overlapping-changes.test.ts',
     file: 'replication/consensus/leader-log/admission.ts',
     find: 'if (!memberIds(server).includes(from)) return;',
@@ -53,28 +53,28 @@ export const overlapMutants: readonly Mutant[] = [
     replace: 'true',
   },
   {
-    name: 'anybody is introduced',
+    name: 'introductions from non-members are accepted',
     suite: 'test/replication/raft/overlapping-changes.test.ts',
     file: 'replication/consensus/leader-log/admission.ts',
     find: 'if (!memberIds(server).includes(from)) return;',
     replace: '',
   },
   {
-    name: 'a log that lost its commands is not new',
+    name: 'a log whose commands were all truncated does not count as new',
     suite: 'test/replication/raft/first-command.test.ts',
     file: 'replication/consensus/leader-log/log.ts',
     find: '  if (log.commandsFrom! >= index) log.commandsFrom = 0;\n',
     replace: '',
   },
   {
-    name: 'a log begins again with each leader',
+    name: 'every new leader appends the first command again',
     suite: 'test/replication/raft/first-command.test.ts',
     file: 'replication/consensus/leader-log/office.ts',
     find: 'state.firstCommand && isNew(state.log)',
     replace: 'state.firstCommand',
   },
   {
-    name: 'a piece of a snapshot that was lost once delays all that are lost later',
+    name: 'the resend timeout for snapshot chunks never shrinks after a loss',
     suite: 'test/replication/raft/snapshots.test.ts',
     file: 'replication/consensus/leader-log/snapshot-sending.ts',
     find: 'if (isQuick) snapshot.patienceMs = Math.max(server.options.electionTimeoutMs, snapshot.patienceMs / 2);',

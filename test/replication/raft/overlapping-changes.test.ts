@@ -1,22 +1,20 @@
 import { describe, expect, it } from 'vitest';
 import { Group, Server } from './script.js';
 
-/*
- * What simulations and the explorer found, as the shortest script that shows it.
- */
+/* Minimal regression tests for bugs found by simulations and the explorer. */
 
-describe('a server that a configuration removes which is not committed (thesis, section 4.2.2)', () => {
-  /** It removed itself, and is the only one who knows. */
+describe('a server removed by an uncommitted configuration (thesis, section 4.2.2)', () => {
+  /** A former leader that appended its own removal, which no other server has received. */
   function removed(): Server {
     const server = new Server('a', { members: ['a', 'b'] }).lead();
     server.change({ type: 'remove', member: 'a' });
     server.stored();
     const term = server.state.currentTerm + 1;
-    server.receive('b', { type: 'requestVoteReply', term, voteGranted: false }); // so it leads no more
+    server.receive('b', { type: 'requestVoteReply', term, voteGranted: false }); // makes the server step down
     return server;
   }
 
-  it('is asked in vain for its vote by those who lack it', () => {
+  it('refuses to vote for a server that lacks that configuration', () => {
     const server = removed();
     server.now += 1000;
     const { log, currentTerm } = server.state;
@@ -25,11 +23,11 @@ describe('a server that a configuration removes which is not committed (thesis, 
     expect(asked.sent('requestVoteReply')).toMatchObject([{ voteGranted: false }]);
   });
 
-  it('campaigns therefore: nobody else could be elected', () => {
+  it('still campaigns, because no other server could be elected', () => {
     expect(removed().passToWake().sent('preVote', 'b')).toHaveLength(1);
   });
 
-  it('leads until it is removed, and the others go on', () => {
+  it('leads until its removal commits, then hands over', () => {
     const a = removed();
     const group = new Group(a, new Server('b', { members: ['a', 'b'], log: [1] }));
     group.settle('a', a.passToWake());
@@ -37,15 +35,15 @@ describe('a server that a configuration removes which is not committed (thesis, 
     expect(a.state.role).toBe('follower');
   });
 
-  it('does not campaign once it knows that it was removed', () => {
+  it('does not campaign once its removal is committed', () => {
     const server = removed();
     server.state.commitIndex = server.state.log.lastIndex;
     expect(server.passToWake().messages).toEqual([]);
   });
 });
 
-describe('of two checkpoints at the same time', () => {
-  /** Two snapshots are being stored at once; for one of them `c`, which needs more of the log, was silent. */
+describe('two overlapping checkpoints', () => {
+  /** Stores two overlapping snapshots. The lagging follower `c` is silent when one of them is requested. */
   function storing(secondIndex: number, silent: 'first' | 'second'): { server: Server; kept: number[] } {
     const server = new Server('a', { trailingEntries: 0, maxTrailingEntries: 100 }).lead();
     server.propose(1, 2, 3, 4, 5);
@@ -64,27 +62,27 @@ describe('of two checkpoints at the same time', () => {
     return { server, kept: all.map(({ firstIndex }) => firstIndex) };
   }
 
-  it('the second cannot bring back what the first has not kept', () => {
+  it('the second checkpoint cannot restore entries that the first discarded', () => {
     const { server, kept } = storing(6, 'first');
     expect(kept).toEqual([6, 3]);
     expect(server.state.log).toMatchObject({ snapshotIndex: 6, firstIndex: 6 });
   });
 
-  it('the second may keep less than the first at the same index', () => {
+  it('a later checkpoint at the same index may retain fewer entries', () => {
     const { server, kept } = storing(5, 'second');
     expect(kept).toEqual([3, 6]);
     expect(server.state.log).toMatchObject({ snapshotIndex: 5, firstIndex: 6 });
   });
 });
 
-describe('a founding member that was made a learner before it was introduced', () => {
-  it('is answered, or it would take part in nothing for ever', () => {
+describe('a late introduction from an initial member', () => {
+  it('is answered if the member has become a learner, so that it can be admitted', () => {
     const server = new Server('a', { members: ['a', 'b', 'c'], learners: ['d'] });
     const answers = server.receive('d', { type: 'introduction', identity: 'disk of d' }).sent('introductionReply', 'd');
     expect(answers).toMatchObject([{ identity: 'disk of d', known: 'disk of d' }]);
   });
 
-  it('and one that is no member any more is not', () => {
+  it('is ignored if the member has been removed', () => {
     const server = new Server('a', { members: ['a', 'b', 'c'] });
     expect(server.receive('d', { type: 'introduction', identity: 'disk of d' }).messages).toEqual([]);
   });

@@ -6,22 +6,22 @@ import { quorumIn } from '../../../src/replication/consensus/leader-log/configur
 import { configurationOf, Group, inShort, membersOf, Server, type Message, type ServerOptions } from './script.js';
 
 /*
- * Figures of the paper as they are drawn, with all their servers. What each of their servers does on its own is in
- * `replication.test.ts` (figure 7, a follower at a time) and `commit.test.ts` (figure 8, from its third picture on).
+ * The Raft paper's figures, reproduced with all their servers. Single-server behaviour is tested in
+ * `replication.test.ts` (figure 7) and `commit.test.ts` (figure 8, from picture c).
  */
 
 function group(ids: readonly NodeId[], options: (id: NodeId) => ServerOptions): Group {
   return new Group(...ids.map((id) => new Server(id, { members: ids, ...options(id) })));
 }
 
-/** A leader that was away finds out that it has no majority. */
+/** Lets a partitioned leader fail check-quorum and step down. */
 function stepDown(cluster: Group, id: NodeId): void {
   const server = cluster.servers.get(id)!;
   if (server.state.role === 'leader') cluster.settle(id, server.pass(200));
   expect(server.state.role).toBe('follower');
 }
 
-/** It campaigns until it leads. */
+/** Makes the server step down and campaign until it is elected. */
 function leadAgain(cluster: Group, id: NodeId): void {
   const server = cluster.servers.get(id)!;
   stepDown(cluster, id);
@@ -41,7 +41,7 @@ describe('logs that differ when a new leader is elected (figure 7)', () => {
   };
   const seven = (): Group => group(Object.keys(logs), (id) => ({ log: logs[id]!, term: 7 }));
 
-  it('the leader for term 8 brings the logs of all six to its own', () => {
+  it('the leader of term 8 makes all six follower logs match its own', () => {
     const cluster = seven();
     cluster.campaign('leader');
     cluster.heartbeat('leader');
@@ -51,7 +51,7 @@ describe('logs that differ when a new leader is elected (figure 7)', () => {
     }
   });
 
-  it('others could have been elected, and some could not (section 5.4.1)', () => {
+  it('only servers with sufficiently up-to-date logs can be elected (section 5.4.1)', () => {
     const elected = Object.keys(logs).filter((id) => {
       const cluster = seven();
       cluster.campaign(id);
@@ -64,7 +64,10 @@ describe('logs that differ when a new leader is elected (figure 7)', () => {
 describe('an entry of an older term is not committed by counting replicas (figure 8)', () => {
   const FIVE = ['s1', 's2', 's3', 's4', 's5'];
 
-  /** Pictures (a), (b) and (c): the entry of term 2 is on s1, s2 and s3, a majority. In each, entries get only so far. */
+  /**
+   * Pictures (a), (b) and (c): the entry of term 2 is on s1, s2 and s3, a majority. Dropped appends limit replication
+   * in each picture.
+   */
   function untilC(): Group {
     const cluster = group(FIVE, () => ({ log: [1], maxAppendBytes: 1 }));
     const log = (id: NodeId): number[] => cluster.servers.get(id)!.terms;
@@ -123,20 +126,20 @@ describe('an entry of an older term is not committed by counting replicas (figur
   });
 });
 
-describe('a direct change of members could give two majorities (figure 10)', () => {
+describe('a direct membership change could give two majorities (figure 10)', () => {
   const [old, next] = [configurationOf(['s1', 's2', 's3']), configurationOf(['s1', 's2', 's3', 's4', 's5'])];
 
-  it('a majority of three and one of five need not meet', () => {
+  it('majorities of three and of five servers can be disjoint', () => {
     expect(disjointQuorums(quorumIn(old), quorumIn(next))).not.toBe(null);
   });
 
-  it('so the way from one to the other is never direct', () => {
+  it('growing from three to five voters goes through a joint configuration', () => {
     const server = new Server('s3', { members: ['s1', 's2', 's3'], learners: ['s4', 's5'] }).lead();
     server.change({ type: 'set', voters: next.voters, learners: [] });
     expect(inShort(server.configuration)).toBe('s1 s2 s3 s4 s5|s1 s2 s3');
   });
 
-  it('s1 cannot be elected by the old majority while s3 leads by the new one', () => {
+  it('the new majority alone cannot commit while the old majority elects another leader', () => {
     const cluster = group(['s1', 's2', 's3', 's4', 's5'], () => ({ members: ['s1', 's2', 's3'], learners: ['s4', 's5'] })); // prettier-ignore
     cluster.campaign('s3');
     cluster.lose = ({ from, to }) => ['s1', 's2'].includes(from) !== ['s1', 's2'].includes(to);
@@ -149,8 +152,8 @@ describe('a direct change of members could give two majorities (figure 10)', () 
   });
 });
 
-describe('a change of members by joint consensus (figure 11)', () => {
-  it('the new configuration comes into the log after the joint one is committed, by both', () => {
+describe('a membership change by joint consensus (figure 11)', () => {
+  it('the new configuration is appended once both majorities commit the joint configuration', () => {
     const server = new Server('s1', { members: ['s1', 's2', 's3'], learners: ['s4', 's5'] }).lead();
     server.change({ type: 'set', voters: membersOf(['s3', 's4', 's5']), learners: [] });
     const seen = (): string => `${inShort(server.configuration)} at ${server.state.log.lastIndex}`;
@@ -175,7 +178,7 @@ describe('a change of members by joint consensus (figure 11)', () => {
 });
 
 describe('a change of one server keeps majorities overlapping (figure 4.3 of the thesis)', () => {
-  it('any majority of a cluster meets any of the cluster with one server more', () => {
+  it('majorities always intersect when two clusters differ by one server', () => {
     fc.assert(
       fc.property(fc.integer({ min: 1, max: 12 }), (size) => {
         const ids = Array.from({ length: size + 1 }, (_, i) => `s${i}`);

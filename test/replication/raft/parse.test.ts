@@ -15,7 +15,7 @@ const entries: Entry[] = [
   { type: 'noop', index: 7, term: 3, data: null },
   { type: 'configuration', index: 8, term: 3, data: configuration },
 ];
-/** One message of each kind, to be spoiled. */
+/** One valid message of each type, for the tests to corrupt. */
 const examples: readonly RaftMessage[] = [
   { type: 'preVote', term: 4, lastLogIndex: 3, lastLogTerm: 2 },
   { type: 'preVoteReply', term: 4, campaignTerm: 5, granted: true },
@@ -45,7 +45,7 @@ const examples: readonly RaftMessage[] = [
 const append = examples[4] as RaftMessage & { type: 'appendEntries' };
 const snapshot = examples[7] as RaftMessage & { type: 'installSnapshot' };
 
-/** A value of each kind that no field may have, besides those of its own kind. */
+/** Sample values of many types. Each field is tested with the samples that are invalid for it. */
 const WRONG: readonly unknown[] = [
   undefined,
   null,
@@ -94,7 +94,7 @@ function isRight(field: string, value: unknown): boolean {
 const fields = examples.flatMap((example) => Object.keys(example).map((field) => ({ example, field })));
 
 describe('parseMessage', () => {
-  it('accepts every message that a codec carries, and gives it back as it was', () => {
+  it('parses every valid message unchanged after a codec round trip', () => {
     const codec = messagePackCodec();
     fc.assert(
       fc.property(message, (sent) => {
@@ -108,7 +108,7 @@ describe('parseMessage', () => {
     expect(parseMessage(example)).toEqual(example);
   });
 
-  it.each(examples)('makes $type anew, without fields that it does not know', (example) => {
+  it.each(examples)('returns a copy of $type without unknown fields', (example) => {
     const parsed = parseMessage({ ...example, extra: 'x', __proto__: { more: 1 } });
     expect(parsed).toStrictEqual(example);
     expect(parsed).not.toBe(example);
@@ -124,7 +124,7 @@ describe('parseMessage', () => {
     expect(parseMessage({ ...snapshot, configuration: { voters: members, extra: 1 } })).toStrictEqual(snapshot);
   });
 
-  it.each(fields)('drops $example.type whose $field is of another kind or out of range', ({ example, field }) => {
+  it.each(fields)('drops $example.type whose $field has the wrong type or is out of range', ({ example, field }) => {
     for (const value of WRONG.filter((candidate) => !isRight(field, candidate))) {
       expect({ value, parsed: parseMessage({ ...example, [field]: value }) }).toEqual({ value, parsed: undefined });
     }
@@ -142,13 +142,13 @@ describe('parseMessage', () => {
   });
 
   it.each([undefined, null, 0, 'preVote', [], [examples[0]], new Uint8Array(3), () => examples[0]])(
-    'drops %s, which is no message at all',
+    'drops the non-message value %s',
     (value) => {
       expect(parseMessage(value)).toBeUndefined();
     },
   );
 
-  it('leaves the prototype of objects alone when a message brings a field of that name', () => {
+  it('does not pollute Object.prototype when a message has a `__proto__` field', () => {
     const parsed = parseMessage(
       JSON.parse('{"type":"preVote","term":1,"lastLogIndex":0,"lastLogTerm":0,"__proto__":{"bad":1}}'),
     );
@@ -157,7 +157,7 @@ describe('parseMessage', () => {
   });
 });
 
-describe('parseMessage drops appends', () => {
+describe('parseMessage with an invalid append', () => {
   const cases: readonly [string, readonly unknown[]][] = [
     ['whose first entry is not behind the previous one', [{ ...entries[0], index: 7 }]],
     ['with a gap between entries', [entries[0], { ...entries[1], index: 8 }]],
@@ -180,38 +180,38 @@ describe('parseMessage drops appends', () => {
     ['with a hole in the list', Array(1)],
   ];
 
-  it.each(cases)('%s', (_, list) => {
+  it.each(cases)('drops an append %s', (_, list) => {
     expect(parseMessage({ ...append, entries: list })).toBeUndefined();
   });
 
-  it('with an index of 0', () => {
+  it('drops an append with an entry at index 0', () => {
     expect(parseMessage({ ...append, prevLogIndex: -1, entries: [{ ...entries[0], index: 0 }] })).toBeUndefined();
   });
 
-  it('with an entry of term 0', () => {
+  it('drops an append with an entry of term 0', () => {
     const first = { prevLogIndex: 0, prevLogTerm: 0, entries: [{ ...entries[0], index: 1, term: 0 }] };
     expect(parseMessage({ ...append, ...first })).toBeUndefined();
   });
 
-  it('whose indexes would leave the whole numbers', () => {
+  it('drops an append whose indexes exceed Number.MAX_SAFE_INTEGER', () => {
     const prevLogIndex = Number.MAX_SAFE_INTEGER;
     const beyond = { ...entries[0], index: prevLogIndex + 1 };
     expect(parseMessage({ ...append, prevLogIndex, entries: [beyond] })).toBeUndefined();
   });
 
-  it('with more entries than any sender would put into one', () => {
+  it('drops an append with more than 2^20 entries', () => {
     const many = { length: (1 << 20) + 1 };
     expect(parseMessage({ ...append, entries: Object.setPrototypeOf(many, Array.prototype) })).toBeUndefined();
     expect(parseMessage({ ...append, entries: new Array((1 << 20) + 1).fill(entries[0]) })).toBeUndefined();
   });
 });
 
-it('parseMessage accepts as many small entries as senders put into one append', () => {
+it('parseMessage accepts an append with 5000 small entries', () => {
   const many = Array.from({ length: 5000 }, (_, i) => ({ ...entries[0], index: i + 6 }));
   expect(parseMessage({ ...append, entries: many })).toMatchObject({ entries: { length: 5000 } });
 });
 
-describe('parseMessage drops snapshots', () => {
+describe('parseMessage with `installSnapshot`', () => {
   const member = (id: unknown, address: unknown = null): unknown => ({ id, address });
   const many = Array.from({ length: 65 }, (_, i) => member(`n${String(i).padStart(2, '0')}`));
   const configurations: readonly [string, unknown][] = [
@@ -229,19 +229,19 @@ describe('parseMessage drops snapshots', () => {
     ['a member that is nothing', { voters: [null] }],
   ];
 
-  it.each(configurations)('whose configuration has %s', (_, configuration) => {
+  it.each(configurations)('drops a snapshot whose configuration has %s', (_, configuration) => {
     expect(parseMessage({ ...snapshot, configuration })).toBeUndefined();
   });
 
-  it('of index 0', () => {
+  it('drops a snapshot at index 0', () => {
     expect(parseMessage({ ...snapshot, lastIncludedIndex: 0 })).toBeUndefined();
   });
 
-  it('of a term above that of the sender', () => {
+  it("drops a snapshot whose last term is higher than the sender's term", () => {
     expect(parseMessage({ ...snapshot, lastIncludedTerm: 5 })).toBeUndefined();
   });
 
-  it('but not those at the limits', () => {
+  it('accepts a snapshot with 64 members or an address of the maximum length', () => {
     const configuration = { voters: many.slice(0, 64) };
     expect(parseMessage({ ...snapshot, configuration })).toBeDefined();
     const long = { voters: [member('a', 'x'.repeat(1024))] };
@@ -249,8 +249,8 @@ describe('parseMessage drops snapshots', () => {
   });
 });
 
-describe('parseMessage never throws', () => {
-  it('at whatever value it is given', () => {
+describe('parseMessage fuzzing', () => {
+  it('never throws on an arbitrary value', () => {
     const value = fc.anything({
       withBigInt: true,
       withTypedArray: true,
@@ -263,7 +263,7 @@ describe('parseMessage never throws', () => {
     );
   });
 
-  it('at a message of which any part is replaced by whatever', () => {
+  it('never throws when a field is replaced with an arbitrary value', () => {
     const fields = ['type', 'term', 'entries', 'configuration', 'data', 'voters', 'prevLogIndex', 'offset', 'round'];
     const value = fc.anything({ withBigInt: true, withTypedArray: true, withNullPrototype: true });
     fc.assert(

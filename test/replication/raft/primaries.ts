@@ -3,26 +3,26 @@ import { InvariantViolation } from '../../../src/entries/testing.js';
 import type { Application, Host } from './raft-simulation.js';
 import type { Request } from './request-book.js';
 
-/** One turn of a server as the primary. */
+/** One period of a server's leadership as the primary. */
 interface Turn {
   readonly epoch: number;
-  /** How far the server had delivered when the turn began. */
+  /** The server's delivered index when the leadership began. */
   readonly delivered: number;
-  /** The id of its last proposal; 0 before the first one. */
+  /** The id of the last proposal, or 0 before the first. */
   lastId: number;
-  /** The last update that it sent. */
+  /** The last update sent. */
   last: Update | null;
 }
 
 interface Update {
   readonly turn: Turn;
-  /** What the same turn sent before. */
+  /** The previous update of the same leadership. */
   readonly before: Update | null;
-  /** Where it was delivered; `null` while nobody has. */
+  /** The index at which the update was delivered, or `null` until then. */
   index: number | null;
 }
 
-/** What `lead()` keeps in one incarnation of a server. */
+/** The state of `lead()` in one incarnation of a server. */
 interface Primary {
   turn: Turn | null;
   /** Proposals that the machine has not answered. */
@@ -30,13 +30,14 @@ interface Primary {
 }
 
 /**
- * Uses `proposeInOrder` as `lead()` does, and holds what is delivered against the properties of primary order (Junqueira, Reed and
- * Serafini, section III). A turn here goes on until a proposal is refused, even after its server has ceased to lead.
+ * Uses `proposeInOrder` as `lead()` does, and checks deliveries against the properties of primary order (Junqueira,
+ * Reed and Serafini, section III). Here a leadership lasts until a proposal is refused, even after its server has
+ * stepped down.
  */
 export class Primaries {
   /** How many updates were delivered. */
   updates = 0;
-  /** How many proposals were refused for overload while later ones of their turn were on the way. */
+  /** The number of proposals refused as overloaded while later proposals of the same leadership were in flight. */
   overloads = 0;
   readonly #primaries = new WeakMap<Application, Primary>();
   readonly #turns: Turn[] = [];
@@ -44,7 +45,7 @@ export class Primaries {
   /** The update that was delivered at the highest index. */
   #latest: Update | null = null;
 
-  /** Whether a server has a turn. A leader gets one once it has delivered all that is in its log. */
+  /** Whether the server has an open leadership. Opens one for a leader that has delivered its whole log. */
   leads(host: Host): boolean {
     const primary = this.#of(host);
     const { role, currentTerm: epoch, log } = host.state();
@@ -67,7 +68,7 @@ export class Primaries {
     return { type: 'proposeInOrder', id, payloads, order };
   }
 
-  /** A refusal ends the turn. */
+  /** Handles the reply to a proposal. A refusal ends the leadership. */
   answered(host: Host, output: Extract<RaftOutput, { type: 'accepted' | 'refused' }>): void {
     const primary = this.#of(host);
     const turn = primary.open.get(output.id);
@@ -77,7 +78,7 @@ export class Primaries {
     primary.turn = null;
   }
 
-  /** A server delivers a command. That all deliver the same at each index is checked elsewhere. */
+  /** Checks a delivered command. Agreement between servers is checked elsewhere. */
   delivered({ id }: Host, { index, term, data }: Entry & { type: 'command' }): void {
     const update = this.#sent.get(data);
     if (update?.turn.epoch !== term || (update.index ?? index) !== index) {
@@ -103,7 +104,9 @@ export class Primaries {
   }
 }
 
-/** Before a primary sends, it has delivered all of earlier epochs that is ever delivered. */
+/**
+ * Primary integrity: before a primary sends, it has delivered every update of earlier epochs that is ever delivered.
+ */
 function checkIntegrity({ epoch, delivered }: Turn, { turn, index }: Update): void {
   if (turn.epoch >= epoch || index! <= delivered) return;
   throw new InvariantViolation(`primary integrity: epoch ${epoch} began without ${index} of epoch ${turn.epoch}`);

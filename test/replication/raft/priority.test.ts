@@ -6,12 +6,12 @@ function timeouts(electionPriority: number): number[] {
   return Array.from({ length: 500 }, (_, seed) => new Server('a', { electionPriority, seed }).state.electionTimeout);
 }
 
-describe('the priority of a server', () => {
+describe('electionPriority', () => {
   it.each([
     [1, 100],
     [0.5, 150],
     [0, 200],
-  ])('of %d lets it wait from %d on before it campaigns, and at most an election timeout longer', (priority, from) => {
+  ])('a priority of %d gives a timeout of %d ms plus at most one election timeout', (priority, from) => {
     const waits = timeouts(priority);
     expect(Math.min(...waits)).toBeGreaterThanOrEqual(from);
     expect(Math.min(...waits)).toBeLessThan(from + 5);
@@ -19,15 +19,15 @@ describe('the priority of a server', () => {
     expect(Math.max(...waits)).toBeGreaterThan(from + 95);
   });
 
-  it('is 1 by default: nobody waits longer than once more', () => {
+  it('defaults to 1, so no server waits two election timeouts', () => {
     expect(Math.max(...Array.from({ length: 500 }, (_, seed) => new Server('a', { seed }).state.electionTimeout))).toBeLessThan(200); // prettier-ignore
   });
 
-  it('lets the preferred one campaign first, whatever the others draw', () => {
+  it('a server with priority 1 always campaigns before a server with priority 0', () => {
     expect(Math.max(...timeouts(1))).toBeLessThan(Math.min(...timeouts(0)));
   });
 
-  it('holds for each campaign, not for the first only', () => {
+  it('applies to every campaign, not only the first', () => {
     const server = new Server('a', { electionPriority: 0 });
     for (let i = 0; i < 20; i++) {
       server.passToWake();
@@ -35,7 +35,7 @@ describe('the priority of a server', () => {
     }
   });
 
-  it('moves no vote: one that is preferred votes for one that is not', () => {
+  it('does not stop a preferred server from voting for another', () => {
     const server = new Server('a', { electionPriority: 1, log: [1] });
     const taken = server.receive('b', {
       type: 'requestVote',
@@ -47,20 +47,20 @@ describe('the priority of a server', () => {
     expect(taken.sent('requestVoteReply')).toMatchObject([{ voteGranted: true }]);
   });
 
-  it('does not bring a server into office whose log is behind', () => {
+  it('does not get a server elected if its log is behind', () => {
     const behind = new Server('a', { electionPriority: 1, log: [1] });
     const group = new Group(behind, ...['b', 'c'].map((id) => new Server(id, { electionPriority: 0, log: [1, 1] })));
     for (let i = 0; i < 5; i++) group.campaign('a');
     expect(behind.state.role).not.toBe('leader');
   });
 
-  it('does not keep others from leading while the preferred one is away', () => {
+  it('does not keep other servers from leading while the preferred server is down', () => {
     const group = new Group(...['b', 'c'].map((id) => new Server(id, { electionPriority: 0 })));
     group.campaign('b');
     expect(group.servers.get('b')!.state.role).toBe('leader');
   });
 
-  it('does not let the preferred one depose a leader that works', () => {
+  it('does not let the preferred server depose a healthy leader', () => {
     const group = new Group(new Server('a', { electionPriority: 1 }), new Server('b', { electionPriority: 0 }), new Server('c')); // prettier-ignore
     group.campaign('b');
     const [a, b] = [group.servers.get('a')!, group.servers.get('b')!];

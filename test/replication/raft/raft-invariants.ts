@@ -8,7 +8,7 @@ import type * as Raft from '../../../src/entries/raft.js';
 
 type Member = Raft.Configuration['voters'][number];
 
-/** What all servers want the log to begin with. */
+/** The command that every server proposes as the first of the log. */
 export const FIRST_COMMAND = Uint8Array.of(1, 2, 3);
 
 interface KnownEntry {
@@ -16,7 +16,7 @@ interface KnownEntry {
   readonly previousTerm: number | undefined;
 }
 
-/** What a node had when it was last looked at. */
+/** A node's state at its last check. */
 interface Seen {
   commitIndex: number;
   term: number;
@@ -26,10 +26,11 @@ interface Seen {
 }
 
 /**
- * The properties of figure 3 of the Raft paper, and what changes of members must keep to besides (section 6), kept as global
- * knowledge that every step of every node is held against, so that each check costs no more than the change it looks at.
+ * Checks the properties in figure 3 of the Raft paper, and the rules for membership changes (section 6). Every step of
+ * every node is compared with global state, so each check costs no more than the change that it examines.
  *
- * Zab has the same under other names, which the messages give in brackets. Its integrity and primary order are in `primaries.ts`.
+ * Zab has the same properties under other names, which the messages give in brackets. Its integrity and primary order
+ * are checked in `primaries.ts`.
  */
 export class RaftInvariants {
   /** Whether any command was applied. */
@@ -37,31 +38,34 @@ export class RaftInvariants {
   /** How many leaders were elected. */
   elections = 0;
   readonly #leaders = new Map<number, string>();
-  /** Every entry ever written, by index, then by term: log matching means that these determine it and all before it. */
+  /**
+   * Every entry ever written, by index and then term. By log matching, the pair determines the entry and all earlier
+   * entries.
+   */
   readonly #entries: Map<number, KnownEntry>[] = [];
   /** The term of each committed entry, by index. */
   readonly #committedTerms: number[] = [];
-  /** The term of whoever first held it to be committed, by index; does not fall. */
+  /** By index, the term of the node that first committed the entry. Never decreases. */
   readonly #committedIn: number[] = [];
   /** The digest of the state machine after each index. */
   readonly #digests: (number | undefined)[] = [0];
   readonly #seen = new WeakMap<LeaderLogState, Seen>();
   readonly #reads = new Map<number, number>();
   #latest: LeaderLogState['configurations'][number] | null = null;
-  /** Those that any node held to be committed, by index. */
+  /** The configurations that any node has committed, by index. */
   readonly #committedConfigurations = new Map<number, Raft.Configuration>();
 
-  /** The highest index that any node held to be committed. */
+  /** The highest commit index of any node. */
   get committed(): number {
     return this.#committedTerms.length - 1;
   }
 
-  /** The last configuration that any node held to be committed; `null` when nothing ever was. */
+  /** The latest configuration that any node has committed, or `null` if there is none. */
   get latestConfiguration(): LeaderLogState['configurations'][number] | null {
     return this.#latest;
   }
 
-  /** Log matching: equal index and term, equal entry and equal everything before. */
+  /** Checks log matching: entries with the same index and term are equal, and so are their predecessors. */
   written(host: Host, writes: readonly Raft.RaftRecord[]): void {
     const { log } = host.state();
     const unheard = leadsUnheard(host.state());
@@ -69,7 +73,7 @@ export class RaftInvariants {
       if (!isEntry(record)) continue;
       if (record.type === 'configuration') this.#checkConfiguration(host, record.index);
       if (unheard) continue;
-      // What the same turn replaced stood behind something else than what is there now.
+      // An entry that was overwritten in the same turn may have had a different predecessor.
       const stays = termAt(log, record.index) === record.term;
       const previousTerm = stays ? termBefore(log, record.index) : undefined;
       const byTerm = (this.#entries[record.index] ??= new Map<number, KnownEntry>());
@@ -88,7 +92,7 @@ export class RaftInvariants {
     }
   }
 
-  /** Everything that must hold of a node after a step. */
+  /** Checks all invariants of a node after a step. */
   check(host: Host): void {
     const state = host.state();
     const seen = this.#seenOf(state);
@@ -119,8 +123,8 @@ export class RaftInvariants {
   }
 
   /**
-   * Two configurations that follow each other have no majorities that could decide without each other, and a leader appends
-   * one only when no other is open. Holds at each append, and so for all that are committed.
+   * Checks that the quorums of consecutive configurations intersect, and that a leader appends a configuration only
+   * once the previous is committed. This is checked on every append, so it holds for all committed configurations.
    */
   #checkConfiguration(host: Host, index: number): void {
     const { id } = host;
@@ -147,7 +151,10 @@ export class RaftInvariants {
     this.#committedConfigurations.set(committed.index, committed.configuration);
   }
 
-  /** A server was told that it is no member: so says a committed configuration, and none that it knows to be is newer. */
+  /**
+   * Checks a removal notice: a committed configuration, no older than the last that the server has committed, must
+   * exclude the server.
+   */
   removed(host: Host): void {
     const committed = [...this.#committedConfigurations].sort(([a], [b]) => a - b);
     const known = committed.findLastIndex(([index]) => index <= host.state().commitIndex);
@@ -169,8 +176,8 @@ export class RaftInvariants {
     }
     this.#leaders.set(state.currentTerm, host.id);
     this.elections++;
-    // What was committed in a term is in the logs of the leaders of later terms. One that slept through all of them may
-    // still win an old term.
+    // Entries committed in a term must be in the logs of all later leaders. A long-paused server may still win an old
+    // term.
     const last = this.#committedIn.findLastIndex((term) => term < state.currentTerm);
     if (last < 1 || state.log.snapshotIndex >= last) return;
     const term = termAt(state.log, last);
@@ -179,7 +186,10 @@ export class RaftInvariants {
     }
   }
 
-  /** A leader that knows it is no voter any more steps down; and no leader has two configurations that are open. */
+  /**
+   * Checks that a leader whose removal is committed has stepped down, and that no leader has two uncommitted
+   * configurations.
+   */
   #checkMembership({ id }: Host, { configurations, commitIndex }: LeaderLogState): void {
     const { index, configuration } = configurations.at(-1)!;
     const { voters, outgoing } = configuration;
@@ -191,7 +201,7 @@ export class RaftInvariants {
     }
   }
 
-  /** A change of members was said to be made: what was asked for is committed, and in force at that index. */
+  /** Checks a completed membership change: the requested configuration is committed and in effect at `index`. */
   changed(host: Host, index: number, change: MembershipChange): void {
     const { commitIndex, configurations } = host.state();
     if (index > commitIndex) throw new InvariantViolation(`${host.id}: the change at ${index} is not committed`);
@@ -215,7 +225,7 @@ export class RaftInvariants {
     }
   }
 
-  /** State machine safety: the same entry at the same index everywhere, one after the other. Returns the new digest. */
+  /** Checks state machine safety: all nodes apply the same entries in the same order. Returns the new digest. */
   applied(host: Host, application: Application, entry: Raft.Entry): number {
     if (entry.index !== application.index + 1) {
       throw new InvariantViolation(
@@ -245,7 +255,7 @@ export class RaftInvariants {
       throw new InvariantViolation(`state machine safety (agreement): ${host.id} differs at ${index}`);
   }
 
-  /** A client asks for a read: everything committed anywhere by now must be covered. */
+  /** Records the start of a read, which must see every entry committed so far on any node. */
   startRead(id: number): void {
     this.#reads.set(id, this.committed);
   }
@@ -260,8 +270,8 @@ export class RaftInvariants {
 }
 
 /**
- * Whether a server, the only voter, leads in a term that its disk does not have yet. Nothing of it has left the server: when
- * it crashes, that leader has never been, and the term can have another one.
+ * Whether a sole voter leads in a term that is not durable yet. Nothing from that term has left the server, so after a
+ * crash the term may have another leader.
  */
 function leadsUnheard({ role, hardStateWrite }: LeaderLogState): boolean {
   return role === 'leader' && hardStateWrite > 0;
@@ -271,14 +281,14 @@ function has(members: readonly Member[], id: NodeId): boolean {
   return members.some((member) => member.id === id);
 }
 
-/** Whether these servers decide in a configuration, said as plainly as it can be: it is what the library is held against. */
+/** Whether `ids` form a quorum in the configuration. Deliberately naive, as the reference for the library. */
 export function hasQuorum({ voters, outgoing }: Raft.Configuration, ids: readonly NodeId[]): boolean {
   return [voters, outgoing].every((set) => {
     return set.length === 0 || 2 * set.filter(({ id }) => ids.includes(id)).length > set.length;
   });
 }
 
-/** Whether there are no two groups without a common member of which one decides in `a` and the other in `b`. */
+/** Whether every quorum of `a` intersects every quorum of `b`. */
 function alwaysMeet(a: Raft.Configuration, b: Raft.Configuration): boolean {
   const ids = [...new Set([a.voters, a.outgoing, b.voters, b.outgoing].flat().map(({ id }) => id))];
   for (let group = 0; group < 1 << ids.length; group++) {
@@ -289,7 +299,7 @@ function alwaysMeet(a: Raft.Configuration, b: Raft.Configuration): boolean {
   return true;
 }
 
-/** Whether a configuration is what a change leads to. */
+/** Whether the configuration is the result of the change. */
 function isTarget({ voters, outgoing, learners }: Raft.Configuration, change: MembershipChange): boolean {
   if (outgoing.length > 0) return false;
   if (change.type === 'remove') return !has(voters, change.member) && !has(learners, change.member);

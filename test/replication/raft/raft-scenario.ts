@@ -9,7 +9,7 @@ import {
 } from '../../../src/entries/testing.js';
 import type { ZabOptions } from '../../../src/entries/zab.js';
 
-/** What a client or an operator does, and when. A request goes to whoever leads, and to others now and then. */
+/** A timed client or operator action. Requests go to the leader, and occasionally to other servers. */
 export type ClientAction =
   | { readonly type: 'propose'; readonly at: number; readonly entries: number }
   | { readonly type: 'read'; readonly at: number }
@@ -19,47 +19,47 @@ export type ClientAction =
   | { readonly type: 'forgetLeader'; readonly at: number; readonly node: NodeId }
   | { readonly type: 'unreachable'; readonly at: number; readonly node: NodeId; readonly peer: NodeId };
 
-/** How members are to change. */
+/** A requested membership change. */
 export type MembershipChange = Extract<RaftCommand, { type: 'changeMembers' }>['change'];
 
-/** A change of members. */
+/** An operator action that changes the membership. */
 export interface ChangeAction {
   readonly type: 'change';
   readonly at: number;
-  /** `removeLeader` removes whoever is asked. */
+  /** `removeLeader` removes the server that receives the request. */
   readonly change: MembershipChange | 'removeLeader';
-  /** When whoever asked loses patience; `null` for never. */
+  /** The delay after which the operator cancels the change, or `null` to never cancel. */
   readonly cancelAfterMs: number | null;
-  /** What happens to whoever is asked, so soon that the change is under way. */
+  /** An optional crash of the receiving server while the change is in progress. */
   readonly crash: LeaderCrash;
 }
 
-/** What happens to the server that wins the n-th election: it crashes soon, or not. */
+/** A crash of a leader after a short delay, or `null` for no crash. */
 export type LeaderCrash = { readonly afterMs: number; readonly downMs: number } | null;
 
 /** Everything that a run of the simulation depends on, as plain data, so that it can be shrunk. */
 export interface Scenario {
   readonly seed: number;
-  /** The founding members. */
+  /** The initial members. */
   readonly ids: readonly NodeId[];
-  /** Servers that know nobody and wait to be added. */
+  /** Servers that start with no configuration and wait to be added. */
   readonly spares: readonly NodeId[];
-  /** Each protocol reads those that it has. */
+  /** Each protocol reads only its own options. */
   readonly options: Omit<RaftOptions & ZabOptions, 'id'>;
   /** Whether commands come from primaries, by `proposeInOrder`, and not from any client. */
   readonly inOrder: boolean;
-  /** The election priority of each server, founding members first. */
+  /** The election priority of each server, initial members first. */
   readonly priorities: readonly number[];
   readonly conditions: Partial<Conditions>;
   /** Whether all members know each other's journals at the start, or have yet to introduce themselves. */
   readonly founded: boolean;
-  /** How long faults happen, before all heals. */
+  /** How long faults are injected before the cluster heals. */
   readonly faultyMs: number;
   readonly faults: readonly TimedFault[];
   readonly leaderCrashes: readonly LeaderCrash[];
-  /** A server between which and the others messages carry no more than so many bytes; `null` for none. */
+  /** Limits messages to and from `node` to `maxBytes`. `null` for no limit. */
   readonly small: { readonly node: NodeId; readonly maxBytes: number } | null;
-  /** What the server that wins the n-th election is asked for at once, before it has committed anything. */
+  /** The change requested from the winner of the n-th election, before it has committed anything. */
   readonly leaderChanges: readonly (MembershipChange | null)[];
   readonly actions: readonly ClientAction[];
 }
@@ -73,7 +73,10 @@ export interface ScenarioOptions {
   readonly faultyMs?: number;
   /** Entries that clients propose in a second. @defaultValue about 150, in bursts */
   readonly entriesPerSecond?: number;
-  /** Whether options and faults are the moderate ones that the defaults have, and not drawn. @defaultValue `false` */
+  /**
+   * Uses moderate, near-default options and faults instead of random ones.
+   * @defaultValue `false`
+   */
   readonly moderate?: boolean;
 }
 
@@ -81,9 +84,8 @@ type Random = () => number;
 const one = <T>(random: Random, ...choices: readonly T[]): T => choices[Math.floor(random() * choices.length)]!;
 
 /**
- * Draws a scenario. Each seed has a mixture of its own: some faults often, some seldom, some not at all. Bugs hide where
- * several of one kind meet few of another, and a single mixture would never get there (Groce et al., "Swarm Testing",
- * 2012).
+ * Generates a scenario. Each seed has its own mix, in which some faults are frequent, some rare and some absent. This
+ * finds bugs that a single fixed mix would never reach (Groce et al., "Swarm Testing", 2012).
  */
 export function scenarioOf(options: ScenarioOptions): Scenario {
   const { seed, faultyMs = 4000, moderate = false } = options;
@@ -120,20 +122,22 @@ export function scenarioOf(options: ScenarioOptions): Scenario {
   };
 }
 
-/** The same scenario with primaries in the place of clients, and often with so little room that they are refused. */
+/** The same scenario with primaries instead of clients, often with a backlog limit low enough to cause refusals. */
 export function withPrimaries(scenario: Scenario): Scenario {
   const maxUncommittedBytes = one(seededRandom(scenario.seed, 4), 300, 1000, 100_000);
   return { ...scenario, inOrder: true, options: { ...scenario.options, maxUncommittedBytes } };
 }
 
-/** A server that was added has no identity by which the others would notice that its disk is another one. */
+/**
+ * Turns a wipe of a spare into a crash: an added server has no journal identity by which peers could detect the wipe.
+ */
 function sparing(spares: readonly NodeId[], timed: TimedFault): TimedFault {
   const { fault } = timed;
   if (fault.type !== 'wipe' || !spares.includes(fault.node)) return timed;
   return { ...timed, fault: { type: 'crash', node: fault.node, downMs: fault.downMs } };
 }
 
-/** How often operators do what: mean times in milliseconds. */
+/** The number of spares, and the mean intervals between operator actions in milliseconds. */
 interface Operations {
   readonly spares: number;
   readonly changeEveryMs: number;
@@ -157,12 +161,14 @@ function drawOperations(random: Random): Operations {
   };
 }
 
-/** Founding needs more than a majority of the disks. */
+/**
+ * Whether the fault destroys a disk. Such runs start bootstrapped, since bootstrap needs more than a majority of disks.
+ */
 function losesDisk(fault: Fault): boolean {
   return ['bitFlip', 'wipe'].includes(fault.type) || (fault.type === 'diskFailure' && fault.downMs === Infinity);
 }
 
-/** As a user has it, but for limits that are so small that logs leave memory and snapshots take several pieces. */
+/** Default options, except for limits small enough that entries are evicted and snapshots take several chunks. */
 const MODERATE: Scenario['options'] = { logMemoryBytes: 10_000, snapshotChunkBytes: 20 };
 
 function drawOptions(random: Random, { changeEveryMs }: Operations): Scenario['options'] {
@@ -170,7 +176,7 @@ function drawOptions(random: Random, { changeEveryMs }: Operations): Scenario['o
   const trailingEntries = one(random, 0, 0, 3, 50);
   const leaseReads = random() < 0.25;
   const preVote = random() < 0.5;
-  // Servers that were removed and do not know it campaign for ever. Without either of both they are heard every time.
+  // Servers unaware of their removal campaign forever, and depose every leader unless pre-vote or check-quorum is on.
   const checkQuorum = leaseReads || (!preVote && changeEveryMs < Infinity) || random() < 0.7;
   return {
     electionTimeoutMs,
@@ -191,7 +197,7 @@ function drawOptions(random: Random, { changeEveryMs }: Operations): Scenario['o
   };
 }
 
-/** With lease reads, clocks differ by what `maxClockDrift` promises, and not by more. */
+/** With lease reads, clock drift stays within `maxClockDrift`. */
 function drawConditions(random: Random, { leaseReads, maxClockDrift }: Scenario['options']): Partial<Conditions> {
   return {
     latencyMs: one(random, [1, 10], [1, 3], [1, 60]),
@@ -199,12 +205,12 @@ function drawConditions(random: Random, { leaseReads, maxClockDrift }: Scenario[
     loss: one(random, 0, 0.03, 0.2),
     duplication: one(random, 0, 0.02, 0.1),
     diskMs: one(random, [0.1, 2], [0.1, 10], [5, 80]),
-    // So that the fastest clock, 1 + d, is faster than the slowest, 1 - d, by that much.
+    // Chosen so that the fastest clock, 1 + d, is `maxClockDrift` faster than the slowest, 1 - d.
     clockDrift: leaseReads === true ? maxClockDrift! / (2 + maxClockDrift!) : 0.05,
   };
 }
 
-/** Clocks that jump are what lease reads do not stand. */
+/** Lease reads do not tolerate clock jumps. */
 function drawWeights(random: Random, { leaseReads }: Scenario['options']): Partial<NemesisWeights> {
   const clockJumpEveryMs = one(random, 500, 5000, Infinity);
   return {
@@ -223,7 +229,7 @@ function drawWeights(random: Random, { leaseReads }: Scenario['options']): Parti
   };
 }
 
-/** Large commands have twice as many bytes as the larger of these. */
+/** Sometimes gives one server a low message size limit. Large commands are twice the higher of the two limits. */
 function drawSmall(random: Random, servers: readonly NodeId[]): Scenario['small'] {
   return random() < 0.8 ? null : { node: one(random, ...servers), maxBytes: one(random, 10, 100) };
 }
@@ -252,7 +258,7 @@ function drawLeaderChanges(random: Random, servers: readonly NodeId[]): (Members
 
 function drawActions(random: Random, untilMs: number, entriesPerSecond: number): ClientAction[] {
   const actions: ClientAction[] = [];
-  const meanBurst = 3.2; // of 1 + floor(8 x^2), x uniform
+  const meanBurst = 3.2; // the mean of 1 + floor(8 x^2) for uniform x
   const pauseMs = (1000 * meanBurst) / entriesPerSecond;
   for (let at = 0; at < untilMs; at += 2 * pauseMs * random()) {
     actions.push({ type: 'propose', at, entries: 1 + Math.floor(random() ** 2 * 8) });
@@ -262,7 +268,7 @@ function drawActions(random: Random, untilMs: number, entriesPerSecond: number):
   return actions;
 }
 
-/** Changes of members, from any set to any other, and leadership that goes from one to the other. */
+/** Generates arbitrary membership changes and leadership transfers. */
 function drawChanges(random: Random, servers: readonly NodeId[], untilMs: number, often: Operations): ClientAction[] {
   const actions: ClientAction[] = [];
   if (often.changeEveryMs < Infinity) {
@@ -295,7 +301,7 @@ function drawChange(random: Random, servers: readonly NodeId[]): ChangeAction['c
   return { type: 'set', voters, learners };
 }
 
-/** What hosts tell their machines, be it so or not. */
+/** Generates `forgetLeader` and `unreachable` notifications, which need not be true. */
 function drawNotices(random: Random, servers: readonly NodeId[], untilMs: number, often: Operations): ClientAction[] {
   const actions: ClientAction[] = [];
   if (often.noticeEveryMs === Infinity) return actions;

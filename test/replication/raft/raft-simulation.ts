@@ -15,10 +15,10 @@ import type { ChangeAction, ClientAction, LeaderCrash, MembershipChange, Scenari
 import { RequestBook, type Request } from './request-book.js';
 import type * as Raft from '../../../src/entries/raft.js';
 
-/** What the servers of either protocol send. */
+/** A Raft or Zab message. */
 export type LogMessage = Raft.RaftMessage | ZabMessage;
 
-/** A server of either protocol. */
+/** A Raft or Zab machine. */
 export type LogMachine = Machine<LogMessage, Raft.RaftCommand, LeaderLogOutput, Raft.RaftRecord, LeaderLogState>;
 
 /** The module under test, Raft or Zab: the sources, or a copy with a bug planted in it. */
@@ -27,7 +27,7 @@ export interface LogModule extends Pick<typeof Raft, 'replay' | 'replaySnapshot'
   create(options: Raft.RaftOptions & ZabOptions, state: LeaderLogState): LogMachine;
 }
 
-/** What a simulated state machine holds: a digest of everything applied, in order. */
+/** The simulated state machine: a digest of all applied entries, in order. */
 export interface Application {
   index: number;
   digest: number;
@@ -35,7 +35,7 @@ export interface Application {
   hasCommands: boolean;
   /** The snapshot that the machine is to store. */
   snapshot: { index: number; digest: number } | null;
-  /** The pieces of a snapshot from the leader. */
+  /** The chunks received so far of the leader's snapshot. */
   incoming: Uint8Array[];
 }
 
@@ -48,7 +48,7 @@ export interface Checkpoint {
 /** A node of the simulated cluster. */
 export type Host = SimulatedHost<Raft.RaftCommand, Raft.RaftRecord, LeaderLogState, Application, Checkpoint>;
 
-/** What a run of the simulation did. */
+/** The statistics of a simulation run. */
 export interface RunResult {
   readonly seed: number;
   readonly steps: number;
@@ -59,13 +59,13 @@ export interface RunResult {
   readonly installed: number;
   /** Whether enough disks were left for liveness to be required. */
   readonly recoverable: boolean;
-  /** Changes of members that were made. */
+  /** The number of completed membership changes. */
   readonly changes: number;
-  /** Times that leadership was handed over. */
+  /** The number of completed leadership transfers. */
   readonly transfers: number;
   /** Updates of primaries that were delivered. */
   readonly updates: number;
-  /** Refusals for overload in the middle of what a primary sent. */
+  /** The number of overload refusals in the middle of a primary's sequence of updates. */
   readonly overloads: number;
 }
 
@@ -73,14 +73,14 @@ const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 
 /**
- * Runs a cluster through the faults of a scenario, heals it, and requires that it then works: whatever is proposed
- * after that is applied by all. Throws what the invariants throw, with the seed and the last events.
+ * Runs a cluster through a scenario's faults, heals it, and checks that all members then apply new proposals. An
+ * invariant violation is rethrown with the seed and the most recent events.
  */
 export function runScenario(scenario: Scenario, protocol: LogModule, onEvent?: (event: TraceEvent) => void): RunResult {
   return runCluster(new LogCluster(scenario, protocol, onEvent));
 }
 
-/** As {@link runScenario}, for a protocol that has a cluster of its own. */
+/** Like {@link runScenario}, but for a custom cluster. */
 export function runCluster(cluster: LogCluster): RunResult {
   try {
     cluster.run();
@@ -91,12 +91,12 @@ export function runCluster(cluster: LogCluster): RunResult {
   return cluster.result();
 }
 
-/** A run that violated something, with what happened before. */
+/** An invariant violation, with the events that led up to it. */
 export class SimulationFailure extends Error {
   constructor(
     readonly scenario: Scenario,
     readonly steps: number,
-    /** When it was, in simulated milliseconds. */
+    /** The time of the violation, in simulated milliseconds. */
     readonly at: number,
     readonly recent: string,
     cause: Error,
@@ -121,9 +121,9 @@ export class LogCluster implements SimulatedProtocol<
   readonly #invariants: RaftInvariants;
   readonly #requests = new RequestBook();
   readonly #primaries = new Primaries();
-  /** How often each member's disk was blank. */
+  /** How many times each member has started on a blank disk. */
   readonly #foundings = new Map<NodeId, number>();
-  /** Members that came back without what they had promised. */
+  /** Members that were denied after restarting with a lost journal. */
   readonly #denied = new Set<NodeId>();
   #starts = 0;
   #healed = false;
@@ -201,7 +201,7 @@ export class LogCluster implements SimulatedProtocol<
     return { machine, application };
   }
 
-  /** Does what a host does whose transport has no room for a message. */
+  /** Simulates a transport size limit: drops oversized messages and reports the limit to the machine. */
   #dropWhatIsTooLarge(id: NodeId, machine: LogMachine): void {
     const take = machine.take.bind(machine);
     machine.take = () => {
@@ -219,7 +219,7 @@ export class LogCluster implements SimulatedProtocol<
     };
   }
 
-  /** What founding writes to a blank disk: the first one of a member, or one that was wiped. */
+  /** Returns the bootstrap records for a member's new or wiped disk. */
   #found(id: NodeId): Raft.RaftRecord[] {
     const { ids, founded } = this.scenario;
     const first = !this.#foundings.has(id);
@@ -283,7 +283,7 @@ export class LogCluster implements SimulatedProtocol<
         return this.#invariants.removed(host);
       case 'role':
         return output.role === 'leader' ? this.#troubleLeader(host) : undefined;
-      default: // lost and drained need no help
+      default: // `lost` and `drained` need no handling
     }
   }
 
@@ -320,7 +320,7 @@ export class LogCluster implements SimulatedProtocol<
     host.command({ type: 'logRead', reader, entries }, this.simulation.random() * 5);
   }
 
-  /** A journal that finds a bad record rejects, and the node ends. */
+  /** Crashes the node, as a journal read that finds a corrupt record would. */
   #readFailed(host: Host): void {
     this.simulation.fault({ type: 'crash', node: host.id, downMs: 1 });
   }
@@ -342,7 +342,7 @@ export class LogCluster implements SimulatedProtocol<
     carry: readonly Raft.RaftRecord[],
     done: () => void,
   ): void {
-    // What was appended before this moment and is no log entry is in `carry`; what comes later stays.
+    // `carry` replaces the non-entry records appended so far; later records are kept.
     const before = [...host.disk.records, ...host.disk.pending()];
     const latest = latestOf(before);
     const gone = new Set(before.filter((record) => !isEntry(record) || !latest.has(record)));
@@ -418,7 +418,9 @@ export class LogCluster implements SimulatedProtocol<
     if (host.up) host.command(command);
   }
 
-  /** A request to each server that holds itself for the leader, and to others now and then. Each is to be answered. */
+  /**
+   * Sends a request to every server that believes it leads, and occasionally to others. Each request must be answered.
+   */
   #ask(request: (id: number, host: Host) => Request, asked?: (id: number, host: Host) => void): void {
     for (const host of this.simulation.nodes.values()) {
       if (!host.up || (host.state().role !== 'leader' && this.simulation.random() > 0.1)) continue;
@@ -459,7 +461,7 @@ export class LogCluster implements SimulatedProtocol<
     });
   }
 
-  /** In proposals that get smaller, so that there may be room for one after another was refused. */
+  /** Sends the updates in shrinking proposals, so that a later proposal may fit after an earlier one was refused. */
   #sendUpdates(updates: number): void {
     for (const host of this.simulation.nodes.values()) {
       if (!host.up || !this.#primaries.leads(host)) continue;
@@ -476,7 +478,7 @@ export class LogCluster implements SimulatedProtocol<
     return numbered(++this.#proposals, isLarge ? 200 : 4);
   }
 
-  /** Slowly, so that the slowest options can keep up. */
+  /** Keeps proposing at a rate that even the slowest options can sustain. */
   #keepProposing(): void {
     this.#propose(1);
     this.simulation.after(200, () => this.#keepProposing());
@@ -503,7 +505,10 @@ export class LogCluster implements SimulatedProtocol<
     host.command({ type: 'snapshot', index });
   }
 
-  /** Nothing gets past an entry that is too large for somebody who is needed: it gets a higher limit. */
+  /**
+   * Lifts the message size limit if the limited server is needed for a quorum, since an oversized entry would block
+   * progress.
+   */
   #raiseLimit(): void {
     const small = this.#small?.node;
     if (small === undefined || this.canRecover(small)) return;
@@ -515,8 +520,8 @@ export class LogCluster implements SimulatedProtocol<
   }
 
   /**
-   * Whether those who are left can decide: in the latest committed configuration and in each that may take its place,
-   * enough of the voters still have their disks.
+   * Whether the surviving servers form a quorum in the latest committed configuration, and in every configuration that
+   * may replace it.
    */
   protected canRecover(without?: NodeId): boolean {
     const living = this.living().flatMap(({ id }) => (id === without ? [] : [id]));
@@ -526,7 +531,7 @@ export class LogCluster implements SimulatedProtocol<
     return possible.every(({ configuration }) => hasQuorum(configuration, living));
   }
 
-  /** Operators give up changes that wait for a server which will not come back. */
+  /** Cancels membership changes that wait for a permanently lost server. */
   #cancelWhatHangs(): void {
     const living = this.living().map(({ id }) => id);
     for (const host of this.living()) {
@@ -538,8 +543,8 @@ export class LogCluster implements SimulatedProtocol<
   }
 
   /**
-   * Until nothing is missing, or for 20 seconds in which the log of the slowest has not grown on its way to an index: with
-   * an entry a message and a message at a time, a long log takes its time.
+   * Runs until the liveness conditions hold, or until the slowest log has not grown towards `index` for 20 seconds.
+   * There is no fixed deadline, because a long log replicates slowly at one entry per round trip.
    */
   #waitWhileGettingOn(index: number): void {
     // A new leader commits nothing until followers have its whole log.
@@ -555,32 +560,35 @@ export class LogCluster implements SimulatedProtocol<
     }
   }
 
-  /** All but those who lost their disk, or came back with another one. */
+  /** All servers except those that lost their disk or restarted with a new one. */
   protected living(): Host[] {
     return [...this.simulation.nodes.values()].filter((host) => !host.lost && !this.#isNew(host));
   }
 
-  /** Whether it lost its journal, and no leader has released that: it waits to be denied, if anybody still knows it. */
+  /**
+   * Whether the server lost its journal and no leader has readmitted it. Any peer that knows the old journal will deny
+   * it.
+   */
   #isNew(host: Host): boolean {
     const { id } = host;
     if (host.up && host.state().admitted && host.state().acquaintances[id] !== undefined) return false;
     return this.#denied.has(id) || (this.#foundings.get(id) ?? 0) > 1;
   }
 
-  /** Who leads: of those who hold themselves for the leader, the one of the latest term. */
+  /** The leader with the highest term. */
   #leader(): Host | undefined {
     const leaders = this.living().filter((host) => host.state().role === 'leader');
     return leaders.sort((a, b) => b.state().currentTerm - a.state().currentTerm)[0];
   }
 
-  /** The living members, as the leader has them. */
+  /** The surviving members of the leader's configuration. */
   protected members(): Host[] {
     const members = this.#leader()?.state().configurations.at(-1)?.configuration;
     if (members === undefined) return this.living();
     return this.living().filter((host) => idsIn(members).includes(host.id));
   }
 
-  /** What liveness lacks; `null` when all is well. */
+  /** Describes the first unmet liveness condition, or returns `null` if all are met. */
   protected missing(index: number): string | null {
     const leader = this.#leader();
     if (leader === undefined) return 'nobody leads';
@@ -598,7 +606,7 @@ export class LogCluster implements SimulatedProtocol<
     return unanswered.length === 0 ? null : `nothing came of ${unanswered.join(', ')}`;
   }
 
-  /** Whether a server waits for elections as a member, though one that it knows could tell it that it was removed. */
+  /** Whether a server still acts as a member, although a voter that it knows could notify it of its removal. */
   #couldHear(host: Host): boolean {
     const { id } = host;
     const { configurations, timers } = host.state();
@@ -629,14 +637,14 @@ function idsIn(configuration: Raft.Configuration | undefined): NodeId[] {
   return [...voters, ...outgoing, ...learners].map(({ id }) => id);
 }
 
-/** A payload like no other. */
+/** A unique payload. */
 function numbered(count: number, length: number): Uint8Array {
   const payload = new Uint8Array(length);
   payload.set([count >>> 24, count >>> 16, count >>> 8, count]);
   return payload;
 }
 
-/** About how many bytes a message carries, beyond what any has room for. */
+/** The approximate size of a message in bytes, excluding its fixed overhead. */
 function sizeOf(message: LogMessage): number {
   if (message.type === 'installSnapshot') return message.data.length;
   if (message.type !== 'appendEntries') return 0;
@@ -652,7 +660,7 @@ function restore(application: Application, bytes: Uint8Array): void {
   application.hasCommands = true;
 }
 
-/** The entries of a journal: an append to a place takes away what was in that place, and all behind it. */
+/** The live entries of a journal: appending at an index discards the entry at that index and all later entries. */
 function latestOf(records: readonly Raft.RaftRecord[]): Set<Raft.Entry> {
   const latest: Raft.Entry[] = [];
   for (const record of records) {
@@ -663,7 +671,7 @@ function latestOf(records: readonly Raft.RaftRecord[]): Set<Raft.Entry> {
   return new Set(latest);
 }
 
-/** What a journal returns: the latest entry of each index, as long as they follow each other. */
+/** Simulates a journal read: the latest entry at each index, up to the first gap or `maxBytes`. */
 export function readEntries(
   records: readonly Raft.RaftRecord[],
   { from, to, maxBytes }: LeaderLogOutput & { type: 'readLog' },

@@ -10,17 +10,17 @@ type AnyInput<Own> = Input<Own | LeaderLogMessage, RaftCommand>;
 type AnyMachine<Own, State> = Machine<Own | LeaderLogMessage, RaftCommand, LeaderLogOutput, RaftRecord, State>;
 type Done = Effects<unknown, LeaderLogOutput, RaftRecord>;
 
-/** What to do at each step. */
+/** The checks to run at each step. */
 interface Checks<Own, State> {
-  /** A new machine with this state: it must do the same. */
+  /** Creates a machine from a copy of the state. It must behave identically to the original. */
   readonly copy: (state: State) => AnyMachine<Own, State>;
   readonly look: (state: State) => void;
 }
 
-/** Messages of a protocol's elections that might come next. `below` draws a number. */
+/** Generates plausible next election messages for a protocol. `below(n)` returns a random integer less than n. */
 export type ElectionMessages<Own, State> = (state: State, term: number, below: (count: number) => number) => Own[];
 
-/** Small limits, so that a short run meets all of them. */
+/** Small limits, so that a short run reaches all of them. */
 export const NARROW: RaftOptions = {
   id: 'a',
   electionTimeoutMs: 100,
@@ -34,7 +34,7 @@ export const NARROW: RaftOptions = {
   snapshotChunkBytes: 2,
 };
 
-/** Those of Raft. */
+/** Generates Raft's election messages. */
 export function votes({ currentTerm, log }: RaftState, term: number, below: (count: number) => number): RaftMessage[] {
   const last = { lastLogIndex: log.lastIndex, lastLogTerm: below(term + 1) };
   return [
@@ -51,15 +51,15 @@ export function votes({ currentTerm, log }: RaftState, term: number, below: (cou
 const ASKING: ReadonlySet<string> = new Set(['apply', 'readLog', 'checkpoint', 'readSnapshot', 'receiveSnapshot']);
 
 /**
- * Inputs that a network and a host might give to this very machine, right or late, with whatever numbers: nothing here
- * keeps to the protocol, so no invariant of the cluster is looked at.
+ * Generates inputs that a network and a host might give this machine, timely or late, with arbitrary numbers. The
+ * inputs do not follow the protocol, so no cluster invariant is checked.
  */
 export class RandomInputs<Own, State extends LeaderLogState> {
   readonly #random: () => number;
   readonly #state: () => State;
   readonly #elections: ElectionMessages<Own, State>;
   #written = 0;
-  /** What the machine asked of its host, and got no answer to so far. */
+  /** The machine's requests that the host has not answered yet. */
   readonly #open: LeaderLogOutput[] = [];
 
   /** @param state - the machine's state now */
@@ -69,7 +69,7 @@ export class RandomInputs<Own, State extends LeaderLogState> {
     this.#state = state;
   }
 
-  /** Gives a machine 250 inputs, and returns what it did. */
+  /** Feeds 250 inputs to the machine and returns its effects. */
   drive(machine: AnyMachine<Own, State>, checks?: Checks<Own, State>): Done[][] {
     const done: Done[][] = [];
     let now = 0;
@@ -92,7 +92,7 @@ export class RandomInputs<Own, State extends LeaderLogState> {
     return done;
   }
 
-  /** What the machine did last. */
+  /** Records the writes and host requests in the latest effects. */
   note(effects: readonly Done[]): void {
     for (const { writes, outputs } of effects) {
       this.#written += writes.length;
@@ -108,7 +108,7 @@ export class RandomInputs<Own, State extends LeaderLogState> {
     return choices[this.#below(choices.length)]!;
   }
 
-  /** Now and then a long time passes. */
+  /** A random delay, occasionally long. */
   #wait(): number {
     return this.#random() < 0.1 ? this.#below(150) : this.#below(5);
   }
@@ -201,7 +201,7 @@ export class RandomInputs<Own, State extends LeaderLogState> {
   }
 }
 
-/** Takes until nothing is left. Each take must be empty exactly when it is NOTHING. */
+/** Drains the machine's effects, checking that only NOTHING is empty. */
 function takeAll(machine: { take(): Done }): Done[] {
   const all: Done[] = [];
   for (let effects = machine.take(); effects !== NOTHING; effects = machine.take()) {

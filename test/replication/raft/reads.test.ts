@@ -38,7 +38,7 @@ describe('a read (section 8; thesis, section 6.4)', () => {
     expect(server.accept('b', 1, earlier).said('readable')).toEqual([]);
   });
 
-  it('is not confirmed by entries that are acknowledged', () => {
+  it('is not confirmed by an acknowledgement of entries', () => {
     const server = leader();
     read(server);
     server.propose(1);
@@ -53,7 +53,7 @@ describe('a read (section 8; thesis, section 6.4)', () => {
     expect(taken.said('readable')).toHaveLength(1);
   });
 
-  it('is not confirmed by the refusal of a heartbeat that this server sent when it led before', () => {
+  it("is not confirmed by the refusal of a heartbeat from this server's earlier term", () => {
     // The follower is in the new term already when the heartbeat arrives, so its refusal is of this term.
     const follower = new Server('b', { term: 2 });
     const late = {
@@ -79,7 +79,7 @@ describe('a read (section 8; thesis, section 6.4)', () => {
     expect(server.accept('b', 1, later).said('readable')).toHaveLength(1);
   });
 
-  it('needs a majority of five', () => {
+  it('needs replies from two different followers in a cluster of five', () => {
     const server = leader({ members: ['a', 'b', 'c', 'd', 'e'] });
     const round = roundOf(read(server));
     expect(server.accept('b', 1, round).said('readable')).toEqual([]);
@@ -87,7 +87,7 @@ describe('a read (section 8; thesis, section 6.4)', () => {
     expect(server.accept('d', 1, round).said('readable')).toHaveLength(1);
   });
 
-  it('is not confirmed by strangers, nor by answers of an older term', () => {
+  it('is not confirmed by non-members, nor by answers of an older term', () => {
     const server = leader();
     const round = roundOf(read(server));
     expect(server.accept('x', 1, round).said('readable')).toEqual([]);
@@ -95,7 +95,7 @@ describe('a read (section 8; thesis, section 6.4)', () => {
     expect(server.receive('b', old).said('readable')).toEqual([]);
   });
 
-  it('keeps the commit index of its beginning', () => {
+  it('uses the commit index at the time it started', () => {
     const server = leader();
     const round = roundOf(read(server));
     server.propose(1);
@@ -105,7 +105,7 @@ describe('a read (section 8; thesis, section 6.4)', () => {
     expect(server.accept('b', 2, round).said('readable')).toMatchObject([{ index: 1 }]);
   });
 
-  it('of a cluster of one is confirmed at once', () => {
+  it('is confirmed immediately in a single-node cluster', () => {
     const server = new Server('a', { members: ['a'] });
     server.passToWake();
     server.stored();
@@ -114,7 +114,7 @@ describe('a read (section 8; thesis, section 6.4)', () => {
 });
 
 describe('a read before the leader has committed an entry of its term', () => {
-  it('waits: until then the leader does not know what is committed', () => {
+  it('waits, because the leader does not know the commit index yet', () => {
     const server = new Server('a', { log: [1, 1], committed: 1 });
     server.elect();
     server.stored();
@@ -124,7 +124,7 @@ describe('a read before the leader has committed an entry of its term', () => {
     expect(server.accept('b', 2, beat).said('readable')).toEqual([]);
   });
 
-  it('gets an index that covers that entry, and a round that began behind it', () => {
+  it("is confirmed at that entry's index by a heartbeat round started after the commit", () => {
     const server = new Server('a', { log: [1, 1], committed: 1 });
     server.elect();
     server.stored();
@@ -137,7 +137,7 @@ describe('a read before the leader has committed an entry of its term', () => {
     expect(server.accept('b', 3, round).said('readable')).toMatchObject([{ id: 1, index: 3 }]);
   });
 
-  it('of a cluster of one waits for the disk', () => {
+  it('waits for the local write in a single-node cluster', () => {
     const server = new Server('a', { members: ['a'] });
     server.passToWake();
     expect(read(server).said('readable')).toEqual([]);
@@ -146,7 +146,7 @@ describe('a read before the leader has committed an entry of its term', () => {
 });
 
 describe('several reads', () => {
-  it('of one turn share a round', () => {
+  it('share one heartbeat round when submitted in the same batch', () => {
     const server = leader();
     const reads = [1, 2, 3].map((id) => ({ type: 'command', command: { type: 'read', id } }) as const);
     const taken = server.step(...reads);
@@ -155,7 +155,7 @@ describe('several reads', () => {
     expect(answered.map(({ id }) => id)).toEqual([1, 2, 3]);
   });
 
-  it('are confirmed each by its own round', () => {
+  it('are each confirmed by their own heartbeat round when submitted separately', () => {
     const server = leader();
     const first = roundOf(read(server, 1));
     const second = roundOf(read(server, 2));
@@ -163,7 +163,7 @@ describe('several reads', () => {
     expect(server.accept('b', 1, second).said('readable')).toMatchObject([{ id: 2 }]);
   });
 
-  it('are each answered once, also when answers come twice', () => {
+  it('are confirmed only once, even if replies are duplicated', () => {
     const server = leader();
     const round = roundOf(read(server));
     server.accept('b', 1, round);
@@ -171,7 +171,7 @@ describe('several reads', () => {
     expect(server.accept('c', 1, round).said('readable')).toEqual([]);
   });
 
-  it('beyond the limit are refused, and those below it are not', () => {
+  it('are refused only beyond `maxPendingReads`', () => {
     const server = leader({ maxPendingReads: 2 });
     read(server, 1);
     const round = roundOf(read(server, 2));
@@ -182,13 +182,13 @@ describe('several reads', () => {
   });
 });
 
-describe('a read is refused', () => {
-  it('by a server that knows no leader', () => {
+describe('refused reads', () => {
+  it('a server that knows no leader refuses a read', () => {
     const server = new Server('a', { log: [1] });
     expect(read(server).said('refused')).toMatchObject([{ id: 1, reason: 'notLeader', leader: null }]);
   });
 
-  it('when the leader that waits for its confirmation learns of another one', () => {
+  it('a leader refuses pending reads when it learns of a newer leader', () => {
     const server = leader();
     read(server, 1);
     read(server, 2);
@@ -200,7 +200,7 @@ describe('a read is refused', () => {
     expect(server.state.reads).toEqual([]);
   });
 
-  it('when the leader that waits for its confirmation loses its majority', () => {
+  it('a leader refuses pending reads when it loses its majority', () => {
     const server = leader();
     read(server);
     const refused: unknown[] = [];
@@ -208,7 +208,7 @@ describe('a read is refused', () => {
     expect(refused).toMatchObject([{ id: 1, reason: 'notLeader', leader: null }]);
   });
 
-  it('and not answered later by a heartbeat of the term before', () => {
+  it('a refused read is not confirmed later by a heartbeat reply from the old term', () => {
     const server = leader();
     const round = roundOf(read(server));
     server.append('b', { term: 5 });

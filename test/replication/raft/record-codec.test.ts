@@ -26,7 +26,7 @@ const record: fc.Arbitrary<RaftRecord> = fc.oneof(
   fc.record({ type: fc.constant('introduced' as const), member: nodeId, identity }),
 );
 
-/** A record as a journal returns it: a view into something larger. */
+/** A record as a journal returns it: a view into a larger buffer. */
 function within(record: JournalRecord): JournalRecord {
   const larger = new Uint8Array(record.data.length + 7).fill(0xff);
   larger.set(record.data, 3);
@@ -41,8 +41,8 @@ function bytesOf(kind: number, atTerm: number, body: Uint8Array = new Uint8Array
   return data;
 }
 
-describe('a journal record', () => {
-  it('comes back as it went in', () => {
+describe('Raft record codec', () => {
+  it('round-trips every record', () => {
     fc.assert(
       fc.property(record, (written) => {
         expect(decodeRecord(within(encodeRecord('group', written)))).toEqual(written);
@@ -51,7 +51,7 @@ describe('a journal record', () => {
     );
   });
 
-  it('has the index of its entry, and 0 for term and vote', () => {
+  it("uses an entry's index as the journal index, and 0 for `hardState`", () => {
     const entry: RaftRecord = { type: 'noop', index: 7, term: 2, data: null };
     expect(encodeRecord('g', entry)).toMatchObject({ group: 'g', index: 7 });
     expect(encodeRecord('g', { type: 'hardState', term: 2, votedFor: null })).toMatchObject({ group: 'g', index: 0 });
@@ -87,15 +87,15 @@ describe('a journal record', () => {
     ['whose configuration is cut off', 1, bytesOf(3, 1, codec.encode({ voters: [] }).subarray(0, 3))],
   ];
 
-  it.each(malformed)('%s is refused', (_, index, data) => {
+  it.each(malformed)('rejects a record %s', (_, index, data) => {
     expect(() => decodeRecord({ group: 'g', index, data })).toThrow(MalformedError);
   });
 
-  it('of term and vote is no log entry', () => {
+  it('decodeEntry() rejects a `hardState` record', () => {
     expect(() => decodeEntry({ group: 'g', index: 0, data: hardState })).toThrow(MalformedError);
   });
 
-  it('of any bytes is read or refused, with no other error', () => {
+  it('throws only MalformedError on arbitrary bytes', () => {
     fc.assert(
       fc.property(fc.nat({ max: 2 }), fc.nat({ max: 7 }), fc.uint8Array({ maxLength: 40 }), (index, kind, rest) => {
         const data = Uint8Array.of(kind, ...rest);
@@ -110,7 +110,7 @@ describe('a journal record', () => {
   });
 });
 
-describe('a snapshot', () => {
+describe('snapshotHeader', () => {
   const voters = [{ id: 'a', address: 'host:1' }];
   const header = { index: 12, term: 3, configuration: configurationOf(voters) };
   const content = Uint8Array.of(1, 2, 3, 4, 5);
@@ -129,45 +129,45 @@ describe('a snapshot', () => {
 
   const expected = { header, bytes: [...content] };
 
-  it('comes back wherever its bytes are cut in two', async () => {
+  it('round-trips a snapshot split into two chunks at any offset', async () => {
     for (let cut = 0; cut <= whole.length; cut++) {
       expect(await open(whole.subarray(0, cut), whole.subarray(cut))).toEqual(expected);
     }
   });
 
-  it('comes back byte by byte', async () => {
+  it('round-trips a snapshot delivered one byte at a time', async () => {
     expect(await open(...Array.from(whole, (byte) => Uint8Array.of(byte)))).toEqual(expected);
   });
 
-  it('may be empty behind its header', async () => {
+  it('accepts a snapshot with an empty body', async () => {
     expect(await open(snapshotHeader.encode(header))).toEqual({ header, bytes: [] });
   });
 
-  it('that ends before its header does is refused, wherever it ends', async () => {
+  it('rejects a snapshot truncated anywhere in its header', async () => {
     const length = snapshotHeader.encode(header).length;
     for (let end = 0; end < length; end++) {
       await expect(open(whole.subarray(0, end))).rejects.toThrow(MalformedError);
     }
   });
 
-  it('whose header claims more than a megabyte is refused before that much was read', async () => {
+  it('rejects a header length above 1 MiB before reading the header', async () => {
     await expect(open(Uint8Array.of(0x00, 0x10, 0x00, 0x01))).rejects.toThrow('claims 1048577 bytes');
   });
 
-  it('has a header of up to a megabyte', () => {
+  it('allows a header length of exactly 1 MiB', () => {
     expect(snapshotHeader.decode(Uint8Array.of(0x00, 0x10, 0x00, 0x00, 1))).toBeUndefined();
   });
 
   it.each([
     ['nothing', null],
-    ['but a number', 5],
+    ['only a number', 5],
     ['no index', { term: 1, configuration: { voters } }],
-    ['a fraction for a term', { index: 1, term: 1.5, configuration: { voters } }],
+    ['a fractional term', { index: 1, term: 1.5, configuration: { voters } }],
     ['no configuration', { index: 1, term: 1 }],
     ['index 0', { index: 0, term: 1, configuration: { voters } }],
     ['a negative index', { index: -1, term: 1, configuration: { voters } }],
     ['a negative term', { index: 1, term: -1, configuration: { voters } }],
-  ])('whose header has %s is refused', (_, value) => {
+  ])('rejects a header that contains %s', (_, value) => {
     const body = codec.encode(value);
     const bytes = new Uint8Array(4 + body.length);
     new DataView(bytes.buffer).setUint32(0, body.length);

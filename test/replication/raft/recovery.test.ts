@@ -32,19 +32,19 @@ function terms(state: RaftState): number[] {
 }
 
 describe('replaying records', () => {
-  it('leads to the log that was written, durable and not known to be committed', () => {
+  it('rebuilds the log as durable but not yet committed', () => {
     const state = replayed(...entries(0, 1, 1, 2));
     expect(terms(state)).toEqual([1, 1, 2]);
     expect(state).toMatchObject({ storedIndex: 3, commitIndex: 0, lastApplied: 0, writeCount: 0, unstored: [] });
   });
 
-  it('lets an entry replace that of its index and all behind it', () => {
+  it('lets an entry overwrite the entry at its index and all later entries', () => {
     const state = replayed(...entries(0, 1, 1, 1, 1), entry(2, 3));
     expect(terms(state)).toEqual([1, 3]);
     expect(state.storedIndex).toBe(2);
   });
 
-  it('knows the configuration that was written last, and not one that was replaced', () => {
+  it('restores the latest configuration, unless its entry was overwritten', () => {
     const two = configurationOf(['a', 'b']);
     const configuration: RaftRecord = { type: 'configuration', index: 2, term: 1, data: two };
     const first: RaftRecord = { type: 'configuration', index: 1, term: 1, data: members };
@@ -52,13 +52,13 @@ describe('replaying records', () => {
     expect(replayed(first, configuration, entry(2, 2)).configurations).toEqual([{ index: 1, configuration: members }]);
   });
 
-  it('refuses a gap, and says what it found', () => {
+  it('rejects a gap in the log, naming the indexes', () => {
     const state = replayed(entry(1, 1));
     expect(() => replay(state, entry(3, 1))).toThrow('the journal lacks entries: 3 follows 1');
     expect(() => replay(state, entry(3, 1))).toThrow(expect.objectContaining({ code: 'journal-inconsistent' }));
   });
 
-  it('goes on behind a snapshot: what it covers is committed and applied', () => {
+  it('continues after a snapshot, treating its entries as committed and applied', () => {
     const state = initialState({ id: 'a' });
     replaySnapshot(state, snapshot);
     for (const record of entries(5, 2, 3)) replay(state, record);
@@ -74,7 +74,7 @@ describe('replaying records', () => {
     expect(state.configurations).toEqual([{ index: 5, configuration: members }]);
   });
 
-  it('takes entries out of memory beyond the limit, not out of the log', () => {
+  it('evicts entries beyond `logMemoryBytes` from memory, but keeps them in the log', () => {
     const state = initialState({ id: 'a', logMemoryBytes: 200 });
     for (const record of entries(0, 1, 1, 1, 1, 2, 2, 2, 2)) replay(state, record);
     expect(state.log.lastIndex).toBe(8);
@@ -89,7 +89,7 @@ describe('recovery from a journal', () => {
     return journal;
   }
 
-  /** Stores a snapshot, the entries from `keepFrom` on stay. */
+  /** Stores a snapshot, retaining the entries from `keepFrom` onward. */
   async function store(journal: MemoryJournal, keepFrom: number, text = '["one"]'): Promise<void> {
     const carry = [encodeRecord('raft', { type: 'hardState', term: 4, votedFor: 'b' })];
     const chunks = [snapshotHeader.encode(snapshot), new TextEncoder().encode(text)];
@@ -104,7 +104,7 @@ describe('recovery from a journal', () => {
 
   const log = entries(0, 1, 1, 2, 2, 2, 3).map((item) => encodeRecord('raft', item));
 
-  it('restores the state machine from the snapshot, and folds the rest in', async () => {
+  it('restores the state machine from the snapshot, and replays the later records', async () => {
     const journal = await journalWith(...log);
     await store(journal, 6);
     const notebook = new Notebook();
@@ -113,14 +113,14 @@ describe('recovery from a journal', () => {
     expect(state).toMatchObject({ currentTerm: 4, votedFor: 'b', lastApplied: 5, storedIndex: 6 });
   });
 
-  it('takes no notice of other groups', async () => {
+  it('ignores the records of other groups', async () => {
     const other = entries(0, 9, 9, 9).map((item) => encodeRecord('other', item));
     const journal = await journalWith(...other, ...log);
     const state = await recovered(journal);
     expect(state).toMatchObject({ currentTerm: 3, storedIndex: 6 });
   });
 
-  it('has the vote that a snapshot of the leader carried, and nothing of the log that it replaced', async () => {
+  it("restores the vote stored with the leader's snapshot, but not the replaced log", async () => {
     const journal = await journalWith(...log);
     const carry = [{ type: 'hardState', term: 7, votedFor: 'c' } as const];
     const data = Buffer.concat([snapshotHeader.encode(snapshot), Buffer.from('["one"]')]);
@@ -142,14 +142,14 @@ describe('recovery from a journal', () => {
     });
   });
 
-  it('rejects with what the state machine throws', async () => {
+  it("rejects with the state machine's error as the cause when restore() throws", async () => {
     const journal = await journalWith(...log);
     await store(journal, 6, 'no json');
     const recovery = recovered(journal);
     await expect(recovery).rejects.toMatchObject({ code: 'state-machine', cause: expect.any(SyntaxError) as Error });
   });
 
-  it('founds a cluster in one record, of term 1, so that the first election is for term 2', async () => {
+  it('bootstraps with one entry of term 1, so that the first election is for term 2', async () => {
     const journal = new MemoryJournal();
     const state = await recovered(journal);
     await bootstrap(journal, 'raft', state, { ...founding, members: [...members.voters].reverse() });
@@ -159,7 +159,7 @@ describe('recovery from a journal', () => {
     expect(again.log.entries).toEqual([{ type: 'configuration', index: 1, term: 1, data: members }]);
   });
 
-  it('founds no cluster when the journal cannot write', async () => {
+  it('does not bootstrap when the journal write fails', async () => {
     const journal = new WatchedJournal();
     journal.beforeAppend = () => Promise.reject(new Error('no room'));
     const state = await recovered(journal);
@@ -170,7 +170,7 @@ describe('recovery from a journal', () => {
   it.each([
     ['has a log', entries(0, 1)],
     ['has voted', [{ type: 'hardState', term: 1, votedFor: 'b' } as const]],
-  ])('does not found a cluster with a server that %s', async (_, records) => {
+  ])('does not bootstrap a server that %s', async (_, records) => {
     const journal = await journalWith(...records.map((record) => encodeRecord('raft', record)));
     const state = await recovered(journal);
     await bootstrap(journal, 'raft', state, founding);

@@ -11,8 +11,8 @@ import * as zab from '../../../src/entries/zab.js';
 const seeds = seedsFor(20, 60);
 
 /**
- * The faults of the seed, but for those that lose disks. One founder is removed, wiped, started with its members and added, again and
- * again. Now and then it is wiped and not removed.
+ * The seed's scenario without disk losses. One initial member is repeatedly removed, wiped, restarted with its
+ * `members` option and added back. Occasionally it is wiped without being removed.
  */
 function withReturns(seed: number): Scenario {
   const scenario = scenarioOf({ seed });
@@ -34,7 +34,7 @@ function withReturns(seed: number): Scenario {
   return { ...scenario, founded: true, leaderChanges: [], faults, actions };
 }
 
-/** Counts the journals of founders that were released. */
+/** Records the new journals with which initial members were readmitted. */
 class Returns extends LogCluster {
   readonly released = new Set<string>();
 
@@ -44,13 +44,13 @@ class Returns extends LogCluster {
     if (identity !== null && acquaintances[host.id] !== undefined) this.released.add(identity);
   }
 
-  /** A founder that is refused is started again, as by a supervisor. */
+  /** Restarts a denied member, as a supervisor would. */
   override deliver(host: Host, output: LeaderLogOutput): void {
     if (output.type === 'denied') this.simulation.fault({ type: 'crash', node: host.id, downMs: 100 });
     else super.deliver(host, output);
   }
 
-  /** Only safety is asked, since no operator removes a founder once the faults are over. */
+  /** Checks only safety, since no operator removes the wiped member once the faults end. */
   protected override canRecover(): boolean {
     return false;
   }
@@ -59,7 +59,7 @@ class Returns extends LogCluster {
 describe.each([
   ['Raft', raft],
   ['Zab', zab as LogModule],
-])('%s in simulation, with a founder that returns on empty journals', (_, protocol) => {
+])('%s simulation with an initial member that keeps rejoining with an empty journal', (_, protocol) => {
   it(`keeps every invariant for ${seeds.length} seeds`, { timeout: 240_000 }, () => {
     let returns = 0;
     for (const seed of seeds) {

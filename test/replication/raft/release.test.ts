@@ -5,7 +5,7 @@ import { configurationOf, Group, Server } from './script.js';
 const introduction = { type: 'introduction', identity: 'new c' } as const;
 const reply = (known: string) => ({ type: 'introductionReply', identity: 'new c', known }) as const;
 
-/** The founder `c` on an empty journal. */
+/** The initial member `c`, restarted with an empty journal. */
 function returning({ admitted = false } = {}): Server {
   const server = new Server('c');
   const state = initialState(server.options);
@@ -15,14 +15,14 @@ function returning({ admitted = false } = {}): Server {
   return server;
 }
 
-/** A server that knows the first journals of the founders, and has `c` as a learner. */
+/** A server that knows the initial members' original journals, and has `c` as a learner. */
 function member(id: string, members = ['a', 'b']): Server {
   const server = new Server(id, { members, learners: ['c'], log: [1, 1], committed: 2 });
   for (const other of ['a', 'b', 'c']) if (other !== id) server.state.acquaintances[other] = `old ${other}`;
   return server;
 }
 
-describe('the former journal of a founder that is a learner', () => {
+describe('readmitting a wiped initial member that is now a learner', () => {
   function leading(): Server {
     const leader = member('a');
     leader.elect();
@@ -36,7 +36,7 @@ describe('the former journal of a founder that is a learner', () => {
     leader.accept('b', leader.state.log.lastIndex, leader.state.round);
   }
 
-  it('is released by the leader once a quorum has answered a later heartbeat', () => {
+  it('the leader readmits the member once a quorum has answered a later heartbeat', () => {
     const leader = leading();
     confirm(leader);
     expect(leader.receive('c', introduction).sent('introductionReply')).toEqual([]);
@@ -45,20 +45,20 @@ describe('the former journal of a founder that is a learner', () => {
     expect(leader.receive('c', introduction).sent('introductionReply')).toEqual([reply('joined 2 3')]);
   });
 
-  it('is not released by a heartbeat that was sent for another journal', () => {
+  it('a heartbeat sent for a different journal identity does not count', () => {
     const leader = leading();
     leader.receive('c', { ...introduction, identity: 'lost meanwhile' });
     confirm(leader);
     expect(leader.receive('c', introduction).sent('introductionReply')).toEqual([]);
   });
 
-  it('is not released once it has acknowledged entries to this leader', () => {
+  it('the leader denies a member that has already acknowledged entries to it', () => {
     const leader = leading();
     leader.accept('c');
     expect(leader.receive('c', introduction).sent('introductionReply')).toEqual([reply('old c')]);
   });
 
-  it('is not released before the leader has committed an entry of its term', () => {
+  it('the leader waits until it has committed an entry of its term', () => {
     const leader = member('a');
     leader.elect();
     leader.stored();
@@ -68,20 +68,20 @@ describe('the former journal of a founder that is a learner', () => {
     expect(leader.receive('c', introduction).sent('introductionReply')).toEqual([]);
   });
 
-  it('is named by a follower only under a leader that is not a founder', () => {
+  it('a follower replies with the old identity only if its leader is not an initial member', () => {
     const follower = member('b', ['a', 'b', 'd']);
     expect(follower.receive('c', introduction).sent('introductionReply')).toEqual([]);
     follower.append('d');
     expect(follower.receive('c', introduction).sent('introductionReply')).toEqual([reply('old c')]);
   });
 
-  it('is not released by a follower, whose log may be behind', () => {
+  it('a follower does not readmit the member, because its log may be stale', () => {
     const follower = member('b');
     follower.append('a');
     expect(follower.receive('c', introduction).sent('introductionReply')).toEqual([]);
   });
 
-  it('is not released by founders that do not know yet that others have made it a voter', () => {
+  it('a stale leader does not readmit a member that a newer leader has made a voter', () => {
     const voters = ['a', 'b', 'd', 'e', 'f'];
     const [a, b, d, ...rest] = voters.map((id) => member(id, voters)) as [Server, Server, Server];
     const before = new Group(a, b, d, ...rest);
@@ -105,8 +105,8 @@ describe('the former journal of a founder that is a learner', () => {
   });
 });
 
-describe('a founder whose former journal is released', () => {
-  it('helps no log to lead that ends before the release', () => {
+describe('a wiped member that receives a readmission', () => {
+  it('refuses pre-votes to candidates whose log ends before the readmission', () => {
     const server = returning();
     server.receive('b', reply('joined 3 8'));
     const answers = [7, 8].flatMap((lastLogIndex) =>
@@ -124,24 +124,24 @@ describe('a founder whose former journal is released', () => {
     ]);
   });
 
-  it('stores the term and the position before its admission', () => {
+  it('stores the term and the join position before its admission', () => {
     const { writes } = returning().receive('b', reply('joined 3 8'));
     expect(writes.map(({ type }) => type)).toEqual(['hardState', 'introduced', 'identity']);
   });
 
-  it('is refused if it has taken part already, as with newCluster', () => {
+  it('is denied if it has already participated, as with `newCluster`', () => {
     const server = returning({ admitted: true });
     server.receive('b', reply('joined 3 8'));
     expect(server.state.admitted).toBe(false);
   });
 
-  it('takes no term that is too large to be stored', () => {
+  it('ignores a term that is too large to store', () => {
     const server = returning();
     server.receive('b', reply(`joined ${'9'.repeat(20)} 8`));
     expect(server.state).toMatchObject({ admitted: false, currentTerm: 1 });
   });
 
-  it('stays refused', () => {
+  it('stays denied if another member denied it first', () => {
     const server = returning();
     server.receive('a', reply('old c'));
     server.receive('b', reply('joined 3 8'));

@@ -22,7 +22,7 @@ function leader(options: ServerOptions = {}): Server {
 it.each([
   ['alone', ['a', 'b', 'c']],
   ['together with voters', ['b']],
-])('a learner that is removed %s asks, if nobody told it that this is committed', (_, voters) => {
+])('a learner removed %s asks the voters if it missed the commit of its removal', (_, voters) => {
   const ids = ['a', 'b', 'c'];
   const group = new Group(...[...ids, 'd'].map((id) => new Server(id, { members: ids, learners: ['d'] })));
   group.campaign('a');
@@ -37,7 +37,7 @@ it.each([
 });
 
 describe('a leader that is removed (thesis, section 4.2.2)', () => {
-  it('leads until that is committed, and does not count itself', () => {
+  it('leads until the removal commits, without counting itself in the quorum', () => {
     const server = leader();
     remove(server, 'a');
     server.stored();
@@ -47,7 +47,7 @@ describe('a leader that is removed (thesis, section 4.2.2)', () => {
     expect(server.state).toMatchObject({ role: 'follower', commitIndex: 2 });
   });
 
-  it('does not need its own disk', () => {
+  it('commits the removal without waiting for its own disk', () => {
     const server = leader();
     remove(server, 'a');
     server.accept('b');
@@ -55,13 +55,13 @@ describe('a leader that is removed (thesis, section 4.2.2)', () => {
     expect(server.state).toMatchObject({ role: 'follower', commitIndex: 2, storedIndex: 1 });
   });
 
-  it('takes proposals until then', () => {
+  it('accepts proposals until the removal commits', () => {
     const server = leader();
     remove(server, 'a');
     expect(server.propose(1).said('accepted')).toHaveLength(1);
   });
 
-  it('tells that it is removed before it steps down', () => {
+  it('reports the change as complete, not `lost`, when it steps down', () => {
     const server = leader();
     remove(server, 'a');
     server.accept('b');
@@ -70,7 +70,7 @@ describe('a leader that is removed (thesis, section 4.2.2)', () => {
     expect(types).not.toContain('lost');
   });
 
-  it('lets the one with the longest log campaign at once', () => {
+  it('sends `timeoutNow` to the follower with the longest log', () => {
     const server = leader({ members: ['a', 'b', 'c', 'd'] });
     remove(server, 'a');
     server.propose(1);
@@ -93,7 +93,7 @@ describe('a leader that is removed (thesis, section 4.2.2)', () => {
     expect(taken.messages.filter(({ message }) => message.type === 'timeoutNow').map(({ to }) => to)).toEqual(['c']);
   });
 
-  it('tells the others that it is committed before it steps down', () => {
+  it('sends the new commit index to the followers before stepping down', () => {
     const server = leader();
     remove(server, 'a');
     server.accept('b');
@@ -108,7 +108,7 @@ describe('a leader that is removed (thesis, section 4.2.2)', () => {
     expect(server.accept('c', 1, round).said('readable')).toHaveLength(1);
   });
 
-  it('does not count itself for its stay in office', () => {
+  it('does not count itself for check-quorum', () => {
     const server = leader();
     remove(server, 'a');
     server.stored();
@@ -128,7 +128,7 @@ describe('a leader that is removed (thesis, section 4.2.2)', () => {
     for (let i = 0; i < 5; i++) expect(server.passToWake().messages).toEqual([]);
   });
 
-  it('is followed by another one within a round trip, and nothing is lost', () => {
+  it('completes the change and is succeeded without an election timeout', () => {
     const group = new Group(...['a', 'b', 'c'].map((id) => new Server(id)));
     group.campaign('a');
     group.command('a', { type: 'changeMembers', id: 1, change: { type: 'remove', member: 'a' } });
@@ -140,7 +140,7 @@ describe('a leader that is removed (thesis, section 4.2.2)', () => {
 });
 
 describe('a follower that is removed', () => {
-  it('is sent the configuration that removes it, and that it is committed, and nothing further', () => {
+  it('is sent its removal and the commit of that entry, but nothing further', () => {
     const server = leader();
     const [append] = remove(server, 'c').sent('appendEntries', 'c');
     expect(append!.entries).toMatchObject([{ type: 'configuration', index: 2 }]);
@@ -150,7 +150,7 @@ describe('a follower that is removed', () => {
     expect(server.propose(1).sent('appendEntries', 'c')).toEqual([]);
   });
 
-  it('campaigns as long as that is not committed as far as it knows: nobody else may be electable', () => {
+  it('campaigns until it knows the removal is committed, since no other server may be electable', () => {
     const server = new Server('c', { log: [1] });
     server.append('a', { entries: [configurationEntry(2, 1, configurationOf(['a', 'b']))] });
     server.stored();
@@ -160,14 +160,14 @@ describe('a follower that is removed', () => {
     ]);
   });
 
-  it('does not campaign once it is committed', () => {
+  it('does not campaign once the removal is committed', () => {
     const server = new Server('c', { log: [1] });
     server.append('a', { entries: [configurationEntry(2, 1, configurationOf(['a', 'b']))], leaderCommit: 2 });
     server.stored();
     for (let i = 0; i < 5; i++) expect(server.passToWake().messages).toEqual([]);
   });
 
-  it('and campaigns does not count its own vote, needs all others of a cluster of three, and steps down in the end', () => {
+  it('does not count its own vote when campaigning, and steps down once the removal commits', () => {
     const server = new Server('c', { log: [1], preVote: false });
     server.append('a', { entries: [configurationEntry(2, 1, configurationOf(['a', 'b']))] });
     server.stored();
@@ -182,13 +182,13 @@ describe('a follower that is removed', () => {
     expect(server.state).toMatchObject({ role: 'follower', commitIndex: 3 });
   });
 
-  it('gets heartbeats until that is committed', () => {
+  it('gets heartbeats until the removal is committed', () => {
     const server = leader();
     remove(server, 'c');
     expect(server.passToWake().sent('appendEntries', 'c')).toHaveLength(1);
   });
 
-  it('from a joint configuration is sent the one that ends it, too', () => {
+  it('is also sent the final configuration of a joint change', () => {
     const server = leader({ learners: ['d', 'e'] });
     server.change({ type: 'set', voters: membersOf(['a', 'd', 'e']), learners: [] });
     server.stored();
@@ -201,16 +201,16 @@ describe('a follower that is removed', () => {
     }
   });
 
-  it('does not campaign when it knows', () => {
+  it('does not campaign when it starts with a configuration that excludes it', () => {
     const server = new Server('c', { members: ['a', 'b'], log: [1] });
     for (let i = 0; i < 5; i++) expect(server.passToWake().messages).toEqual([]);
     expect(server.state.currentTerm).toBe(1);
   });
 
   it.each([
-    ['and asks first', true],
-    ['and does not ask first', false],
-  ])('and does not know it %s: hears so, and disturbs nobody', (_, preVote) => {
+    ['with pre-vote', true],
+    ['without pre-vote', false],
+  ])('learns of a missed removal by campaigning %s, and does not disrupt the cluster', (_, preVote) => {
     const group = new Group(...['a', 'b', 'c'].map((id) => new Server(id, { preVote })));
     const [a, b, c] = [...group.servers.values()];
     group.campaign('a');
@@ -220,7 +220,7 @@ describe('a follower that is removed', () => {
     group.heal();
     for (let i = 0; i < 3; i++) {
       group.heartbeat('a');
-      b!.now = a!.now; // it has heard from its leader just now
+      b!.now = a!.now; // `b` has just heard from its leader
       group.heartbeat('a');
       if (c!.state.timers.election < Infinity) group.settle('c', c!.passToWake());
     }
@@ -232,7 +232,7 @@ describe('a follower that is removed', () => {
     ]);
   });
 
-  it('and was a learner hears so as well', () => {
+  it('learns of a missed removal even if it was a learner', () => {
     const group = new Group(...['a', 'b', 'c', 'd'].map((id) => new Server(id, { learners: ['d'] })));
     group.campaign('a');
     group.cut('d');
@@ -242,7 +242,7 @@ describe('a follower that is removed', () => {
     expect(group.said('d', 'removed')).toHaveLength(1);
   });
 
-  it('and hears so does not begin to campaign again because it voted: several of them would go on for ever', () => {
+  it('does not restart its election timer by voting after a `removed` message', () => {
     const server = new Server('c', { log: [1] });
     server.receive('b', { type: 'removed', term: 1, index: 2 });
     const vote = { type: 'requestVote', term: 2, lastLogIndex: 1, lastLogTerm: 1, transfer: false } as const;
@@ -250,7 +250,7 @@ describe('a follower that is removed', () => {
     expect(server.state.timers.election).toBe(Infinity);
   });
 
-  it('and hears so waits for no election, until a leader turns to it after all', () => {
+  it('stops its election timer on a `removed` message, until a leader contacts it', () => {
     const server = new Server('c', { log: [1] });
     expect(server.receive('b', { type: 'removed', term: 1, index: 2 }).said('removed')).toHaveLength(1);
     expect(server.receive('a', { type: 'removed', term: 1, index: 2 }).said('removed')).toEqual([]);
@@ -259,7 +259,7 @@ describe('a follower that is removed', () => {
     expect(server.passToWake().sent('preVote')).toHaveLength(2);
   });
 
-  it('and hears so is a member all the same when a leader turns to it in the same turn, as after a pause', () => {
+  it("ignores a `removed` message if a leader's append follows in the same batch", () => {
     const server = new Server('c', { log: [1] });
     const heartbeat = { term: 1, prevLogIndex: 1, prevLogTerm: 1, entries: [], leaderCommit: 1, round: 1 };
     const taken = server.step(
@@ -270,7 +270,7 @@ describe('a follower that is removed', () => {
     expect(server.machine.wakeAt).toBeLessThan(Infinity);
   });
 
-  /** Member c: entry 1 of term 1 is committed, entry 3 of term 2 is its configuration, which is not. */
+  /** Member `c`, with entry 1 (term 1) committed and an uncommitted configuration at entry 3 (term 2). */
   function withNews(): Server {
     const server = new Server('c', { log: [1] });
     const added = configurationEntry(3, 2, configurationOf(['a', 'b', 'c'], { learners: ['d'] }));
@@ -279,17 +279,17 @@ describe('a follower that is removed', () => {
   }
 
   it.each([
-    ['a stranger', 'x', 9, 9, false],
-    ['one who knows no more than is committed here', 'b', 9, 1, false],
-    ['one who knows less than its configuration', 'b', 2, 2, false],
-    ['one who knows as much', 'b', 2, 3, true],
-    ['one who knows more of an older term', 'b', 1, 9, false],
-    ['one who knows less of a newer term: its own was never committed', 'b', 3, 2, true],
-  ])('and hears so from %s', (_, from, term, index, believes) => {
+    ['ignores `removed` from a non-member', 'x', 9, 9, false],
+    ['ignores `removed` for an index that it has already committed', 'b', 9, 1, false],
+    ['ignores `removed` for an index before its latest configuration', 'b', 2, 2, false],
+    ['accepts `removed` for the index and term of its latest configuration', 'b', 2, 3, true],
+    ['ignores `removed` for a higher index in an older term', 'b', 1, 9, false],
+    ['accepts `removed` for a lower index in a newer term', 'b', 3, 2, true],
+  ])('%s', (_, from, term, index, believes) => {
     expect(withNews().receive(from, { type: 'removed', term, index }).said('removed')).toHaveLength(believes ? 1 : 0);
   });
 
-  it('is not told before that is committed', () => {
+  it('is not sent `removed` until the removal is committed', () => {
     const server = leader();
     remove(server, 'c');
     const question = { type: 'preVote', term: 2, lastLogIndex: 1, lastLogTerm: 1 } as const;
@@ -300,7 +300,7 @@ describe('a follower that is removed', () => {
     expect(server.receive('b', question).sent('removed')).toEqual([]);
   });
 
-  it('and has a higher term does not bring that into the cluster with an answer', () => {
+  it("cannot raise the leader's term by replying with a higher term", () => {
     const server = leader();
     remove(server, 'c');
     const none = { prevLogIndex: 1, conflictTerm: 0, conflictIndex: 0, round: 0 };
@@ -309,7 +309,7 @@ describe('a follower that is removed', () => {
     expect(server.state).toMatchObject({ role: 'leader', currentTerm: 1 });
   });
 
-  it('is counted no more, be the removal committed or not', () => {
+  it('stops counting towards a quorum even before the removal commits', () => {
     const server = leader({ members: ['a', 'b', 'c', 'd'] });
     remove(server, 'd');
     server.stored();
@@ -319,7 +319,7 @@ describe('a follower that is removed', () => {
     expect(server.state.commitIndex).toBe(2);
   });
 
-  it('can be added again, and its log is found anew', () => {
+  it('can be added again, and is then probed from scratch', () => {
     const server = leader();
     remove(server, 'c');
     server.stored();

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { RaftMessage } from '../../../src/entries/raft.js';
 import { configurationOf, entries, entry, Group, Server, type Message, type Taken } from './script.js';
 
-/** A leader in term 3 of a log that ends with index 3, its own first entry included; both followers probed. */
+/** A leader in term 3 whose log ends with its no-op at index 3. Both followers are being probed. */
 function leader(options: ConstructorParameters<typeof Server>[1] = {}): Server {
   const server = new Server('a', { log: [1, 2], ...options });
   server.elect();
@@ -10,7 +10,7 @@ function leader(options: ConstructorParameters<typeof Server>[1] = {}): Server {
   return server;
 }
 
-/** A leader whose follower b has everything and c never answered. */
+/** A leader whose follower `b` is caught up, while `c` has never replied. */
 function leaderInStep(options: ConstructorParameters<typeof Server>[1] = {}): Server {
   const server = leader(options);
   server.accept('b', server.state.log.lastIndex);
@@ -75,7 +75,7 @@ describe('the receiver of appends (figure 2)', () => {
     expect(server.state.log.lastIndex).toBe(3);
   });
 
-  it('entries that do not conflict stay, also those that the message does not have', () => {
+  it('keeps later entries when an append does not conflict with them', () => {
     const server = new Server('a', { log: [1, 1, 1, 1] });
     const taken = server.append('b', { prevLogIndex: 0, prevLogTerm: 0, entries: entries(0, 1, 1) });
     expect(server.terms).toEqual([1, 1, 1, 1]);
@@ -83,15 +83,15 @@ describe('the receiver of appends (figure 2)', () => {
     expect(taken.sent('appendEntriesReply')).toMatchObject([{ success: true, matchIndex: 2 }]);
   });
 
-  it('appends only what it lacks', () => {
+  it('writes only the entries that it lacks', () => {
     const server = new Server('a', { log: [1, 1] });
     const taken = server.append('b', { prevLogIndex: 0, prevLogTerm: 0, entries: entries(0, 1, 1, 1, 1) });
     expect(taken.writes).toEqual(entries(2, 1, 1));
   });
 
   it.each([
-    ['up to what the leader committed', 2, 2],
-    ['not beyond the last new entry, which is all that was compared', 9, 3],
+    ["up to the leader's commit index", 2, 2],
+    ['no further than the last entry of the append', 9, 3],
   ])('commits %s', (_, leaderCommit, commitIndex) => {
     const server = new Server('a', { log: [1, 1, 1, 1, 1] });
     server.append('b', { prevLogIndex: 2, prevLogTerm: 1, entries: entries(2, 1), leaderCommit });
@@ -104,7 +104,7 @@ describe('the receiver of appends (figure 2)', () => {
     expect(server.state.commitIndex).toBe(3);
   });
 
-  it('a late and short append does not cut off what came after it', () => {
+  it('does not truncate later entries when an old append arrives late', () => {
     const server = new Server('a', { log: [1] });
     const first = { prevLogIndex: 1, prevLogTerm: 1, entries: entries(1, 1) };
     server.append('b', first);
@@ -113,7 +113,7 @@ describe('the receiver of appends (figure 2)', () => {
     expect(server.terms).toEqual([1, 1, 1, 1]);
   });
 
-  it('an append of what is there already is acknowledged again and written no more', () => {
+  it('acknowledges a duplicate append without writing it again', () => {
     const server = new Server('a', { log: [1] });
     const append = { prevLogIndex: 1, prevLogTerm: 1, entries: entries(1, 1, 1) };
     server.append('b', append);
@@ -123,7 +123,7 @@ describe('the receiver of appends (figure 2)', () => {
     expect(again.sent('appendEntriesReply')).toMatchObject([{ success: true, matchIndex: 3 }]);
   });
 
-  it('an empty append without a round needs no answer', () => {
+  it('does not reply to an empty append that has no heartbeat round', () => {
     expect(new Server('a', { log: [1] }).append('b', { leaderCommit: 1 }).messages).toEqual([]);
   });
 
@@ -132,7 +132,7 @@ describe('the receiver of appends (figure 2)', () => {
     expect(taken.sent('appendEntriesReply', 'b')).toMatchObject([{ success: true, matchIndex: 1, round: 9 }]);
   });
 
-  it('a configuration that is cut off is in force no more', () => {
+  it('discards a configuration whose entry is truncated', () => {
     const server = new Server('a', { log: [1] });
     server.append('b', {
       term: 2,
@@ -155,7 +155,7 @@ describe('repair of follower logs that differ (figure 7 of the Raft paper)', () 
     ['f: two whole terms of others', [1, 1, 1, 2, 2, 2, 3, 3, 3, 3, 3]],
   ];
 
-  it.each(followers)('makes the log of follower %s', (_, log) => {
+  it.each(followers)('repairs the log of follower %s', (_, log) => {
     const leader = new Server('leader', { members: ['leader', 'f', 'g'], log: leaderLog, term: 7 });
     const follower = new Server('f', { members: ['leader', 'f', 'g'], log, term: 7 });
     const group = new Group(leader, follower);
@@ -169,7 +169,7 @@ describe('repair of follower logs that differ (figure 7 of the Raft paper)', () 
 });
 
 describe('conflict hints (section 5.3)', () => {
-  /** How many questions the follower refuses until it has the leader's log. */
+  /** The number of appends that the follower rejects before its log matches the leader's. */
   function refusals(leaderLog: number[], followerLog: number[]): number {
     const term = Math.max(...leaderLog, ...followerLog);
     const leader = new Server('a', { log: leaderLog, term });
@@ -184,43 +184,53 @@ describe('conflict hints (section 5.3)', () => {
   const many = (count: number, term: number): number[] => Array<number>(count).fill(term);
 
   it.each([
-    ['a log that is shorter costs one, however much is missing', [1, ...many(500, 2)], [1], 1],
-    ['a term that the leader does not have costs one', [1, ...many(500, 4)], [1, ...many(500, 2)], 1],
-    ['two such terms cost two', [1, ...many(400, 5)], [1, ...many(200, 2), ...many(200, 3)], 2],
-    ['a term of which the leader has less costs one', [1, 2, 2, ...many(500, 4)], [1, ...many(502, 2)], 1],
-    ['equal logs cost none', [1, 2, 2, 3], [1, 2, 2, 3], 0],
+    ['a shorter log costs one rejection, however many entries are missing', [1, ...many(500, 2)], [1], 1],
+    ['a term that the leader lacks costs one rejection', [1, ...many(500, 4)], [1, ...many(500, 2)], 1],
+    [
+      'two terms that the leader lacks cost two rejections',
+      [1, ...many(400, 5)],
+      [1, ...many(200, 2), ...many(200, 3)],
+      2,
+    ],
+    [
+      'a term in which the leader has fewer entries costs one rejection',
+      [1, 2, 2, ...many(500, 4)],
+      [1, ...many(502, 2)],
+      1,
+    ],
+    ['equal logs cost no rejection', [1, 2, 2, 3], [1, 2, 2, 3], 0],
   ])('%s', (_, leaderLog, followerLog, questions) => {
     expect(refusals(leaderLog, followerLog)).toBe(questions);
   });
 
-  it('have a log that is shorter sent what it lacks, and nothing that it has', () => {
+  it('a follower with a shorter log is sent only the missing entries', () => {
     const taken = reject(leader(), 'b', { prevLogIndex: 2, conflictTerm: 0, conflictIndex: 2 });
     expect(indexes(taken, 'b')).toEqual([[2, 3]]);
   });
 });
 
-describe('a refusal', () => {
-  it('of a question that is no longer open moves nothing', () => {
+describe('a leader handling a rejected append', () => {
+  it('ignores the rejection of an outdated probe', () => {
     const server = leader();
     const before = structuredClone(server.state.peers[0]);
     expect(reject(server, 'b', { prevLogIndex: 1, conflictIndex: 1 }).messages).toEqual([]);
     expect(server.state.peers[0]).toEqual(before);
   });
 
-  it('that is late, for what the follower has confirmed since, does not send it all again', () => {
+  it('ignores a late rejection of entries that the follower has since acknowledged', () => {
     const server = leaderInStep();
     expect(reject(server, 'b', { prevLogIndex: 2, conflictIndex: 1 }).messages).toEqual([]);
     expect(server.state.peers[0]).toMatchObject({ flow: 'replicate', nextIndex: 4 });
   });
 
-  it('that comes twice asks once more, not twice', () => {
+  it('probes only once when a rejection is duplicated', () => {
     const server = leader();
     const refusal = { prevLogIndex: 2, conflictTerm: 0, conflictIndex: 1 };
     expect(indexes(reject(server, 'b', refusal), 'b')).toEqual([[1, 2, 3]]);
     expect(reject(server, 'b', refusal).messages).toEqual([]);
   });
 
-  it('while entries flow goes back to probing, behind what is confirmed', () => {
+  it('falls back from pipelining to probing, starting after the match index', () => {
     const server = leaderInStep();
     server.propose(1, 2);
     const taken = reject(server, 'b', { prevLogIndex: 5, conflictTerm: 0, conflictIndex: 1 });
@@ -228,19 +238,19 @@ describe('a refusal', () => {
     expect(indexes(taken, 'b')).toEqual([[4, 5]]);
   });
 
-  it('never moves behind what is confirmed, whatever it claims', () => {
+  it('never moves `nextIndex` into acknowledged entries, whatever the hint says', () => {
     const server = leaderInStep();
     server.propose(1);
     reject(server, 'b', { prevLogIndex: 4, conflictTerm: 1, conflictIndex: 0 });
     expect(server.state.peers[0]).toMatchObject({ nextIndex: 4, matchIndex: 3 });
   });
 
-  it('of a heartbeat behind what is confirmed has that sent again: the follower has lost its journal', () => {
+  it('resends acknowledged entries if a rejected heartbeat shows that the follower lost them', () => {
     const taken = reject(leaderInStep(), 'b', { prevLogIndex: 3, conflictIndex: 1, round: 1 });
     expect(indexes(taken, 'b')).toEqual([[1, 2, 3]]);
   });
 
-  it('of what was confirmed does not start a conversation that never ends', () => {
+  it('does not loop when the follower keeps rejecting acknowledged entries', () => {
     // The follower lost its disk, which Raft does not allow; but operators replace disks.
     const server = leaderInStep();
     server.step({ type: 'peer', id: 'b', up: true });
@@ -253,14 +263,14 @@ describe('a refusal', () => {
 });
 
 describe('an acknowledgement', () => {
-  it('of more than the leader has is ignored', () => {
+  it("is ignored if it is beyond the end of the leader's log", () => {
     const server = leader();
     server.accept('b', 4);
     expect(server.state.peers[0]).toMatchObject({ matchIndex: 0, flow: 'probe' });
     expect(server.state.commitIndex).toBe(0);
   });
 
-  it('that is late or doubled takes nothing back', () => {
+  it('does not lower the match index when late or duplicated', () => {
     const server = leaderInStep();
     server.propose(1);
     server.accept('b', 4);
@@ -269,7 +279,7 @@ describe('an acknowledgement', () => {
     expect(server.state.peers[0]).toMatchObject({ matchIndex: 4, nextIndex: 5 });
   });
 
-  it('confirms all appends before it, when theirs were lost', () => {
+  it('covers earlier appends whose acknowledgements were lost', () => {
     const server = leaderInStep();
     for (const payload of [1, 2, 3]) server.propose(payload);
     expect(server.state.peers[0]!.inflight).toEqual([4, 5, 6]);
@@ -284,24 +294,24 @@ describe('a follower that is probed', () => {
     expect(server.propose(1).sent('appendEntries', 'b')).toEqual([]);
   });
 
-  it('gets the same again at the next heartbeat: what is unanswered counts as lost', () => {
+  it('is resent an unanswered probe at the next heartbeat', () => {
     const server = leader();
     expect(indexes(server.passToWake(), 'b')).toEqual([[], [3]]);
   });
 
-  it('gets all that it lacks once the place is found', () => {
+  it('gets all missing entries once the match index is found', () => {
     const server = leader();
     server.propose(1, 2);
     expect(indexes(server.accept('b', 3), 'b')).toEqual([[4, 5]]);
   });
 
-  it('gets a lost probe again when a heartbeat alone shows the place, though only one append may be unanswered', () => {
-    const server = leader({ maxInflightAppends: 1 }); // entry 3, which begins the term, is on its way and will be lost
+  it('is resent a lost probe after a heartbeat reply, even with `maxInflightAppends: 1`', () => {
+    const server = leader({ maxInflightAppends: 1 }); // the no-op at index 3 is in flight and will be lost
     expect(indexes(server.accept('b', 2, 1), 'b').flat()).toEqual([3]);
     expect(server.state.peers[0]).toMatchObject({ flow: 'replicate', nextIndex: 4, inflight: [3] });
   });
 
-  it('is one whose connection came or went: what was on its way may be lost', () => {
+  it('a connection change restarts probing, since in-flight entries may be lost', () => {
     const server = leaderInStep();
     server.propose(1);
     const taken = server.step({ type: 'peer', id: 'b', up: false });
@@ -309,20 +319,20 @@ describe('a follower that is probed', () => {
     expect(indexes(taken, 'b')).toEqual([[4]]);
   });
 
-  it('is none of a stranger whose connection came', () => {
+  it("a non-member's connection does not trigger a probe", () => {
     const server = leaderInStep();
     expect(server.step({ type: 'peer', id: 'x', up: true }).messages).toEqual([]);
   });
 });
 
-describe('a follower in step', () => {
+describe('a caught-up follower', () => {
   it('gets entries at once, without waiting for answers', () => {
     const server = leaderInStep();
     expect(indexes(server.propose(1), 'b')).toEqual([[4]]);
     expect(indexes(server.propose(2), 'b')).toEqual([[5]]);
   });
 
-  it('gets the proposals of one turn in one append', () => {
+  it('gets the proposals of one batch in one append', () => {
     const server = leaderInStep();
     const proposals = [1, 2].map((id) => {
       const command = { type: 'propose', id, payloads: [Uint8Array.of(id)] } as const;
@@ -331,14 +341,14 @@ describe('a follower in step', () => {
     expect(indexes(server.step(...proposals), 'b')).toEqual([[4, 5]]);
   });
 
-  it('gets appends of at most so many bytes, at least one entry each', () => {
-    const server = leaderInStep({ maxAppendBytes: 140 }); // an entry counts for 65
+  it('gets appends of at most `maxAppendBytes`, with at least one entry each', () => {
+    const server = leaderInStep({ maxAppendBytes: 140 }); // each entry counts as 65 bytes
     expect(indexes(server.propose(1, 2, 3, 4, 5), 'b')).toEqual([[4, 5], [6, 7], [8]]);
     const small = leaderInStep({ maxAppendBytes: 1 });
     expect(indexes(small.propose(1, 2), 'b')).toEqual([[4], [5]]);
   });
 
-  it('has at most so many unanswered appends, and gets the next with each answer', () => {
+  it('has at most `maxInflightAppends` unanswered appends, and gets more as it replies', () => {
     const server = leaderInStep({ maxAppendBytes: 1, maxInflightAppends: 3 });
     expect(indexes(server.propose(1, 2, 3, 4, 5, 6), 'b')).toEqual([[4], [5], [6]]);
     expect(indexes(server.propose(7), 'b')).toEqual([]);
@@ -346,7 +356,7 @@ describe('a follower in step', () => {
     expect(indexes(server.accept('b', 6), 'b').flat()).toEqual([8, 9]);
   });
 
-  it('with a full window is still sent heartbeats, which tell how far it is', () => {
+  it('still gets heartbeats when its window is full, and their replies advance the window', () => {
     const server = leaderInStep({ maxAppendBytes: 1, maxInflightAppends: 2 });
     server.propose(1, 2, 3);
     const [beat] = server.passToWake().sent('appendEntries', 'b');
@@ -354,7 +364,7 @@ describe('a follower in step', () => {
     expect(indexes(server.accept('b', 5, 1), 'b').flat()).toEqual([6]);
   });
 
-  it('that missed an append says so at the next heartbeat', () => {
+  it('rejects the next heartbeat after a lost append, and is resent the entry', () => {
     const leader = leaderInStep();
     const follower = new Server('b', { log: [1, 2, 3] });
     leader.propose(1); // lost
@@ -364,7 +374,7 @@ describe('a follower in step', () => {
     expect(indexes(leader.receive('b', refusal!), 'b')).toEqual([[4]]);
   });
 
-  it('shares the entries that it is sent with others that are equally far', () => {
+  it('shares one entries array with other followers at the same index', () => {
     const server = leaderInStep();
     server.accept('c', 3);
     const [toB, toC] = server.propose(1, 2).sent('appendEntries');
@@ -391,7 +401,7 @@ describe('entries that are no longer in memory', () => {
     expect(taken.sent('appendEntries', 'b')).toEqual([]);
   });
 
-  it('are sent when they come, and then the rest', () => {
+  it('are sent when the journal read completes, and the rest are read next', () => {
     const server = forgetful();
     const [question] = reject(server, 'b', ask).said('readLog');
     const found = [1, 2, 3].map((index) => server.journal.get(index)!);
@@ -401,13 +411,13 @@ describe('entries that are no longer in memory', () => {
     expect(next.said('readLog')).toMatchObject([{ reader: 'b', from: 4, to: question!.to }]);
   });
 
-  it('are sent a few pieces at a time, so that a follower that is far behind does not crowd the others out', () => {
+  it('are sent a few batches at a time, so that a lagging follower cannot starve the others', () => {
     const server = forgetful();
     reject(server, 'b', ask);
     const piece = (place: number): Taken =>
       server.command({ type: 'logRead', reader: 'b', entries: [server.journal.get(place)!] });
     piece(1);
-    server.accept('b', 1); // its log is known to meet the leader's: appends may follow each other
+    server.accept('b', 1); // the match index is known, so appends are pipelined
     for (const place of [2, 3, 4]) {
       expect(piece(place).said('readLog')).toMatchObject([{ reader: 'b', from: place + 1 }]);
     }
@@ -415,14 +425,14 @@ describe('entries that are no longer in memory', () => {
     expect(server.accept('b', 2).said('readLog')).toMatchObject([{ reader: 'b', from: 6 }]);
   });
 
-  it('are asked for once, not with every turn', () => {
+  it('are not read again while a read is pending', () => {
     const server = forgetful();
     reject(server, 'b', ask);
     expect(server.propose(1).said('readLog')).toEqual([]);
     expect(server.passToWake().said('readLog')).toEqual([]);
   });
 
-  it('are asked for by each follower that needs them', () => {
+  it('are read separately for each follower that needs them', () => {
     const server = forgetful();
     reject(server, 'b', ask);
     expect(reject(server, 'c', ask).said('readLog')).toMatchObject([{ reader: 'c' }]);
@@ -434,7 +444,7 @@ describe('entries that are no longer in memory', () => {
     ['of a term that the log does not have there', () => {}, [-1]],
   ];
 
-  it.each(stale)('are not sent when entries come %s', (_, prepare, which) => {
+  it.each(stale)('are not sent if the read returns entries %s', (_, prepare, which) => {
     const server = forgetful();
     reject(server, 'b', ask);
     prepare(server);
@@ -443,7 +453,7 @@ describe('entries that are no longer in memory', () => {
     expect(taken.sent('appendEntries', 'b')).toEqual([]);
   });
 
-  it('are not sent when what stands before them has gone in the same turn: the follower gets a snapshot', () => {
+  it('are replaced by a snapshot if their predecessor is compacted during the read', () => {
     const server = forgetful();
     reject(server, 'b', ask);
     server.command({ type: 'logRead', reader: 'b', entries: [1, 2, 3].map((index) => server.journal.get(index)!) });
@@ -456,7 +466,7 @@ describe('entries that are no longer in memory', () => {
     expect(taken.said('readSnapshot')).toMatchObject([{ to: 'b', index: 5 }]);
   });
 
-  it('are sent once when they come twice, as answers to questions of two terms do', () => {
+  it('are sent once if the read result is delivered twice', () => {
     const server = forgetful();
     reject(server, 'b', ask);
     const answer = { type: 'logRead', reader: 'b', entries: [server.journal.get(1)!] } as const;
@@ -464,7 +474,7 @@ describe('entries that are no longer in memory', () => {
     expect(indexes(taken, 'b')).toEqual([[1]]);
   });
 
-  it('are not sent when they come for a leader that was', () => {
+  it('are not sent if the leader steps down during the read', () => {
     const server = forgetful();
     reject(server, 'b', ask);
     server.append('c', { term: 9 });
@@ -473,8 +483,8 @@ describe('entries that are no longer in memory', () => {
   });
 });
 
-describe('commitment is told', () => {
-  it('with the next entries, or at once when there are none', () => {
+describe('a new commit index', () => {
+  it('is sent to a follower immediately, and only once, when no entries are waiting', () => {
     const server = leaderInStep();
     server.propose(1);
     server.stored();
@@ -483,7 +493,7 @@ describe('commitment is told', () => {
     expect(server.accept('b', 4).sent('appendEntries', 'b')).toEqual([]);
   });
 
-  it('by heartbeats too, so that a lost notice does no harm', () => {
+  it('is also carried by heartbeats, in case the first message is lost', () => {
     const server = leaderInStep();
     const [beat] = server.passToWake().sent('appendEntries', 'c');
     expect(beat).toMatchObject({ leaderCommit: 3, entries: [] });
@@ -491,7 +501,7 @@ describe('commitment is told', () => {
 });
 
 describe('proposals', () => {
-  it('are accepted by a leader, in order, and their place is told', () => {
+  it('are appended in order by a leader, which reports their index', () => {
     const server = leader();
     const taken = server.command({ type: 'propose', id: 7, payloads: [Uint8Array.of(1), Uint8Array.of(2)] });
     expect(taken.said('accepted')).toEqual([{ type: 'accepted', id: 7, index: 4, term: 3 }]);
@@ -501,15 +511,15 @@ describe('proposals', () => {
     ]);
   });
 
-  it('are refused elsewhere, with the leader as far as it is known', () => {
+  it('are refused by a follower, which names the leader if known', () => {
     const server = new Server('a', { log: [1] });
     expect(server.propose(1).said('refused')).toMatchObject([{ id: 1, reason: 'notLeader', leader: null }]);
     server.append('b');
     expect(server.propose(1).said('refused')).toMatchObject([{ id: 1, reason: 'notLeader', leader: 'b' }]);
   });
 
-  it('beyond the limit on unfinished bytes are refused, until some are finished', () => {
-    const server = leaderInStep({ maxUncommittedBytes: 130 }); // room for two
+  it('are refused beyond `maxUncommittedBytes` until earlier entries are applied', () => {
+    const server = leaderInStep({ maxUncommittedBytes: 130 }); // fits two entries
     server.command({ type: 'applied', index: 3 });
     expect(server.propose(1).said('accepted')).toHaveLength(1);
     expect(server.propose(2).said('accepted')).toHaveLength(1);
@@ -520,7 +530,7 @@ describe('proposals', () => {
     expect(server.propose(4).said('accepted')).toHaveLength(1);
   });
 
-  it('that are too large alone are taken while nothing else waits', () => {
+  it('may exceed `maxUncommittedBytes` if the backlog is empty', () => {
     const server = leaderInStep({ maxUncommittedBytes: 130 });
     server.command({ type: 'applied', index: 3 });
     const payloads = [new Uint8Array(1000)];

@@ -6,9 +6,9 @@ import type { Application, Host } from './raft-simulation.js';
 /** A request that gets one answer. */
 export type Request = Extract<RaftCommand, { readonly id: number }>;
 
-/** Who was asked for what, and whether it was answered: each request once, unless whoever was asked crashes before. */
+/** Checks that every request is answered exactly once, unless its server crashes first. */
 export class RequestBook {
-  /** What is open, by incarnation: a crash ends it. */
+  /** Pending requests by incarnation, so that a crash discards them. */
   readonly #open = new WeakMap<Application, Map<number, Request>>();
   readonly #changes = new Map<number, MembershipChange>();
   #last = 0;
@@ -18,7 +18,7 @@ export class RequestBook {
     return ++this.#last;
   }
 
-  /** A node was asked. */
+  /** Records a request sent to a node. */
   asked({ application }: Host, request: Request): void {
     let open = this.#open.get(application);
     if (open === undefined) this.#open.set(application, (open = new Map()));
@@ -26,18 +26,18 @@ export class RequestBook {
     if (request.type === 'changeMembers') this.#changes.set(request.id, request.change);
   }
 
-  /** A node answered. */
+  /** Records a node's reply, which must match a pending request. */
   answered({ id, application }: Host, request: number): void {
     const known = this.#open.get(application)?.delete(request) === true;
     if (!known) throw new InvariantViolation(`${id} answered request ${request}, which nobody waits for`);
   }
 
-  /** The change that was asked for under an id. */
+  /** The membership change requested with this id. */
   change(id: number): MembershipChange {
     return this.#changes.get(id)!;
   }
 
-  /** What a node owes an answer to. */
+  /** Describes the node's pending requests. */
   unanswered({ id, application }: Host): string[] {
     const open = [...(this.#open.get(application)?.values() ?? [])];
     return open.map((request) => `${request.type} ${request.id} at ${id}`);

@@ -34,13 +34,13 @@ interface Typed {
 type Sent<Own> = Own | LeaderLogMessage;
 type Done<Own> = Effects<Sent<Own>, LeaderLogOutput, RaftRecord>;
 
-/** What makes the machines of a protocol. */
+/** The factory functions for a protocol's machine. */
 interface Module<Own, State, Options> {
   initialState(options: Options): State;
   create(options: Options, state: State): Machine<Sent<Own>, RaftCommand, LeaderLogOutput, RaftRecord, State>;
 }
 
-/** What a machine wanted done after an input, and how to look at it. */
+/** The effects of one step, with helpers to query them. */
 export class Taken<Own extends Typed = VoteMessage> {
   readonly writes: readonly RaftRecord[];
   readonly messages: Done<Own>['messages'];
@@ -69,23 +69,29 @@ export class Taken<Own extends Typed = VoteMessage> {
   }
 }
 
-/** How a server stands when its script begins. */
+/** The initial state of a scripted server. */
 export interface Beginning {
-  /** The voters: itself and the others. @defaultValue a, b, c */
+  /**
+   * The voters, including this server.
+   * @defaultValue a, b, c
+   */
   readonly members?: readonly NodeId[];
-  /** Voters from before, of a joint configuration. @defaultValue none */
+  /**
+   * The outgoing voters of a joint configuration.
+   * @defaultValue none
+   */
   readonly outgoing?: readonly NodeId[];
   /** @defaultValue none */
   readonly learners?: readonly NodeId[];
   /** The term of each entry of its log, from index 1. @defaultValue an empty log */
   readonly log?: readonly number[];
-  /** @defaultValue that of the last entry */
+  /** @defaultValue the term of the last entry */
   readonly term?: number;
   readonly votedFor?: NodeId;
   readonly committed?: number;
 }
 
-/** How a server of Raft stands when its script begins, and its options. */
+/** The initial state and options of a scripted Raft server. */
 export interface ServerOptions extends Beginning, Partial<RaftOptions> {}
 
 /** Members without an address. */
@@ -101,19 +107,19 @@ export function configurationOf(
   return { ...newConfiguration(membersOf(voters), membersOf(learners)), outgoing: membersOf(outgoing) };
 }
 
-/** The entry that brings a configuration. */
+/** A log entry that holds a configuration. */
 export function configurationEntry(index: number, term: number, data: Configuration): Entry {
   return { type: 'configuration', index, term, data };
 }
 
-/** A configuration in short: `a b`, `a b|c d` while it is joint, `a b +e` with a learner. */
+/** Formats a configuration: `a b`, `a b|c d` while it is joint, `a b +e` with a learner. */
 export function inShort({ voters, outgoing, learners }: Configuration): string {
   const ids = (members: readonly Member[]): string => members.map(({ id }) => id).join(' ');
   const joint = outgoing.length > 0 ? `|${ids(outgoing)}` : '';
   return `${ids(voters)}${joint}${learners.map(({ id }) => ` +${id}`).join('')}`;
 }
 
-/** A command entry whose one byte tells its term. */
+/** A command entry whose single byte is its term. */
 export function entry(index: number, term: number): Entry {
   return { type: 'command', index, term, data: Uint8Array.of(term) };
 }
@@ -123,7 +129,7 @@ export function entries(after: number, ...terms: readonly number[]): Entry[] {
   return terms.map((term, i) => entry(after + 1 + i, term));
 }
 
-/** One machine, told step by step what happens. Its clock stands unless told; its disk does nothing unless told. */
+/** A machine that the test drives step by step. Time advances and writes complete only on request. */
 export abstract class ScriptedServer<
   Own extends Typed,
   State extends LeaderLogState,
@@ -135,7 +141,7 @@ export abstract class ScriptedServer<
   now = 0;
   /** The number of the last write that the machine issued. */
   written = 0;
-  /** What a journal would hold: the latest entry of each index. */
+  /** The simulated journal: the latest entry at each index. */
   readonly journal = new Map<number, Entry>();
 
   constructor(protocol: Module<Own, State, Options>, id: NodeId, options: Beginning & Partial<Options>) {
@@ -170,7 +176,7 @@ export abstract class ScriptedServer<
     return this.state.configurations.at(-1)!.configuration;
   }
 
-  /** Steps inputs and takes until nothing is left, as a host does at the end of a turn. */
+  /** Processes the inputs and drains the effects, as a host does at the end of a turn. */
   step(...inputs: readonly Input<Sent<Own>, RaftCommand>[]): Taken<Own> {
     for (const input of inputs) this.machine.step(input, this.now);
     const all: Done<Own>[] = [];
@@ -190,7 +196,7 @@ export abstract class ScriptedServer<
     return this.step({ type: 'command', command });
   }
 
-  /** The disk has written everything up to a write; by default all. */
+  /** Marks the writes up to `upTo` as durable; by default all of them. */
   stored(upTo = this.written): Taken<Own> {
     return this.step({ type: 'stored', upTo });
   }
@@ -206,12 +212,12 @@ export abstract class ScriptedServer<
     return this.pass(Math.max(0, this.machine.wakeAt - this.now));
   }
 
-  /** Proposes one command a payload. */
+  /** Proposes one single-byte command per argument. */
   propose(...payloads: readonly number[]): Taken<Own> {
     return this.command({ type: 'propose', id: 1, payloads: payloads.map((byte) => Uint8Array.of(byte)) });
   }
 
-  /** Asks for a change of members. */
+  /** Requests a membership change. */
   change(change: MembershipChange, id = 1): Taken<Own> {
     return this.command({ type: 'changeMembers', id, change });
   }
@@ -221,10 +227,10 @@ export abstract class ScriptedServer<
     if (this.state.role === 'leader') throw new Error(`${this.id} leads already`);
   }
 
-  /** Makes it the leader. Its writes become durable, all but the entry that begins its term. */
+  /** Makes this server the leader. All its writes become durable, except the no-op that starts its term. */
   abstract elect(): Taken<Own>;
 
-  /** An append from the leader of the current term, or of another, behind what this server has in its log. */
+  /** Delivers an append. By default it has the current term and follows this server's last entry. */
   append(from: NodeId, message: Partial<Message<'appendEntries'>> = {}): Taken<Own> {
     const { log, currentTerm } = this.state;
     const prevLogIndex = message.prevLogIndex ?? log.lastIndex;
@@ -233,7 +239,7 @@ export abstract class ScriptedServer<
     return this.receive(from, { type: 'appendEntries', ...defaults, ...message, prevLogIndex, prevLogTerm });
   }
 
-  /** Leads, with the entry that began its term committed by everybody. */
+  /** Elects this server and has every peer acknowledge the no-op that starts its term. */
   lead(): this {
     this.elect();
     this.stored();
@@ -241,14 +247,14 @@ export abstract class ScriptedServer<
     return this;
   }
 
-  /** A follower says how far its log equals this one; by default wholly. */
+  /** Delivers a follower's acknowledgement up to `matchIndex`; by default of the whole log. */
   accept(from: NodeId, matchIndex = this.state.log.lastIndex, round = 0): Taken<Own> {
     const { currentTerm: term } = this.state;
     return this.receive(from, { type: 'appendEntriesReply', success: true, term, matchIndex, round });
   }
 }
 
-/** A server of Raft. */
+/** A scripted Raft server. */
 export class Server extends ScriptedServer<VoteMessage, RaftState, RaftOptions> {
   declare machine: RaftMachine;
 
@@ -256,7 +262,7 @@ export class Server extends ScriptedServer<VoteMessage, RaftState, RaftOptions> 
     super({ initialState, create }, id, options);
   }
 
-  /** Lets it campaign and gives it every vote. */
+  /** Starts a campaign and grants it every vote. */
   elect(): Taken {
     this.expectNotToLead();
     this.now = Math.max(this.now, this.state.timers.election);
@@ -289,9 +295,9 @@ export class ScriptedGroup<Own extends Typed, One extends ScriptedServer<Own, Le
   readonly servers: ReadonlyMap<NodeId, One>;
   /** Every message that arrived. */
   readonly letters: Letter<Own>[] = [];
-  /** What the servers told their hosts. */
+  /** The outputs of all servers. */
   readonly outputs: { readonly id: NodeId; readonly output: LeaderLogOutput }[] = [];
-  /** Which messages are lost besides those of servers that are cut off. */
+  /** Selects messages to drop, in addition to those of partitioned servers. */
   lose: (letter: Letter<Own>) => boolean = () => false;
   readonly #cut = new Set<NodeId>();
   #onTheWay: Letter<Own>[] = [];
@@ -300,18 +306,18 @@ export class ScriptedGroup<Own extends Typed, One extends ScriptedServer<Own, Le
     this.servers = new Map(servers.map((server) => [server.id, server]));
   }
 
-  /** Asks something of a server, and lets everything come to rest. */
+  /** Sends a command to a server and delivers all resulting messages. */
   command(id: NodeId, command: RaftCommand): void {
     this.settle(id, this.servers.get(id)!.command(command));
   }
 
-  /** The outputs of a type that a server had. */
+  /** A server's outputs of the given type. */
   said<T extends LeaderLogOutput['type']>(id: NodeId, type: T): Output<T>[] {
     const own = this.outputs.filter((told) => told.id === id).map(({ output }) => output);
     return own.filter((output): output is Output<T> => output.type === type);
   }
 
-  /** Cuts servers off: nothing from or to them arrives. So it is with members that the group does not have. */
+  /** Partitions the servers, dropping all their messages. Messages to members outside the group are always dropped. */
   cut(...ids: readonly NodeId[]): void {
     for (const id of ids) this.#cut.add(id);
   }
@@ -322,7 +328,7 @@ export class ScriptedGroup<Own extends Typed, One extends ScriptedServer<Own, Le
     this.lose = () => false;
   }
 
-  /** Sends what a server wanted sent, and lets everything come to rest. */
+  /** Carries out a server's effects and delivers messages until none are left. */
   settle(id: NodeId, taken: Taken<Own>): void {
     this.#carryOut(id, taken);
     for (let letter = this.#onTheWay.shift(); letter !== undefined; letter = this.#onTheWay.shift()) {
@@ -335,7 +341,7 @@ export class ScriptedGroup<Own extends Typed, One extends ScriptedServer<Own, Le
     }
   }
 
-  /** Lets a server campaign, whatever time it is for the others. */
+  /** Advances all clocks to the server's election timeout, and lets it campaign. */
   campaign(id: NodeId): void {
     const server = this.servers.get(id)!;
     server.expectNotToLead();
@@ -377,5 +383,5 @@ export class ScriptedGroup<Own extends Typed, One extends ScriptedServer<Own, Le
   }
 }
 
-/** Servers of Raft. */
+/** A group of scripted Raft servers. */
 export class Group extends ScriptedGroup<VoteMessage, Server> {}

@@ -3,9 +3,10 @@ import type { Scenario } from './raft-scenario.js';
 import { runScenario, SimulationFailure, type LogModule } from './raft-simulation.js';
 
 /**
- * Takes away from a failing scenario what it fails without: faults, crashes of leaders, and what clients do.
+ * Shrinks a failing scenario by removing the faults, leader crashes, changes and client actions that the failure does
+ * not need.
  *
- * @param budget - how many runs each of the three may take
+ * @param budget - the maximum number of runs for each of those lists
  */
 export function shrinkScenario(scenario: Scenario, protocol: LogModule, budget = 200): SimulationFailure {
   let smallest = failureOf(scenario, protocol);

@@ -35,12 +35,12 @@ describe('Raft in simulation', () => {
     expect(total.recoverable).toBeGreaterThan(0.9 * seeds.length);
   });
 
-  it('does the same for the same seed, and something else for another', () => {
+  it('produces the same trace for the same seed, and a different trace for another', () => {
     expect(runSeed(7).trace).toBe(runSeed(7).trace);
     expect(runSeed(7).trace).not.toBe(runSeed(8).trace);
   });
 
-  it.runIf(isThorough)('names the seed and the step, and shrinks what it takes, when something fails', () => {
+  it.runIf(isThorough)('reports the seed and step of a failure, and shrinks the scenario', () => {
     const broken: LogModule = {
       ...raft,
       replay: (state, record) => {
@@ -58,11 +58,11 @@ describe('Raft in simulation', () => {
   });
 });
 
-describe.runIf(isThorough)('Raft with a planted bug: the simulation finds one that', () => {
+describe.runIf(isThorough)('Raft simulation with a planted bug', () => {
   const planted = raftMutants.slice(1, 4); // the first takes thousands of seeds, the second hundreds
   afterAll(() => planted.forEach(uproot));
 
-  it.each(planted)('$name', { timeout: 240_000 }, async (mutant) => {
+  it.each(planted)('detects the mutant: $name', { timeout: 240_000 }, async (mutant) => {
     const copy = (await import(`${plant(mutant)}entries/raft.ts`)) as LogModule;
     expect(failingSeeds(copy, 4000, 1)).toHaveLength(1);
   });

@@ -14,7 +14,7 @@ describe('Raft in simulation', () => {
     expect(runs.reduce((sum, { updates }) => sum + updates, 0)).toBeGreaterThan(20 * runs.length);
   });
 
-  it('does the same on every version of Node', () => {
+  it('produces the same trace on every Node version', () => {
     const events: string[] = [];
     const { trace } = runScenario(scenarioOf({ seed: 3 }), raft, (event) => events.push(formatEvent(event)));
     const text = hashKey128(events.join('\n'));

@@ -8,7 +8,7 @@ import { configurationOf } from './script.js';
 
 const configuration = configurationOf(['a', 'b', 'c']);
 
-it('a piece of one snapshot is not taken for one of the next, which came while it was read', async () => {
+it('CheckpointReader returns null if the snapshot is replaced during the read', async () => {
   const journal = new MemoryJournal();
   const data = snapshotHeader.encode({ index: 9, term: 1, configuration });
   let sequence = 0;
@@ -16,7 +16,7 @@ it('a piece of one snapshot is not taken for one of the next, which came while i
   expect(await new CheckpointReader(journal, 'raft').read(9, 0, data.length)).toBeNull();
 });
 
-it('a snapshot is known by its header, also where that is larger than what is read at a time', async () => {
+it('CheckpointReader reads a snapshot header that is larger than one journal read', async () => {
   const journal = new MemoryJournal();
   const members = Array.from({ length: 64 }, (_, i) => ({ id: `m${i + 10}`, address: '€'.repeat(1024) }));
   const header = { index: 9, term: 1, configuration: { voters: members, outgoing: members, learners: [] } };
@@ -27,7 +27,7 @@ it('a snapshot is known by its header, also where that is larger than what is re
   expect(await new CheckpointReader(journal, 'raft').read(9, 0, 1)).toMatchObject({ done: false });
 });
 
-it('whether the journal is over is found out when a snapshot of the leader could not be stored', async () => {
+it("calls `installFailed` when the leader's snapshot cannot be stored", async () => {
   const journal = new MemoryJournal();
   journal.checkpoint = () => Promise.reject(new Error('no space'));
   let checks = 0;

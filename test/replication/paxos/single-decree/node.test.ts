@@ -14,7 +14,7 @@ import { value } from './script.js';
 
 const MEMBERS = { a: null, b: null, c: null };
 
-/** Nodes in one process and on one virtual clock; what they stored outlives them. */
+/** Nodes in one process and on one virtual clock; their journals survive restarts. */
 class Members {
   readonly clock = new VirtualClock();
   readonly network = new MemoryNetwork({ latencyMs: 1, clock: this.clock, codec: messagePackCodec() });
@@ -34,7 +34,7 @@ class Members {
     return Promise.all([this.open('a', options), this.open('b', options), this.open('c', options)]);
   }
 
-  /** How much all of them have sent and written. */
+  /** Total messages sent and journal writes, over all nodes. */
   counts(): { readonly messages: number; readonly writes: number } {
     const peers = [...this.#transports.values()].flatMap((transport) => transport.status().peers);
     return {
@@ -43,7 +43,7 @@ class Members {
     };
   }
 
-  /** Ends a node with all that it has in memory. */
+  /** Closes a node and its transport. Only its store remains. */
   async end(node: PaxosNode): Promise<void> {
     const { id } = node.status();
     await node.close();
@@ -52,7 +52,7 @@ class Members {
     this.#journals.delete(id);
   }
 
-  /** What became of promises after some time; those that are open are `'open'`. */
+  /** Advances the clock and returns each promise's result or error, or `'open'` if it is still pending. */
   async after<T>(ms: number, ...promises: readonly Promise<T>[]): Promise<unknown[]> {
     const ends: unknown[] = promises.map(() => 'open');
     promises.forEach((promise, i) => {
@@ -66,8 +66,8 @@ class Members {
   }
 }
 
-describe('nodes of a decree', () => {
-  it('agree on one of the values that are proposed', async () => {
+describe('PaxosNode', () => {
+  it('agrees with its peers on one of the proposed values', async () => {
     const members = new Members();
     const nodes = await members.all();
     const chosen = await members.after(2000, ...nodes.map((node, i) => node.propose(value(i))));
@@ -75,7 +75,7 @@ describe('nodes of a decree', () => {
     expect(chosen).toEqual([chosen[0], chosen[0], chosen[0]]);
   });
 
-  it('learn what is chosen, by a promise and by an event, without proposing', async () => {
+  it('reports the chosen value through learn() and the `chosen` event, without proposing', async () => {
     const members = new Members();
     const [a, b, c] = await members.all();
     const told: Uint8Array[] = [];
@@ -87,7 +87,7 @@ describe('nodes of a decree', () => {
     expect(c.status()).toMatchObject({ chosen: value(7), pendingCalls: 0 });
   });
 
-  it('go on with a majority, once all have met', async () => {
+  it('needs only a majority once all members have been admitted', async () => {
     const members = new Members();
     const [a, , c] = await members.all();
     await members.clock.run(100);
@@ -96,7 +96,7 @@ describe('nodes of a decree', () => {
     expect(await members.after(500, a.propose(value(1)))).toEqual([value(1)]);
   });
 
-  it('that have not all met begin only when they are told that the decree is new', async () => {
+  it('proceeds before all members are introduced only if `newCluster` is set', async () => {
     const waiting = new Members();
     const [a] = await Promise.all([waiting.open('a'), waiting.open('b')]);
     expect(await waiting.after(5000, a.propose(value(1)))).toEqual(['open']);
@@ -105,7 +105,7 @@ describe('nodes of a decree', () => {
     expect(await told.after(500, other.propose(value(1)))).toEqual([value(1)]);
   });
 
-  it('do not notice when callers change what they proposed or were given', async () => {
+  it('is unaffected when callers mutate a proposed or returned value', async () => {
     const members = new Members();
     const [a, b] = await members.all({ newCluster: true });
     const mine = value(1);
@@ -120,7 +120,7 @@ describe('nodes of a decree', () => {
     expect(await members.after(500, newcomer.learn())).toEqual([value(1)]);
   });
 
-  it('need ten messages and nine writes for a decision without a rival', async () => {
+  it('needs ten messages and nine writes for an uncontended decision', async () => {
     const members = new Members();
     const nodes = await members.all({ newCluster: true });
     await members.clock.run(100);
@@ -130,7 +130,7 @@ describe('nodes of a decree', () => {
     expect([after.messages - before.messages, after.writes - before.writes]).toEqual([10, 9]);
   });
 
-  it('may share transports and journals with other decrees', async () => {
+  it('can share a transport and a journal with other groups', async () => {
     const members = new Members();
     const first = await members.all({ group: 'first' });
     const second = await members.all({ group: 'second' });
@@ -139,8 +139,8 @@ describe('nodes of a decree', () => {
   });
 });
 
-describe('a node that comes back', () => {
-  it('from a file journal knows what is chosen, when it is alone', async () => {
+describe('PaxosNode after a restart', () => {
+  it('restores the chosen value from a file journal without any peer', async () => {
     const directory = await temporaryDirectory();
     const open = async (id: NodeId, journal: Journal, network: MemoryNetwork): Promise<PaxosNode> => {
       const node = await PaxosNode.open({ transport: network.transport(id), journal, members: MEMBERS });
@@ -158,7 +158,7 @@ describe('a node that comes back', () => {
     expect(await again.propose(value(6))).toEqual(value(5));
   });
 
-  it('keeps what it promised and accepted', async () => {
+  it('keeps its promised ballot and its admission', async () => {
     const members = new Members();
     const [a, b, c] = await members.all({ newCluster: true });
     for (const node of [b, c]) await members.end(node);
@@ -170,7 +170,7 @@ describe('a node that comes back', () => {
     expect((await members.open('a')).status()).toMatchObject({ promised, admitted: true });
   });
 
-  it('without its journal neither votes nor proposes, says so, and learns', async () => {
+  it('emits `denied` after losing its journal, and can learn but not vote or propose', async () => {
     const members = new Members();
     const [a, b, c] = await members.all();
     await members.clock.run(100);
@@ -189,7 +189,7 @@ describe('a node that comes back', () => {
     expect(await members.after(20_000, again.learn())).toEqual([value(2)]);
   });
 
-  it('without its journal does not say that a proposal failed whose ballot is out', async () => {
+  it('reports `journal-lost` with an unknown outcome if its ballot was already sent', async () => {
     const members = new Members();
     const [a] = await members.all();
     await members.clock.run(100);
@@ -200,14 +200,14 @@ describe('a node that comes back', () => {
     expect(denied).toMatchObject({ code: 'journal-lost', outcome: 'unknown' });
   });
 
-  it('with a new journal is not opened when that cannot write', async () => {
+  it('fails to open if a new journal cannot be written', async () => {
     const members = new Members();
     const journal = new WatchedJournal({ store: members.stores.a });
     journal.beforeAppend = () => Promise.reject(new Error('no room'));
     await expect(members.open('a', { journal })).rejects.toThrow('no room');
   });
 
-  it('refuses a journal in which something else was written', async () => {
+  it('rejects a journal that contains an unknown record', async () => {
     const members = new Members();
     const store = members.stores.a;
     await new WatchedJournal({ store }).append([{ group: 'paxos', index: 0, data: Uint8Array.of(0xc0) }]);
@@ -216,7 +216,7 @@ describe('a node that comes back', () => {
 });
 
 describe('a proposal', () => {
-  it('that is not decided in time has an unknown outcome, and may be chosen later', async () => {
+  it('times out with an unknown outcome, and may still be chosen later', async () => {
     const members = new Members();
     const a = await members.open('a', { newCluster: true, callTimeoutMs: 500 });
     const [late] = await members.after(500, a.propose(value(1)));
@@ -225,7 +225,7 @@ describe('a proposal', () => {
     expect(await members.after(10_000, a.learn())).toEqual([value(1)]);
   });
 
-  it('may be given up by its signal', async () => {
+  it('can be aborted with a signal', async () => {
     const members = new Members();
     const a = await members.open('a');
     const abort = new AbortController();
@@ -234,7 +234,7 @@ describe('a proposal', () => {
     expect(await members.after(1, ...calls)).toEqual(['enough', 'enough']);
   });
 
-  it('is refused when it is no value, or does not fit into a message', async () => {
+  it('is rejected if the value is not a Uint8Array or does not fit in a message', async () => {
     const transport = new MemoryNetwork().transport('a');
     const channel = transport.channel('paxos');
     const supports = { ordered: true, maxBytes: 5000 };
@@ -245,7 +245,7 @@ describe('a proposal', () => {
     expect(await a.propose(new Uint8Array(904))).toHaveLength(904);
   });
 
-  it('is refused when as many calls wait as may', async () => {
+  it('is rejected once `maxPendingCalls` calls are pending', async () => {
     const members = new Members();
     const a = await members.open('a', { maxPendingCalls: 2 });
     void a.propose(value(1)).catch(() => {});
@@ -254,7 +254,7 @@ describe('a proposal', () => {
     await expect(a.learn()).rejects.toMatchObject({ code: 'overloaded' });
   });
 
-  it('ends with the node: unknown when it was under way, failed when it came later', async () => {
+  it('rejects on close, with outcome `unknown` if in flight and `failed` if made later', async () => {
     const members = new Members();
     const a = await members.open('a');
     const calls = [a.propose(value(1)), a.learn()];
@@ -265,7 +265,7 @@ describe('a proposal', () => {
     await expect(a.propose(value(1))).rejects.toMatchObject({ code: 'closed', outcome: 'failed' });
   });
 
-  it('ends with the journal', async () => {
+  it('rejects with `node-failed` when the journal fails', async () => {
     const members = new Members();
     const journal = new WatchedJournal({ store: members.stores.a });
     const a = await members.open('a', { journal, newCluster: true });
@@ -278,8 +278,8 @@ describe('a proposal', () => {
   });
 });
 
-describe('a node that stops', () => {
-  it('lets its proposals end, and takes no more', async () => {
+describe('PaxosNode.stop', () => {
+  it('lets pending proposals finish and rejects new proposals', async () => {
     const members = new Members();
     const [a] = await members.all({ newCluster: true });
     const proposal = a.propose(value(1));
@@ -297,7 +297,7 @@ describe('a node that stops', () => {
     expect(clock.armed).toBe(0);
   });
 
-  it('waits no longer than a proposal may take', async () => {
+  it('waits no longer than `callTimeoutMs`', async () => {
     const members = new Members();
     const a = await members.open('a', { callTimeoutMs: 500 });
     const proposal = a.propose(value(1));
@@ -306,7 +306,7 @@ describe('a node that stops', () => {
   });
 });
 
-describe('the options of a node', () => {
+describe('PaxosNode options and status', () => {
   it.each<[Partial<PaxosNodeOptions>, string]>([
     [{ members: { b: null } }, 'members is "b"; it must be a record that includes this node, such as { a:'],
     [{ members: {} }, 'members is'],
@@ -315,11 +315,11 @@ describe('the options of a node', () => {
     [{ callTimeoutMs: 0 }, 'callTimeoutMs is 0'],
     [{ maxPendingCalls: 0 }, 'maxPendingCalls is 0'],
     [{ attemptMs: -1 }, 'attemptMs is -1'],
-  ])('%j are refused', async (options, message) => {
+  ])('rejects the options %j', async (options, message) => {
     await expect(new Members().open('a', options)).rejects.toThrow(message);
   });
 
-  it('give a transport the addresses of the others', async () => {
+  it("passes the peers' addresses to the transport", async () => {
     const addresses: [string, string | null][] = [];
     const members = new Members();
     const transport = members.network.transport('a');
@@ -327,10 +327,10 @@ describe('the options of a node', () => {
     const journal: Journal = new WatchedJournal({ store: members.stores.a });
     const node = await PaxosNode.open({ transport, journal, members: { a: 'here:1', b: 'there:2', c: null } });
     await node.close();
-    expect(addresses.filter(([id]) => id !== 'a')).toEqual([['b', 'there:2']]); // its own is only checked
+    expect(addresses.filter(([id]) => id !== 'a')).toEqual([['b', 'there:2']]); // its own address is only validated
   });
 
-  it('count what is no message of a decree', async () => {
+  it('counts malformed messages', async () => {
     const members = new Members();
     const a = await members.open('a');
     members.network
@@ -342,7 +342,7 @@ describe('the options of a node', () => {
   });
 });
 
-it('a value is as it was at the call, also that of a Buffer that is written to afterwards', async () => {
+it('propose() copies a Buffer, so later writes do not change the value', async () => {
   const members = new Members();
   const [a] = await members.all();
   const mutable = Buffer.from([1, 2, 3]);
@@ -351,14 +351,14 @@ it('a value is as it was at the call, also that of a Buffer that is written to a
   expect(await members.after(100, proposal)).toEqual([Uint8Array.of(1, 2, 3)]);
 });
 
-it('a value may be of another realm', async () => {
+it('propose() accepts a Uint8Array from another realm', async () => {
   const members = new Members();
   const [a] = await members.all();
   const foreign = runInNewContext('new Uint8Array([1, 2, 3])') as Uint8Array;
   expect(await members.after(100, a.propose(foreign))).toEqual([Uint8Array.of(1, 2, 3)]);
 });
 
-it('a second stop lets open proposals end, as the first does', async () => {
+it('a second stop() call also lets pending proposals finish', async () => {
   const network = new MemoryNetwork();
   const open = (id: string) => PaxosNode.open({ ...partsOf(id, ['a', 'b'], network), newCluster: true });
   await using a = await open('a');
@@ -367,14 +367,14 @@ it('a second stop lets open proposals end, as the first does', async () => {
   expect(chosen).toEqual(Uint8Array.of(1));
 });
 
-it('learn answers at once when the value is known', async () => {
+it('learn() resolves immediately when the value is already chosen', async () => {
   const members = new Members();
   await using node = await members.open('a', { members: { a: null } });
   await Promise.all([node.propose(value(1)), members.clock.run(100)]);
   expect(await node.learn()).toEqual(value(1));
 });
 
-it('close rejects each call of learn', async () => {
+it('close() rejects all pending learn() calls', async () => {
   const node = await new Members().open('a');
   const calls = Promise.allSettled([node.learn(), node.learn(), node.learn()]);
   await node.close();

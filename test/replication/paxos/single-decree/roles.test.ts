@@ -9,22 +9,22 @@ const [first, second, third] = [ballot(1, 'a'), ballot(1, 'b'), ballot(2, 'a')];
 const fresh: Acceptor = { promised: null, accepted: null };
 
 describe('an acceptor', () => {
-  it('promises a ballot above the one that it has promised, and the same one again', () => {
+  it('promises a ballot at or above its current promise', () => {
     expect(promise(fresh, second)).toEqual({ promised: second, accepted: null });
     expect(promise({ promised: second, accepted: null }, second)).toEqual({ promised: second, accepted: null });
   });
 
-  it('refuses to promise a lower one, also of the same round', () => {
+  it('refuses to promise a lower ballot, even of the same round', () => {
     expect(promise({ promised: second, accepted: null }, first)).toBeNull();
     expect(promise({ promised: third, accepted: null }, second)).toBeNull();
   });
 
-  it('keeps what it has accepted with the ballot in which it did, whatever it promises later', () => {
+  it('keeps its accepted value and ballot when it promises a higher ballot', () => {
     const accepted = { ballot: first, value: value(1) };
     expect(promise({ promised: first, accepted }, third)).toEqual({ promised: third, accepted });
   });
 
-  it('accepts in a ballot above the one that it has promised, and promises it by that', () => {
+  it('accepts a ballot above its promise, and raises the promise to match', () => {
     const accepted = { ballot: second, value: value(1) };
     expect(accept({ promised: first, accepted: null }, accepted)).toEqual({ promised: second, accepted });
   });
@@ -53,7 +53,7 @@ describe('a proposer', () => {
 describe('a learner', () => {
   const phase2 = majority(['a', 'b', 'c']);
 
-  it('learns what a quorum has accepted in one ballot', () => {
+  it('treats a value as chosen once a quorum accepts it in the same ballot', () => {
     const acceptances: Acceptances = {};
     noteAccepted(acceptances, 'a', first);
     expect(isChosen(acceptances, first, phase2)).toBe(false);
@@ -61,14 +61,14 @@ describe('a learner', () => {
     expect(isChosen(acceptances, first, phase2)).toBe(true);
   });
 
-  it('does not add up what was accepted in several ballots', () => {
+  it('does not combine acceptances from different ballots', () => {
     const acceptances: Acceptances = {};
     noteAccepted(acceptances, 'a', first);
     noteAccepted(acceptances, 'b', third);
     expect([first, second, third].some((one) => isChosen(acceptances, one, phase2))).toBe(false);
   });
 
-  it('lets late word of a lower ballot change nothing', () => {
+  it('ignores a late acceptance of a lower ballot', () => {
     const acceptances: Acceptances = { a: third };
     noteAccepted(acceptances, 'a', first);
     expect(acceptances).toEqual({ a: third });

@@ -13,7 +13,7 @@ import {
   type PaxosState,
 } from '../../../../src/entries/paxos/core.js';
 
-/** A ballot, short. */
+/** Shorthand for a ballot. */
 export function ballot(round: number, proposer: NodeId): Ballot {
   return { round, proposer };
 }
@@ -23,21 +23,24 @@ export function value(byte: number): Uint8Array {
   return Uint8Array.of(byte);
 }
 
-/** How a scripted node begins. */
+/** Options for a scripted node. */
 export interface ScriptOptions extends Partial<PaxosOptions> {
-  /** What its disk holds. @defaultValue the identity of a journal that all others know */
+  /**
+   * The initial journal records.
+   * @defaultValue an admitted journal identity
+   */
   readonly records?: readonly PaxosRecord[];
   /** @defaultValue `createPaxos` */
   readonly create?: (options: PaxosOptions, state: PaxosState) => PaxosMachine;
 }
 
-/** A journal that is known to all. */
+/** The identity record of a journal that all members know. */
 export const KNOWN: PaxosRecord = { type: 'identity', identity: 'journal of a', admitted: true };
 
-/** Node `a` of `a`, `b` and `c`, told what happens step by step. Its disk is as slow as the test lets it be. */
+/** Node `a` of the cluster `a`, `b`, `c`, driven step by step. Writes become durable only when the test says so. */
 export class ScriptedNode {
   readonly machine: PaxosMachine;
-  /** Everything that it has written, in this run and before. */
+  /** All records written, including those from before a restart. */
   readonly records: PaxosRecord[];
   readonly outputs: Decision<PaxosOutput>[] = [];
   now = 0;
@@ -72,18 +75,18 @@ export class ScriptedNode {
     this.input({ type: 'message', from, message });
   }
 
-  /** All that was written is durable. */
+  /** Marks all writes as durable. */
   stored(): void {
     this.input({ type: 'stored', upTo: this.#written });
   }
 
-  /** Time passes until the machine wants to be woken. */
+  /** Advances the time to the machine's next wake-up. */
   wake(): void {
     this.now = Math.max(this.now, this.machine.wakeAt);
     this.input({ type: 'wake' });
   }
 
-  /** What it has sent since it was last asked, of one type or to one node. */
+  /** Clears the sent messages and returns them, optionally filtered by type and recipient. */
   sent(type?: PaxosMessage['type'], to?: NodeId): Outgoing<PaxosMessage>[] {
     const messages = this.#messages;
     this.#messages = [];
@@ -92,12 +95,12 @@ export class ScriptedNode {
     );
   }
 
-  /** The ballot of its present attempt. */
+  /** The ballot of the current attempt. */
   get ballot(): Ballot {
     return this.machine.state().attempt!.ballot!;
   }
 
-  /** Proposes, and has its own promise durable. */
+  /** Proposes a value and makes the node's own promise durable. */
   prepare(byte: number): Ballot {
     this.propose(byte);
     this.stored();

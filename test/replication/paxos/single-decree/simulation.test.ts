@@ -8,11 +8,11 @@ describe.each([
   ['Paxos', simulatePaxos],
   ['Fast Paxos', simulateFastPaxos],
 ])('%s, simulated with faults', (_, simulate) => {
-  it.each(SEEDS)('agrees on a value that was proposed, and gets there once faults end: seed %i', (seed) => {
+  it.each(SEEDS)('agrees on a proposed value, and terminates once faults end: seed %i', (seed) => {
     expect(simulate({ seed }).steps).toBeGreaterThan(0);
   });
 
-  it('does the same again with the same seed', () => {
+  it('is deterministic for a given seed', () => {
     expect(simulate({ seed: 5 })).toEqual(simulate({ seed: 5 }));
   });
 });

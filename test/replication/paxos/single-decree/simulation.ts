@@ -29,13 +29,13 @@ type Random = () => number;
 type Host = SimulatedHost<PaxosCommand, PaxosRecord, PaxosState, null, null>;
 type PaxosScenario = Scenario<PaxosMessage, PaxosCommand, PaxosOutput, PaxosRecord, PaxosState, null>;
 
-/** How a run of a decree is set up. */
+/** The configuration of a single-decree simulation. */
 export interface Setup {
   readonly nodes: readonly NodeId[];
   /** Whether all nodes know each other's journals at the start, or have yet to introduce themselves. */
   readonly founded: boolean;
   readonly attemptMs: number;
-  /** How many acceptors decide in a ballot; `null` is the fast round. */
+  /** The phase 2 quorum size for a ballot; `null` is the fast round. */
   readonly quorumOf: (ballot: Ballot | null) => number;
   readonly create: (options: PaxosOptions, state: PaxosState) => PaxosMachine;
   readonly weights: Partial<NemesisWeights>;
@@ -44,12 +44,12 @@ export interface Setup {
 
 const one = <T>(random: Random, ...choices: readonly T[]): T => choices[Math.floor(random() * choices.length)]!;
 
-/** Runs single-decree Paxos with a seed. Each has a mixture of faults of its own, and some have flexible quorums. */
+/** Simulates single-decree Paxos. The seed determines the mix of faults, and whether quorums are flexible. */
 export function simulatePaxos(run: SeededRun): RunResult & { readonly decided: boolean } {
   const random = seededRandom(run.seed, 2);
   const setup = drawSetup(random, run);
   const { nodes } = setup;
-  // Fewer may fail than with majorities.
+  // Flexible quorums tolerate fewer failures than majorities.
   const isFlexible = run.moderate !== true && random() < 0.25;
   if (!isFlexible) return runDecree(run, setup);
   const accepting = 1 + Math.floor(random() * nodes.length);
@@ -85,13 +85,13 @@ function drawSetup(random: Random, { nodes: count, moderate }: SeededRun): Setup
     attemptMs: one(random, 20, 50),
     quorumOf: () => Math.floor(size / 2) + 1,
     create: createPaxos,
-    // A node that is gone for good cannot say whom it knows, and a decree is founded by all its members.
+    // Bootstrapping needs a reply from every member, so no node may be lost permanently.
     weights: founded ? weights : { ...weights, lostDiskEveryMs: Infinity },
     conditions: moderate === true ? {} : drawConditions(random),
   };
 }
 
-/** A decree takes few steps, so that faults must be frequent to meet it. */
+/** A decision takes only a few steps, so faults must be frequent to hit it. */
 function drawWeights(random: Random): Partial<NemesisWeights> {
   return {
     cutEveryMs: one(random, 100, 500, Infinity),
@@ -143,13 +143,13 @@ function runDecree(run: SeededRun, setup: Setup): RunResult & { readonly decided
   return { ...result, simulatedMs: faultyMs + settleMs, decided: decree.chosen !== null };
 }
 
-/** One decree, and everything that must hold of it. */
+/** A single-decree scenario that checks the safety and liveness invariants. */
 class Decree implements PaxosScenario {
   readonly #setup: Setup;
   readonly #proposed = new Set<string>();
-  /** By ballot: the one value that is accepted in it, and the acceptors that did so durably. */
+  /** For each ballot, its value and the acceptors that have durably accepted it. */
   readonly #votes = new Map<string, { readonly value: string; readonly acceptors: Set<NodeId> }>();
-  /** How many records of each disk have been looked at. */
+  /** The number of records checked so far on each disk. */
   readonly #seen = new Map<NodeId, number>();
   #journals = 0;
   chosen: string | null = null;
@@ -167,7 +167,7 @@ class Decree implements PaxosScenario {
     return create(options, state);
   }
 
-  /** A blank journal gets an identity; in a decree that is founded the others know it already. */
+  /** Creates the identity record for a blank journal. If `known`, the members are already introduced. */
   #found(id: NodeId, known: boolean): PaxosRecord[] {
     const own: PaxosRecord = { type: 'identity', identity: `journal ${++this.#journals}`, admitted: known };
     if (!known) return [own];
@@ -188,14 +188,14 @@ class Decree implements PaxosScenario {
   }
 
   check({ id, disk }: Host): void {
-    const from = Math.min(this.#seen.get(id) ?? 0, disk.records.length); // a wiped disk begins anew
+    const from = Math.min(this.#seen.get(id) ?? 0, disk.records.length); // a wiped disk starts over
     for (const record of disk.records.slice(from)) {
       if (record.type === 'accepted') this.#vote(id, record.ballot, record.value.join());
     }
     this.#seen.set(id, disk.records.length);
   }
 
-  /** A vote is durable. The value of a ballot is one, but for that of the fast round. */
+  /** Records a durable vote. Every ballot except the fast round must have a single value. */
   #vote(id: NodeId, ballot: Ballot | null, value: string): void {
     const key = ballot === null ? `fast round, ${value}` : `ballot ${ballot.round} of ${ballot.proposer}`;
     const known = this.#votes.get(key) ?? { value, acceptors: new Set() };
@@ -205,14 +205,14 @@ class Decree implements PaxosScenario {
     if (known.acceptors.size >= this.#setup.quorumOf(ballot)) this.#choose(value, `a quorum accepted in ${key}`);
   }
 
-  /** Agreement, integrity and validity. */
+  /** Checks agreement, integrity and validity. */
   #choose(value: string, how: string): void {
     if (!this.#proposed.has(value)) throw new InvariantViolation(`${how} ${value}, which nobody proposed`);
     this.chosen ??= value;
     if (this.chosen !== value) throw new InvariantViolation(`${how} ${value}, but ${this.chosen} is chosen`);
   }
 
-  /** Who can propose and wants to has got through, and then all know. */
+  /** Checks liveness: no admitted proposer is still waiting, and all nodes have learned any chosen value. */
   healed(hosts: readonly Host[]): void {
     const states = hosts.map((host) => host.state());
     const waits = states.some(({ admitted, wanted }) => admitted && wanted !== null);
