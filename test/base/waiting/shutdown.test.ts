@@ -49,7 +49,7 @@ async function signalled(parts: readonly Shutdown.StopOnSignalsOptions[], listen
   return exitsWithin;
 }
 
-describe.each(['on', 'once'] as const)('a process with a signal handler added by %s', (listen) => {
+describe.each(['on', 'once'] as const)('a process with a signal handler added by `%s`', (listen) => {
   it.each([
     [30_000, [{}, {}, {}]],
     [50, [{}, { exitAfterMs: 50 }, {}]],

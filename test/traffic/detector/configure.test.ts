@@ -24,7 +24,7 @@ const wanted = { mistakeRecurrenceMs: 30 * day, mistakeDurationMs: 60_000, loss:
 const varianceMs2 = 20_000;
 
 describe('configureNfdS', () => {
-  it('published: 9.97 s for the example of the paper, 9.71 s when only mean and variance are known', () => {
+  it("reproduces the paper's intervals: 9.97 s, or 9.71 s given only mean and variance", () => {
     const known = configureNfdS({ ...wanted, detectionTimeMs: 30_000, delay: exponentialDelay(20) });
     expect(known.intervalMs / 1000).toBeCloseTo(9.976, 3);
     expect(known.intervalMs + known.shiftMs).toBe(30_000);
@@ -34,7 +34,7 @@ describe('configureNfdS', () => {
     expect(unknown.shiftMs / 1000).toBeCloseTo(20.29, 2);
   });
 
-  it('gives what fits into a detector, and what that is worth', () => {
+  it('returns options for ChenNfdS, with the quality that they achieve', () => {
     catchWarnings();
     const needed = { ...wanted, detectionTimeMs: 30_000, delay: exponentialDelay(20) };
     const { quality, ...options } = configureNfdS(needed);
@@ -44,7 +44,7 @@ describe('configureNfdS', () => {
     expect(quality).toEqual(qualityOfNfdS({ ...needed, ...options }));
   });
 
-  it('says what cannot be met, and the best that can', () => {
+  it('reports the unattainable requirement and its best attainable value', () => {
     const property = fc.property(requirements, fc.double({ min: 1, max: 200, noNaN: true }), fc.boolean(), (any, meanMs, known) => {
       const delay = known ? exponentialDelay(meanMs) : { meanMs, varianceMs2: meanMs ** 2 };
       const error = refusal({ ...any, delay });
@@ -69,13 +69,13 @@ describe('configureNfdS', () => {
     ['all lost', { loss: 1 }, 'mistakeDurationMs is 60000; over this link it must be at least Infinity'],
     ['too soon for all', { detectionTimeMs: 5, delay: empiricalDelay([6]) }, 'detectionTimeMs is 5; raise it: no heartbeat arrives that fast'],
   ]; // prettier-ignore
-  it.each(strict)('says what cannot be met: %s', (_, strictly, message) => {
+  it.each(strict)('throws a descriptive UnattainableQualityError: %s', (_, strictly, message) => {
     const needed = { ...wanted, detectionTimeMs: 30_000, delay: exponentialDelay(20), ...strictly };
     expect(() => configureNfdS(needed)).toThrow(message);
     expect(refusal(needed)).toBeInstanceOf(UnattainableQualityError);
   });
 
-  it('sends no heartbeats more often than allowed', () => {
+  it('never chooses an interval below `minIntervalMs`', () => {
     const needed = { mistakeRecurrenceMs: day, mistakeDurationMs: 1000, detectionTimeMs: 10, loss: 0.1 };
     const any = { ...needed, delay: exponentialDelay(2) };
     expect(refusal(any)?.requirement).toBe('mistakeRecurrenceMs');
@@ -85,22 +85,23 @@ describe('configureNfdS', () => {
     expect(configureNfdS({ ...any, minIntervalMs: intervalMs * 0.999 }).intervalMs).toBeCloseTo(intervalMs, 9);
   });
 
-  it('finds the longest interval on a saw, though longer ones fail and shorter ones too', () => {
-    // With no delays worth speaking of mistakes recur after interval / loss ^ (heartbeats in time): the longest interval that
-    // leaves 3 of them is nearly a third; a longer one leaves 2, and one of 0.26 leaves 3 but recurs too soon.
+  it('finds the longest valid interval when the recurrence time is not monotonic', () => {
+    // With negligible delays, false positives recur after interval / loss ^ (heartbeats in time). The longest interval
+    // that fits 3 heartbeats is nearly a third of a second. A longer interval fits only 2, and 260 ms fits 3 but recurs
+    // too soon.
     const delay: DelayDistribution = { exceeds: (ms) => (ms < 1e-9 ? 1 : 0), breaks: [1e-9] };
     const needed = { mistakeDurationMs: 1e6, detectionTimeMs: 1000, loss: 0.1, delay };
     const { intervalMs } = configureNfdS({ ...needed, mistakeRecurrenceMs: 300_000 });
     expect(intervalMs).toBeCloseTo(1000 / 3, 6);
     expect(qualityOfNfdS({ ...needed, intervalMs: 260, shiftMs: 740 }).mistakeRecurrenceMs).toBeLessThan(300_000);
     expect(qualityOfNfdS({ ...needed, intervalMs: 240, shiftMs: 760 }).mistakeRecurrenceMs).toBeGreaterThan(300_000);
-    // The best with at least 260 ms are the 3 that a third leaves; neither end of the range is as good.
+    // With a minimum of 260 ms, the best interval is a third of a second, not either end of the range.
     const { best } = refusal({ ...needed, minIntervalMs: 260, mistakeRecurrenceMs: 1e6 })!;
     expect(Math.abs(best! / (1000 / 3 / (0.1 ** 3 * 0.9)) - 1)).toBeLessThan(0.001);
   });
 
-  it('ends soon where all intervals just fail', () => {
-    // Delays for which mistakes recur after as long whatever the interval is, as long as one heartbeat is in time.
+  it('terminates quickly when a wide range of intervals barely fails', () => {
+    // With these delays, the recurrence time is the same for every interval that fits one heartbeat.
     const flat = { exceeds: (ms: number) => Math.min(1, Math.max(0, (1000 - ms) / 1000)) };
     const needed = { detectionTimeMs: 1000, mistakeDurationMs: 1e6, loss: 0, delay: flat };
     const { quality } = configureNfdS({ ...needed, mistakeRecurrenceMs: 1000 * (1 - 1e-12) });
@@ -110,7 +111,7 @@ describe('configureNfdS', () => {
     expect(found.intervalMs).toBeGreaterThan(499);
   });
 
-  it('refuses what makes no sense', () => {
+  it('rejects negative requirements and an invalid delay distribution', () => {
     const needed = { ...wanted, detectionTimeMs: 30_000, delay: exponentialDelay(20) };
     const names = ['detectionTimeMs', 'mistakeRecurrenceMs', 'mistakeDurationMs', 'minIntervalMs', 'loss'] as const;
     for (const name of names) expect(() => configureNfdS({ ...needed, [name]: -1 })).toThrow(`${name} is -1`);
@@ -123,7 +124,7 @@ describe('configureNfdS', () => {
 describe('configureNfdE', () => {
   const example: NfdERequirements = { ...wanted, detectionBeyondDelayMs: 30_000, delay: { varianceMs2 } };
 
-  it('chooses the interval that NFD-S would, with delays that count from their mean', () => {
+  it('chooses the same interval as NFD-S, with delays measured from their mean', () => {
     const { intervalMs, marginMs, quality } = configureNfdE({ ...example, detectionBeyondDelayMs: 29_980 });
     expect(Math.floor(intervalMs)).toBe(9709);
     expect(intervalMs + marginMs).toBe(29_980);
@@ -133,13 +134,13 @@ describe('configureNfdE', () => {
     expect(quality.mistakeRecurrenceMs).toBeGreaterThanOrEqual(30 * day);
   });
 
-  it('gives what fits into a detector', () => {
+  it('returns options that ChenNfdE accepts', () => {
     const detector = new ChenNfdE({ ...configureNfdE(example), windowSize: 8 });
     for (const i of [0, 1, 2]) detector.heartbeat(i * configureNfdE(example).intervalMs, i);
     expect(detector.deadline()).toBeCloseTo(2 * configureNfdE(example).intervalMs + 30_000, 6);
   });
 
-  it('says what cannot be met', () => {
+  it('names the unattainable or invalid requirement in its errors', () => {
     expect(() => configureNfdE({ ...example, detectionBeyondDelayMs: 1 })).toThrow(
       'detectionBeyondDelayMs is 1; over this link it must be at least 1.001',
     );

@@ -16,18 +16,21 @@ const makers: readonly ((intervalMs: number) => FailureDetector)[] = [
   (intervalMs) => new ExponentialPhi({ intervalMs }),
 ];
 
-describe('the table of what phi 8 means', () => {
-  it('has rows', () => {
+describe('the guide\'s table "What phi 8 means"', () => {
+  it('has more than three data rows', () => {
     expect(rows.length).toBeGreaterThan(3);
   });
 
-  it.each(rows)('interval %d ms, deviation %d ms', (interval, deviation, ...milliseconds) => {
-    const found = makers.map((make) => {
-      const detector = make(interval);
-      let at = 0;
-      for (let i = 0; i < 3000; i++) detector.heartbeat((at += interval + (i % 2 === 0 ? deviation : -deviation)));
-      return Math.round(detector.deadline() - at);
-    });
-    expect(found).toEqual(milliseconds);
-  });
+  it.each(rows)(
+    'matches the detectors at an interval of %d ms and a deviation of %d ms',
+    (interval, deviation, ...milliseconds) => {
+      const found = makers.map((make) => {
+        const detector = make(interval);
+        let at = 0;
+        for (let i = 0; i < 3000; i++) detector.heartbeat((at += interval + (i % 2 === 0 ? deviation : -deviation)));
+        return Math.round(detector.deadline() - at);
+      });
+      expect(found).toEqual(milliseconds);
+    },
+  );
 });

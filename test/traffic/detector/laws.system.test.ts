@@ -36,7 +36,7 @@ describe.each(Object.entries(detectors))('%s', (name, make) => {
     });
   });
 
-  it('has a suspicion that is never negative, never falls, and is the threshold at the deadline', () => {
+  it('reports a non-negative, non-decreasing suspicion that hits the threshold at the deadline', () => {
     property((detector, last) => {
       const levels = timesAfter(detector, last).map((time) => detector.suspicion(time));
       expect(levels[0]).toBeGreaterThanOrEqual(0);
@@ -46,7 +46,7 @@ describe.each(Object.entries(detectors))('%s', (name, make) => {
     });
   });
 
-  it('changes nothing when it is looked at', () => {
+  it('does not change state on `suspicion` or `isSuspect`', () => {
     property((detector, last) => {
       const before = detector.state();
       for (const time of timesAfter(detector, last)) {
@@ -57,7 +57,7 @@ describe.each(Object.entries(detectors))('%s', (name, make) => {
     });
   });
 
-  it('goes on alike from its state', () => {
+  it('behaves identically after its state is saved and restored', () => {
     fc.assert(
       fc.property(traces, fc.nat(), (events, at) => {
         const cut = at % events.length;
@@ -73,7 +73,7 @@ describe.each(Object.entries(detectors))('%s', (name, make) => {
     );
   });
 
-  it('does not disturb others, although they share memory', () => {
+  it('is unaffected by other detectors that share its memory pool', () => {
     fc.assert(
       fc.property(traces, traces, (events, others) => {
         const alone = make(INTERVAL);
@@ -87,7 +87,7 @@ describe.each(Object.entries(detectors))('%s', (name, make) => {
     );
   });
 
-  it('ignores heartbeats that were overtaken or repeated, or whose number is none', () => {
+  it('ignores reordered and duplicate heartbeats, and invalid sequence numbers', () => {
     property((detector, last, events) => {
       const highest = Math.max(...events.map(({ sequence }) => sequence));
       const before = detector.state();
@@ -99,7 +99,7 @@ describe.each(Object.entries(detectors))('%s', (name, make) => {
     });
   });
 
-  it('counts on from the highest number when it is given none', () => {
+  it('numbers heartbeats consecutively when no sequence number is passed', () => {
     const [counted, given] = [make(INTERVAL), make(INTERVAL)];
     for (let i = 0; i < 20; i++) {
       counted.heartbeat(i * INTERVAL);
@@ -108,7 +108,7 @@ describe.each(Object.entries(detectors))('%s', (name, make) => {
     expect(counted.state()).toEqual(given.state());
   });
 
-  it('trusts again after a heartbeat that is not late itself', () => {
+  it('stops suspecting after an on-time heartbeat', () => {
     const detector = make(INTERVAL);
     for (let i = 0; i < 20; i++) detector.heartbeat(i * INTERVAL, i);
     expect(detector.isSuspect(100 * INTERVAL)).toBe(true);
@@ -116,7 +116,7 @@ describe.each(Object.entries(detectors))('%s', (name, make) => {
     expect(detector.isSuspect(100 * INTERVAL)).toBe(false);
   });
 
-  it('waits from a given time as after a heartbeat at least, and learns nothing from the silence before', () => {
+  it('restarts its timeout on `expectFrom`, without learning from the preceding silence', () => {
     const usual = make(INTERVAL);
     for (let i = 0; i < 20; i++) usual.heartbeat(i * INTERVAL, i);
     const patience = usual.deadline() - 19 * INTERVAL;
@@ -126,12 +126,12 @@ describe.each(Object.entries(detectors))('%s', (name, make) => {
     paused.expectFrom(resumed);
     expect(paused.deadline() - resumed).toBeCloseTo(patience, 6);
     expect(paused.isSuspect(resumed)).toBe(false);
-    paused.heartbeat(resumed, 600); // on time, which may teach a little
+    paused.heartbeat(resumed, 600); // on time, which may adjust the estimate slightly
     expect(paused.deadline() - resumed).toBeGreaterThan(0.98 * patience);
     expect(paused.deadline() - resumed).toBeLessThan(1.000_001 * patience);
   });
 
-  it('waits for the first heartbeat from the time it is told to', () => {
+  it('times out the first heartbeat after `expectFrom`', () => {
     const detector = make(INTERVAL);
     detector.expectFrom(0);
     expect(detector.isSuspect(INTERVAL)).toBe(false);
@@ -139,7 +139,7 @@ describe.each(Object.entries(detectors))('%s', (name, make) => {
     expect(detector.deadline()).toBeLessThan(100 * INTERVAL);
   });
 
-  it('refuses times that go back, and what is no time', () => {
+  it('rejects decreasing and non-finite times', () => {
     const detector = make(INTERVAL);
     detector.heartbeat(500, 5);
     const before = detector.state();
@@ -150,14 +150,14 @@ describe.each(Object.entries(detectors))('%s', (name, make) => {
     expect(detector.state()).toEqual(before);
   });
 
-  it('refuses the state of another detector', () => {
+  it('refuses to restore a state of the wrong length', () => {
     const detector = make(INTERVAL);
     expect(() => detector.restore([...detector.state(), 1])).toThrow(/^state is an array; it must be \d+ numbers$/);
     expect(() => detector.restore([])).toThrow(/^state is/);
   });
 
   if (name !== 'ChenNfdS')
-    it('suspects nobody before the first heartbeat', () => {
+    it('does not suspect before the first heartbeat', () => {
       const detector = make(INTERVAL);
       expect(detector.suspicion(1e12)).toBe(0);
       expect(detector.isSuspect(1e12)).toBe(false);

@@ -35,14 +35,14 @@ describe.each(Object.entries({ LogisticPhi, NormalPhi, ExponentialPhi }))('%s', 
     expect(timeout).toBeCloseTo(play(new Phi(), times(70, interval)).timeout, 3);
   });
 
-  it('does not take an outage for the interval while it learns', () => {
+  it('does not mistake an outage for the interval during warm-up', () => {
     for (let before = 0; before < 12; before++) {
       const { timeout } = play(new Phi(), [...times(before, 10_000), DAY, ...times(100, 10_000)]);
       expect(timeout).toBeLessThan(3 * play(new Phi(), times(100, 10_000)).timeout);
     }
   });
 
-  it('learns the same when it is stored as JSON after each heartbeat', () => {
+  it('learns the same deadlines when saved as JSON and restored after each heartbeat', () => {
     const kept = new Phi();
     let stored = JSON.stringify(kept.state());
     for (let at = 0.1; at < 1_000_000; at += 60_000) {
@@ -55,7 +55,7 @@ describe.each(Object.entries({ LogisticPhi, NormalPhi, ExponentialPhi }))('%s', 
   });
 });
 
-it('ExponentialPhi keeps a maxIntervalMs that was set', () => {
+it('ExponentialPhi never learns intervals above an explicit `maxIntervalMs`', () => {
   expect(play(new ExponentialPhi({ maxIntervalMs: 2000 }), times(50, 60_000)).mistakes).toBe(50);
 });
 

@@ -7,7 +7,7 @@ export interface Heartbeat {
   readonly sentAt: number;
 }
 
-/** Some heartbeats a second apart, of which one in so many is lost, and the others take 20 ms on average. */
+/** Estimates a simulated link with a heartbeat every 10 ms, 2% loss and a mean delay of 20 ms. */
 export function measured(
   options: { offsetMs?: number; synchronisedClocks?: boolean; seed?: number } = {},
 ): LinkEstimate {
@@ -19,7 +19,7 @@ export function measured(
     const sentAt = sequence * 10;
     if (random() >= 0.02) arrivals.push({ at: sentAt - 20 * Math.log(1 - random()), sequence, sentAt });
   }
-  arrivals.sort((one, other) => one.at - other.at); // many are overtaken
+  arrivals.sort((one, other) => one.at - other.at); // many heartbeats are reordered
   for (const { at, sequence, sentAt } of arrivals) link.heartbeat(at, sequence, sentAt + offsetMs);
   return link.estimate();
 }

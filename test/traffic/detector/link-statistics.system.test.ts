@@ -3,7 +3,7 @@ import { configureNfdE, configureNfdS } from '../../../src/entries/detector.js';
 import { measured } from './link-statistics-fixtures.js';
 
 describe('LinkStatistics', () => {
-  it('know the variance, and not the mean, when clocks are apart', () => {
+  it('estimates the delay variance but not the mean when clocks are not synchronised', () => {
     const apart = measured({ offsetMs: -1.7e12 });
     expect(apart.delay.meanMs).toBeNaN();
     expect(apart.loss).toBe(measured().loss);
@@ -11,7 +11,7 @@ describe('LinkStatistics', () => {
     expect(Math.abs(apart.delay.varianceMs2 / measured().delay.varianceMs2 - 1)).toBeLessThan(1e-5);
   });
 
-  it('go straight into a configuration', () => {
+  it('returns an estimate that configureNfdE and configureNfdS accept directly', () => {
     const wanted = { mistakeRecurrenceMs: 86_400_000, mistakeDurationMs: 1000 };
     const ofE = configureNfdE({ ...wanted, detectionBeyondDelayMs: 1000, ...measured() });
     expect(ofE.quality.mistakeRecurrenceMs).toBeGreaterThan(86_400_000);

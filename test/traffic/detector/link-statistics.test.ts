@@ -4,7 +4,7 @@ import { configureNfdE, LinkStatistics } from '../../../src/entries/detector.js'
 import { budget } from '../../support/budget.js';
 import { measured, type Heartbeat } from './link-statistics-fixtures.js';
 
-/** What there is to know of all heartbeats that came, each time from the beginning. */
+/** The reference implementation: recomputes loss and delays from the full history. */
 function naive(heartbeats: readonly Heartbeat[], windowSize: number): { loss: number; delays: number[] } {
   const came = new Map<number, number>();
   let highest = -1;
@@ -24,7 +24,7 @@ const variance = (values: readonly number[]): number =>
   (mean(values.map((value) => (value - mean(values)) ** 2)) * values.length) / (values.length - 1);
 
 describe('LinkStatistics', () => {
-  it('are those of a naive twin', () => {
+  it('matches a naive reference implementation', () => {
     const heartbeat = fc.record({
       jump: fc.oneof({ weight: 9, arbitrary: fc.integer({ min: -12, max: 4 }) }, fc.constantFrom(30, 1000, 2 ** 40)),
       delay: fc.integer({ min: 0, max: 300 }),
@@ -54,7 +54,7 @@ describe('LinkStatistics', () => {
     fc.assert(property, { numRuns: budget(50, 300) });
   });
 
-  it('find what a link does', () => {
+  it('recovers the loss rate, mean delay and variance of a simulated link', () => {
     const { loss, delay } = measured({ synchronisedClocks: true });
     expect(loss).toBeGreaterThan(0.017);
     expect(loss).toBeLessThan(0.023);
@@ -62,7 +62,7 @@ describe('LinkStatistics', () => {
     expect(Math.abs(delay.varianceMs2 / 400 - 1)).toBeLessThan(0.06);
   });
 
-  it('know nothing before the first heartbeat, and say so', () => {
+  it('returns NaN estimates until it has enough heartbeats', () => {
     const link = new LinkStatistics({ synchronisedClocks: true });
     const nothing = { loss: NaN, delay: { meanMs: NaN, varianceMs2: NaN } };
     expect(link.estimate()).toEqual(nothing);
@@ -75,27 +75,27 @@ describe('LinkStatistics', () => {
     expect(() => configureNfdE({ ...wanted, ...link.estimate() })).toThrow('needs two heartbeats');
   });
 
-  it('count one as lost until it comes', () => {
+  it('counts a missing heartbeat as lost until it arrives', () => {
     const link = new LinkStatistics({ windowSize: 4 });
     const after = (sequence: number): number => {
       link.heartbeat(sequence, sequence, 0);
       return link.estimate().loss;
     };
     expect([10, 12, 11, 11, 14].map(after)).toEqual([0, 1 / 3, 0, 0, 0.25]);
-    expect(after(10)).toBe(0.25); // too old, and known
+    expect(after(10)).toBe(0.25); // a duplicate from outside the window
     expect(after(2 ** 40)).toBe(0.75);
     expect([1, 2, 3].map((more) => after(2 ** 40 + more))).toEqual([0.5, 0.25, 0]);
     expect(link.expected).toBe(4);
   });
 
-  it('stay exact over many heartbeats, and when clocks jump', () => {
+  it('stays exact after a million heartbeats and a clock jump', () => {
     const link = new LinkStatistics({ windowSize: 10, synchronisedClocks: true });
     for (let sequence = 0; sequence < 1_000_000; sequence++) link.heartbeat(1e12 + (sequence % 2), sequence, 0);
     for (let sequence = 1_000_000; sequence < 1_000_010; sequence++) link.heartbeat(sequence % 2, sequence, 0);
     expect(link.estimate()).toEqual({ loss: 0, delay: { meanMs: 0.5, varianceMs2: 2.5 / 9 } });
   });
 
-  it('refuse what makes no sense', () => {
+  it('rejects an invalid window size, time or sequence number', () => {
     expect(() => new LinkStatistics({ windowSize: 1 })).toThrow('windowSize is 1; it must be a whole number from 2');
     const link = new LinkStatistics();
     expect(() => link.heartbeat(NaN, 0, 0)).toThrow('at is NaN');

@@ -1,13 +1,13 @@
-/** Formulas of Chen, Toueg & Aguilera 2002 as they stand there, in the slowest way, for tests. */
+/** Literal, unoptimized implementations of the formulas in Chen, Toueg & Aguilera 2002. */
 
-/** Delays with Pr(D > ms) and Pr(D >= ms), each for all numbers. */
+/** A delay distribution, given as Pr(D > ms) and Pr(D >= ms). Both are defined for all numbers. */
 export interface Delay {
   readonly exceeds: (ms: number) => number;
   readonly reaches: (ms: number) => number;
   readonly breaks?: readonly number[];
 }
 
-/** Delays without jumps. */
+/** A continuous delay distribution. */
 export function smooth(exceeds: (ms: number) => number, breaks: readonly number[] = []): Delay {
   return { exceeds, reaches: exceeds, breaks };
 }
@@ -17,7 +17,7 @@ export const exponential = (meanMs: number): Delay => smooth((ms) => (ms < 0 ? 1
 export const uniform = (from: number, to: number): Delay =>
   smooth((ms) => Math.min(1, Math.max(0, (to - ms) / (to - from))), [from, to]);
 
-/** One of some delays, each with its probability. */
+/** A discrete delay distribution, given as delays with their probabilities. */
 export function discrete(parts: readonly (readonly [ms: number, probability: number])[]): Delay {
   const total = (chosen: (of: number) => boolean): number =>
     Math.min(
@@ -31,7 +31,7 @@ export function discrete(parts: readonly (readonly [ms: number, probability: num
   };
 }
 
-/** Delays of several distributions with this mean and standard deviation. */
+/** Several different distributions with this mean and standard deviation. */
 export function alike(meanMs: number, deviationMs: number): Delay[] {
   const least = meanMs - deviationMs;
   const half = deviationMs * Math.sqrt(3);
@@ -87,7 +87,7 @@ export function midpointSum(setting: Setting, points: number): number {
   return sum * width;
 }
 
-/** The integral of u for delays with steps, between which it is constant. */
+/** The integral of u for a discrete distribution, where u is piecewise constant. */
 export function steppedIntegral(setting: Setting): number {
   const { intervalMs, shiftMs, delay } = setting;
   const points = [0, intervalMs];

@@ -1,14 +1,17 @@
 import type { Event } from './traces.js';
 
-/* Detectors as their papers have them, from the whole history each time; no window but the end of a list. */
+/*
+ * Reference detectors that follow their papers literally. They recompute from the full history; a window is a list
+ * slice.
+ */
 
 interface History {
-  /** Since when the next heartbeat is awaited. */
+  /** The time at which the wait for the next heartbeat began. */
   readonly from: number;
-  /** Whether that is when the last one came. */
+  /** Whether `from` was set by a heartbeat rather than by `expectFrom`. */
   readonly arrived: boolean;
   readonly highest: number;
-  /** New heartbeats, in order. */
+  /** The accepted heartbeats, in order. */
   readonly beats: readonly Event[];
 }
 
@@ -38,11 +41,11 @@ export function fixedTimeout(events: readonly Event[], timeoutMs: number): numbe
   return history(events).from + timeoutMs;
 }
 
-/** Plays the checks one after another. */
+/** Simulates the checks one by one. */
 export function missedChecks(events: readonly Event[], intervalMs: number, misses: number): number {
   const { from } = history(events);
   let check = Math.floor(from / intervalMs) * intervalMs;
-  while (check <= from) check += intervalMs; // finds the heartbeat
+  while (check <= from) check += intervalMs; // this check still sees the heartbeat
   for (let missed = 0; missed < misses; missed++) check += intervalMs;
   return check;
 }
@@ -53,7 +56,7 @@ export function nfdS(events: readonly Event[], intervalMs: number, shiftMs: numb
   return arrived ? freshness : Math.max(freshness, from + intervalMs + shiftMs);
 }
 
-/** The expected arrival of the next heartbeat by the last `size`, at the first `count` heartbeats. */
+/** The expected arrival time of heartbeat `next`, estimated from the last `size` of the first `count` heartbeats. */
 function expected(beats: readonly Event[], count: number, size: number, intervalMs: number, next: number): number {
   const last = beats.slice(0, count).slice(-size);
   return mean(last.map(({ at, sequence }) => at - intervalMs * sequence)) + next * intervalMs;
@@ -88,11 +91,11 @@ export function jacobson(errors: readonly number[], intervalMs: number): number 
 export interface PhiTwin {
   readonly assumed: readonly number[];
   readonly windowSize: number;
-  /** After how long a silence phi is at the threshold, from what is remembered. */
+  /** The silence after which phi reaches the threshold, given the recorded intervals. */
   limit(intervals: readonly number[]): number;
   /** The longest interval that is recorded. */
   longest(intervals: readonly number[], limit: number): number;
-  /** How many false suspicions in a row start the estimate again. */
+  /** The number of consecutive false suspicions that resets the estimate. */
   readonly relearnsAfter: number;
 }
 

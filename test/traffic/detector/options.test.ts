@@ -44,8 +44,8 @@ const wrong: readonly [string, () => unknown][] = [
   ['maxIntervalMs is 0; it must be a number at least 0.001', () => new ExponentialPhi({ maxIntervalMs: 0 })],
 ];
 
-describe('a wrong option is refused, by name, value and what is allowed', () => {
-  it.each(wrong)('%s', (message, make) => {
+describe('invalid detector options', () => {
+  it.each(wrong)('the constructor throws "%s"', (message, make) => {
     expect(make).toThrow(message);
     let code: unknown;
     try {
@@ -63,11 +63,11 @@ describe('defaults', () => {
     return detector.deadline() - 50_000;
   };
 
-  it('FixedTimeout waits 5 s, MissedChecks three intervals after a heartbeat at the time of a check, ChenNfdE 2.5 s', () => {
+  it('the default timeouts are 5 s for FixedTimeout, 3 s for MissedChecks and 2.5 s for ChenNfdE', () => {
     expect([new FixedTimeout(), new MissedChecks(), new ChenNfdE()].map(patience)).toEqual([5000, 3000, 2500]);
   });
 
-  it('ChenNfdS suspects a process whose first heartbeat has not come a shift after it was sent', () => {
+  it('ChenNfdS suspects a process if its first heartbeat is `shiftMs` overdue', () => {
     const detector = new ChenNfdS({ firstSentAt: 100 });
     expect(detector.deadline()).toBe(1600);
     expect(detector.isSuspect(1600)).toBe(true);

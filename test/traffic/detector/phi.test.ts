@@ -10,12 +10,12 @@ function phiAt(Phi: Phi, silence: number): number {
   return detector.suspicion(2000 + silence);
 }
 
-describe('LogisticPhi has the values that tests of Akka pin', () => {
+describe("LogisticPhi against Akka's test values", () => {
   it.each([
     [0, 0.5],
     [6, 0.7257],
     [20, 0.97725],
-  ])('%d ms of silence with mean 0 and deviation 10: the distribution is %d', (silence, distribution) => {
+  ])('after %d ms of silence with mean 0 and deviation 10, the CDF is %d', (silence, distribution) => {
     const detector = new LogisticPhi({ windowSize: 1, minStandardDeviationMs: 10, acceptablePauseMs: 0 });
     detector.heartbeat(0);
     detector.heartbeat(0); // an interval of 0
@@ -30,23 +30,23 @@ describe('LogisticPhi has the values that tests of Akka pin', () => {
     [1400, 4.7],
     [1600, 10.8],
     [1700, 15.3],
-  ])('%d ms of silence with mean 1000 and deviation 100: %d', (silence, phi) => {
+  ])('after %d ms of silence with mean 1000 and deviation 100, phi is %d', (silence, phi) => {
     expect(Math.abs(phiAt(LogisticPhi, silence) - phi)).toBeLessThan(0.1);
   });
 
-  it('is 1.6428279 after 1200 ms, mean 1000, deviation 100', () => {
+  it('phi is 1.6428279 after 1200 ms of silence with mean 1000 and deviation 100', () => {
     expect(phiAt(LogisticPhi, 1200)).toBeCloseTo(1.6428279, 7);
   });
 
-  it('reaches 8 after the mean, the pause and 5.226 deviations', () => {
+  it('phi reaches 8 after the mean interval plus the acceptable pause plus 5.226 deviations', () => {
     const detector = new LogisticPhi();
     detector.heartbeat(0);
     expect(detector.deadline()).toBeCloseTo(1000 + 3000 + 5.226 * 250, 0); // two assumed intervals of 750 and 1250
   });
 });
 
-describe('NormalPhi is exact', () => {
-  // -log10 of the upper tail of the normal distribution, from tables and by other programs.
+describe('NormalPhi', () => {
+  // -log10 of the upper tail of the normal distribution, from tables and independent software.
   it.each([
     [-10, 3.309_260_121e-24],
     [-1, 0.075_026_013],
@@ -59,18 +59,18 @@ describe('NormalPhi is exact', () => {
     [8, 15.206_142_551],
     [20, 88.560_095_345],
     [37, 299.242_181_179],
-  ])('%d deviations above the mean: %d', (deviations, phi) => {
+  ])('at %d standard deviations above the mean, phi is %d', (deviations, phi) => {
     expect(phiAt(NormalPhi, 1000 + 100 * deviations) / phi).toBeCloseTo(1, 8);
   });
 
-  it('agrees with a sum over the density everywhere', () => {
+  it('matches numerical integration of the normal density', () => {
     for (let y = -3; y < 9; y += 0.37) {
       const tail = integral((x) => Math.exp((-x * x) / 2) / Math.sqrt(2 * Math.PI), y, y + 12);
       expect(phiAt(NormalPhi, 1000 + 100 * y)).toBeCloseTo(-Math.log10(tail), 8);
     }
   });
 
-  it('is that of the logistic approximation near the mean, and parts from it beyond', () => {
+  it('agrees with LogisticPhi near the mean, and diverges in the tail', () => {
     const pairs = [2, 4, 6, 8].map((y) => [LogisticPhi, NormalPhi].map((Phi) => phiAt(Phi, 1000 + 100 * y)));
     const expected = [
       [1.64, 1.64],
@@ -82,20 +82,20 @@ describe('NormalPhi is exact', () => {
   });
 });
 
-describe('ExponentialPhi has the values that tests of Cassandra pin', () => {
-  it('a window of 4, heartbeats every 111 ms: after 111 ms the silence is one mean interval', () => {
+describe("ExponentialPhi against Cassandra's test values", () => {
+  it('phi is 1 / ln 10 after a silence of one mean interval', () => {
     const detector = new ExponentialPhi({ windowSize: 4 });
     for (const at of [111, 222, 333, 444, 555]) detector.heartbeat(at);
     expect(detector.suspicion(666) * Math.LN10).toBeCloseTo(1, 12);
   });
 
-  it('reaches 8 after 18.42 mean intervals', () => {
+  it('phi reaches 8 after 18.42 mean intervals', () => {
     const detector = new ExponentialPhi({ windowSize: 4 });
     for (let i = 0; i < 6; i++) detector.heartbeat(i * 1000);
     expect((detector.deadline() - 5000) / 1000).toBeCloseTo(18.42, 2);
   });
 
-  it('begins with an interval of two seconds, and forgets it when the window is full', () => {
+  it('assumes a two-second interval until real samples fill the window', () => {
     const detector = new ExponentialPhi({ windowSize: 2 });
     detector.heartbeat(0);
     expect(detector.suspicion(2000) * Math.LN10).toBeCloseTo(1, 12);
@@ -111,7 +111,7 @@ describe('ExponentialPhi has the values that tests of Cassandra pin', () => {
   });
 });
 
-it('an interval that ends a suspicion is not learned', () => {
+it('LogisticPhi does not learn from an interval that was long enough to cause suspicion', () => {
   const detector = new LogisticPhi({ acceptablePauseMs: 0, windowSize: 10 });
   for (let i = 0; i < 20; i++) detector.heartbeat(i * 1000);
   const patience = detector.deadline() - 19_000;

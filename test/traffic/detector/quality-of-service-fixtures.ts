@@ -4,7 +4,7 @@ import { theorem5, type Setting } from './naive-quality.js';
 
 export const relative = (found: number, expected: number): number => Math.abs(found / expected - 1);
 
-/** The quality is what theorem 5 says with this integral of u. */
+/** Asserts that `qualityOfNfdS` matches theorem 5 for this integral of u. */
 export function agrees(setting: Setting, integral: number, error: number): void {
   const found = qualityOfNfdS(setting);
   const expected = theorem5(setting, integral);

@@ -7,7 +7,7 @@ import { exponential, exponentialIntegral, midpointSum, smooth, u, uniform } fro
 import { agrees, relative } from './quality-of-service-fixtures.js';
 
 describe('qualityOfNfdS', () => {
-  it('is what the closed form says for exponential delays of any kind', () => {
+  it('matches the closed form for random exponential delays', () => {
     const arbitrary = fc.record({
       intervalMs: fc.double({ min: 1, max: 5000, noNaN: true }),
       intervals: fc.double({ min: 0, max: 12, noNaN: true }),
@@ -23,7 +23,7 @@ describe('qualityOfNfdS', () => {
     fc.assert(property, { numRuns: budget(12, 500) });
   });
 
-  it('costs what heartbeats may still come, not what were ever sent', () => {
+  it('does work proportional to the heartbeats that can still arrive, not to `shiftMs`', () => {
     const asked = [1000, 1_000_000].map((shiftMs) => {
       let count = 0;
       const exceeds = (ms: number): number => (count++, Math.exp(-ms / 20));
@@ -34,7 +34,7 @@ describe('qualityOfNfdS', () => {
     expect(asked[1]! / asked[0]!).toBeLessThan(1.1);
   });
 
-  it('is what a fine sum says for other delays', () => {
+  it('matches numerical integration for non-exponential delays', () => {
     const logLogistic = smooth((ms) => (ms <= 0 ? 1 : 1 / (1 + (ms / 30) ** 3)));
     const late = smooth((ms) => 1 / (1 + Math.exp((ms - 437) / 0.05)));
     const twoHumps = smooth((ms) => 0.5 / (1 + Math.exp((ms - 250) / 2)) + 0.5 / (1 + Math.exp((ms - 750) / 2)));
@@ -48,7 +48,7 @@ describe('qualityOfNfdS', () => {
     }
   });
 
-  it('is what a simulation shows', () => {
+  it('matches a Monte Carlo simulation', () => {
     const random = seededRandom(1);
     const [intervalMs, shiftMs, loss, heartbeats] = [100, 130, 0.2, 300_000];
     const arrivals = Array.from({ length: heartbeats + 3 }, (_, i) =>
@@ -69,11 +69,11 @@ describe('qualityOfNfdS', () => {
     expect(relative(suspected / mistakes, found.mistakeDurationMs)).toBeLessThan(0.02);
   });
 
-  it('is less exact, and no less soon there, when thousands of heartbeats may still come', () => {
+  it('trades precision for bounded work when thousands of heartbeats can still arrive', () => {
     let count = 0;
     const exceeds = (ms: number): number => (count++, Math.exp(-ms / 10_000));
     const found = qualityOfNfdS({ intervalMs: 1, shiftMs: 10_000, loss: 0, delay: { exceeds } });
-    const rate = 10_001 / 10_000; // all 10,001 heartbeats are there with exp(-x / 10,000) each
+    const rate = 10_001 / 10_000; // each of the 10,001 heartbeats contributes a factor of exp(-x / 10,000)
     const expected = -Math.expm1(-rate) / rate / -Math.expm1(-10_001 / 10_000);
     expect(relative(found.mistakeDurationMs, expected)).toBeLessThan(1e-6);
     expect(count).toBeLessThan(10_000 * 500);

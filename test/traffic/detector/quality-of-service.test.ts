@@ -35,7 +35,7 @@ describe('qualityOfNfdS', () => {
   };
 
   it.each(table)(
-    'published: detection within %d s has mistakes every %s s, of %s s',
+    'matches the paper: detection within %d s gives a false positive every %s s, lasting %s s',
     (detection, recurrence, duration) => {
       const found = qualityOfNfdS({ ...setting(detection), delay: exponentialDelay(20) });
       const digits = (of: string): number => of.split('.')[1]?.length ?? 0;
@@ -45,13 +45,14 @@ describe('qualityOfNfdS', () => {
     },
   );
 
-  it.each(table)('is what the closed form says at %d s', (detection) => {
+  it.each(table)('matches the closed form at a detection time of %d s', (detection) => {
     agrees(setting(detection), exponentialIntegral(setting(detection), 20), 1e-10);
   });
 
-  it('is exact where delays have steps, also at freshness points', () => {
-    // Lost 0.1, else 100 ms or 700 ms. At a freshness point heartbeat i was sent 600 ms ago and the next 100 ms ago, which
-    // is not there in less than that: each is missing with 0.1 + 0.9 x 0.4. From 100 ms later on the first is only if lost.
+  it('is exact for discrete delays, even when a step falls on a freshness point', () => {
+    // Loss is 0.1; otherwise the delay is 100 ms or 700 ms. At a freshness point, heartbeat i was sent 600 ms ago and
+    // the next 100 ms ago. Each is missing with probability 0.1 + 0.9 x 0.4. After another 100 ms, heartbeat i is
+    // missing only if lost.
     const delay = discrete([
       [100, 0.6],
       [700, 0.4],
@@ -60,23 +61,23 @@ describe('qualityOfNfdS', () => {
     const found = qualityOfNfdS(any);
     expect(found.mistakeRecurrenceMs).toBeCloseTo(500 / (0.9 * 0.46 * 0.46), 9);
     expect(found.mistakeDurationMs).toBeCloseTo((100 * 0.46 * 0.46 + 400 * 0.1 * 0.46) / (0.9 * 0.46 * 0.46), 9);
-    // One that takes as long as detection has not come in time.
+    // A heartbeat whose delay equals the detection time counts as late.
     expect(qualityOfNfdS({ ...any, shiftMs: 200 }).mistakeRecurrenceMs).toBeCloseTo(500 / (0.9 * 0.6 * 0.46), 9);
   });
 
-  it('without delays is that of losses alone', () => {
+  it('counts a zero-delay heartbeat sent at the freshness point as arrived', () => {
     const delay = discrete([
       [0, 0.75],
       [300, 0.25],
     ]);
-    // The heartbeat that was sent at the freshness point is there unless it is lost or late.
+    // The heartbeat that was sent at the freshness point has arrived unless it is lost or late.
     const any = { intervalMs: 100, shiftMs: 200, loss: 0.2, delay };
     const found = qualityOfNfdS(any);
     expect(found.mistakeRecurrenceMs).toBeCloseTo(100 / (0.8 * 0.75 * 0.4 ** 3), 9);
     expect(found.mistakeDurationMs).toBeCloseTo(100 / (0.8 * 0.75), 9);
   });
 
-  it('of samples is that of delays with steps', () => {
+  it('treats empirical samples as a discrete distribution', () => {
     const samples = [700, 100, 100, 700, 100];
     const few = { intervalMs: 500, shiftMs: 600, loss: 0.1, delay: empiricalDelay(samples) };
     expect(qualityOfNfdS(few).mistakeRecurrenceMs).toBeCloseTo(500 / (0.9 * 0.46 * 0.46), 9);
@@ -94,19 +95,19 @@ describe('qualityOfNfdS', () => {
     };
     const found = qualityOfNfdS({ ...any, delay: { exceeds: counted, breaks: breaks! } });
     expect(relative(found.mistakeDurationMs, expected)).toBeLessThan(1e-11);
-    expect(asked).toBeLessThan(2000); // at both ends of each part, for each heartbeat that is under way
+    expect(asked).toBeLessThan(2000); // evaluated at both ends of each segment, for each heartbeat in flight
     const silent = qualityOfNfdS({ ...any, delay: { exceeds } });
     expect(relative(silent.mistakeDurationMs, expected)).toBeLessThan(1e-6);
   });
 
-  it('relates its metrics as the paper does', () => {
+  it('returns metrics that satisfy the identities in the paper', () => {
     const found = qualityOfNfdS(setting(1.25));
     expect(relative(found.mistakesPerSecond, 1000 / found.mistakeRecurrenceMs)).toBeLessThan(1e-12);
     expect(relative(found.goodPeriodMs, found.mistakeRecurrenceMs - found.mistakeDurationMs)).toBeLessThan(1e-12);
     expect(relative(found.queryAccuracy, found.goodPeriodMs / found.mistakeRecurrenceMs)).toBeLessThan(1e-12);
   });
 
-  it('has no mistakes where messages are never late and never lost', () => {
+  it('reports no false positives when messages are never late or lost', () => {
     const delay = uniform(0, 100);
     const found = qualityOfNfdS({ intervalMs: 50, shiftMs: 100, loss: 0, delay });
     const none = { mistakesPerSecond: 0, goodPeriodMs: Infinity, queryAccuracy: 1, detectionTimeMs: 150 };
@@ -115,30 +116,30 @@ describe('qualityOfNfdS', () => {
 
   it.each([
     ['all messages are lost', 1, 0],
-    ['none comes in time', 0.1, 200],
-  ])('has one mistake that never ends when %s', (_, loss, ms) => {
+    ['no message arrives in time', 0.1, 200],
+  ])('reports a permanent false suspicion when %s', (_, loss, ms) => {
     const found = qualityOfNfdS({ intervalMs: 100, shiftMs: 100, loss, delay: discrete([[ms, 1]]) });
     const always = { mistakesPerSecond: 0, goodPeriodMs: 0, queryAccuracy: 0, detectionTimeMs: 200 };
     expect(found).toEqual({ mistakeRecurrenceMs: Infinity, mistakeDurationMs: Infinity, ...always });
   });
 
-  it('works without a shift', () => {
+  it('works with a `shiftMs` of 0', () => {
     const any = { intervalMs: 100, shiftMs: 0, loss: 0.25, delay: exponential(10) };
     agrees(any, 0.25 * 100 + 0.75 * 10 * (1 - Math.exp(-10)), 1e-10);
     expect(qZero(any)).toBeCloseTo(0.75, 4);
   });
 
-  it('gives durations also where mistakes are rarer than numbers can say', () => {
+  it('still computes the false positive duration when the recurrence time overflows', () => {
     const any = { intervalMs: 1000, loss: 0.01, delay: exponentialDelay(20) };
     const found = qualityOfNfdS({ ...any, shiftMs: 400_250 });
     expect(found.mistakeRecurrenceMs).toBe(Infinity);
     expect(found.queryAccuracy).toBe(1);
-    const same = qualityOfNfdS({ ...any, shiftMs: 20_250 }); // loss to the power of 22 is still a number
+    const same = qualityOfNfdS({ ...any, shiftMs: 20_250 }); // loss to the power of 22 does not underflow
     expect(same.mistakeRecurrenceMs).toBeLessThan(Infinity);
     expect(relative(found.mistakeDurationMs, same.mistakeDurationMs)).toBeLessThan(1e-9);
   });
 
-  it('refuses what makes no sense', () => {
+  it('rejects out-of-range options and invalid delay distributions', () => {
     const any = { intervalMs: 100, shiftMs: 100, loss: 0.1, delay: exponentialDelay(10) };
     expect(() => qualityOfNfdS({ ...any, intervalMs: 0 })).toThrow('intervalMs is 0');
     expect(() => qualityOfNfdS({ ...any, shiftMs: -1 })).toThrow('shiftMs is -1');
@@ -155,8 +156,8 @@ describe('qualityOfNfdS', () => {
   });
 });
 
-describe('guarantees for any distribution', () => {
-  it('are met by each of them', () => {
+describe('quality bounds from mean and variance', () => {
+  it('the bounds hold for different distributions with the same mean and variance', () => {
     const arbitrary = fc.record({
       intervalMs: fc.double({ min: 5, max: 500, noNaN: true }),
       intervals: fc.double({ min: 0, max: 5, noNaN: true }),
@@ -181,7 +182,7 @@ describe('guarantees for any distribution', () => {
     fc.assert(property, { numRuns: budget(15, 300) });
   });
 
-  it('of NFD-E are those of NFD-S with delays that count from their mean', () => {
+  it('NFD-E has the same bounds as NFD-S with delays measured from their mean', () => {
     const [intervalMs, loss, varianceMs2] = [1000, 0.01, 400];
     const { detectionBeyondDelayMs, ...ofE } = qualityOfNfdE({
       intervalMs,
@@ -195,7 +196,7 @@ describe('guarantees for any distribution', () => {
     expect(ofE).toEqual(ofS);
   });
 
-  it('are none where only the mean is certain', () => {
+  it('the bounds are trivial when the mean delay exceeds the detection time', () => {
     const found = qualityOfNfdS({ intervalMs: 10, shiftMs: 10, loss: 0, delay: { meanMs: 30, varianceMs2: 1 } });
     expect(found).toMatchObject({
       mistakeRecurrenceMs: 10,
@@ -205,7 +206,7 @@ describe('guarantees for any distribution', () => {
     });
   });
 
-  it('refuse what is not known', () => {
+  it('a NaN mean, variance or margin is rejected', () => {
     catchWarnings();
     const any = { intervalMs: 100, marginMs: 100, loss: 0.1, delay: { varianceMs2: NaN } };
     expect(() => qualityOfNfdE(any)).toThrow(

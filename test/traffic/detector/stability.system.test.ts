@@ -6,7 +6,9 @@ import { budget, FIRST_SEED, seedsFor } from '../../support/budget.js';
 
 const WINDOW = 1000;
 
-/** Intervals in sixteenths of a millisecond, so that times are exact, most of about a second and at times of an hour. */
+/**
+ * Intervals in sixteenths of a millisecond, so that sums are exact. Most are about a second; some are up to an hour.
+ */
 function intervals(count: number, longOnes: number): number[] {
   const random = seedRandom(FIRST_SEED);
   return Array.from({ length: count }, (_, i) => {
@@ -25,19 +27,19 @@ function play(detector: FailureDetector, list: readonly number[]): number {
 const COUNT = budget(100_000, 2_000_000);
 
 describe(`after ${COUNT} heartbeats (seed ${FIRST_SEED})`, () => {
-  // The long ones have left the window at the end, but not the sums that they were in.
+  // By the end, the long intervals have left the window, but they have passed through the running sums.
   const list = intervals(COUNT, 700);
   const last = list.slice(-WINDOW);
 
-  it('the mean is that of the window', () => {
+  it('the running mean still equals the mean of the window', () => {
     const detector = new ExponentialPhi({ threshold: 1, windowSize: WINDOW, maxIntervalMs: 1e9 });
     const at = play(detector, list);
     expect((detector.deadline() - at) / Math.LN10 / mean(last)).toBeCloseTo(1, 8);
   });
 
-  it('the standard deviation is that of the window', () => {
+  it('the running standard deviation still equals that of the window', () => {
     const options = { windowSize: WINDOW, acceptablePauseMs: 1e9, minStandardDeviationMs: 0.001 };
-    // What is between the deadlines of two thresholds is a number of deviations.
+    // The gap between the deadlines of two thresholds is a known multiple of the standard deviation.
     const [one, eight] = [1, 8].map((threshold) => {
       const detector = new LogisticPhi({ ...options, threshold });
       play(detector, list);
@@ -47,7 +49,7 @@ describe(`after ${COUNT} heartbeats (seed ${FIRST_SEED})`, () => {
   });
 });
 
-it('keeps no rounding error of a huge interval that has left the window', () => {
+it('LogisticPhi retains no rounding error from a huge interval that has left the window', () => {
   const list = intervals(3 * WINDOW, 0);
   const [plain, paused] = [list, [2 ** 40, ...list]].map((all) => {
     const detector = new LogisticPhi({ windowSize: WINDOW, acceptablePauseMs: 2 ** 41, minStandardDeviationMs: 0.001 });
@@ -61,13 +63,13 @@ describe('heartbeats every 10 ms', () => {
   it.each<[string, FailureDetector]>([
     ['ChenNfdE', new ChenNfdE({ intervalMs: 10, marginMs: 20 })],
     ['TwoWindow', new TwoWindow({ intervalMs: 10, marginMs: 20 })],
-  ])('%s expects the next one when it comes', (_, detector) => {
+  ])('%s predicts the next arrival without drift after a long run', (_, detector) => {
     const count = 100 * budget(1000, 86_400);
     for (let i = 0; i < count; i++) detector.heartbeat(i * 10 + 3, i);
     expect(detector.deadline()).toBeCloseTo(count * 10 + 3 + 20, 6);
   });
 
-  it('Bertier has hardly any margin left', () => {
+  it('Bertier shrinks its safety margin to almost zero', () => {
     const detector = new Bertier({ intervalMs: 10 });
     const count = budget(100_000, 1_000_000);
     for (let i = 0; i < count; i++) detector.heartbeat(i * 10 + 3, i);
@@ -75,7 +77,7 @@ describe('heartbeats every 10 ms', () => {
   });
 });
 
-/** How many deviations above the mean the logistic phi has a value. */
+/** The number of standard deviations above the mean at which the logistic phi equals `phi`. */
 function logisticRoot(phi: number): number {
   let [low, high] = [-10, 10];
   for (let i = 0; i < 100; i++) {
@@ -86,7 +88,7 @@ function logisticRoot(phi: number): number {
   return high;
 }
 
-it('has a deadline after each even heartbeat that follows uneven ones, though the sums round below zero', () => {
+it('LogisticPhi keeps a valid deadline when rounding makes the running variance negative', () => {
   for (const seed of seedsFor(20, 500)) {
     const random = seededRandom(seed);
     const detector = new LogisticPhi({ windowSize: 10 });
@@ -96,7 +98,7 @@ it('has a deadline after each even heartbeat that follows uneven ones, though th
       detector.heartbeat(at);
       if (beat > 23) waits.push(Math.round(detector.deadline() - at));
     }
-    // The mean, the acceptable pause, and 5.226 times the least deviation.
+    // The mean, the acceptable pause, and 5.226 times the minimum deviation.
     expect([...new Set(waits)], `seed ${seed}`).toEqual([4523]);
   }
 });

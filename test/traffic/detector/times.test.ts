@@ -11,7 +11,7 @@ it.each([
   [0, Number.MAX_SAFE_INTEGER],
   [9, 5],
   [2e12, 0],
-])('after a heartbeat at %d, a query at %d is answered', (at, now) => {
+])('after a heartbeat at %d, `isSuspect` accepts the time %d', (at, now) => {
   const detector = new FixedTimeout();
   detector.heartbeat(at);
   expect(detector.isSuspect(now)).toBe(now > at);
@@ -23,7 +23,7 @@ it.each([
   { intervalMs: 100, lateMs: 1000, inARow: 20, count: 0 },
   { intervalMs: 5000, lateMs: 5000, inARow: 20, count: 0 },
 ])(
-  'only 20 heartbeats in a row that are far off schedule get a warning: %j',
+  'ChenNfdE warns only after 20 consecutive heartbeats that are far off schedule: %j',
   ({ intervalMs, lateMs, inARow, count }) => {
     const warnings = catchWarnings();
     const detector = new ChenNfdE({ intervalMs, windowSize: 1 });

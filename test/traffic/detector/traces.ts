@@ -1,13 +1,13 @@
 import fc from 'fast-check';
 
-/** What a monitor tells a detector. */
+/** A call that a monitor makes to a detector. */
 export interface Event {
   readonly type: 'heartbeat' | 'expectFrom';
   readonly at: number;
   readonly sequence: number;
 }
 
-/** Heartbeats of an interval of 100 ms that are late, lost, overtaken and repeated, with the monitor's own pauses. */
+/** Generates heartbeats at a 100 ms interval with delays, losses, reordering, duplicates and monitor pauses. */
 export const traces: fc.Arbitrary<readonly Event[]> = fc
   .array(
     fc.record({
@@ -31,5 +31,5 @@ export const traces: fc.Arbitrary<readonly Event[]> = fc
       if (repeated) events.push({ type: 'heartbeat', at: at + delay, sequence });
       if (paused) events.push({ type: 'expectFrom', at: at + 37, sequence: 0 });
     }
-    return events.sort((a, b) => a.at - b.at); // delays may let one overtake another
+    return events.sort((a, b) => a.at - b.at); // delays may reorder heartbeats
   });

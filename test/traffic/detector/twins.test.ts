@@ -7,7 +7,7 @@ import { traces, type Event } from './traces.js';
 
 const INTERVAL = 100;
 
-/** Where phi is 8: roots of the two definitions, found with other programs. */
+/** The number of standard deviations at which phi is 8 under each definition, computed with independent software. */
 const LOGISTIC_AT_8 = 5.225_986_644_093_56;
 const NORMAL_AT_8 = 5.612_001_244_174_789;
 
@@ -20,7 +20,7 @@ const deviationPhi = (root: number) => (events: readonly Event[]) =>
     relearnsAfter: 4,
   });
 
-/** The deadlines of the detectors of `all-detectors.ts`, from the whole history. */
+/** Reference implementations of the deadlines of the detectors in `all-detectors.ts`. */
 const twins: Readonly<Record<string, (events: readonly Event[]) => number>> = {
   FixedTimeout: (events) => fixedTimeout(events, 250),
   MissedChecks: (events) => missedChecks(events, INTERVAL, 2),
@@ -40,8 +40,8 @@ const twins: Readonly<Record<string, (events: readonly Event[]) => number>> = {
     }),
 };
 
-describe('deadlines are those of a naive twin on random traces', () => {
-  it.each(Object.entries(detectors))('%s', (name, make) => {
+describe('detector deadlines on random traces', () => {
+  it.each(Object.entries(detectors))('%s matches its reference implementation', (name, make) => {
     fc.assert(
       fc.property(traces, (events) => {
         const detector: FailureDetector = make(INTERVAL);

@@ -1,12 +1,12 @@
 import fc from 'fast-check';
 import { formatGpid, type Gpid } from '../../../../src/entries/id.js';
 
-/** The gpid of one run after the other of a process, in the order of their numbers. */
+/** The gpid of an incarnation of a process. A higher `run` has a later start time. */
 export function gpidOf(process: number, run: number): Gpid {
   return { ip: `10.0.0.${process}`, port: 4100, startTimeUs: 1_700_000_000_000_000 + run * 1_000_000, pid: 100 + run };
 }
 
-/** The text of {@link gpidOf}. */
+/** The string form of {@link gpidOf}. */
 export function runOf(process: number, run: number): string {
   return formatGpid(gpidOf(process, run));
 }
@@ -17,7 +17,7 @@ const hostileNumber = fc.oneof(
   fc.constantFrom(0, -0, -1, 0.5, NaN, Infinity, -Infinity, 2 ** 53 - 1, 2 ** 53, 1e308),
 );
 
-/** Near a message: each field is right, or anything. */
+/** Generates almost-valid messages: each field is either valid or arbitrary. */
 export const nearMessage: fc.Arbitrary<unknown> = fc.record(
   {
     type: fc.oneof(fc.constantFrom('beat', 'stopping'), fc.anything()),

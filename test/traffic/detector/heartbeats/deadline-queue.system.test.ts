@@ -2,8 +2,8 @@ import { describe, expect, it } from 'vitest';
 import { nextRandom, seedRandom } from '../../../../src/entries/core.js';
 import { DeadlineQueue } from '../../../../src/traffic/detector/heartbeats/deadline-queue.js';
 
-describe('a queue of deadlines', () => {
-  it('is never early, and at most a tick late', () => {
+describe('DeadlineQueue', () => {
+  it('never returns a deadline early, or more than one tick late', () => {
     const random = seedRandom(1);
     const queue = new DeadlineQueue(10);
     const deadlines = Array.from({ length: 5000 }, () => 30_000 * nextRandom(random));

@@ -4,7 +4,7 @@ import { nextRandom, seedRandom } from '../../../../src/entries/core.js';
 import { DeadlineQueue } from '../../../../src/traffic/detector/heartbeats/deadline-queue.js';
 import { budget } from '../../../support/budget.js';
 
-/** The same, as a list that is sorted whenever somebody looks at it. */
+/** The reference model: a list that is sorted on every read. */
 class NaiveQueue {
   readonly #tickMs: number;
   #entries: { readonly index: number; readonly deadline: number; readonly tick: number }[] = [];
@@ -37,7 +37,7 @@ class NaiveQueue {
 }
 
 const tick = fc.integer({ min: 1, max: 100 });
-/** Within the tick, within the rotation, some rotations ahead, and in the past. */
+/** Deadlines within a tick, within one rotation of the timing wheel, several rotations ahead, and in the past. */
 const ahead = fc.oneof(
   fc.double({ min: 0, max: 50, noNaN: true }),
   fc.integer({ min: -100, max: 5000 }),
@@ -51,8 +51,8 @@ const action = fc.oneof(
   fc.constant({ waitForNext: true }),
 );
 
-describe('a queue of deadlines', () => {
-  it('does what a sorted list does', () => {
+describe('DeadlineQueue', () => {
+  it('matches a sorted list under random operations', () => {
     const run = (tickMs: number, start: number, actions: readonly object[]): void => {
       const [queue, naive] = [new DeadlineQueue(tickMs), new NaiveQueue(tickMs)];
       let now = start;
@@ -63,27 +63,27 @@ describe('a queue of deadlines', () => {
         if (one.waitForNext !== undefined && naive.nextAt < Infinity) now = Math.max(now, naive.nextAt);
         if (one.set !== undefined) expect(queue.deadline(one.set)).toBe(naive.deadline(one.set));
         else expect(queue.take(now)).toEqual(naive.take(now));
-        expect(queue.nextAt + 0).toBe(naive.nextAt + 0); // -0 is 0
+        expect(queue.nextAt + 0).toBe(naive.nextAt + 0); // adding 0 normalizes -0
       }
     };
     const start = fc.oneof(fc.constant(0), fc.integer({ min: -1000, max: 1e12 }));
     fc.assert(fc.property(tick, start, fc.array(action, { maxLength: 100 }), run), { numRuns: budget(200, 1000) });
   });
 
-  it('knows nothing of what was never set', () => {
+  it('returns Infinity for a deadline that was never set', () => {
     const queue = new DeadlineQueue(10);
     expect([queue.nextAt, queue.deadline(7), queue.take(1e9)]).toEqual([Infinity, Infinity, []]);
     queue.set(7, Infinity);
     expect(queue.nextAt).toBe(Infinity);
   });
 
-  it('looks at a few entries and words for each deadline that is set and taken, with thousands of them', () => {
+  it('does constant work per deadline with thousands of entries', () => {
     const random = seedRandom(2);
     const queue = new DeadlineQueue(16);
     const count = budget(10_000, 100_000);
     for (let index = 0; index < count; index++) queue.set(index, 5000 * nextRandom(random));
     expect(queue.looks).toBe(0);
-    // Each is set again for five seconds later whenever it is due, for a minute.
+    // For one minute, each due entry is rescheduled about five seconds later.
     let [taken, wakes] = [0, 0];
     for (let now = queue.nextAt; now < 60_000; now = queue.nextAt) {
       wakes++;
@@ -97,7 +97,7 @@ describe('a queue of deadlines', () => {
     expect(queue.looks).toBeLessThan(1.1 * taken);
   });
 
-  it('finds the next one among a few within a rotation of words, also when there is one of 100,000', () => {
+  it('finds the next deadline cheaply when few of 100,000 indexes are set', () => {
     const queue = new DeadlineQueue(16);
     queue.set(99_999, 16_000);
     for (let now = 0; now < 15_000; now += 1000) {
@@ -109,12 +109,12 @@ describe('a queue of deadlines', () => {
     expect(queue.looks).toBeLessThan(15 * 70);
   });
 
-  it('refuses a tick of no length', () => {
+  it('rejects a `tickMs` of 0', () => {
     expect(() => new DeadlineQueue(0)).toThrow('tickMs is 0');
   });
 });
 
-it('deadlines that are whole rotations apart come due one by one', () => {
+it('deadlines in the same wheel slot but different rotations expire separately', () => {
   const queue = new DeadlineQueue(1);
   [1029, 5, 2053].forEach((deadline, index) => queue.set(index, deadline));
   expect([5, 1028, 1029, 2053].map((now) => queue.take(now))).toEqual([[1], [], [0], [2]]);

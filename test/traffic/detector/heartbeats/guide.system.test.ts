@@ -8,7 +8,7 @@ import { UserProject } from '../../../tooling/user-project.js';
 const section = readFileSync('docs/guide/detector.md', 'utf8').split('\n## Heartbeats\n')[1]!;
 const program = /^```ts\n([^]*?)^```$/m.exec(section)![1]!;
 
-it('the program of the guide notices that its worker was killed, and ends', { timeout: 600_000 }, async () => {
+it("the guide's heartbeat example detects its killed worker and exits", { timeout: 600_000 }, async () => {
   execFileSync(process.execPath, ['scripts/build-when-needed.js'], { stdio: 'pipe' });
   const project = new UserProject();
   onTestFinished(() => project.close());

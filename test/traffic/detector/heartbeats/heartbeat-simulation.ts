@@ -21,41 +21,41 @@ import {
 
 const NODES = ['a', 'b', 'c', 'd', 'e'];
 const INTERVAL_MS = 100;
-/** What the default detector allows. */
+/** The timeout of the default detector. */
 const TIMEOUT_MS = 5 * INTERVAL_MS;
 const FIRST_MS = 3000;
 /** How much faster or slower each clock may run. */
 const DRIFT = 0.05;
-/** Pauses and jumps of clocks are at least that long, so that they are noticed. */
+/** The minimum length of pauses and clock jumps, so that monitors detect them. */
 const LEAST_PAUSE_MS = 300;
-/** Some messages are overtaken by those of the next run. */
+/** Some messages are overtaken by messages from the next incarnation. */
 const CONDITIONS = { clockDrift: DRIFT, delayed: 0.04, delayMs: [20, 1200] } as const;
-/** How long a message may be under way: delayed, and then held up. */
+/** The longest time that a message can be in flight: delayed, and then held up. */
 const OLDEST_MESSAGE_MS = 10 + 1200 + 1000;
-/** After that long a crash must have been noticed, by whoever is not disturbed himself. */
+/** Every monitor that is not itself paused must detect a crash within this time. */
 const NOTICED_MS = OLDEST_MESSAGE_MS + (TIMEOUT_MS + 10) * (1 + 2 * DRIFT);
-/** After that long without faults all trust each other. */
+/** After this long without faults, all processes trust each other. */
 const SETTLE_MS = 10_000;
-/** The same where clocks were set back: a late heartbeat can then be taken for that of a new run, for a minute. */
+/** The settling time when clocks were set back: a late heartbeat can then pass for a new incarnation, for a minute. */
 const SETTLE_CLOCKS_MS = 75_000;
 
 type Host = SimulatedHost<HeartbeatCommand, never, HeartbeatState, Incarnation, null>;
 
-/** What belongs to one run of one process. */
+/** The checker's state for one incarnation of a process. */
 interface Incarnation {
   readonly run: string;
   readonly startedAt: number;
-  /** When it last stood still, or its clock jumped. */
+  /** The time of its last pause or clock jump. */
   disturbedAt: number;
-  /** All times at which it went on after that. */
+  /** The times at which it resumed after a pause or clock jump. */
   readonly resumedAt: number[];
-  /** The runs of each peer that a later one took the place of. */
+  /** The superseded incarnations of each peer. */
   readonly banned: Map<NodeId, Set<string>>;
-  /** When the last heartbeat of each run was taken in that had a new number, and that number. */
+  /** The highest sequence number received from each incarnation, and its arrival time. */
   readonly heard: Map<string, { readonly at: number; readonly sequence: number }>;
 }
 
-/** What happened in a run, so that one in which nothing did is noticed. */
+/** Event counts, used to detect a simulation that exercised nothing. */
 export interface Tally {
   trusted: number;
   suspected: number;
@@ -66,8 +66,8 @@ export interface Tally {
 }
 
 /**
- * Five processes that watch each other, on a bad network, with crashes, restarts (some with a clock that was set back),
- * pauses and clocks that drift and jump. Throws when a monitor says what cannot be.
+ * Simulates five processes that watch each other, on a bad network, with crashes, restarts (some with a clock that was
+ * set back), pauses and clocks that drift and jump. Throws when a monitor violates an invariant.
  */
 export function runHeartbeats(seed: number): { readonly tally: Tally; readonly trace: number } {
   const processes = new Processes(seed);
@@ -161,7 +161,7 @@ class Processes implements SimulatedProtocol<
     if (output.type in this.tally) this.tally[output.type as keyof Tally]++;
     if (output.type === 'trusted' || output.type === 'restarted') {
       const banned = host.application.banned.get(output.peer) ?? new Set();
-      // Where a clock was set back, a late heartbeat can end the reign of a run that lives, which is then back in a minute.
+      // After a clock was set back, a late heartbeat can supersede a live incarnation, which returns within a minute.
       const lives = this.simulation.nodes.get(output.peer)!.application.run === output.run;
       if (banned.has(output.run) && !lives) this.#violated(`${host.id} brings a dead run of ${output.peer} back`);
       if (output.type === 'trusted') return;
@@ -173,8 +173,8 @@ class Processes implements SimulatedProtocol<
   }
 
   /**
-   * Silence convicts only whom the monitor would have heard: it ran for all that time, and no heartbeat was taken in. When it first
-   * stood still that time begins anew; each time after that counts as up to two intervals.
+   * Checks that a peer is suspected for silence only after the monitor ran for a full timeout without a heartbeat. The
+   * monitor's first pause restarts the timeout; each later pause counts as up to two intervals.
    */
   #convicted({ id, application }: Host, peer: NodeId, run: string | null): void {
     const heardAt = run === null ? application.startedAt : application.heard.get(`${peer} ${run}`)!.at;
@@ -193,7 +193,7 @@ class Processes implements SimulatedProtocol<
     this.simulation.after(NOTICED_MS, () => {
       for (const [i, monitor] of monitors.entries()) {
         const { application } = monitor;
-        // A pause before that gives the dead as much time as a heartbeat.
+        // An earlier pause of the monitor extends the deadline just as a heartbeat does.
         if (!monitor.up || application !== incarnations[i] || application.disturbedAt >= at) continue;
         const known = monitor.state().peers.find(({ id }) => id === host.id);
         if (known?.run !== run) continue;
@@ -203,7 +203,7 @@ class Processes implements SimulatedProtocol<
     });
   }
 
-  /** It comes back for a few heartbeats only. */
+  /** Crashes a host, restarts it for a few heartbeats, and crashes it again. */
   #crashTwice(host: Host): void {
     this.#crash(host, 5);
     this.simulation.after(5 + INTERVAL_MS * (1 + 3 * this.#random()), () => (host.up ? this.#crash(host) : undefined));
@@ -229,7 +229,7 @@ class Processes implements SimulatedProtocol<
     application.resumedAt.push(this.simulation.now);
   }
 
-  /** It stops in good order, and another run follows. */
+  /** Stops a host gracefully, then restarts it. */
   #stop(host: Host): void {
     host.command({ type: 'stop' });
     this.simulation.after(200, () => (host.up ? this.#crash(host) : undefined));
@@ -257,7 +257,7 @@ class Processes implements SimulatedProtocol<
     }
   }
 
-  /** Something happens to a node that is up and not paused, now and then. */
+  /** At random intervals, applies a fault to a node that is up and not paused. */
   #every(meanMs: number, happen: (host: Host) => void): void {
     this.simulation.after(2 * meanMs * this.#random(), () => {
       if (this.simulation.now >= this.#durationMs - 700) return;

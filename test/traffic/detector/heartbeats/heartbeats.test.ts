@@ -19,9 +19,9 @@ type Heard = readonly [name: string, value: unknown];
 interface Member {
   readonly heartbeats: Heartbeats;
   readonly transport: Transport;
-  /** Every event, oldest first; emptied by `said`. */
+  /** Every event, oldest first. `takeEvents` empties the list. */
   readonly heard: Heard[];
-  /** What the logger was told. */
+  /** The logged lines. */
   readonly lines: string[];
 }
 
@@ -66,8 +66,8 @@ async function pair(options: Partial<HeartbeatsOptions> = {}): Promise<{ process
   return { processes, a, b };
 }
 
-describe('heartbeats over a transport', () => {
-  it('go both ways on one channel, and say who is there', async () => {
+describe('Heartbeats over a transport', () => {
+  it('exchanges heartbeats in both directions, and reports the status of each peer', async () => {
     const { processes, a, b } = await pair();
     a.heartbeats.beatTo('b');
     b.heartbeats.watch('a');
@@ -83,7 +83,7 @@ describe('heartbeats over a transport', () => {
     expect(a.heartbeats.status()).toMatchObject({ sent: 60, received: 61, malformed: 0, dropped: 0, pauses: 0 });
   });
 
-  it('suspect a process that is cut off at once, and one that is silent after its time', async () => {
+  it('suspects a disconnected peer immediately, and a silent peer after its timeout', async () => {
     const { processes, a, b } = await pair();
     processes.network.disconnect('a', 'b');
     await processes.run(1);
@@ -104,7 +104,7 @@ describe('heartbeats over a transport', () => {
     expect(a.heartbeats.peers()).toEqual([]);
   });
 
-  it('know a process that was started anew', async () => {
+  it('emits `restarted` when a peer comes back with a new gpid', async () => {
     const { processes, a, b } = await pair();
     await b.heartbeats.close();
     await b.transport.close();
@@ -117,22 +117,25 @@ describe('heartbeats over a transport', () => {
     ]);
   });
 
-  it.each(['stop', 'close'] as const)('trust new Heartbeats with the same gpid at once after %s', async (end) => {
-    const { processes, a, b } = await pair();
-    let current = b;
-    for (const intervalMs of [1000, 200, 3000]) {
-      await processes.run(30_000);
-      await Promise.all([current.heartbeats[end](), processes.run(10)]);
-      await current.heartbeats.close();
-      await current.transport.close();
-      current = processes.start('b', 1, { intervalMs });
-      current.heartbeats.beatTo('a');
-      await processes.run(intervalMs + 10);
-      expect(a.heartbeats.peer('b')).toMatchObject({ condition: 'trusted', intervalMs, heartbeats: 1 });
-    }
-  });
+  it.each(['stop', 'close'] as const)(
+    'trusts a new instance with the same gpid at its first heartbeat after `%s`',
+    async (end) => {
+      const { processes, a, b } = await pair();
+      let current = b;
+      for (const intervalMs of [1000, 200, 3000]) {
+        await processes.run(30_000);
+        await Promise.all([current.heartbeats[end](), processes.run(10)]);
+        await current.heartbeats.close();
+        await current.transport.close();
+        current = processes.start('b', 1, { intervalMs });
+        current.heartbeats.beatTo('a');
+        await processes.run(intervalMs + 10);
+        expect(a.heartbeats.peer('b')).toMatchObject({ condition: 'trusted', intervalMs, heartbeats: 1 });
+      }
+    },
+  );
 
-  it('know a process that stops, and do not suspect it', async () => {
+  it('emits `stopped`, not `suspected`, for a peer that stops gracefully', async () => {
     const { processes, a, b } = await pair();
     const stopped = b.heartbeats.stop();
     await processes.run(1);
@@ -145,7 +148,7 @@ describe('heartbeats over a transport', () => {
     await b.heartbeats.stop();
   });
 
-  it('suspect nobody once they stop, whose connections end with this process', async () => {
+  it('suspects no peers when its own connections close after `stop`', async () => {
     const { processes, a, b } = await pair();
     a.heartbeats.beatTo('b');
     b.heartbeats.watch('a');
@@ -160,7 +163,7 @@ describe('heartbeats over a transport', () => {
     await b.heartbeats.close();
   });
 
-  it('are held back while the work does not get on', async () => {
+  it('withholds heartbeats when `progress` is not called within `progressTimeoutMs`', async () => {
     const processes = new Processes();
     const a = processes.start('a');
     const b = processes.start('b', 1, { progressTimeoutMs: 1600 });
@@ -180,19 +183,19 @@ describe('heartbeats over a transport', () => {
     expect(said(a)).toEqual(['trusted b']);
   });
 
-  it('say when this process stood still', async () => {
+  it('emits `paused` when the local process was paused', async () => {
     const { processes, a } = await pair();
     processes.clock.advance(0);
     const frozen = processes.clock.now() + 30_000;
     Object.defineProperty(processes.timers, 'now', { value: () => Math.max(frozen, processes.clock.now()) });
     await processes.run(1);
-    a.heartbeats.watch('c'); // wakes it
+    a.heartbeats.watch('c'); // wakes the monitor
     await processes.run(1);
     expect(said(a)).toEqual(['paused']);
     expect(a.heartbeats.status().pauses).toBe(1);
   });
 
-  it('drop and count what is no heartbeat', async () => {
+  it('drops and counts malformed messages', async () => {
     const { processes, a, b } = await pair();
     await b.heartbeats.close();
     const channel = b.transport.channel('heartbeats');
@@ -203,7 +206,7 @@ describe('heartbeats over a transport', () => {
     expect(a.heartbeats.status()).toMatchObject({ malformed: 4, badRuns: 1 });
   });
 
-  it('can have a channel of another name, and share a transport', async () => {
+  it('shares a transport with an instance that has a different `channelName`', async () => {
     const processes = new Processes();
     const [a, b] = [processes.start('a', 1, { channelName: 'one' }), processes.start('b', 1, { channelName: 'one' })];
     const options = { clock: processes.timers, channelName: 'two' };
@@ -223,7 +226,7 @@ describe('heartbeats over a transport', () => {
     expect(b.heard).toEqual([]);
   });
 
-  it('are told to the logger in words, with the peer in each line', async () => {
+  it('logs a readable line that names the peer for each event', async () => {
     const { processes, a, b } = await pair({ maxPeers: 1 });
     a.heartbeats.watch('c');
     processes.network.disconnect('a', 'b');
@@ -246,8 +249,8 @@ describe('heartbeats over a transport', () => {
   });
 });
 
-describe('the life of heartbeats', () => {
-  it('ends with close, twice or by disposal, and leaves no timer behind', async () => {
+describe('the Heartbeats lifecycle', () => {
+  it('closes idempotently through `close` or disposal, and leaves no timers', async () => {
     const { processes, a, b } = await pair();
     await a.heartbeats.close();
     await a.heartbeats.close();
@@ -264,7 +267,7 @@ describe('the life of heartbeats', () => {
     expect([a.heard, b.heard]).toEqual([[], []]);
   });
 
-  it('lets another one listen on its channel afterwards', async () => {
+  it('frees its channel for a new instance on close', async () => {
     const { processes, a } = await pair();
     await a.heartbeats.close();
     const next = new Heartbeats({ transport: a.transport, gpid: gpidOf(1, 1), clock: processes.timers });
@@ -274,7 +277,7 @@ describe('the life of heartbeats', () => {
     await next.close();
   });
 
-  it('settles a stop that close comes before', async () => {
+  it('resolves a pending `stop` on close', async () => {
     const { b } = await pair();
     const stopped = b.heartbeats.stop();
     await b.heartbeats.close();
@@ -295,7 +298,7 @@ describe('the life of heartbeats', () => {
     expect(processes.timers).toMatchObject({ armed: 0, total });
   });
 
-  it('is over, with an event, when what it was given throws', async () => {
+  it('emits `error` and closes when the detector factory throws', async () => {
     const detector = (peer: string): FixedTimeout => {
       if (peer === 'c') throw new Error('no detector for c');
       return new FixedTimeout();
@@ -309,7 +312,7 @@ describe('the life of heartbeats', () => {
     expect(() => a.heartbeats.watch('d')).toThrow('closed');
   });
 
-  it('is not over in silence: its status says so, and an uncaught error where nobody listens', async () => {
+  it('reports a failure in `status` and as an uncaught error when there is no listener', async () => {
     const { clock, network } = new Processes();
     const detector = (() => undefined) as never;
     const watching = new Heartbeats({ gpid: gpidOf(1, 1), transport: network.transport('a'), clock, detector });
@@ -325,7 +328,7 @@ describe('the life of heartbeats', () => {
     expect(errors).toEqual([failed]);
   });
 
-  it('leaves itself out of a list of all, whom it could only suspect', async () => {
+  it('ignores its own id in `watch` and `beatTo`', async () => {
     const { processes, a } = await pair();
     for (const peer of ['a', 'b']) {
       a.heartbeats.watch(peer);
@@ -335,7 +338,7 @@ describe('the life of heartbeats', () => {
     expect([said(a), a.heartbeats.peers().length]).toEqual([[], 1]);
   });
 
-  it('refuses what is wrong when it is said', async () => {
+  it('rejects invalid arguments synchronously', async () => {
     const { a, b } = await pair();
     expect(() => a.heartbeats.watch('no id')).toThrow('peer is "no id"');
     expect(() => a.heartbeats.beatTo('')).toThrow('peer is ""');
@@ -344,7 +347,7 @@ describe('the life of heartbeats', () => {
     expect(() => new Heartbeats({ transport: a.transport, gpid: gpidOf(1, 1), intervalMs: 0 })).toThrow('intervalMs');
   });
 
-  it('goes on when a listener throws, whose error surfaces', async () => {
+  it('keeps running when a listener throws, and raises the error as uncaught', async () => {
     const { processes, a, b } = await pair();
     const uncaught: unknown[] = [];
     const listeners = process.listeners('uncaughtException');
@@ -365,25 +368,28 @@ describe('the life of heartbeats', () => {
   });
 });
 
-describe('who hears of Heartbeats', () => {
+describe('reporting by Heartbeats', () => {
   const detector = (): never => {
     throw new Error('no detector');
   };
 
-  it.each(['failed', 'error'] as const)('a listener of %s alone: a failure is not uncaught', async (event) => {
-    const processes = new Processes();
-    const { heartbeats } = processes.start('a', 1, { detector });
-    const heard: unknown[] = [];
-    heartbeats.removeAllListeners().on(event, (error) => heard.push(error));
-    const uncaught = await uncaughtDuring(async () => {
-      heartbeats.watch('b');
-      processes.start('b').heartbeats.beatTo('a');
-      await processes.run(2000);
-    });
-    expect([heard, uncaught]).toMatchObject([[{ code: 'heartbeats-failed' }], []]);
-  });
+  it.each(['failed', 'error'] as const)(
+    'a listener for `%s` alone prevents a failure from being uncaught',
+    async (event) => {
+      const processes = new Processes();
+      const { heartbeats } = processes.start('a', 1, { detector });
+      const heard: unknown[] = [];
+      heartbeats.removeAllListeners().on(event, (error) => heard.push(error));
+      const uncaught = await uncaughtDuring(async () => {
+        heartbeats.watch('b');
+        processes.start('b').heartbeats.beatTo('a');
+        await processes.run(2000);
+      });
+      expect([heard, uncaught]).toMatchObject([[{ code: 'heartbeats-failed' }], []]);
+    },
+  );
 
-  it('log: each event, with its fields', async () => {
+  it('the `log` option receives each event with its fields', async () => {
     const lines: unknown[] = [];
     const { processes, b } = await pair({ log: (...line) => lines.push(line) });
     await b.heartbeats.close();
@@ -394,7 +400,7 @@ describe('who hears of Heartbeats', () => {
     ]);
   });
 
-  it('a listener of error: no warning besides', async () => {
+  it('no process warning is emitted when there is an `error` listener', async () => {
     const [warnings, { clock, network }] = [catchWarnings(), new Processes()];
     await using heartbeats = new Heartbeats({
       gpid: gpidOf(1, 1),
@@ -409,7 +415,7 @@ describe('who hears of Heartbeats', () => {
     expect([heard, warnings]).toMatchObject([[{ code: 'overloaded' }], []]);
   });
 
-  it('a peer: the load and the metadata, each as it was last reported', async () => {
+  it('a peer sees the most recently reported load and metadata', async () => {
     const { processes, a, b } = await pair();
     const seen: unknown[] = [];
     for (const report of [{ load: 1 }, { metadata: { zone: 'x' } }, { load: null }, { metadata: null }]) {

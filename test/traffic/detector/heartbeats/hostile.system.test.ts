@@ -23,8 +23,8 @@ import { MachineRun } from './machine-run.js';
 const RUN = runOf(2, 1);
 const BEAT = { type: 'beat', run: RUN, sequence: 3, sentAt: 4.5, intervalMs: 1000 } as const;
 
-describe('a message from outside', () => {
-  it('may be anything: it is refused, or is a message within all limits', () => {
+describe('parsing untrusted heartbeat messages', () => {
+  it('either rejects arbitrary input or returns a message within all limits', () => {
     const check = (value: unknown): void => {
       const message = parseMessage(value);
       if (message === undefined) return;
@@ -41,26 +41,26 @@ describe('a message from outside', () => {
   });
 
   it.each([
-    ['a number of no interval', { sequence: 0.5 }],
-    ['a number below 0', { sequence: -1 }],
-    ['a number that no run reaches', { sequence: 2 ** 53 - 1 }],
-    ['a time that is none', { sentAt: NaN }],
+    ['a fractional sequence number', { sequence: 0.5 }],
+    ['a negative sequence number', { sequence: -1 }],
+    ['an impossibly large sequence number', { sequence: 2 ** 53 - 1 }],
+    ['a `sentAt` of NaN', { sentAt: NaN }],
     ['an interval that is too short', { intervalMs: 0.5 }],
     ['an interval that is too long', { intervalMs: 1e9 }],
-    ['no run', { run: '' }],
-    ['a run without an end', { run: '1'.repeat(1000) }],
-    ['a load that is no number', { load: '1' }],
+    ['an empty `run`', { run: '' }],
+    ['an overlong `run`', { run: '1'.repeat(1000) }],
+    ['a non-numeric load', { load: '1' }],
     ['an infinite load', { load: Infinity }],
     ['metadata that is a list', { metadata: ['a'] }],
-    ['metadata of numbers', { metadata: { a: 1 } }],
+    ['numeric metadata values', { metadata: { a: 1 } }],
     ['metadata with too many entries', { metadata: Object.fromEntries(Array.from({ length: 33 }, (_, i) => [i, ''])) }],
     ['metadata that is too long', { metadata: { a: 'x'.repeat(512) } }],
-    ['metadata that is a class', { metadata: new (class Metadata {})() }],
-  ])('is refused with %s', (_what, fields) => {
+    ['a class instance as metadata', { metadata: new (class Metadata {})() }],
+  ])('rejects a message with %s', (_what, fields) => {
     expect(parseMessage({ ...BEAT, ...fields })).toBeUndefined();
   });
 
-  it('is taken at the limits', () => {
+  it('accepts a message exactly at the limits', () => {
     const metadata = Object.fromEntries(
       Array.from({ length: 32 }, (_, i) => [`k${String(i).padStart(2, '0')}`, 'x'.repeat(13)]),
     );
@@ -83,7 +83,7 @@ const detectors = {
 };
 
 describe.each(Object.keys(detectors) as (keyof typeof detectors)[])(
-  'with %s, a peer that says a wrong number',
+  'with %s, a peer that sends a bogus sequence number',
   (name) => {
     const watching = (): MachineRun => {
       const run = new MachineRun({ detector: (_peer, intervalMs) => detectors[name](intervalMs) });
@@ -91,7 +91,7 @@ describe.each(Object.keys(detectors) as (keyof typeof detectors)[])(
       return run;
     };
 
-    it('is believed as before, and not that number', () => {
+    it('stays trusted, and the implausible sequence number is ignored', () => {
       const run = watching();
       run.runWith(['b'], 30_000);
       for (const sequence of [2 ** 35, 200, 2 ** 30]) run.beat('b', { sequence });
@@ -105,7 +105,7 @@ describe.each(Object.keys(detectors) as (keyof typeof detectors)[])(
       expect(run.said()).toEqual(['suspected b']);
     });
 
-    it('is suspected when it falls silent all the same, and believed again soon, if it said it first', () => {
+    it('is briefly suspected and then trusted again if its first sequence number was bogus', () => {
       const run = watching();
       run.beat('b', { sequence: 2 ** 35 });
       for (let sequence = 0; sequence < 60; sequence++) {
@@ -118,7 +118,7 @@ describe.each(Object.keys(detectors) as (keyof typeof detectors)[])(
       expect(run.said()).toEqual(['suspected b']);
     });
 
-    it('loses a minute at most by a number that could be', () => {
+    it('is trusted again within a minute after a plausible but wrong sequence number', () => {
       catchWarnings();
       const run = watching();
       run.runWith(['b'], 30_000);
@@ -133,7 +133,7 @@ describe.each(Object.keys(detectors) as (keyof typeof detectors)[])(
       expect(run.said().at(-1)).toBe('suspected b');
     });
 
-    it('is suspected when it says the largest number of all, and falls silent', () => {
+    it('is suspected when it sends the largest valid sequence number and then goes silent', () => {
       const run = watching();
       run.runWith(['b'], 30_000);
       run.run(60_000);
@@ -146,7 +146,7 @@ describe.each(Object.keys(detectors) as (keyof typeof detectors)[])(
 );
 
 describe('a hostile peer', () => {
-  it('that floods with runs is remembered by its last ones only', () => {
+  it("cannot grow the monitor's state by flooding it with incarnations", () => {
     const run = new MachineRun();
     run.watch('b');
     for (let number = 0; number < 1000; number++) run.beat('b', { run: runOf(2, number), sequence: 0 });
@@ -156,7 +156,7 @@ describe('a hostile peer', () => {
     expect(JSON.stringify(run.machine.state()).length).toBeLessThan(2000);
   });
 
-  it('that claims to beat once a day has not a week to be silent in', () => {
+  it('cannot delay suspicion by announcing a one-day heartbeat interval', () => {
     const run = new MachineRun();
     run.watch('b', 'c');
     run.beat('b', { intervalMs: 86_400_000 });
@@ -167,7 +167,7 @@ describe('a hostile peer', () => {
     expect(run.said()).toEqual(['suspected b', 'suspected c']);
   });
 
-  it('that claims to have started at the end of time is a restart, and then ordinary ones are believed soon', () => {
+  it('cannot lock out later incarnations by claiming the maximum start time', () => {
     const run = new MachineRun();
     run.watch('b');
     run.beat('b');
@@ -179,7 +179,7 @@ describe('a hostile peer', () => {
     expect(run.said()).toEqual(['suspected b', 'restarted b']);
   });
 
-  it('whose own clock goes back and forth is known by numbers only', () => {
+  it('is tracked by sequence number even if its `sentAt` jumps back and forth', () => {
     const run = new MachineRun();
     run.watch('b');
     for (const sentAt of [1e6, 5, -1e300, 1e300, 0, 7]) {
@@ -190,7 +190,7 @@ describe('a hostile peer', () => {
     expect(run.peer('b')).toMatchObject({ lastSentAt: 7, lost: 0 });
   });
 
-  it('has no part in what is known of others', () => {
+  it('cannot affect the status of other peers', () => {
     const actions = fc.array(fc.tuple(fc.integer({ min: 0, max: 900 }), nearMessage), { maxLength: 50 });
     const check = (hostile: readonly (readonly [number, unknown])[]): void => {
       const run = new MachineRun({ watchAll: true });

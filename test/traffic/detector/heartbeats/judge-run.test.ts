@@ -16,24 +16,44 @@ const known = (
 });
 
 it.each([
-  ['the run that is known', known('trusted', second), beat(second), 'current'],
-  ['the run that is known, and suspected', known('suspected', second), beat(second), 'current'],
-  ['the first run of a peer', known('awaited', null), beat(second), 'begins'],
-  ['what is no run', known('awaited', null), beat('seven'), 'badRuns'],
-  ['a later run than one that is trusted', known('trusted', second), beat(third), 'begins'],
-  ['an earlier run than one that is trusted', known('trusted', second), beat(first), 'older'],
-  ['an earlier run than one that is suspected', known('suspected', second), beat(first), 'begins'],
-  ['a run that another one took the place of', known('trusted', second, first), beat(first, 51), 'retired'],
+  ['the current incarnation while trusted', known('trusted', second), beat(second), 'current'],
+  ['the current incarnation while suspected', known('suspected', second), beat(second), 'current'],
+  ["a peer's first incarnation", known('awaited', null), beat(second), 'begins'],
+  ['an invalid gpid', known('awaited', null), beat('seven'), 'badRuns'],
+  ['an incarnation newer than the trusted incarnation', known('trusted', second), beat(third), 'begins'],
+  ['an incarnation older than the trusted incarnation', known('trusted', second), beat(first), 'older'],
+  ['an incarnation older than the suspected incarnation', known('suspected', second), beat(first), 'begins'],
+  ['a superseded incarnation', known('trusted', second, first), beat(first, 51), 'retired'],
   [
-    'the same, when that one is suspected and this one was due long before',
+    "a superseded incarnation's old heartbeat while its successor is suspected",
     known('suspected', second, first),
     beat(first, 50),
     'retired',
   ],
-  ['the same, when it was sent long after', known('suspected', second, first), beat(first, 51), 'begins'],
-  ['the same, when it only says that it stops', known('suspected', second, first), stopping(first), 'retired'],
-  ['a run that said it stops, and is overtaken by that', known('stopped', second, second), beat(second, 50), 'stale'],
-  ['a run that said it stops, and beats on long after', known('stopped', second, second), beat(second, 51), 'begins'],
-] as const)('judges %s', (_, peer, message, verdict) => {
+  [
+    "a superseded incarnation's much later heartbeat while its successor is suspected",
+    known('suspected', second, first),
+    beat(first, 51),
+    'begins',
+  ],
+  [
+    "a superseded incarnation's stop message while its successor is suspected",
+    known('suspected', second, first),
+    stopping(first),
+    'retired',
+  ],
+  [
+    "a heartbeat that was overtaken by its sender's stop message",
+    known('stopped', second, second),
+    beat(second, 50),
+    'stale',
+  ],
+  [
+    "a heartbeat sent long after its sender's stop message",
+    known('stopped', second, second),
+    beat(second, 51),
+    'begins',
+  ],
+] as const)('classifies %s', (_, peer, message, verdict) => {
   expect(judgeRun(peer, message)).toBe(verdict);
 });

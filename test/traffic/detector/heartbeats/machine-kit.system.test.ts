@@ -43,10 +43,10 @@ const setup: MachineSetup<HeartbeatMessage, HeartbeatCommand, HeartbeatOutput, n
   runs: budget(2, 12),
 };
 
-describe('the machine of heartbeats', () => {
+describe('the heartbeat state machine', () => {
   runCases(machineCases(setup, { earlyWakesIdle: true }));
 
-  it('was in the states that matter', () => {
+  it('reaches every output, peer condition and counter during the random runs', () => {
     for (const name of ['trusted', 'suspected', 'restarted', 'stopped', 'paused', 'refused', 'left'])
       expect({ [name]: outputs[name] ?? 0 }).toEqual({
         [name]: expect.toSatisfy((count: number) => count > budget(2, 30)),

@@ -12,10 +12,10 @@ import {
 } from '../../../../src/entries/detector/heartbeats.js';
 import { gpidOf, runOf } from './any-message.js';
 
-/** Something that happened, and when. */
+/** An output and its time. */
 export type Happened = readonly [at: number, output: HeartbeatOutput];
 
-/** A machine that is driven by hand, on time that moves when told to. */
+/** Drives a heartbeat machine by hand, with manually advanced time. */
 export class MachineRun {
   readonly machine: HeartbeatMachine;
   now = 0;
@@ -50,7 +50,7 @@ export class MachineRun {
     this.step();
   }
 
-  /** A heartbeat of a peer arrives, with the next number of its run unless told otherwise. */
+  /** Delivers a heartbeat from a peer. The sequence number defaults to the next number of that incarnation. */
   beat(from: NodeId, fields: Partial<Heartbeat> = {}): void {
     this.step(this.arrival(from, fields));
   }
@@ -63,7 +63,7 @@ export class MachineRun {
     return { type: 'message', from, message: beat };
   }
 
-  /** Time passes; the machine is woken when it wants to be. */
+  /** Advances time, waking the machine at each `wakeAt`. */
   run(ms: number): void {
     const end = this.now + ms;
     while (this.machine.wakeAt <= end) {
@@ -74,7 +74,7 @@ export class MachineRun {
     this.now = end;
   }
 
-  /** Time passes, and peers beat every second. */
+  /** Advances time while `peers` send a heartbeat every second. */
   runWith(peers: readonly NodeId[], ms: number, fields: Partial<Heartbeat> = {}): void {
     for (const end = this.now + ms; this.now < end;) {
       this.run(Math.min(1000, end - this.now));
@@ -82,19 +82,19 @@ export class MachineRun {
     }
   }
 
-  /** The process stands still. */
+  /** Advances time without waking the machine, as if the process were paused. */
   freeze(ms: number): void {
     this.now += ms;
   }
 
-  /** What happened since it was last asked. */
+  /** Returns and clears the recorded outputs. */
   heard(): Happened[] {
     const { outputs } = this;
     this.outputs = [];
     return outputs;
   }
 
-  /** The types of outputs and whom they are of, since it was last asked. */
+  /** Returns and clears the recorded outputs, each formatted as its type and peer. */
   said(): string[] {
     return this.heard().map(([, output]) => ('peer' in output ? `${output.type} ${output.peer}` : output.type));
   }

@@ -8,7 +8,7 @@ const COUNT = budget(2000, 100_000);
 const peers = Array.from({ length: COUNT }, (_, i) => `node-${i}`);
 const run = runOf(2, 1);
 
-/** Counts the calls of a method of queues while something runs. */
+/** Counts the calls to `DeadlineQueue.set` during `work`. */
 function calls(work: () => void): number {
   const set = vi.spyOn(DeadlineQueue.prototype, 'set');
   try {
@@ -19,11 +19,11 @@ function calls(work: () => void): number {
   }
 }
 
-describe(`${COUNT} peers`, () => {
+describe(`a monitor with ${COUNT} peers`, () => {
   const monitor = new MachineRun();
   let sequence = 0;
 
-  /** A second, in which each peer beats once, spread over it. */
+  /** Runs one second in which each peer sends one heartbeat, at staggered times. */
   const second = (): void => {
     sequence++;
     for (let part = 0; part < 20; part++) {
@@ -36,10 +36,10 @@ describe(`${COUNT} peers`, () => {
     }
   };
 
-  it('share one queue, which heartbeats do not touch', () => {
+  it('does not update the deadline queue on every heartbeat', () => {
     for (const peer of peers) monitor.watch(peer);
     second();
-    // Each is looked at about once in five seconds, and not at each heartbeat.
+    // Each peer is rescheduled about once in five seconds, not on each heartbeat.
     const touched = calls(() => {
       for (let i = 0; i < 10; i++) second();
     });
@@ -50,7 +50,7 @@ describe(`${COUNT} peers`, () => {
     expect(monitor.machine.counters().received).toBe(11 * COUNT);
   });
 
-  it('are suspected one by one when they fall silent, each once', () => {
+  it('suspects each peer exactly once when all go silent', () => {
     const before = monitor.wakes;
     monitor.run(6000);
     const said = monitor.said();
@@ -58,6 +58,6 @@ describe(`${COUNT} peers`, () => {
     expect(new Set(said).size).toBe(COUNT);
     expect(said[0]).toMatch(/^suspected/);
     expect(monitor.wakes - before).toBeLessThanOrEqual(6 * 64);
-    expect(monitor.machine.wakeAt).toBeLessThanOrEqual(monitor.now + 1000); // its own pauses are looked for, and nothing else
+    expect(monitor.machine.wakeAt).toBeLessThanOrEqual(monitor.now + 1000); // only pause detection still needs a timer
   });
 });

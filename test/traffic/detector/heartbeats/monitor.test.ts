@@ -6,7 +6,7 @@ import { gpidOf, runOf } from './any-message.js';
 import { MachineRun } from './machine-run.js';
 
 const RUN = runOf(2, 1);
-/** A tick of the queue of deadlines at an interval of a second. */
+/** The tick of the deadline queue at a heartbeat interval of one second. */
 const TICK_MS = 16;
 
 describe('a monitor', () => {
@@ -27,7 +27,7 @@ describe('a monitor', () => {
     expect(run.peer('b')).toMatchObject({ condition: 'suspected', reason: 'silence', run: RUN });
   });
 
-  it('trusts it again at the next heartbeat, and tells it once', () => {
+  it('emits `trusted` once when a suspected peer resumes its heartbeats', () => {
     const run = new MachineRun();
     run.watch('b');
     run.beat('b');
@@ -42,7 +42,7 @@ describe('a monitor', () => {
     expect(run.said()).toEqual(['suspected b']);
   });
 
-  it('suspects a peer from which nothing ever came, whatever the detector would say', () => {
+  it('suspects a peer that sends nothing within `firstHeartbeatMs`, regardless of the detector', () => {
     const run = new MachineRun({ firstHeartbeatMs: 4000, detector: () => new LogisticPhi() });
     run.watch('b');
     run.run(3999);
@@ -53,7 +53,7 @@ describe('a monitor', () => {
     expect(at).toBeLessThan(4000 + TICK_MS);
   });
 
-  it('waits for a first heartbeat for ten seconds, or ten intervals when that is more', () => {
+  it('defaults `firstHeartbeatMs` to ten seconds or ten intervals, whichever is longer', () => {
     for (const [intervalMs, firstMs] of [
       [100, 10_000],
       [5000, 50_000],
@@ -67,7 +67,7 @@ describe('a monitor', () => {
     }
   });
 
-  it('makes the detector when the first heartbeat of a run says how often it beats', () => {
+  it('creates a detector per incarnation, with the interval from its first heartbeat', () => {
     const made: unknown[] = [];
     const detector = (peer: string, intervalMs: number): ChenNfdE => {
       made.push([peer, intervalMs]);
@@ -86,17 +86,17 @@ describe('a monitor', () => {
     expect(run.peer('b')).toMatchObject({ intervalMs: 250, threshold: 1 });
   });
 
-  it('decides when all that has arrived is taken in', () => {
+  it('processes all pending heartbeats before suspecting peers', () => {
     const run = new MachineRun();
     run.watch('b', 'c');
     run.step(run.arrival('b'), run.arrival('c'));
     run.run(4500);
-    run.freeze(600); // both are late by now, and this process was, a little
+    run.freeze(600); // both peers are now overdue, and the monitor wakes slightly late
     run.step({ type: 'wake' }, run.arrival('b', { sequence: 4 }));
     expect(run.said()).toEqual(['trusted b', 'trusted c', 'suspected c']);
   });
 
-  it('tells of several that are late in the order of their deadlines, then of their ids', () => {
+  it('reports overdue peers in order of deadline, then id', () => {
     const run = new MachineRun({ pauseToleranceMs: 10_000 });
     run.watch('d', 'b', 'a', 'c');
     run.step(run.arrival('a'));
@@ -109,7 +109,7 @@ describe('a monitor', () => {
     expect(run.said()).toEqual(['suspected a', 'suspected b', 'suspected c', 'suspected d']);
   });
 
-  it('does not trust a suspected peer for a heartbeat whose successor is late already', () => {
+  it('keeps suspecting a peer after a heartbeat so late that the next is already overdue', () => {
     const run = new MachineRun({ detector: (_peer, intervalMs) => new ChenNfdE({ intervalMs, marginMs: 500 }) });
     run.watch('b');
     run.runWith(['b'], 20_000);
@@ -122,10 +122,10 @@ describe('a monitor', () => {
     expect(run.said()).toEqual(['trusted b']);
   });
 
-  it('suspects at once when the connection is lost, and clears that at the next heartbeat', () => {
+  it('suspects a peer immediately on disconnect, and trusts it at the next heartbeat', () => {
     const run = new MachineRun();
     run.watch('b', 'c');
-    run.step({ type: 'peer', id: 'c', up: false }); // nothing came of it yet
+    run.step({ type: 'peer', id: 'c', up: false }); // c has sent no heartbeat yet
     run.beat('b');
     run.heard();
     run.step({ type: 'peer', id: 'b', up: false }, { type: 'peer', id: 'x', up: false });
@@ -137,7 +137,7 @@ describe('a monitor', () => {
     expect(run.said()).toEqual(['trusted b']);
   });
 
-  it('takes no notice of connections when told so', () => {
+  it('ignores disconnects with `suspectOnDisconnect: false`', () => {
     const run = new MachineRun({ suspectOnDisconnect: false });
     run.watch('b');
     run.beat('b');
@@ -145,7 +145,7 @@ describe('a monitor', () => {
     expect(run.said()).toEqual(['trusted b']);
   });
 
-  it('never suspects who said that it stops, and takes no heartbeat that was overtaken by that', () => {
+  it('never suspects a stopped peer, and ignores heartbeats that its stop message overtook', () => {
     const run = new MachineRun();
     run.watch('b');
     run.beat('b');
@@ -162,7 +162,7 @@ describe('a monitor', () => {
     expect(run.said()).toEqual(['restarted b']);
   });
 
-  it('knows who said that it stops before it said anything else', () => {
+  it('marks a peer as stopped even if the stop message is its first message', () => {
     const run = new MachineRun();
     run.watch('b');
     run.step({ type: 'message', from: 'b', message: { type: 'stopping', run: RUN } });
@@ -172,7 +172,7 @@ describe('a monitor', () => {
     expect(run.peer('b')).toMatchObject({ condition: 'stopped', lastSequence: null, silentMs: Infinity });
   });
 
-  it('forgets who is watched no more, and ignores and counts whom nobody watches', () => {
+  it('removes a peer on `unwatch`, and counts but ignores messages from unwatched peers', () => {
     const run = new MachineRun();
     run.watch('b', 'b');
     run.beat('b');
@@ -189,7 +189,7 @@ describe('a monitor', () => {
     expect(run.said()).toEqual(['trusted b', 'suspected b']);
   });
 
-  it('watches whoever beats when told so, up to the limit', () => {
+  it('watches every heartbeat sender with `watchAll`, up to `maxPeers`', () => {
     const run = new MachineRun({ watchAll: true, maxPeers: 3 });
     run.step({ type: 'message', from: 'x', message: { type: 'stopping', run: RUN } });
     run.beat('x', { run: 'no gpid' });
@@ -201,7 +201,7 @@ describe('a monitor', () => {
     expect(run.said()).toEqual(['trusted e']);
   });
 
-  it('says once that there is no room for whoever beats, and again when there was some', () => {
+  it('emits `refused` only once each time the peer table fills up', () => {
     const run = new MachineRun({ watchAll: true, maxPeers: 1 });
     for (const id of ['b', 'c', 'd', 'c']) run.beat(id);
     expect(run.said()).toEqual(['trusted b', 'refused c']);
@@ -211,7 +211,7 @@ describe('a monitor', () => {
     expect(run.machine.counters().refused).toBe(5);
   });
 
-  it('lets who comes take the place of whoever went first, but for those that it was told to watch', () => {
+  it('evicts the longest-gone peer for a new peer, but never an explicitly watched peer', () => {
     const run = new MachineRun({ watchAll: true, maxPeers: 4 });
     run.watch('b');
     for (const id of ['c', 'b', 'd', 'e']) run.beat(id);
@@ -227,7 +227,7 @@ describe('a monitor', () => {
     expect(known().sort()).toEqual(['b', 'f', 'g', 'i']);
   });
 
-  it('goes on from its state in a copy, which forgets in the same order', () => {
+  it('keeps its eviction order when restored from a copy of its state', () => {
     const options = { gpid: gpidOf(1, 1), watchAll: true, maxPeers: 3 };
     const run = new MachineRun(options);
     for (const id of ['b', 'c', 'd']) run.beat(id);
@@ -237,7 +237,7 @@ describe('a monitor', () => {
     expect(copy.peers(run.now).map(({ id }) => id)).toEqual(['d', 'b', 'e']);
   });
 
-  it('forgets those who came by themselves a day after they went, and no others', () => {
+  it('evicts only automatically watched peers, one day after they stop or are suspected', () => {
     const run = new MachineRun({ watchAll: true });
     run.watch('b', 'c');
     for (const id of ['b', 'c', 'd', 'e', 'f']) run.beat(id);
@@ -253,7 +253,7 @@ describe('a monitor', () => {
     expect(run.said().at(-1)).toBe('trusted d');
   });
 
-  it('refuses to watch more than the limit, and says so', () => {
+  it('emits `refused` when `watch` would exceed `maxPeers`', () => {
     const run = new MachineRun({ maxPeers: 2 });
     run.watch('b', 'c', 'd', 'c');
     expect(run.heard()).toEqual([[0, { type: 'refused', peer: 'd', limit: 2 }]]);
@@ -261,7 +261,7 @@ describe('a monitor', () => {
     expect(run.machine.counters().refused).toBe(1);
   });
 
-  it('tells what it knows of a peer', () => {
+  it("reports a peer's condition, load, metadata and heartbeat statistics", () => {
     const run = new MachineRun();
     run.watch('b');
     run.run(1000);
@@ -292,7 +292,7 @@ describe('a monitor', () => {
   });
 });
 
-it('keeps the deadlines of peers apart that take the places of unwatched ones', () => {
+it('peers that reuse the slots of unwatched peers get their own deadlines', () => {
   const run = new MachineRun();
   run.watch('a', 'b', 'c');
   run.command({ type: 'unwatch', peer: 'a' }, { type: 'unwatch', peer: 'b' });
@@ -303,7 +303,7 @@ it('keeps the deadlines of peers apart that take the places of unwatched ones', 
   expect(run.said()).toEqual(['suspected f', 'suspected c', 'suspected e', 'suspected d']);
 });
 
-it('gives a newcomer not the place of a peer that was suspected and is back', () => {
+it('a peer that recovered from suspicion is not evicted for a new peer', () => {
   const run = new MachineRun({ watchAll: true, maxPeers: 3 });
   for (const peer of ['a', 'b', 'c']) run.beat(peer);
   run.run(6000);

@@ -5,7 +5,10 @@ import { MachineRun } from './machine-run.js';
 
 const PEERS = ['b', 'c', 'd'];
 
-/** Three peers are heard for 20 s; then this process stands still, for whatever reason, and wakes up with all that came. */
+/**
+ * Three peers send heartbeats for 20 s. The monitor then pauses for `ms`, and wakes to the buffered heartbeats of
+ * `alive`.
+ */
 function paused(
   ms: number,
   alive: readonly string[],
@@ -27,10 +30,10 @@ const detectors: Readonly<Record<string, ((peer: string, ms: number) => FailureD
   "Chen's": (_peer, intervalMs) => new ChenNfdE({ intervalMs }),
 };
 
-describe.each(Object.keys(detectors))('a monitor that stood still, with %s detector', (name) => {
+describe.each(Object.keys(detectors))('a paused monitor with %s detector', (name) => {
   const detector = detectors[name];
 
-  it('says so, convicts nobody who lives, and convicts the dead as if they had beaten once more', () => {
+  it('emits `paused`, keeps trusting live peers, and suspects a dead peer one timeout later', () => {
     const run = paused(60_000, ['b', 'c'], detector);
     const [[resumedAt, said], ...others] = run.heard() as unknown as [[number, { ms: number }]];
     expect([resumedAt, said, others]).toEqual([80_000, { type: 'paused', ms: expect.any(Number) }, []]);
@@ -46,7 +49,7 @@ describe.each(Object.keys(detectors))('a monitor that stood still, with %s detec
     expect(run.peer('b')).toMatchObject({ condition: 'trusted', heartbeats: 160, lost: 0 });
   });
 
-  it('convicts nobody when what came meanwhile was lost', () => {
+  it('suspects no live peer when the heartbeats sent during the pause were lost', () => {
     const run = paused(60_000, [], detector);
     for (const peer of PEERS) run.beat(peer, { sequence: 79 });
     run.runWith(PEERS, 60_000);
@@ -54,7 +57,7 @@ describe.each(Object.keys(detectors))('a monitor that stood still, with %s detec
     expect(run.machine.counters()).toMatchObject({ pauses: 1, early: 0, stale: 0 });
   });
 
-  it('learns nothing from the burst of heartbeats that had waited', () => {
+  it('does not let the burst of buffered heartbeats skew the detector', () => {
     const deadlineAfter = (run: MachineRun): number => {
       run.runWith(['c'], 10_000);
       run.heard();
@@ -71,7 +74,7 @@ describe.each(Object.keys(detectors))('a monitor that stood still, with %s detec
 });
 
 describe('a monitor whose timers are often late', () => {
-  /** When a peer is suspected that beats once, and then no more. */
+  /** Returns the time at which a peer is suspected after at most one heartbeat. */
   const suspectedAfter = (wakes: (i: number) => number, beats = true): number => {
     const run = new MachineRun();
     run.watch('b');
@@ -89,15 +92,15 @@ describe('a monitor whose timers are often late', () => {
     ['once a minute, as in a hidden tab', () => 60_000, 7 * 60_000],
     ['one in four is 1.5 s late', (i: number) => (i % 4 === 3 ? 2500 : 1000), 15_000],
     ['once a minute, and right before a tick', (i: number) => (i === 0 ? 999 : 60_000), 7 * 60_000],
-  ])('suspects who is gone all the same: %s', (_, wakes, withinMs) => {
+  ])('still suspects a dead peer with late timers: %s', (_, wakes, withinMs) => {
     expect(suspectedAfter(wakes)).toBeLessThanOrEqual(withinMs);
   });
 
-  it('suspects who never came all the same', () => {
+  it('still suspects a peer that never sent a heartbeat', () => {
     expect(suspectedAfter(() => 60_000, false)).toBeLessThanOrEqual(12 * 60_000);
   });
 
-  it('goes on trusting who beats', () => {
+  it('keeps trusting a peer that sends heartbeats', () => {
     const run = new MachineRun();
     run.watch('b');
     for (let minute = 0; minute < 100; minute++) {
@@ -107,7 +110,7 @@ describe('a monitor whose timers are often late', () => {
     expect(new Set(run.said())).toEqual(new Set(['paused', 'trusted b']));
   });
 
-  it('suspects whose connection was lost right after it woke up, though it then slept again', () => {
+  it('suspects a peer that disconnects right after a pause, even if more pauses follow', () => {
     const run = paused(60_000, ['b', 'c', 'd'], () => new FixedTimeout({ timeoutMs: 3_600_000 }));
     run.step({ type: 'peer', id: 'b', up: false });
     run.heard();
@@ -119,8 +122,8 @@ describe('a monitor whose timers are often late', () => {
   });
 });
 
-describe('a monitor that stood still', () => {
-  it('looks at a connection that was lost within its grace when that is over, unless there is one again', () => {
+describe('a paused monitor', () => {
+  it('acts on a disconnect at the end of the grace period, unless the peer is back', () => {
     const run = paused(60_000, PEERS, () => new FixedTimeout({ timeoutMs: 3_600_000 }));
     for (const id of PEERS) run.step({ type: 'peer', id, up: false });
     run.heard();
@@ -134,7 +137,7 @@ describe('a monitor that stood still', () => {
     expect(run.heard()).toEqual([]);
   });
 
-  it('is told by its first input, whatever that is', () => {
+  it('detects the pause at its first input of any type', () => {
     for (const input of ['wake', 'peer', 'message'] as const) {
       const run = new MachineRun();
       run.watch('b');
@@ -147,7 +150,7 @@ describe('a monitor that stood still', () => {
     }
   });
 
-  it('takes a connection that was lost meanwhile for no evidence, and one that is lost later for one', () => {
+  it('suspects on disconnect immediately only once the grace period is over', () => {
     const run = paused(60_000, []);
     run.step({ type: 'peer', id: 'b', up: false });
     run.run(999);
@@ -160,7 +163,7 @@ describe('a monitor that stood still', () => {
     expect(run.said()).toEqual(['suspected b', 'suspected d']);
   });
 
-  it('knows restarts, stops and returns among what had waited', () => {
+  it('detects restarts, stops and recoveries among the buffered messages', () => {
     const run = new MachineRun();
     run.watch(...PEERS);
     run.runWith(['b', 'c'], 5000);
@@ -175,7 +178,7 @@ describe('a monitor that stood still', () => {
       run.arrival('d'),
     );
     expect(run.said()).toEqual(['paused', 'restarted b', 'stopped c', 'trusted d']);
-    // What it said of the time at which its first heartbeat was sent must not be believed.
+    // The timing of a buffered first heartbeat must not be used to reject later sequence numbers.
     run.run(1500);
     run.beat('b', { run: runOf(2, 2), sequence: 500 });
     run.run(1000);
@@ -184,7 +187,7 @@ describe('a monitor that stood still', () => {
     expect(run.peer('b').lastSequence).toBe(501);
   });
 
-  it('gives those who have not beaten yet all their time again', () => {
+  it('restarts the first-heartbeat timeout after a pause', () => {
     const run = new MachineRun();
     run.watch('b');
     run.run(5000);
@@ -195,7 +198,7 @@ describe('a monitor that stood still', () => {
     expect(run.said()).toEqual(['suspected b']);
   });
 
-  it('is one that wakes up later than it should by more than it may', () => {
+  it('emits `paused` when a timer is more than `pauseToleranceMs` late', () => {
     for (const [lateMs, outputs] of [
       [50, []],
       [51, ['paused']],
@@ -209,7 +212,7 @@ describe('a monitor that stood still', () => {
     }
   });
 
-  it('is nobody who had nothing to do', () => {
+  it('does not emit `paused` while it watches no peers', () => {
     const run = new MachineRun();
     run.freeze(60_000);
     run.watch('b');
@@ -221,7 +224,7 @@ describe('a monitor that stood still', () => {
   });
 });
 
-it('a monitor that stands still twice convicts nobody for the second time either', () => {
+it('a monitor that pauses twice suspects no peer after the second pause', () => {
   const run = paused(60_000, []);
   run.freeze(60_000);
   run.step({ type: 'wake' });

@@ -21,7 +21,7 @@ const DETECTORS: readonly ((intervalMs: number) => FailureDetector)[] = [
     new LogisticPhi({ intervalMs, windowSize: 4, acceptablePauseMs: intervalMs, minStandardDeviationMs: 1 }),
 ];
 
-/** Short times and small limits, so that a short run meets all of them. */
+/** Options with short times and small limits, so that a short run hits all of them. */
 export function narrow(seed: number): HeartbeatOptions {
   const make = DETECTORS[seed % DETECTORS.length]!;
   return {
@@ -37,7 +37,7 @@ export function narrow(seed: number): HeartbeatOptions {
   };
 }
 
-/** Inputs that peers and a host might give to a machine, right or late, with whatever numbers and runs. */
+/** Generates random messages and commands for the machine, including stale or invalid sequence numbers and gpids. */
 export class RandomInputs {
   readonly #random: () => number;
   #now = 0;

@@ -12,15 +12,15 @@ function trusting(run = second): MachineRun {
   return machine;
 }
 
-describe('a peer that was started anew', () => {
-  it('is reported as restarted, and not as back', () => {
+describe('a restarted peer', () => {
+  it('is reported as `restarted`, not as `trusted`', () => {
     const run = trusting();
     run.beat('b', { run: third, sequence: 0 });
     expect(run.heard()).toEqual([[10_000, { type: 'restarted', peer: 'b', run: third, previous: second }]]);
     expect(run.peer('b')).toMatchObject({ condition: 'trusted', run: third, heartbeats: 1, lastSequence: 0, lost: 0 });
   });
 
-  it('is reported as restarted when it was suspected meanwhile, also by its connection', () => {
+  it('is reported as `restarted` after being suspected for a disconnect or for silence', () => {
     const run = trusting();
     run.step({ type: 'peer', id: 'b', up: false });
     run.beat('b', { run: third });
@@ -35,7 +35,7 @@ describe('a peer that was started anew', () => {
     expect(run.said()).toEqual(['restarted b']);
   });
 
-  it('may say that it stops before it beats', () => {
+  it('is reported as `restarted` and `stopped` if its first message is a stop message', () => {
     const run = trusting();
     run.step({ type: 'message', from: 'b', message: { type: 'stopping', run: third } });
     expect(run.said()).toEqual(['restarted b', 'stopped b']);
@@ -44,7 +44,7 @@ describe('a peer that was started anew', () => {
     expect(run.said()).toEqual([]);
   });
 
-  it('has a detector of its own, which knows nothing of the run before', () => {
+  it('gets a fresh detector with no history from the previous incarnation', () => {
     const run = trusting();
     run.beat('b', { run: third, intervalMs: 100 });
     run.run(600);
@@ -52,8 +52,8 @@ describe('a peer that was started anew', () => {
   });
 });
 
-describe('a late message of a former run', () => {
-  it('changes nothing while its successor is trusted, suspected or stopped', () => {
+describe('a late message from a previous incarnation', () => {
+  it('is ignored whether the current incarnation is trusted, suspected or stopped', () => {
     const run = trusting(first);
     run.beat('b', { run: second });
     expect(run.said()).toEqual(['restarted b']);
@@ -74,7 +74,7 @@ describe('a late message of a former run', () => {
     expect(run.machine.counters().retired).toBe(6);
   });
 
-  it('changes nothing for the last four former runs', () => {
+  it('is ignored if it is from any of the last four superseded incarnations', () => {
     const run = new MachineRun();
     run.watch('b');
     for (let number = 1; number <= 6; number++) run.beat('b', { run: runOf(2, number) });
@@ -86,7 +86,7 @@ describe('a late message of a former run', () => {
     expect(run.machine.state().peers[0]!.retired).toHaveLength(4);
   });
 
-  it('changes nothing when its successor was the first run to be heard', () => {
+  it('is ignored even if the monitor never saw that incarnation', () => {
     const run = trusting(second);
     run.beat('b', { run: first });
     run.step({ type: 'message', from: 'b', message: { type: 'stopping', run: first } });
@@ -95,8 +95,8 @@ describe('a late message of a former run', () => {
   });
 });
 
-describe('a run that began earlier, by its own clock', () => {
-  it('takes over when the one before is suspected: the clock was set back', () => {
+describe('an incarnation with an earlier start time', () => {
+  it('is accepted as a restart once the current incarnation is suspected', () => {
     const run = trusting(second);
     run.runWith([], 4000);
     run.beat('b', { run: first });
@@ -109,14 +109,14 @@ describe('a run that began earlier, by its own clock', () => {
     expect(run.machine.counters()).toMatchObject({ older: 1, retired: 1 });
   });
 
-  it('takes over when the one before said that it stops', () => {
+  it('is accepted as a restart once the current incarnation has stopped', () => {
     const run = trusting(second);
     run.step({ type: 'message', from: 'b', message: { type: 'stopping', run: second } });
     run.beat('b', { run: first });
     expect(run.said()).toEqual(['stopped b', 'restarted b']);
   });
 
-  it('may have begun at the very same time', () => {
+  it('an equal start time is treated like an earlier start time', () => {
     const run = trusting(second);
     const twin = `${second}-7`;
     run.beat('b', { run: twin });
@@ -127,8 +127,8 @@ describe('a run that began earlier, by its own clock', () => {
   });
 });
 
-describe('a run that was taken for dead', () => {
-  it('is taken back when it beats on long after, and its successor does not', () => {
+describe('a retired incarnation', () => {
+  it('is reinstated if it keeps sending heartbeats and its successor goes silent', () => {
     const run = trusting(second);
     run.beat('b', { run: runOf(2, 9), sequence: 0 }); // one heartbeat, by mistake
     for (let beats = 0; beats < 120; beats++) run.runWith(['b'], 1000, { run: second });
@@ -138,7 +138,7 @@ describe('a run that was taken for dead', () => {
     expect(run.machine.counters().retired).toBeLessThan(75);
   });
 
-  it('is taken back soon when a late heartbeat of an older one was taken for its successor', () => {
+  it("is reinstated quickly if an older incarnation's late heartbeat displaced it", () => {
     const run = trusting(second);
     run.step({ type: 'peer', id: 'b', up: false });
     run.beat('b', { run: first });
@@ -147,7 +147,7 @@ describe('a run that was taken for dead', () => {
     expect(run.peer('b')).toMatchObject({ condition: 'trusted', run: second });
   });
 
-  it('is not when a later one had taken its place, and then an older one', () => {
+  it('stays retired if a newer incarnation replaced it, even after an older one appears', () => {
     const run = trusting(second);
     run.beat('b', { run: third });
     run.step({ type: 'peer', id: 'b', up: false });
@@ -159,7 +159,7 @@ describe('a run that was taken for dead', () => {
     expect(run.said()).toEqual(['restarted b']);
   });
 
-  it('is not while its successor beats', () => {
+  it('stays retired while its successor sends heartbeats', () => {
     const run = trusting(second);
     for (let beats = 0; beats < 120; beats++) {
       run.run(1000);
@@ -169,7 +169,7 @@ describe('a run that was taken for dead', () => {
     expect(run.said()).toEqual(['restarted b']);
   });
 
-  it('is taken back after it said that it stops, when it beats on long after', () => {
+  it('is trusted again if it keeps sending heartbeats long after its stop message', () => {
     const run = trusting(second);
     run.step({ type: 'message', from: 'b', message: { type: 'stopping', run: second } });
     run.runWith(['b'], 120_000, { run: second });

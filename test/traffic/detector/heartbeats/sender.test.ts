@@ -17,8 +17,8 @@ function beatingTo(...peers: readonly string[]): MachineRun {
 
 const sequences = (run: MachineRun): number[] => run.sent.map(({ message }) => (message as Heartbeat).sequence);
 
-describe('a process that beats', () => {
-  it('does so at the start and whole intervals after it, with the number of each', () => {
+describe('a heartbeat sender', () => {
+  it('sends a numbered heartbeat at each whole interval after its start', () => {
     const run = beatingTo('b');
     run.run(3000);
     expect(run.sent).toEqual(
@@ -40,7 +40,7 @@ describe('a process that beats', () => {
     expect(run.machine.counters().sent).toBe(6);
   });
 
-  it('keeps to its times when it wakes up late, and sends only the last of those that were due', () => {
+  it('stays on schedule after a late wake-up, and skips the missed heartbeats', () => {
     const run = beatingTo('b');
     run.run(900);
     run.freeze(350);
@@ -51,7 +51,7 @@ describe('a process that beats', () => {
     expect(run.sent.map(({ at }) => at)).toEqual([1750, 2500, 5850, 6500, 7500]);
   });
 
-  it('counts intervals that are no whole number of milliseconds without ever losing one', () => {
+  it('skips no sequence number with a fractional `intervalMs`', () => {
     const run = new MachineRun({ intervalMs: 1000 / 3 }, 0.1);
     run.command({ type: 'beatTo', peer: 'b' });
     run.run(100_000);
@@ -60,7 +60,7 @@ describe('a process that beats', () => {
     expect(sequences(run)).toEqual(Array.from({ length }, (_, i) => i + 1));
   });
 
-  it('goes on counting while it beats to nobody, and costs nothing then', () => {
+  it('sets no timer while it has no peers, but its sequence number still advances', () => {
     const run = beatingTo('b');
     run.run(1500);
     run.command({ type: 'stopBeatingTo', peer: 'b' }, { type: 'stopBeatingTo', peer: 'x' });
@@ -72,7 +72,7 @@ describe('a process that beats', () => {
     expect(run.outputs).toEqual([]);
   });
 
-  it('says its load and metadata, as they are then, until told otherwise', () => {
+  it('sends a snapshot of the last reported load and metadata', () => {
     const run = beatingTo('b');
     const metadata: Record<string, string> = { zone: 'x' };
     run.command({ type: 'report', load: 0.5, metadata });
@@ -94,7 +94,7 @@ describe('a process that beats', () => {
     expect(Object.keys(run.sent[3]!.message)).not.toContain('load');
   });
 
-  it('refuses to say what no message may hold', () => {
+  it('rejects an invalid load, and invalid or oversized metadata', () => {
     const run = beatingTo('b');
     const report = (value: object): (() => void) => {
       return () => run.machine.step({ type: 'command', command: { type: 'report', ...value } }, run.now);
@@ -111,7 +111,7 @@ describe('a process that beats', () => {
     expect(report({ metadata: many(MAX_METADATA_ENTRIES) })).not.toThrow();
   });
 
-  it('is held back while the work does not get on', () => {
+  it('withholds heartbeats after `progressTimeoutMs` without progress', () => {
     const run = new MachineRun({ progressTimeoutMs: 2500 });
     run.command({ type: 'beatTo', peer: 'b' });
     run.run(5000);
@@ -122,7 +122,7 @@ describe('a process that beats', () => {
     expect(run.machine.counters()).toMatchObject({ sent: 4, withheld: 5 });
   });
 
-  it('says to all that it stops, and is silent then', () => {
+  it('sends a stop message to all peers on `stop`, and nothing afterwards', () => {
     const run = beatingTo('b', 'c');
     run.watch('d');
     run.run(999);
@@ -137,7 +137,7 @@ describe('a process that beats', () => {
     expect(run.said()).toEqual(['left', 'trusted d', 'suspected d']);
   });
 
-  it('beats to no more peers than the limit, and says so', () => {
+  it('emits `refused` when `beatTo` would exceed `maxPeers`', () => {
     const run = new MachineRun({ maxPeers: 2 });
     run.command(...['b', 'c', 'd', 'b'].map((peer) => ({ type: 'beatTo', peer }) as const));
     expect(run.heard()).toEqual([[0, { type: 'refused', peer: 'd', limit: 2 }]]);
@@ -146,7 +146,7 @@ describe('a process that beats', () => {
   });
 });
 
-describe('options of heartbeats', () => {
+describe('heartbeat options', () => {
   it.each([
     [{ gpid: null }, 'gpid is null'],
     [{ gpid: { ip: 'x', port: 1, startTimeUs: 1, pid: 1 } }, 'ip is "x"'],
@@ -159,7 +159,7 @@ describe('options of heartbeats', () => {
     [{ watchAll: 1 }, 'watchAll is 1; it must be true or false'],
     [{ suspectOnDisconnect: 'no' }, 'suspectOnDisconnect is "no"'],
     [{ detector: 'phi' }, 'detector is "phi"'],
-  ])('%j are refused', (options, message) => {
+  ])('rejects %j', (options, message) => {
     expect(() => new MachineRun(options as object)).toThrow(message);
   });
 });

@@ -4,7 +4,7 @@ import { Heartbeats, type HeartbeatsEvents } from '../../../../src/entries/detec
 import { openTcpTransport, type TcpTransport } from '../../../../src/entries/transport/tcp.js';
 import { gpidOf, runOf } from './any-message.js';
 
-/** How long anything here may take: far more than it does. */
+/** A generous timeout for each awaited event. */
 const BOUND_MS = 15_000;
 
 interface Member {
@@ -21,7 +21,7 @@ async function start(id: string, process: number, run: number, address = '127.0.
     transport,
     gpid: gpidOf(process, run),
     intervalMs: 20,
-    // Nobody is slow enough for that in a test, however busy the machine is.
+    // Long enough to avoid false suspicions, even on a busy machine.
     detector: () => new FixedTimeout({ timeoutMs: 5000 }),
     pauseToleranceMs: 5000,
   });
@@ -41,7 +41,7 @@ function next<Name extends keyof HeartbeatsEvents>({ heartbeats }: Member, name:
 }
 
 describe('heartbeats over TCP', () => {
-  it('share the connection with the work, know restarts on the same port, lost connections and stops', async () => {
+  it('disconnects, restarts and stops are detected on a connection shared with other traffic', async () => {
     const a = await start('a', 1, 1);
     const b = await start('b', 2, 1);
     const address = b.transport.address!;
