@@ -10,7 +10,7 @@ interface Timer {
 const ANY_TIME = { min: -Number.MAX_SAFE_INTEGER, integer: false };
 const DURATION = { min: 0, integer: false };
 
-/** Microtask turns: the least between two timers, and how many must follow the last use of the clock. */
+/** The minimum number of microtask turns between two timers, and after the last use of the clock. */
 const MIN_TURNS = 32;
 const QUIET_TURNS = 256;
 
@@ -24,7 +24,7 @@ const MAX_TURNS = 250_000;
  */
 export class VirtualClock implements Clock {
   #now: number;
-  /** Counts the calls that show that code is still at work. */
+  /** Counts the uses of this clock, which indicate that code is still running. */
   #uses = 0;
   readonly #timers = new EventQueue<Timer>();
   readonly #soon = new EventQueue<Timer>();
@@ -81,7 +81,7 @@ export class VirtualClock implements Clock {
     const end = this.#now + checkNumber('ms', ms, DURATION);
     this.#endTurn();
     while (this.#timers.nextAt <= end) this.#fireNext();
-    this.#now = Math.max(this.#now, end); // a callback may have moved it further
+    this.#now = Math.max(this.#now, end); // a callback may have advanced the clock further
   }
 
   /**
@@ -103,8 +103,8 @@ export class VirtualClock implements Clock {
   }
 
   /**
-   * Says whether promises came to rest. It waits only for microtasks: a turn of the event loop would report each
-   * rejection that a test awaits after `run` as unhandled.
+   * Waits for pending promise chains, and returns whether they finished within `maxTurns`. It waits only for
+   * microtasks: a turn of the event loop would report rejections that a test awaits after `run` as unhandled.
    */
   async #settle(maxTurns: number): Promise<boolean> {
     for (let turn = 0, restsAt = MIN_TURNS; turn < restsAt; turn++) {

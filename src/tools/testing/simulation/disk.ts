@@ -1,5 +1,5 @@
 interface Operation<Write, Checkpoint> {
-  /** The records of an append, of which a crash may leave the first; `null` for what happens as a whole or not. */
+  /** The records of an append, of which a prefix may survive a crash; `null` for an atomic operation. */
   readonly writes: readonly Write[] | null;
   readonly replacement: SimulatedCheckpoint<Write, Checkpoint> | null;
   done(): void;
@@ -14,10 +14,10 @@ export interface SimulatedCheckpoint<Write, Checkpoint> {
   readonly carry: readonly Write[];
 }
 
-/** A record whose bits have flipped, by its place in the list; -1 is the checkpoint. */
+/** The index of a corrupted record; -1 for the checkpoint. */
 interface Damage {
   readonly place: number;
-  /** Whether it was the last: then a reader takes it for one that a crash has torn. */
+  /** Whether the record was the last on the disk. A reader then mistakes the corruption for a torn write. */
   readonly last: boolean;
 }
 
@@ -156,10 +156,10 @@ export class SimulatedDisk<Write, Checkpoint> {
     let damage: Damage | null = null;
     for (let place = 0; place < old.length; place++) {
       if (!keep(old[place]!)) continue;
-      // It no longer counts as the last one: what was behind it may be gone from this list, but not from the disk.
+      // The record no longer counts as last: later records may be gone from this list, but not from the disk.
       if (place === this.#damage?.place) damage = { place: this.records.length, last: false };
       this.records.push(old[place]!);
     }
-    this.#damage = damage; // that of the old checkpoint went with it
+    this.#damage = damage; // damage to the old checkpoint is discarded with it
   }
 }

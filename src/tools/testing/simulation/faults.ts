@@ -115,12 +115,12 @@ export interface NemesisOptions {
   readonly weights?: Partial<NemesisWeights>;
 }
 
-/** Time has to pass between two faults, or there would be no end of them. */
+/** The valid range of a weight. Intervals must be positive, or infinitely many faults would be generated. */
 function limitsOfWeight(name: string): NumberRange {
   return { min: name.endsWith('Ms') ? 0.001 : 0, max: Infinity, integer: false };
 }
 
-/** The most crashes after steps that are drawn: far more than steps happen in the time of most simulations. */
+/** The maximum number of step-triggered crashes to generate. They span far more steps than most simulations take. */
 const MAX_STEP_CRASHES = 1000;
 
 /**
@@ -140,7 +140,7 @@ class Nemesis {
   readonly #weights: NemesisWeights;
   readonly #random: RandomState;
   readonly #drawn: TimedFault[] = [];
-  /** The nodes whose disks are good so far. */
+  /** The nodes that have not lost their disk yet. */
   readonly #mortal: NodeId[];
 
   constructor({ seed, nodes, durationMs, weights }: NemesisOptions) {
@@ -201,7 +201,7 @@ class Nemesis {
     }
   }
 
-  /** One node off, any split, one direction of a split, or a bridge. */
+  /** Draws a network partition: an isolated node, a random split, a one-way split, or a bridge. */
   #partition(): readonly Link[] {
     const kind = nextRandom(this.#random);
     const chosen = this.#node();
@@ -219,7 +219,10 @@ class Nemesis {
     return links;
   }
 
-  /** Uniform around the mean and not exponential: logarithms differ between versions of JavaScript engines. */
+  /**
+   * Draws the gap between two faults. It is uniform rather than exponential, because logarithms differ between
+   * JavaScript engine versions.
+   */
   #gap(mean: number): number {
     return 2 * mean * nextRandom(this.#random);
   }

@@ -44,12 +44,12 @@ export const calmConditions: Conditions = {
   clockDrift: 0,
 };
 
-/** Conditions over others, or the default ones. @throws InvalidOptionError */
+/** Validates `conditions`, and fills in omitted fields from `base`. @throws InvalidOptionError */
 export function conditionsOver(conditions: Partial<Conditions> | undefined, others = defaultConditions): Conditions {
   return settingsOver('conditions', others, conditions, limitsOfCondition);
 }
 
-/** Shares of all messages; a clock that drifts by its whole rate stands still. */
+/** Numeric conditions are fractions. `clockDrift` must stay below 1, or a clock could stop. */
 function limitsOfCondition(name: string): NumberRange {
   return { min: 0, max: name === 'clockDrift' ? 0.99 : 1, integer: false };
 }
@@ -61,9 +61,9 @@ export interface Delivery {
   arrive(): void;
 }
 
-/** Who can reach whom, and what is held up. */
+/** Tracks which links are cut, and holds back the messages on clogged links. */
 export class SimulatedNetwork {
-  /** The cuts of each link that is cut. */
+  /** The active cuts of each link. */
   readonly #cut = new Map<string, Set<readonly Link[]>>();
   readonly #clogged = new Map<string, Delivery[]>();
 
@@ -99,7 +99,7 @@ export class SimulatedNetwork {
     if (cuts?.size === 0) this.#cut.delete(key);
   }
 
-  /** Holds up what passes links; the function that is returned lets it go. */
+  /** Holds back messages on `links`, until the returned function is called. */
   clog(links: readonly Link[]): () => void {
     const fresh = links.map(([from, to]) => keyOf(from, to)).filter((key) => !this.#clogged.has(key));
     const held = fresh.map((key): [string, Delivery[]] => [key, []]);
@@ -115,13 +115,13 @@ export class SimulatedNetwork {
     for (const delivery of held) this.deliver(delivery);
   }
 
-  /** Ends all cuts of these links, and lets go what they hold up. */
+  /** Restores `links`, and delivers their held-back messages. */
   mend(links: readonly Link[]): void {
     for (const [from, to] of links) this.#cut.delete(keyOf(from, to));
     for (const [from, to] of links) this.#unclog(keyOf(from, to));
   }
 
-  /** Mends all links and lets everything go. */
+  /** Restores all links, and delivers all held-back messages. */
   heal(): void {
     this.#cut.clear();
     for (const key of [...this.#clogged.keys()]) this.#unclog(key);

@@ -4,22 +4,22 @@ import { SimulatedDisk } from './disk.js';
 import type { Fault } from './faults.js';
 import { InvariantViolation, type SimulatedHost, type SimulatedProtocol } from './protocol.js';
 
-/** What a {@link SimulatedNode} needs of the simulation around it. */
+/** The services that a simulation provides to a {@link SimulatedNode}. */
 export interface World<Message> {
   /** The virtual time. */
   now(): number;
   random(): number;
-  /** Does something `ms` from now. */
+  /** Schedules `action` to run after `ms`. */
   after(ms: number, action: () => void): void;
   send(from: NodeId, to: NodeId, message: Message): void;
   /** How long the next disk operation takes. */
   diskMs(): number;
   note(node: NodeId, what: { readonly type: string }): void;
-  /** A node is about to take a step. */
+  /** Called before a node takes a step. */
   stepping(node: NodeId, input: { readonly type: string }): void;
-  /** A node has taken a step, and everything held. */
+  /** Called after a node has taken a step, and all checks have passed. */
   stepped(node: NodeId): void;
-  /** A node came or went. */
+  /** Called when a node starts or stops. */
   changed(node: NodeId, up: boolean): void;
 }
 
@@ -29,26 +29,26 @@ export type NodeFault = Extract<Fault, { readonly node: NodeId | null }>;
 /** An effect that waits for a write. */
 interface Held<Message, Output> {
   readonly after: number;
-  /** To whom the message goes; `null` for an output. */
+  /** The message's receiver; `null` for an output. */
   readonly to: NodeId | null;
   readonly effect: Message | Output;
 }
 
-/** Something that a node does later, if it is still in the same incarnation. */
+/** An action that is deferred by a pause. It runs only if the node is still in the same incarnation. */
 interface Postponed {
   readonly incarnation: number;
   readonly action: () => void;
 }
 
-/** How often a machine may have effects after one step before it counts as spinning. */
+/** The maximum rounds of effects after one step. Beyond this, the machine is considered to loop forever. */
 const MAX_TAKES = 1000;
 const START = { type: 'start' };
 const NO_START = { type: 'refusesToStart' };
 const WAKE = { type: 'wake' } as const;
 
 /**
- * One node: runs a machine as the real driver does, on virtual time and a disk that is an array; holds what survives its
- * incarnations, and what belongs to the present one.
+ * A simulated node. It runs a machine as the real driver does, but on virtual time and an in-memory disk. It holds both
+ * the state that survives restarts and the state of the current incarnation.
  */
 export class SimulatedNode<Message, Command, Output, Write, State, Application, Checkpoint> implements SimulatedHost<
   Command,
@@ -67,22 +67,22 @@ export class SimulatedNode<Message, Command, Output, Write, State, Application, 
   readonly #clockRate: number;
   #clockOffset = 0;
   #machine!: Machine<Message, Command, Output, Write, State>;
-  /** Counts starts and stops, so that what was meant for an earlier incarnation is told apart. */
+  /** Incremented at each start and stop, so that events for an earlier incarnation can be ignored. */
   #incarnation = 0;
   #written = 0;
   #stored = 0;
   #held: Held<Message, Output>[] = [];
-  /** The virtual time of the wake that is armed. */
+  /** The virtual time of the scheduled wake-up. */
   #wakeEventAt = Infinity;
   #diskWorking = false;
-  /** The virtual time from which the disk answers again. */
+  /** The virtual time at which a disk stall ends. */
   #stalledUntil = 0;
-  /** How long the node is down after the next write, which fails; `null` while the disk is good. */
+  /** If not `null`, the next write fails, and the node is down for this many milliseconds. */
   #diskFails: number | null = null;
-  /** Counts pauses; odd while one lasts. */
+  /** Incremented when a pause starts or ends, so it is odd during a pause. */
   #pauses = 0;
   #postponed: Postponed[] = [];
-  /** Whether more inputs follow in the same turn: effects are taken behind the last one. */
+  /** Whether more inputs follow in the same turn. Effects are collected only after the last input. */
   #gathering = false;
 
   constructor(
@@ -105,7 +105,7 @@ export class SimulatedNode<Message, Command, Output, Write, State, Application, 
     this.#soon(delayMs, () => this.#step({ type: 'command', command }));
   }
 
-  /** Begins an incarnation on what the disk holds. */
+  /** Starts a new incarnation from the contents of the disk. */
   start(): void {
     if (!this.disk.open()) {
       this.lost = true;
@@ -124,7 +124,7 @@ export class SimulatedNode<Message, Command, Output, Write, State, Application, 
     this.#world.changed(this.id, true);
   }
 
-  /** A message has arrived. */
+  /** Delivers a message to the machine, or defers it during a pause. */
   receive(from: NodeId, message: Message): void {
     if (!this.up) return;
     const input = { type: 'message', from, message } as const;
@@ -132,12 +132,12 @@ export class SimulatedNode<Message, Command, Output, Write, State, Application, 
     else this.#postponed.push({ incarnation: this.#incarnation, action: () => this.#step(input) });
   }
 
-  /** The transport has noticed something of a peer. */
+  /** Notifies the machine after `delayMs` that a peer connected or disconnected. */
   noticePeer(id: NodeId, up: boolean, delayMs: number): void {
     this.#soon(delayMs, () => this.#step({ type: 'peer', id, up }));
   }
 
-  /** Something goes wrong. */
+  /** Applies a fault to this node. */
   suffer(fault: NodeFault): void {
     this.#world.note(this.id, fault);
     switch (fault.type) {
@@ -163,7 +163,7 @@ export class SimulatedNode<Message, Command, Output, Write, State, Application, 
     }
   }
 
-  /** Nothing is wrong any more, but for a disk that is lost. */
+  /** Ends all faults of this node, except a lost disk. */
   heal(): void {
     this.#stalledUntil = 0;
     this.#diskFails = null;
@@ -196,7 +196,7 @@ export class SimulatedNode<Message, Command, Output, Write, State, Application, 
     });
   }
 
-  /** What arrived during the pause comes all at once, and is one turn of the driver. */
+  /** Ends a pause. All deferred inputs are processed together, as one turn of the driver. */
   #resume(): void {
     if (this.#pauses % 2 === 0) return;
     this.#pauses++;
@@ -208,13 +208,13 @@ export class SimulatedNode<Message, Command, Output, Write, State, Application, 
     if (this.up) this.#endTurn();
   }
 
-  /** Does something of this incarnation, `ms` from now. */
+  /** Schedules an action for the current incarnation. */
   #soon(ms: number, action: () => void): void {
     const incarnation = this.#incarnation;
     this.#world.after(ms, () => this.#perform(incarnation, action));
   }
 
-  /** Does something of an incarnation: now, after the pause, or never when it has ended. */
+  /** Runs an action now, defers it during a pause, or drops it if its incarnation has ended. */
   #perform(incarnation: number, action: () => void): void {
     if (!this.up || this.#incarnation !== incarnation) return;
     if (this.#pauses % 2 === 1) this.#postponed.push({ incarnation, action });
@@ -264,7 +264,7 @@ export class SimulatedNode<Message, Command, Output, Write, State, Application, 
     });
   }
 
-  /** Writes up to that number are durable: what waited for them happens. */
+  /** Marks the writes up to `upTo` as durable, and releases the effects that waited for them. */
   #release(upTo: number): void {
     this.#stored = upTo;
     if (this.#held.length === 0) return;
@@ -278,7 +278,7 @@ export class SimulatedNode<Message, Command, Output, Write, State, Application, 
     }
   }
 
-  /** Gives the disk time to work: one operation after the other, each with a delay of its own. */
+  /** Completes pending disk operations one at a time, each after its own delay. */
   #workDisk(): void {
     if (this.#diskWorking || this.disk.idle) return;
     this.#diskWorking = true;
@@ -292,13 +292,13 @@ export class SimulatedNode<Message, Command, Output, Write, State, Application, 
   }
 
   #armWake(): void {
-    // A nanosecond late, so that rounding cannot make a wake come too early for ever.
+    // Add a nanosecond, so that rounding cannot cause an endless series of early wake-ups.
     const due = (this.#machine.wakeAt - this.#clockOffset) / this.#clockRate + 1e-6;
     const at = Math.max(this.#world.now(), due);
     if (!this.up || at >= this.#wakeEventAt) return;
     this.#wakeEventAt = at;
     this.#soon(at - this.#world.now(), () => {
-      if (this.#wakeEventAt !== at) return; // an earlier one was armed, and has fired
+      if (this.#wakeEventAt !== at) return; // superseded by an earlier wake-up
       this.#wakeEventAt = Infinity;
       if (this.#machine.wakeAt <= this.#localTime()) this.#step(WAKE);
       else this.#armWake();

@@ -77,10 +77,11 @@ export interface InferredScenario<Message, Command, Output, Write, State> extend
 }
 
 /**
- * A scenario as `Simulation` takes it.
+ * Adapts a scenario to the protocol interface of `Simulation`.
  *
- * @param hosts - all nodes, once the simulation has made them
- * @throws InvalidOptionError for functions that are async: nobody would hear what they throw; and when nothing can start a node
+ * @param hosts - all nodes; the caller fills this array once the simulation has created them
+ * @throws InvalidOptionError if a function is async, since its errors would be lost, or if there is no way to start a
+ *   node
  */
 export function protocolOf<Message, Command, Output, Write, State, Checkpoint>(
   scenario: ScenarioChecks<Command, Output, Write, State, Checkpoint> &
@@ -107,7 +108,7 @@ export function protocolOf<Message, Command, Output, Write, State, Checkpoint>(
   };
 }
 
-/** A machine of a protocol, on what the disk holds. */
+/** Creates a machine by replaying the records on the disk. */
 function start<Message, Command, Output, Write, State, Checkpoint>(
   protocol: Partial<ClusterModel<Message, Command, Output, Write, State>>,
   id: NodeId,
@@ -125,7 +126,10 @@ function start<Message, Command, Output, Write, State, Checkpoint>(
   return protocol.create(id, state);
 }
 
-/** What a client asks of a node next; `null` for nothing. @param given - how many commands the run has had */
+/**
+ * Draws the next client command for a node; `null` for none.
+ * @param given - the number of commands so far in the run
+ */
 export function drawCommand<Command, Write, State, Checkpoint>(
   scenario: Pick<ScenarioChecks<Command, never, Write, State, Checkpoint>, 'command'>,
   model: Pick<Partial<ClusterModel<never, Command, never, never, State>>, 'commands'>,

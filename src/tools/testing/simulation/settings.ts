@@ -11,9 +11,10 @@ import {
 export type Range = readonly [least: number, most: number];
 
 /**
- * Options over their defaults. Where the default is a range it must be one; a wrong number would stop time, or send it back.
+ * Validates settings, and fills in their defaults. A setting whose default is a range must be a range. An invalid
+ * number could stop or reverse virtual time.
  *
- * @param limits - of the numbers that are no ranges, by their names
+ * @param limits - returns the limits of a numeric setting, by name
  * @throws InvalidOptionError
  */
 export function settingsOver<Settings extends { readonly [Name in keyof Settings]: number | Range }>(
@@ -39,17 +40,17 @@ function checkRange(name: string, value: unknown): void {
   if (!right) throw new InvalidOptionError(name, value, 'a minimum and a maximum in milliseconds, such as [1, 10]');
 }
 
-/** Returns a delay that is a number, of whatever size. @throws InvalidOptionError */
+/** Checks that a delay is a number. Any value except NaN is allowed. @throws InvalidOptionError */
 export function checkDelay(name: string, ms: number): number {
   if (typeof ms === 'number' && !Number.isNaN(ms)) return ms;
   throw new InvalidOptionError(name, ms, 'a number of milliseconds');
 }
 
 /**
- * What an async function does after its first `await` comes too late, and what it throws is not heard: a search or a simulation
- * would end as if all were well.
+ * Rejects async functions. Their work after the first `await` runs too late and their errors are lost, so a search or
+ * simulation would wrongly pass.
  *
- * @throws InvalidOptionError for what is not a function, or an async one
+ * @throws InvalidOptionError if `value` is not a synchronous function
  */
 export function checkSynchronous(name: string, value: unknown): void {
   checkFunction(name, value as () => unknown);

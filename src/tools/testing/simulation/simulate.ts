@@ -67,7 +67,7 @@ export class SimulationError extends QuorateError {
   readonly step: number;
   /** The time of the failing step, in virtual milliseconds. */
   readonly at: number;
-  // Not plain fields: programs that die of an error print those, beside the message that says the same.
+  // These are private because Node.js prints the public fields of an uncaught error, which would repeat the message.
   readonly #faults: readonly TimedFault[];
   readonly #recent: string;
 
@@ -95,7 +95,7 @@ export class SimulationError extends QuorateError {
   }
 }
 
-/** How often a failing run is repeated with fewer faults. */
+/** The maximum number of reruns for shrinking a failure. */
 const SHRINK_RUNS = 200;
 /** How many of the last events are in a message; there are more in `recent`. */
 const SHOWN_EVENTS = 30;
@@ -144,7 +144,10 @@ export function simulate<Message, Command, Output, Write, State>(
   return total;
 }
 
-/** Those of {@link SimulateOptions}, and the data of a model, which may be one for `exploreMachines`. */
+/**
+ * The allowed option keys: those of {@link SimulateOptions}, and the data fields of a model, including a model for
+ * `exploreMachines`.
+ */
 const KEYS = `nodes seed seeds durationMs settleMs commandEveryMs conditions weights faults
   always sometimes eventually properties network storage crashes peerNotices maxCommands draws monotonic history symmetry`;
 
@@ -167,7 +170,7 @@ interface Run {
 }
 
 function settingsOf(options: SimulateOptions): Settings {
-  // A model may bring functions of its own, as when a module is spread into it.
+  // Ignore function-valued keys, since a model may have extra functions, as when a module is spread into it.
   const data = Object.entries(checkOptions('options', options, 'an object with nodes'));
   checkOptionKeys(
     'simulate',
@@ -201,7 +204,7 @@ function runOnce<Message, Command, Output, Write, State>(
   const hosts: SimulatedHost<Command, Write, State, null, unknown>[] = [];
   const simulation = new Simulation({ seed, nodes, conditions, faults }, protocolOf(scenario, model, hosts));
   hosts.push(...simulation.nodes.values());
-  // Clients draw from a generator of their own, so that they ask the same when a fault is taken away.
+  // Clients use a separate generator, so that they send the same commands when a fault is removed.
   const state = seedRandom(seed, 0xc11e);
   const random = (): number => nextRandom(state);
   let commands = 0;
@@ -229,7 +232,7 @@ function runOnce<Message, Command, Output, Write, State>(
   return { failure, steps: simulation.steps, commands, trace: simulation.trace };
 }
 
-/** The same kind of failure, with as few faults as are found. */
+/** Shrinks a failure to the fewest faults found that still cause the same kind of error. */
 function shrunk(failure: Failure, run: (faults: readonly TimedFault[]) => Run): Failure {
   let smallest = failure;
   const fails = (faults: readonly TimedFault[]): boolean => {
@@ -243,7 +246,7 @@ function shrunk(failure: Failure, run: (faults: readonly TimedFault[]) => Run): 
   return smallest;
 }
 
-/** The faults that came before a failure: later ones had no part in it. */
+/** The faults that preceded a failure. Later faults cannot have caused it. */
 function happened({ faults, at, step }: Failure): readonly TimedFault[] {
   return faults.filter((timed) => ('at' in timed ? timed.at <= at : timed.afterStep <= step));
 }

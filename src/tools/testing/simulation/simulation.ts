@@ -45,15 +45,15 @@ export interface SentMessage {
   readonly arrivesAt: number | null;
 }
 
-/** How many events are kept for people. */
+/** How many recent events are kept for error messages. */
 const RECENT_EVENTS = 100;
 
-/** Something that happens at its time. */
+/** An entry in the simulation's event queue. */
 interface Event {
   happen(): void;
 }
 
-/** A message, which arrives at its time, unless the network is in the way. */
+/** The event of a message's arrival. The network may still drop or hold the message. */
 class Arrival<T> implements Event, Delivery {
   constructor(
     readonly network: SimulatedNetwork,
@@ -91,7 +91,7 @@ export class Simulation<Message, Command, Output, Write, State, Application, Che
   readonly #peerNotices: boolean;
   readonly #onEvent: ((event: TraceEvent) => void) | undefined;
   readonly #onSend: ((sent: SentMessage) => void) | undefined;
-  /** The faults that happen at a time, and those after a step, in order. */
+  /** The time-triggered and the step-triggered faults, each sorted. */
   readonly #timed: readonly { readonly at: number; readonly fault: Fault }[];
   readonly #afterSteps: readonly { readonly afterStep: number; readonly fault: Fault }[];
   #conditions: Conditions;
@@ -235,7 +235,7 @@ export class Simulation<Message, Command, Output, Write, State, Application, Che
     });
   }
 
-  /** Waits for one fault at a time, so that the queue of events stays short. */
+  /** Schedules one fault at a time, so that the event queue stays short. */
   #nextFault(index: number): void {
     const timed = this.#timed[index];
     if (timed === undefined) return;
@@ -252,7 +252,10 @@ export class Simulation<Message, Command, Output, Write, State, Application, Che
     }
   }
 
-  /** Half of the nodes notice that one came or went, a little later: a hint, which may be missed. */
+  /**
+   * Notifies about half of the other nodes, after a short delay, that a node started or stopped. Such notifications are
+   * only hints.
+   */
   #tellPeers(id: NodeId, up: boolean): void {
     if (!this.#peerNotices) return;
     for (const node of this.#nodes.values()) {

@@ -23,11 +23,11 @@ function brief(_key: string, value: unknown): unknown {
 const bits = new DataView(new ArrayBuffer(8));
 
 /**
- * Hashes a trace as it grows (FNV-1a, 32 bits, over the exact time, the node and the kind of each event): equal hashes,
- * equal runs, but for a chance of one in four thousand millions. Also keeps the last events for people.
+ * Hashes a trace incrementally, with 32-bit FNV-1a over each event's exact time, node and type. Different runs collide
+ * with a probability of one in four billion. Also keeps the latest events for error messages.
  */
 export class Trace {
-  // The last events, in three rings.
+  // The latest events, in three parallel ring buffers.
   readonly #times: Float64Array;
   readonly #nodes: NodeId[] = [];
   readonly #whats: TraceEvent['what'][] = [];

@@ -40,32 +40,35 @@ export interface FaultOptions {
   readonly disturbances?: Disturbances;
 }
 
-/** How a test app adds its own faults. */
+/** Hooks with which a test app adds its own faults. */
 interface Extension {
-  /** Whether faults strike at random times. */
+  /** Whether to inject faults at random times. */
   readonly strikes: boolean;
-  /** Runs once those have ended, before the members catch up. */
+  /** Runs after the timed faults have ended, and before the members catch up. */
   readonly beforeRepair?: (hasFailed: boolean) => Promise<void>;
 }
 
 const DISTURBANCES: Disturbances = { loss: 0.01, duplication: 0.01, maxDelayMs: 20, maxWriteMs: 10 };
 
-/** The longest time before the first fault, of a fault, and between two, in election timeouts. */
+/** In election timeouts: the maximum delay before the first fault, duration of a fault, and gap between faults. */
 const [FIRST, FAULT, CALM] = [0.1, 3, 3];
 
 /** The share of faults that are freezes, where members can freeze. */
 const FREEZES = 0.2;
 
-/** Strikes a cluster with one random fault after the other. Each ends soon, so that calls can succeed within their time limit. */
+/**
+ * Injects random faults into a cluster, one at a time. Each fault is short, so that calls can succeed before they time
+ * out.
+ */
 export class RandomFaults {
   readonly #world: World;
   readonly #members: Members;
   readonly #random: () => number;
   readonly #longestMs: number | undefined;
-  /** Those of the workload that runs; `null` if none does. */
+  /** The options of the running workload; `null` if there is none. */
   #options: FaultOptions | null = null;
 
-  /** @param longestMs - lets a few faults last up to this long, so that leases run out */
+  /** @param longestMs - lets a few faults last up to this long, so that leases expire */
   constructor(world: World, members: Members, longestMs?: number) {
     this.#longestMs = longestMs;
     this.#world = world;
@@ -84,7 +87,8 @@ export class RandomFaults {
     const [over, before] = [new AbortController(), network.disturbances];
     this.#options = options;
     network.disturbances = disturbances;
-    // The first failure counts: a member that cannot restart is the reason why later calls time out.
+    // Only the first failure is thrown, since it is the root cause. For example, a failed restart makes later calls
+    // time out.
     const failures: unknown[] = [];
     const failed = (error: unknown): undefined => void failures.push(error);
     const striking = more.strikes ? this.#strikeUntil(over.signal).catch(failed) : Promise.resolve();
@@ -134,7 +138,7 @@ export class RandomFaults {
     return this.#longestMs === undefined ? this.#upTo(FAULT) : Math.ceil(this.#random() ** 3 * this.#longestMs);
   }
 
-  /** Returns `false` if the fault has ended by itself. */
+  /** Injects one fault. Returns `false` if the fault has already ended, and needs no undoing. */
   async #strike(): Promise<boolean> {
     const { network } = this.#world;
     const { all, running, leader } = this.#members;

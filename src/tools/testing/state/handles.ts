@@ -48,7 +48,7 @@ export interface TestMember<State extends AnyState = AnyState> extends TestCalle
 
 type Functions = Readonly<Record<string, (...args: readonly unknown[]) => unknown>>;
 
-/** Makes a function for each name. */
+/** Creates an object with one forwarding function for each key of `names`. */
 function functionsOf<Result>(names: object, call: (name: string, args: readonly unknown[]) => unknown): Result {
   const entries = Object.keys(names).map((name) => [name, (...args: unknown[]) => call(name, args)]);
   return Object.freeze(Object.fromEntries(entries)) as Result;
@@ -64,7 +64,10 @@ function driven<State extends AnyState>(
   return functionsOf(names, async (name, args) => driver.call(call(name, args) as Promise<unknown>));
 }
 
-/** Wraps `watch` so that its answers arrive. A reader that waits in the background must not move the clock without end. */
+/**
+ * Wraps `watch` so that the clock advances just enough to deliver results. A reader that waits in the background must
+ * not advance the clock forever.
+ */
 function drivenWatch<State extends AnyState>(
   { driver }: World,
   watcher: () => { readonly watch: unknown },
@@ -79,7 +82,7 @@ function drivenWatch<State extends AnyState>(
   return open as WatchQuery<State>;
 }
 
-/** Makes a handle with the functions of the program that the member runs now. */
+/** Creates a handle with the functions of the member's current state definition. */
 export function memberHandle<State extends AnyState>(world: World, member: MemberProcess): TestMember<State> {
   const { id } = member;
   const definition = member.definition as State;

@@ -14,11 +14,11 @@ import type { Member } from './members.js';
 import { checkDefinition } from './options.js';
 import type { World } from './world.js';
 
-/** One run of a member's program. */
+/** One incarnation of a member, from start to crash or stop. */
 interface Run {
   readonly transport: Transport;
   readonly journal: SlowJournal;
-  /** `null` while it opens. */
+  /** `null` while the replica is opening. */
   replica: Replica<AnyState, ReplicaNode> | null;
   isStopping: boolean;
 }
@@ -26,9 +26,9 @@ interface Run {
 /** A member across its crashes and restarts: its disk, its wall clock, and the replica that runs now. */
 export class MemberProcess implements Member {
   readonly id: NodeId;
-  /** The program that it runs, or ran last. */
+  /** The state definition that the member runs, or ran last. */
   definition: AnyState;
-  /** How far its wall clock is ahead, in milliseconds. */
+  /** How far the member's wall clock is ahead, in milliseconds. */
   clockOffsetMs = 0;
   readonly #world: World;
   readonly #random: () => number;
@@ -47,18 +47,18 @@ export class MemberProcess implements Member {
     return this.#run !== null && this.#run.replica !== null && !this.#run.isStopping;
   }
 
-  /** Whether it is neither running, nor starting, nor stopping. */
+  /** Whether the member is neither running, starting nor stopping. */
   get isDown(): boolean {
     return this.#run === null;
   }
 
-  /** @throws QuorateError with code `closed` unless it runs */
+  /** @throws QuorateError with code `closed` if the member is not running */
   get replica(): Replica<AnyState, ReplicaNode> {
     if (this.isRunning) return this.#run!.replica!;
     throw new QuorateError('closed', `member ${this.id} is not running; await its restart first`);
   }
 
-  /** Opens a replica on what the disk has. @throws InvalidOptionError unless it is down */
+  /** Opens a replica from the data on the disk. @throws InvalidOptionError if the member is not down */
   async start(definition: AnyState): Promise<void> {
     checkDefinition(definition);
     if (!this.isDown) throw new InvalidOptionError('id', this.id, 'a member that is down; crash or stop it first');
@@ -91,14 +91,14 @@ export class MemberProcess implements Member {
     }
   }
 
-  /** Ends it at once: nothing more is sent or written. */
+  /** Kills the member immediately. Nothing more is sent or written. */
   async crash(): Promise<void> {
     const { replica } = this;
     await this.#end(this.#run!);
     await replica.close();
   }
 
-  /** Ends it in good order: a leader hands over first. */
+  /** Stops the member gracefully. A leader transfers leadership first. */
   async stop(): Promise<void> {
     const { replica } = this;
     const run = this.#run!;
@@ -125,7 +125,7 @@ export class MemberProcess implements Member {
     let lastDue: unknown;
     stateMachine.apply = (...given) => {
       const answers = apply(...given);
-      const due = (stateMachine as CollectionMachine).contents.store.agenda.next?.[0]; // its timer must be exact
+      const due = (stateMachine as CollectionMachine).contents.store.agenda.next?.[0]; // the timer for a new deadline must fire on time
       if (!areKeepAlives(answers) || due !== lastDue) timeline.noteActivity();
       lastDue = due;
       return answers;
@@ -146,7 +146,7 @@ export class MemberProcess implements Member {
   }
 }
 
-/** Whether the answers of a state machine, or those of its batches, are all to updates, keep-alives or ends of sessions. */
+/** Whether all results of a state machine, including nested batches, are for updates, keep-alives or session ends. */
 function areKeepAlives(answers: unknown): boolean {
   if (Array.isArray(answers)) return answers.every(areKeepAlives);
   return (Object(answers) as { readonly type?: unknown }).type === 'done';

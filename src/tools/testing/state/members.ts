@@ -6,12 +6,13 @@ import type { Replica, ReplicaNode } from '../../../replication/state/replica.js
 import type { World } from './world.js';
 
 /**
- * How long members need to announce their program and set the limits of sessions once they have a leader, in milliseconds. A session
- * that opens before that has rare keep-alives, which the timeline would not take for upkeep.
+ * How long members need, once they have a leader, to announce their state definition and set the session limits, in
+ * milliseconds. A session that opens earlier sends keep-alives so rarely that the timeline would not treat them as
+ * maintenance.
  */
 const ANNOUNCE_MS = 2000;
 
-/** How many election timeouts the search for a leader takes at most, and how often it looks in each. */
+/** How many election timeouts to wait for a leader, and how many polls to make per timeout. */
 const [ELECTIONS, LOOKS] = [30, 100];
 
 /** A member of a test, across its crashes and restarts. */
@@ -30,11 +31,11 @@ export interface Member {
   freeze?(ms: number): Promise<void>;
 }
 
-/** The members of a test. The promises here do not move the clock. */
+/** The members of a test. These methods do not advance the clock; the caller must drive it. */
 export class Members<Process extends Member = Member> {
   readonly all: readonly Process[];
   readonly #world: World;
-  /** Starts and stops that are under way. */
+  /** The starts and stops in progress. */
   readonly #changes = new Set<Promise<unknown>>();
   #isClosed = false;
 
@@ -72,7 +73,7 @@ export class Members<Process extends Member = Member> {
     throw new InvalidOptionError('id', id, `the id of a member: ${this.#world.settings.ids.join(', ')}`);
   }
 
-  /** Starts all, and waits until they work. If that fails, closes them. */
+  /** Starts all members, and waits until they are ready. Closes them on failure. */
   async open(): Promise<void> {
     try {
       for (const member of this.all) await this.start(member, member.definition);
@@ -92,7 +93,7 @@ export class Members<Process extends Member = Member> {
     return this.#track(member.stop());
   }
 
-  /** Starts a member, and waits until it works if it reaches a majority. */
+  /** Starts a member and, if it can reach a majority, waits until it is ready. */
   async restart(member: Process, definition: AnyState): Promise<void> {
     await this.start(member, definition);
     await this.settleStart([member]);
@@ -105,7 +106,7 @@ export class Members<Process extends Member = Member> {
     await pause(this.#world.timeline.clock, ANNOUNCE_MS);
   }
 
-  /** Waits until those members that reach a majority have applied all that was acknowledged. */
+  /** Waits until each member that can reach a majority has applied all acknowledged commands. */
   async catchUp(members: readonly Process[] = this.all): Promise<void> {
     const timeoutMs = ELECTIONS * Math.max(this.#world.settings.electionTimeoutMs, 1000);
     for (const member of members) if (this.#reachesMajority(member)) await member.replica.ready({ timeoutMs });

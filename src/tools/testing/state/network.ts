@@ -30,10 +30,10 @@ export function checkDisturbances(given: Disturbances): Required<Disturbances> {
   };
 }
 
-/** A `MemoryNetwork` that remembers its cuts, and can lose, delay and duplicate messages. */
+/** A `MemoryNetwork` that tracks partitions, and can lose, delay and duplicate messages. */
 export class FaultyNetwork {
   disturbances = checkDisturbances({});
-  /** With a codec, so that both sides hold copies. */
+  /** Uses a codec, so that sender and receiver never share a message object. */
   readonly #network = new MemoryNetwork({ codec: messagePackCodec() });
   readonly #clock: Clock;
   readonly #random: () => number;
@@ -84,7 +84,7 @@ export class FaultyNetwork {
     };
   }
 
-  /** Whether no cut lies between two nodes. */
+  /** Whether two nodes can reach each other. */
   links(a: NodeId, b: NodeId): boolean {
     if (a === b) return true;
     if (this.#isolated.has(a) || this.#isolated.has(b)) return false;
@@ -100,7 +100,7 @@ export class FaultyNetwork {
     this.#change(() => this.#isolated.add(id));
   }
 
-  /** Removes all cuts. */
+  /** Ends all partitions and isolations. */
   reconnect(): void {
     this.#change(() => this.#isolated.clear());
     this.partition([]);
@@ -142,7 +142,7 @@ export class FaultyNetwork {
     };
   }
 
-  /** @param line - the messages under way that this one must not overtake */
+  /** @param line - the in-flight messages that this message must not overtake */
   #deliver(message: unknown, line: unknown[], receive: (message: unknown) => void): void {
     const { loss, duplication } = this.disturbances;
     const maxDelayMs = Math.max(this.disturbances.maxDelayMs, this.#isLikeTcp ? 1 : 0);

@@ -68,7 +68,7 @@ export async function openTestCluster<State extends AnyState>(
   };
 }
 
-/** The calls of a test that change its network and its clocks. */
+/** The methods with which a test manipulates the network and the clocks. */
 export function faultControls(
   world: World,
   members: Members,

@@ -45,7 +45,7 @@ export interface TestClusterOptions extends TestStateOptions {
   readonly members?: number | readonly NodeId[];
 }
 
-/** {@link TestClusterOptions}, checked and complete. */
+/** {@link TestClusterOptions}, validated and with defaults applied. */
 export interface Settings extends Required<
   Pick<TestStateOptions, 'seed' | 'wallMs' | 'electionTimeoutMs' | 'openNode'>
 > {
@@ -82,7 +82,7 @@ function checkIds(members: number | readonly NodeId[]): readonly NodeId[] {
   return ids;
 }
 
-/** Returns the definition if it is one. @throws InvalidOptionError */
+/** Checks that a value is a state definition, and returns it. @throws InvalidOptionError */
 export function checkDefinition<State extends AnyState>(definition: State): State {
   if (typeof (Object(definition) as Partial<AnyState>).commands === 'object') return definition;
   throw new InvalidOptionError('definition', definition, 'the result of defineState');

@@ -18,11 +18,11 @@ const RUN_TIMEOUT_MS = 31 * 86_400_000;
 /** How long a change takes to reach a watch on another member, at most. */
 const DELIVERY_MS = 10;
 
-/** Something that the clock moves for. */
+/** A pending operation that keeps the clock advancing. */
 interface Wait {
-  /** A `call` has a time limit of its own. */
+  /** A `call` has no deadline here, because it has its own timeout. */
   readonly kind: 'call' | 'run' | 'advance';
-  /** When it ends at the latest. */
+  /** The virtual time at which the wait expires. */
   until: number;
   readonly expire: () => void;
   readonly reject: (error: unknown) => void;
@@ -36,13 +36,16 @@ const wake = (port: Port): void => port.postMessage(null);
 export class TimeDriver {
   readonly #timeline: Timeline;
   readonly #waits = new Set<Wait>();
-  /** How many readers wait for an answer of a watch. */
+  /** The number of readers that are waiting for a watch result. */
   #readers = 0;
   #delivery: Wait | null = null;
   #isDriving = false;
   #isClosed = false;
   #isHalted = false;
-  /** Sends the message that starts the next step. A pause swaps it, so that other steps check nothing. */
+  /**
+   * Posts the message that starts the next step. `pauseUntil` replaces this function, so that ordinary steps need no
+   * check.
+   */
   #wake = wake;
 
   constructor(timeline: Timeline) {
@@ -56,7 +59,7 @@ export class TimeDriver {
     });
   }
 
-  /** Moves the clock until any promise settles, or the limit is reached. */
+  /** Advances the clock until an arbitrary promise settles, or `timeoutMs` has passed. */
   async run<Value>(work: PromiseLike<Value> | (() => PromiseLike<Value>), options: RunOptions = {}): Promise<Value> {
     checkOptionKeys('run', checkOptions('options', options), 'timeoutMs');
     const ms = checkNumber('timeoutMs', options.timeoutMs ?? RUN_TIMEOUT_MS, { min: 0, integer: false });
@@ -67,13 +70,16 @@ export class TimeDriver {
     });
   }
 
-  /** Moves the clock by `ms`. Several at once overlap, as sleeps do. */
+  /** Advances the clock by `ms`. Concurrent calls overlap, like concurrent sleeps. */
   async advance(ms: number): Promise<void> {
     checkNumber('ms', ms, { min: 0, integer: false });
     return this.#wait<void>('advance', ms, null, (resolve) => resolve());
   }
 
-  /** Waits for what calls and `advance` bring about. The clock moves only for a moment: now, and after each of those. */
+  /**
+   * Waits passively for a promise. The clock advances only by `DELIVERY_MS`: once now, and once after each call or
+   * `advance`.
+   */
   follow<Value>(promise: Promise<Value>): Promise<Value> {
     this.#readers++;
     this.#deliver();
@@ -91,7 +97,7 @@ export class TimeDriver {
     if (!this.#isDriving) void this.#drive();
   }
 
-  /** To be called by a timer: the next step waits for real work, which must not reject. */
+  /** Makes the next step wait for real `work`, which must not reject. Call it from a timer. */
   pauseUntil(work: Promise<unknown>): void {
     this.#wake = (port) => {
       this.#wake = wake;
@@ -106,7 +112,7 @@ export class TimeDriver {
     this.#delivery = null;
   }
 
-  /** Rejects what still waits. */
+  /** Rejects all pending waits. */
   close(): void {
     this.#isClosed = true;
     this.rejectAll(new ClosedError('the test cluster'));
@@ -134,7 +140,8 @@ export class TimeDriver {
 
   async #drive(): Promise<void> {
     this.#isDriving = true;
-    // A message arrives once all promises have come to rest, however long their chains are. Fake timers leave it alone.
+    // A port message arrives only after the microtask queue has drained, however long the promise chains are. Fake
+    // timers do not affect it.
     const { port1, port2 } = new MessageChannel();
     for (;;) {
       await new Promise((resolve) => {

@@ -7,25 +7,31 @@ interface Timer {
   callback: (() => void) | null;
 }
 
-/** The longest period of upkeep (session keep-alives, clock comparisons), in milliseconds. */
+/** The longest interval of maintenance timers (session keep-alives, clock comparisons), in milliseconds. */
 const UPKEEP_MS = 60_000;
 
-/** After how many election timeouts without activity a cluster is idle: an election and its aftermath take less. */
+/**
+ * A cluster is idle after this many election timeouts without activity. An election and its follow-up work take less.
+ */
 const IDLE_AFTER = 5;
 
-/** A leap is at most this share of the idle time before it, so upkeep is never much later than that. */
+/** A leap is at most this fraction of the preceding idle time, which bounds how late maintenance timers fire. */
 const LEAP_SHARE = 1 / 16;
 
-/** The upkeep of an app stands still in a leap, so short leaps would hardly bring it forward. */
+/**
+ * Apps use longer leaps. Their maintenance timers are paused during a leap, so short leaps would barely advance them.
+ */
 export const APP_LEAP_SHARE = 1;
 
 /**
- * The virtual time of a test cluster. Unlike `VirtualClock` it can leap over idle time: a month has 26 million heartbeats.
+ * The virtual time of a test cluster. Unlike `VirtualClock`, it can leap over idle time, since a month has 26 million
+ * heartbeats.
  *
- * - Protocol timers (nodes, network, disks) stand still in a leap, as if all machines were suspended.
- * - Upkeep timers (short ones that members and clients arm while the cluster is idle) fire late, at the end of the leap.
- * - The short timers of an app stand still too, so that no lease runs out. A leap ends well before its work is due.
- * - All other timers are exact: a leap ends before them.
+ * - Protocol timers (nodes, network, disks) are paused during a leap, as if all machines were suspended.
+ * - Maintenance timers (short timers that members and clients set while the cluster is idle) fire late, when the leap
+ *   ends.
+ * - An app's short timers are paused too, so that no lease expires. A leap ends well before the app's next work is due.
+ * - All other timers are exact: a leap ends before they are due.
  */
 export class Timeline {
   #now = 0;
@@ -40,17 +46,17 @@ export class Timeline {
   readonly #leapShare: number;
   readonly #exact = new EventQueue<Timer>();
   readonly #upkeep = new EventQueue<Timer>();
-  /** By the time without leaps. */
+  /** The protocol timers. Their deadlines exclude the time skipped by leaps. */
   readonly #protocol = new EventQueue<Timer>();
 
-  /** For the test. */
+  /** The test's clock, whose timers are exact. */
   readonly clock: Clock = {
     now: () => this.#now,
     wall: () => this.#wallMs + Math.floor(this.#now),
     after: (ms, callback) => arm(this.#exact, this.#now, ms, callback),
   };
 
-  /** For members and clients, above their node. */
+  /** The clock for clients, and for the layers of a member above its consensus node. */
   readonly stateClock: Clock = {
     ...this.clock,
     after: (ms, callback) => {
@@ -62,14 +68,17 @@ export class Timeline {
     },
   };
 
-  /** For nodes, the network and the disks. */
+  /** The clock for consensus nodes, the network and the disks. */
   readonly protocolClock: Clock = {
     ...this.clock,
     now: () => this.#now - this.#leaptMs,
     after: (ms, callback) => arm(this.#protocol, this.#now - this.#leaptMs, ms, callback),
   };
 
-  /** For the code of a simulated app. No leap follows a timer at once, so that the calls which it makes arrive on time. */
+  /**
+   * The clock for user code in a simulated app. Leaps are held off after each timer, so that the timer's calls arrive
+   * on time.
+   */
   readonly programClock: Clock = {
     ...this.clock,
     after: (ms, callback) =>
@@ -79,12 +88,12 @@ export class Timeline {
       }),
   };
 
-  /** For all parts of an app. */
+  /** The clock for an app's components. */
   readonly appClock: SimulatedClock = {
     ...this.protocolClock,
     after: (ms, callback) => {
       if (ms <= UPKEEP_MS) return this.protocolClock.after(ms, callback);
-      const cancels = [this.#runUpTo(ms, UPKEEP_MS), this.programClock.after(ms, callback)]; // a renewal may still cancel it
+      const cancels = [this.#runUpTo(ms, UPKEEP_MS), this.programClock.after(ms, callback)]; // a renewal may still cancel the timer
       return () => cancels.forEach((cancel) => cancel());
     },
     expectWork: (dueInMs, pollMs) => {
@@ -98,12 +107,12 @@ export class Timeline {
     this.#electionTimeoutMs = electionTimeoutMs;
   }
 
-  /** Something other than upkeep has happened: the next seconds run in full. */
+  /** Records activity other than maintenance, which prevents leaps for the next few seconds. */
   noteActivity(): void {
     this.#activeAt = this.#now;
   }
 
-  /** An app has worked: the next minute runs in full, so that the short timers of that work are exact. */
+  /** Records work by an app. This prevents leaps for a minute, so that the work's short timers are exact. */
   noteWork(): void {
     this.noteActivity();
     this.#stayBusy(UPKEEP_MS);
@@ -113,7 +122,7 @@ export class Timeline {
     this.#busyUntil = Math.max(this.#busyUntil, this.#now + ms);
   }
 
-  /** Runs the last `lastMs` of the next `ms` in full. */
+  /** Prevents leaps during the last `lastMs` of the next `ms`. */
   #runUpTo(ms: number, lastMs: number): Cancel {
     return this.clock.after(Math.max(ms - lastMs, 0), () => this.#stayBusy(Math.min(ms, lastMs)));
   }
@@ -135,13 +144,13 @@ export class Timeline {
     return this.#now - this.#activeAt >= IDLE_AFTER * this.#electionTimeoutMs;
   }
 
-  /** Leaves an election timeout after each leap, in which late upkeep can finish. */
+  /** Skips idle time if possible. Leaves one election timeout between leaps, so that late maintenance can finish. */
   #leap(limit: number): void {
     const gapMs = this.#electionTimeoutMs;
     if (!this.#isIdle || this.#now <= this.#busyUntil || this.#now - this.#landedAt < gapMs) return;
     const longestMs = Math.max(UPKEEP_MS, (this.#now - this.#activeAt) * this.#leapShare);
     const end = Math.min(this.#now + longestMs, nextAt(this.#exact) - gapMs, limit - gapMs);
-    const ms = Math.floor(end - this.#now); // whole, so that the protocol's time has no new rounding errors
+    const ms = Math.floor(end - this.#now); // an integer, to add no rounding errors to the protocol's time
     if (ms < gapMs) return;
     this.#leaptMs += ms;
     this.#landedAt = this.#now += ms;
@@ -150,7 +159,8 @@ export class Timeline {
 
 function arm(queue: EventQueue<Timer>, now: number, ms: number, callback: () => void): Cancel {
   const timer: Timer = { callback };
-  // A delay too small to change a large time would let a timer that checks its deadline arm itself for ever.
+  // Enforce a minimum delay. A tiny delay would not change a large time, so a timer that checks its deadline would
+  // rearm forever.
   const delayMs = checkDelay('ms', ms) > 0 ? Math.max(ms, 0.001) : 0;
   queue.add(now + delayMs, timer);
   return () => void (timer.callback = null);
