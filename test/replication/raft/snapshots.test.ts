@@ -4,7 +4,7 @@ import { configurationOf, entries, Server, type Message, type ServerOptions, typ
 
 const members = configurationOf(['a', 'b', 'c']);
 
-/** A server that has applied its whole log and stored a snapshot of it. */
+/** Stores a snapshot at `index` and compacts the log. */
 function compacted(server: Server, index: number, firstIndex = index + 1): void {
   server.command({ type: 'snapshot', index });
   server.command({ type: 'compacted', index, firstIndex });
@@ -20,7 +20,7 @@ function leader(options: ServerOptions = {}): Server {
   return server;
 }
 
-/** The follower b says that its log is empty. */
+/** Delivers a rejection from `b` that shows its log is empty. */
 function askFromTheStart(server: Server): Taken {
   const refusal = { success: false, prevLogIndex: 4, conflictTerm: 0, conflictIndex: 1, round: 0 } as const;
   return server.receive('b', { type: 'appendEntriesReply', term: server.state.currentTerm, ...refusal });
@@ -37,7 +37,7 @@ function answer(server: Server, offset: number, installed = false, lastIncludedI
 }
 
 describe('storing a snapshot', () => {
-  it('says what to store, and carries term and vote', () => {
+  it('emits a `checkpoint` output that carries the term and vote', () => {
     const server = new Server('a', { log: [1, 2, 2], term: 5, votedFor: 'b', committed: 3 });
     const taken = server.command({ type: 'snapshot', index: 3 });
     const carry = [{ type: 'hardState', term: 5, votedFor: 'b' }];
@@ -46,7 +46,7 @@ describe('storing a snapshot', () => {
     ]);
   });
 
-  it('drops the log that it covers when it is durable, not before', () => {
+  it('compacts the log only once the snapshot is durable', () => {
     const server = new Server('a', { log: [1, 2, 2], committed: 3 });
     server.command({ type: 'snapshot', index: 3 });
     expect(server.state.log).toMatchObject({ firstIndex: 1, snapshotIndex: 0 });
@@ -54,7 +54,7 @@ describe('storing a snapshot', () => {
     expect(server.state.log).toMatchObject({ firstIndex: 3, snapshotIndex: 3, snapshotTerm: 2, lastIndex: 3 });
   });
 
-  it('waits until the log is durable that far: what follows would leave a gap', () => {
+  it("waits until the log is durable up to the snapshot's index, to avoid a gap", () => {
     const server = new Server('a', { log: [1] });
     server.append('b', { entries: entries(1, 1, 1), leaderCommit: 3 });
     server.command({ type: 'applied', index: 3 });
@@ -63,7 +63,7 @@ describe('storing a snapshot', () => {
     expect(server.stored(2).said('checkpoint')).toMatchObject([{ index: 3, term: 1 }]);
   });
 
-  it('writes a term that changed in the same turn first, so that what it carries is not older', () => {
+  it('carries a term that changed in the same batch, after writing it', () => {
     const server = new Server('a', { log: [1], committed: 1, checkQuorum: false });
     server.machine.step(
       {
@@ -78,14 +78,14 @@ describe('storing a snapshot', () => {
     expect(taken.said('checkpoint')).toMatchObject([{ carry: [{ term: 4, votedFor: null }] }]);
   });
 
-  it('is pointless at an index that a snapshot covers already', () => {
+  it('is skipped for an index that a snapshot already covers', () => {
     const server = new Server('a', { log: [1, 1, 1], committed: 3 });
     compacted(server, 3);
     expect(server.command({ type: 'snapshot', index: 3 }).said('checkpoint')).toEqual([]);
     expect(server.command({ type: 'snapshot', index: 2 }).said('checkpoint')).toEqual([]);
   });
 
-  it('that is reported late, after a newer one, changes nothing', () => {
+  it('ignores a late `compacted` command for an older snapshot', () => {
     const server = new Server('a', { log: [1, 1, 1], committed: 3 });
     compacted(server, 3, 2);
     const before = structuredClone(server.state);
@@ -93,7 +93,7 @@ describe('storing a snapshot', () => {
     expect(server.state).toEqual(before);
   });
 
-  it('keeps the configuration in force, and those behind it', () => {
+  it('keeps the configuration in effect at its index, and all later configurations', () => {
     const server = new Server('a', { log: [1], committed: 1 });
     const data = configurationOf(['a', 'b']);
     server.append('b', {
@@ -115,7 +115,7 @@ describe('storing a snapshot', () => {
 });
 
 describe('sending a snapshot (section 7)', () => {
-  it('begins when a follower needs entries that are gone', () => {
+  it('starts when a follower needs compacted entries', () => {
     const taken = askFromTheStart(leader({ snapshotChunkBytes: 3 }));
     expect(taken.outputs).toEqual([{ type: 'readSnapshot', to: 'b', index: 4, offset: 0, maxBytes: 3 }]);
     expect(taken.sent('appendEntries', 'b')).toEqual([]);
@@ -129,14 +129,14 @@ describe('sending a snapshot (section 7)', () => {
     expect(server.state.peers[0]).toMatchObject({ flow: 'probe', nextIndex: 1 });
   });
 
-  it('is needed when the entry before the first that is kept is gone', () => {
+  it('is needed when the predecessor of the first retained entry has been compacted', () => {
     const server = new Server('a', { log: [1, 1, 2, 2], committed: 4 });
     compacted(server, 4, 2);
     server.elect();
     expect(askFromTheStart(server).said('readSnapshot')).toHaveLength(1);
   });
 
-  it('goes on piece by piece, each when the one before was taken in', () => {
+  it('sends each chunk after the previous chunk is acknowledged', () => {
     const server = leader();
     askFromTheStart(server);
     const first = snapshotRead(server, 0, [1, 2]).sent('installSnapshot', 'b');
@@ -146,21 +146,21 @@ describe('sending a snapshot (section 7)', () => {
     expect(snapshotRead(server, 2, [3], true).sent('installSnapshot')).toMatchObject([{ offset: 2, done: true }]);
   });
 
-  it('goes on where the follower is, also when that is further back', () => {
+  it("resumes at the follower's offset, even if it is earlier than expected", () => {
     const server = leader();
     askFromTheStart(server);
     snapshotRead(server, 0, [1, 2]);
     expect(answer(server, 1).said('readSnapshot')).toMatchObject([{ offset: 1 }]);
   });
 
-  it('goes on from the offset that a follower has from before', () => {
+  it('skips ahead to an offset that the follower already has', () => {
     const server = leader();
     askFromTheStart(server);
     snapshotRead(server, 0, [1, 2]);
     expect(answer(server, 50).said('readSnapshot')).toMatchObject([{ offset: 50 }]);
   });
 
-  it('ends with the log behind it', () => {
+  it('resumes log replication once the snapshot is installed', () => {
     const server = leader();
     askFromTheStart(server);
     snapshotRead(server, 0, [1], true);
@@ -171,7 +171,7 @@ describe('sending a snapshot (section 7)', () => {
     ]);
   });
 
-  it('counts the follower for what the snapshot covers', () => {
+  it('counts the follower towards commits after the install', () => {
     const server = leader({ members: ['a', 'b'] });
     askFromTheStart(server);
     snapshotRead(server, 0, [1], true);
@@ -179,7 +179,7 @@ describe('sending a snapshot (section 7)', () => {
     expect(server.accept('b', 5).said('apply')).toHaveLength(1);
   });
 
-  it('sends a piece again when it was not answered for an election timeout', () => {
+  it('resends a chunk that is unanswered for an election timeout', () => {
     const server = leader();
     askFromTheStart(server);
     snapshotRead(server, 0, [1, 2]);
@@ -190,7 +190,7 @@ describe('sending a snapshot (section 7)', () => {
     expect(server.pass(10).said('readSnapshot')).toMatchObject([{ offset: 0 }]);
   });
 
-  it('waits twice as long each time that a piece was not answered', () => {
+  it('doubles the resend timeout each time a chunk goes unanswered', () => {
     const server = leader();
     askFromTheStart(server);
     const waits: number[] = [];
@@ -204,7 +204,7 @@ describe('sending a snapshot (section 7)', () => {
     expect(waits).toEqual([100, 200, 400]);
   });
 
-  it('waits less again when pieces are answered quickly: one was lost while its follower restarted', () => {
+  it('shortens the resend timeout again after a quick reply', () => {
     const server = leader();
     askFromTheStart(server);
     snapshotRead(server, 0, [1, 2]);
@@ -221,7 +221,7 @@ describe('sending a snapshot (section 7)', () => {
     expect(wait()).toBe(100);
   });
 
-  it('does not send a piece once more for each answer to one that came twice', () => {
+  it('does not resend a chunk on a duplicate reply', () => {
     const server = leader();
     askFromTheStart(server);
     snapshotRead(server, 0, [1, 2]);
@@ -230,7 +230,7 @@ describe('sending a snapshot (section 7)', () => {
     expect(answer(server, 2).said('readSnapshot')).toEqual([]);
   });
 
-  it('sends a piece again when the connection came back', () => {
+  it('resends a chunk after a reconnection', () => {
     const server = leader();
     askFromTheStart(server);
     snapshotRead(server, 0, [1, 2]);
@@ -238,20 +238,20 @@ describe('sending a snapshot (section 7)', () => {
     expect(server.pass(10).said('readSnapshot')).toMatchObject([{ offset: 0 }]);
   });
 
-  it('reads one piece at a time', () => {
+  it('reads one chunk at a time', () => {
     const server = leader();
     askFromTheStart(server);
     for (let beat = 0; beat < 5; beat++) expect(server.pass(10).said('readSnapshot')).toEqual([]);
   });
 
-  it('tries again at the next heartbeat when the piece could not be read', () => {
+  it('retries at the next heartbeat if a chunk could not be read', () => {
     const server = leader();
     askFromTheStart(server);
     expect(snapshotRead(server, 0, null).outputs).toEqual([]);
     expect(server.pass(10).said('readSnapshot')).toMatchObject([{ index: 4, offset: 0 }]);
   });
 
-  it('begins anew with a newer snapshot when that took the place of the one being sent', () => {
+  it('restarts when a newer snapshot replaces the snapshot being sent', () => {
     const server = leader();
     askFromTheStart(server);
     snapshotRead(server, 0, [1, 2]);
@@ -261,7 +261,7 @@ describe('sending a snapshot (section 7)', () => {
     expect(snapshotRead(server, 2, null).said('readSnapshot')).toMatchObject([{ index: 5, offset: 0 }]);
   });
 
-  it('says which members formed the cluster at its index, also when a newer snapshot is there', () => {
+  it("sends the configuration at the snapshot's index, even if a newer snapshot exists", () => {
     const server = leader();
     askFromTheStart(server);
     server.command({ type: 'applied', index: 5 });
@@ -273,13 +273,13 @@ describe('sending a snapshot (section 7)', () => {
   it.each([
     ['of another snapshot', 0, 3],
     ['from another offset', 7, 4],
-  ])('does not send a piece %s', (_, offset, index) => {
+  ])('does not send a chunk %s', (_, offset, index) => {
     const server = leader();
     askFromTheStart(server);
     expect(snapshotRead(server, offset, [1], false, index).messages).toEqual([]);
   });
 
-  it('does not send a piece that was read for a leader that was', () => {
+  it('does not send a chunk if the leader stepped down during the read', () => {
     const server = leader();
     askFromTheStart(server);
     server.append('c', { term: 9 });
@@ -287,9 +287,9 @@ describe('sending a snapshot (section 7)', () => {
   });
 
   it.each([
-    ['of another snapshot', 3, true],
-    ['that comes twice', 4, false],
-  ])('takes no notice of an answer %s', (_, index, installed) => {
+    ['for another snapshot', 3, true],
+    ['that is a duplicate', 4, false],
+  ])('ignores a reply %s', (_, index, installed) => {
     const server = leader();
     askFromTheStart(server);
     snapshotRead(server, 0, [1, 2]);
@@ -299,7 +299,7 @@ describe('sending a snapshot (section 7)', () => {
     expect(server.state).toEqual(before);
   });
 
-  it('keeps up heartbeats, and stops when they show that the follower needs none', () => {
+  it('is cancelled when a heartbeat reply shows that the follower has caught up', () => {
     const server = leader();
     askFromTheStart(server);
     expect(server.pass(10).sent('appendEntries', 'b')).toMatchObject([{ entries: [], round: 1 }]);
@@ -325,14 +325,14 @@ function received(server: Server, offset: number): Taken {
 }
 
 describe('receiving a snapshot (figure 13)', () => {
-  it('is refused from a leader of an older term, which learns the newer one', () => {
+  it('rejects a leader of an older term, replying with the newer term', () => {
     const server = new Server('a', { term: 5 });
     const taken = server.receive('b', piece());
     expect(taken.sent('installSnapshotReply')).toMatchObject([{ term: 5, installed: false }]);
     expect(taken.outputs).toEqual([]);
   });
 
-  it('hands each piece to the host, and answers when that has taken it in', () => {
+  it('passes each chunk to the host, and replies once the host confirms it', () => {
     const server = new Server('a', { term: 4 });
     const taken = server.receive('b', piece());
     const carry = [{ type: 'hardState', term: 4, votedFor: null }];
@@ -345,7 +345,7 @@ describe('receiving a snapshot (figure 13)', () => {
     expect(next.said('receiveSnapshot')).toMatchObject([{ offset: 2, done: true }]);
   });
 
-  it('takes one piece in at a time', () => {
+  it('processes one chunk at a time', () => {
     const server = new Server('a', { term: 4 });
     server.receive('b', piece());
     expect(server.receive('b', piece()).outputs).toEqual([]);
@@ -353,9 +353,9 @@ describe('receiving a snapshot (figure 13)', () => {
   });
 
   it.each([
-    ['that it has', 0],
-    ['that is further on', 7],
-  ])('answers a piece %s with how far it is', (_, offset) => {
+    ['that it already has', 0],
+    ['beyond its offset', 7],
+  ])('replies with its current offset to a chunk %s', (_, offset) => {
     const server = new Server('a', { term: 4 });
     server.receive('b', piece());
     received(server, 2);
@@ -364,20 +364,20 @@ describe('receiving a snapshot (figure 13)', () => {
     expect(taken.sent('installSnapshotReply')).toMatchObject([{ offset: 2, installed: false }]);
   });
 
-  it('asks for the beginning when it knows nothing of the snapshot', () => {
+  it('replies with offset 0 to a later chunk of an unknown snapshot', () => {
     const server = new Server('a', { term: 4 });
     const taken = server.receive('b', piece({ offset: 7 }));
     expect(taken.sent('installSnapshotReply')).toMatchObject([{ offset: 0, installed: false }]);
   });
 
-  it('writes a new term before the piece that carries it', () => {
+  it('writes a new term before passing the chunk to the host', () => {
     const server = new Server('a', { term: 3, votedFor: 'c' });
     const taken = server.receive('b', piece());
     expect(taken.writes).toEqual([{ type: 'hardState', term: 4, votedFor: null }]);
     expect(taken.said('receiveSnapshot')).toMatchObject([{ carry: [{ term: 4, votedFor: null }] }]);
   });
 
-  it('carries the vote that the same turn brings: what was written before the checkpoint is gone with it', () => {
+  it('carries a vote cast in the same batch, since the checkpoint discards earlier records', () => {
     const server = new Server('a', { term: 4 });
     const vote = { type: 'requestVote', term: 5, lastLogIndex: 10, lastLogTerm: 3, transfer: true } as const;
     const taken = server.step(
@@ -389,7 +389,7 @@ describe('receiving a snapshot (figure 13)', () => {
     expect(taken.said('receiveSnapshot')).toMatchObject([{ index: 10, offset: 0, done: true, carry }]);
   });
 
-  it('is not begun when entries of the same turn overtake it', () => {
+  it('does not start if an append in the same batch supersedes the snapshot', () => {
     const server = new Server('a', { log: [1], term: 4 });
     const append = {
       type: 'appendEntries',
@@ -414,7 +414,7 @@ describe('receiving a snapshot (figure 13)', () => {
     expect(server.state.leader).toBe('b');
   });
 
-  it('begins anew with a newer snapshot', () => {
+  it('restarts when a newer snapshot arrives', () => {
     const server = new Server('a', { term: 4 });
     server.receive('b', piece());
     received(server, 2);
@@ -426,7 +426,7 @@ describe('receiving a snapshot (figure 13)', () => {
     expect(taken.said('receiveSnapshot')).toMatchObject([{ index: 20, offset: 0 }]);
   });
 
-  it('begins anew with the snapshot of another leader, whose bytes may be others', () => {
+  it("restarts for another leader's snapshot at the same index, whose bytes may differ", () => {
     const server = new Server('a', { term: 4 });
     server.receive('b', piece());
     received(server, 2);
@@ -435,7 +435,7 @@ describe('receiving a snapshot (figure 13)', () => {
     expect(taken.said('receiveSnapshot')).toMatchObject([{ index: 10, offset: 0 }]);
   });
 
-  it('is given up when entries overtake it', () => {
+  it('is abandoned when an append supersedes the snapshot', () => {
     const server = new Server('a', { log: [1], term: 4 });
     server.receive('b', piece());
     const taken = server.append('c', { term: 5, prevLogIndex: 1, entries: entries(1, 5) });
@@ -443,7 +443,7 @@ describe('receiving a snapshot (figure 13)', () => {
     expect(server.state.install).toBe(null);
   });
 
-  it('begins anew after it failed', () => {
+  it('restarts from offset 0 after `installFailed`', () => {
     const server = new Server('a', { term: 4 });
     server.receive('b', piece());
     received(server, 2);
@@ -453,7 +453,7 @@ describe('receiving a snapshot (figure 13)', () => {
     expect(server.receive('b', piece()).said('receiveSnapshot')).toHaveLength(1);
   });
 
-  it('begins anew also when the next piece came in the turn in which it failed, twice', () => {
+  it('restarts even if the next chunk arrives twice in the same batch as `installFailed`', () => {
     const server = new Server('a', { term: 4 });
     server.receive('b', piece());
     received(server, 2);
@@ -466,14 +466,14 @@ describe('receiving a snapshot (figure 13)', () => {
     expect(server.receive('b', piece()).said('receiveSnapshot')).toHaveLength(1);
   });
 
-  it('goes on when another one failed', () => {
+  it('ignores `installFailed` for a different snapshot', () => {
     const server = new Server('a', { term: 4 });
     server.receive('b', piece());
     server.command({ type: 'installFailed', index: 9 });
     expect(received(server, 2).sent('installSnapshotReply')).toMatchObject([{ offset: 2 }]);
   });
 
-  it('lets a snapshot of its own that was taken meanwhile be stored once the other is given up', () => {
+  it('defers a local snapshot until the incoming snapshot is abandoned', () => {
     const server = new Server('a', { log: [1, 1], term: 4, committed: 2 });
     server.receive('b', piece());
     expect(server.command({ type: 'snapshot', index: 2 }).said('checkpoint')).toEqual([]);
@@ -482,8 +482,8 @@ describe('receiving a snapshot (figure 13)', () => {
   });
 });
 
-describe('a snapshot of what the log has', () => {
-  it('is no news: the log and all that follows stays', () => {
+describe("a snapshot that the follower's log already covers", () => {
+  it('is acknowledged without being installed, and the log is kept', () => {
     const server = new Server('a', { log: [1, 1, 3, 3, 3], term: 4 });
     const taken = server.receive('b', piece({ lastIncludedIndex: 3 }));
     expect(taken.said('receiveSnapshot')).toEqual([]);
@@ -492,7 +492,7 @@ describe('a snapshot of what the log has', () => {
     expect(server.state.commitIndex).toBe(3);
   });
 
-  it('ends another one that is coming in', () => {
+  it('aborts another incoming snapshot', () => {
     const server = new Server('a', { log: [1, 1, 3], term: 4 });
     server.receive('b', piece());
     const taken = server.receive('b', piece({ lastIncludedIndex: 3 }));
@@ -506,7 +506,7 @@ describe('a snapshot of what the log has', () => {
     expect(taken.after('installSnapshotReply')).toEqual([2]);
   });
 
-  it('is recognised by what is committed, when the entry itself is gone', () => {
+  it('is recognised by the commit index when its last entry has been compacted', () => {
     const server = new Server('a', { log: [1, 1, 3, 3], term: 4, committed: 4 });
     compacted(server, 4);
     const taken = server.receive('b', piece({ lastIncludedIndex: 2, lastIncludedTerm: 1 }));
@@ -514,7 +514,7 @@ describe('a snapshot of what the log has', () => {
     expect(taken.said('receiveSnapshot')).toEqual([]);
   });
 
-  it('is not one of an entry with the same index and another term', () => {
+  it('a snapshot is still received if the entry at its index has a different term', () => {
     const server = new Server('a', { log: [1, 1, 2], term: 4 });
     const taken = server.receive('b', piece({ lastIncludedIndex: 3 }));
     expect(taken.said('receiveSnapshot')).toHaveLength(1);
@@ -522,7 +522,7 @@ describe('a snapshot of what the log has', () => {
 });
 
 describe('installing a snapshot', () => {
-  /** A follower with a log of its own that has the whole snapshot at index 3 and installs it. */
+  /** A follower with a conflicting log that has received the whole snapshot at index 3 and is installing it. */
   function finishing(): Server {
     const server = new Server('a', { log: [1, 1, 2, 2, 2], term: 4 });
     server.receive('b', piece({ lastIncludedIndex: 3, done: true }));
@@ -530,7 +530,7 @@ describe('installing a snapshot', () => {
     return server;
   }
 
-  it('drops a log that conflicts with it, whole', () => {
+  it('discards the whole log if it conflicts with the snapshot', () => {
     const server = finishing();
     const taken = server.command({ type: 'installed', index: 3 });
     expect(server.state.log).toMatchObject({
@@ -544,13 +544,13 @@ describe('installing a snapshot', () => {
     expect(taken.sent('installSnapshotReply', 'b')).toMatchObject([{ lastIncludedIndex: 3, installed: true }]);
   });
 
-  it('answers heartbeats meanwhile, so that the leader sees that it lives', () => {
+  it('keeps answering heartbeats during the install', () => {
     const server = finishing();
     const taken = server.append('b', { prevLogIndex: 2, prevLogTerm: 1, entries: [], round: 7 });
     expect(taken.sent('appendEntriesReply', 'b')).toMatchObject([{ success: false, round: 7 }]);
   });
 
-  it('brings the members along', () => {
+  it("adopts the snapshot's configuration", () => {
     const server = new Server('a', { members: [], term: 4 });
     server.receive('b', piece({ done: true }));
     server.command({ type: 'installed', index: 10 });
@@ -558,7 +558,7 @@ describe('installing a snapshot', () => {
     expect(server.passToWake().sent('preVote')).toHaveLength(2);
   });
 
-  it('goes on with the log behind it', () => {
+  it('accepts and applies the entries after the snapshot', () => {
     const server = finishing();
     server.command({ type: 'installed', index: 3 });
     const taken = server.append('b', { prevLogIndex: 3, prevLogTerm: 3, entries: entries(3, 4), leaderCommit: 4 });
@@ -566,28 +566,28 @@ describe('installing a snapshot', () => {
     expect(taken.said('apply')).toMatchObject([{ entries: [{ index: 4 }] }]);
   });
 
-  it('takes no notice of appends until it is done: the log is about to be replaced', () => {
+  it('ignores appends during the install, since the log is about to be replaced', () => {
     const server = finishing();
     const taken = server.append('b', { prevLogIndex: 2, prevLogTerm: 1, entries: entries(2, 4, 4), leaderCommit: 4 });
     expect([taken.writes, taken.messages, taken.outputs]).toEqual([[], [], []]);
     expect(server.state.commitIndex).toBe(0);
   });
 
-  it('takes no notice of other snapshots until it is done', () => {
+  it('ignores other snapshots during the install', () => {
     const server = finishing();
     const taken = server.receive('b', piece({ lastIncludedIndex: 9 }));
     expect([taken.messages, taken.outputs]).toEqual([[], []]);
   });
 
-  it('hands over nothing to apply until it is done: the state machine is about to be replaced', () => {
+  it('applies no entries during the install, since the state is about to be replaced', () => {
     const server = new Server('a', { log: [1, 1, 2, 2, 2], term: 4, maxApplyBytes: 1 });
     const first = server.append('b', { prevLogIndex: 2, prevLogTerm: 1, leaderCommit: 2 });
-    expect(first.said('apply')).toHaveLength(1); // of two
+    expect(first.said('apply')).toHaveLength(1); // the first of two batches
     server.receive('b', piece({ lastIncludedIndex: 3, done: true }));
     expect(server.command({ type: 'applied', index: 1 }).said('apply')).toEqual([]);
   });
 
-  /** A server that reads its log from the journal, to apply it, when the last piece of a snapshot comes. */
+  /** A server that is reading entries from the journal to apply them when the last snapshot chunk arrives. */
   function readingWhileFinishing(): { server: Server; answer: () => Taken } {
     const server = new Server('a', { log: [1, 1, 2, 2, 2], term: 4, logMemoryBytes: 0 });
     server.append('b', { prevLogIndex: 2, prevLogTerm: 1, leaderCommit: 2 });
@@ -596,11 +596,11 @@ describe('installing a snapshot', () => {
     return { server, answer: () => server.command({ type: 'logRead', reader: 'a', entries: found }) };
   }
 
-  it('hands over nothing that was read from the journal until it is done', () => {
+  it('does not apply entries from a journal read that completes during the install', () => {
     expect(readingWhileFinishing().answer().said('apply')).toEqual([]);
   });
 
-  it('applies what follows it, though the journal was being read when it came', () => {
+  it('applies later entries even if a journal read was pending during the install', () => {
     const { server, answer } = readingWhileFinishing();
     answer();
     server.command({ type: 'installed', index: 3 });
@@ -608,14 +608,14 @@ describe('installing a snapshot', () => {
     expect(taken.said('apply')).toMatchObject([{ entries: [{ index: 4 }] }]);
   });
 
-  it('is answered to nobody when another leader has come', () => {
+  it('completes without a reply if the leader has changed', () => {
     const server = finishing();
     server.append('c', { term: 9 });
     expect(server.command({ type: 'installed', index: 3 }).messages).toEqual([]);
     expect(server.state.log.snapshotIndex).toBe(3);
   });
 
-  it('forgets writes that are outstanding: what they confirm is gone', () => {
+  it('ignores confirmations of pending writes to the replaced log', () => {
     const server = new Server('a', { log: [1], term: 4 });
     server.append('b', { entries: entries(1, 2, 2, 2, 2) }); // writes 1 to 4: indexes 2 to 5
     server.receive('b', piece({ lastIncludedIndex: 3, done: true }));
@@ -627,7 +627,7 @@ describe('installing a snapshot', () => {
     expect(server.state.storedIndex).toBe(4);
   });
 
-  it('happens once, and only of the snapshot that is being received', () => {
+  it('ignores an `installed` command that is repeated or names another snapshot', () => {
     const server = finishing();
     server.command({ type: 'installed', index: 2 });
     expect(server.state.log.snapshotIndex).toBe(0);
@@ -638,7 +638,7 @@ describe('installing a snapshot', () => {
   });
 });
 
-it('a late receipt for an abandoned snapshot does not move the next one on', () => {
+it('a late `snapshotReceived` for an abandoned snapshot does not advance the next snapshot', () => {
   const server = new Server('b');
   const first = {
     term: 2,

@@ -3,24 +3,24 @@ import type { Mutant } from '../../support/mutants.js';
 const suite = 'test/replication/raft/too-large.test.ts';
 const file = 'replication/consensus/leader-log/too-large.ts';
 
-/** Mistakes with followers that take smaller messages than the leader sends. */
+/** Bugs in handling followers whose message size limit is lower than the leader's. */
 export const tooLargeMutants: readonly Mutant[] = [
   {
-    name: 'sends a follower as much as the leader may send, whatever it takes',
+    name: "ignores a follower's message size limit",
     suite,
     file: 'replication/consensus/entry-size.ts',
     find: '  if (batchBytes === Infinity) return entries;\n',
     replace: '  if (batchBytes > 0) return entries;\n',
   },
   {
-    name: 'sends an entry that does not fit for ever',
+    name: 'resends an oversized entry forever',
     suite,
     file: 'replication/consensus/leader-log/replication.ts',
     find: '  else if (index <= (peer.skipped ?? 0)) awaitSnapshot(server, peer);\n',
     replace: '',
   },
   {
-    name: 'asks for ever for what is behind two entries that do not fit',
+    name: 'probes forever after two oversized entries',
     suite,
     file: 'replication/consensus/leader-log/replication.ts',
     find: 'index <= (peer.skipped ?? 0)',
@@ -34,35 +34,35 @@ export const tooLargeMutants: readonly Mutant[] = [
     replace: '',
   },
   {
-    name: 'asks for one snapshot, though that does not cover what is needed',
+    name: 'requests no second snapshot when the first does not cover the oversized entry',
     suite,
     file: 'replication/consensus/leader-log/applying.ts',
     find: '  state.snapshotAsked = false;\n',
     replace: '',
   },
   {
-    name: 'a leader whose entry fits nobody leads on for ever',
+    name: 'a leader keeps leading although no follower can receive its entry',
     suite,
     file: 'replication/consensus/leader-log/rules.ts',
     find: "  if (turn.heldUp && state.role === 'leader') giveWay(server);\n",
     replace: '',
   },
   {
-    name: 'a leader gives way to those who could elect nobody',
+    name: 'a leader steps down for followers that cannot form a quorum',
     suite,
     file,
     find: '  if (!isQuorum(quorum, new Set(next.map(({ id }) => id)))) return;\n',
     replace: '  if (next.length === 0) return;\n',
   },
   {
-    name: 'a follower that came back gets as little as before',
+    name: "keeps a follower's old size limit after it reconnects",
     suite,
     file: 'replication/consensus/leader-log/rules.ts',
     find: '  limitMessages(peer, Infinity);',
     replace: '',
   },
   {
-    name: 'sends a snapshot in pieces that do not fit',
+    name: 'sends a snapshot in chunks that do not fit',
     suite,
     file: 'replication/consensus/leader-log/snapshot-sending.ts',
     find: 'Math.min(server.options.snapshotChunkBytes, Math.max(peer.batchBytes ?? peer.maxBytes ?? Infinity, 1))',

@@ -3,7 +3,7 @@ import type { NodeId } from '../../../src/entries/core.js';
 import { machineStatus } from '../../../src/replication/consensus/leader-log/node/status.js';
 import { Group, Server, type ServerOptions, type Taken } from './script.js';
 
-/** What the host says after a message of the leader did not fit. */
+/** Sends the commands that a host issues after dropping an oversized message. */
 function limit(server: Server, peer: NodeId, maxBytes: number): Taken {
   return server.step(
     { type: 'command', command: { type: 'limit', peer, maxBytes } },
@@ -30,19 +30,19 @@ function heldUp(options: ServerOptions = {}): Server {
   return server;
 }
 
-/** What a follower says that lacks the entries from `first` on, when it is asked for what is behind another one. */
+/** Delivers a follower's rejection of an append at `prevLogIndex`: it lacks the entries from `first` onward. */
 function refuse(server: Server, from: NodeId, prevLogIndex: number, first: number): Taken {
   const refusal = { success: false, prevLogIndex, conflictTerm: 0, conflictIndex: first, round: 0 } as const;
   return server.receive(from, { type: 'appendEntriesReply', term: server.state.currentTerm, ...refusal });
 }
 
-/** What a follower says that lacks entry 2. */
+/** Delivers a follower's rejection that shows it lacks entry 2. */
 function lacks(server: Server, from: NodeId): Taken {
   return refuse(server, from, 2, 2);
 }
 
-describe('a follower that takes smaller messages than the leader sends', () => {
-  it('gets as much at a time as it takes, and the others what they take', () => {
+describe('a follower with a lower message size limit', () => {
+  it('gets appends within its limit, while other followers are unaffected', () => {
     const server = new Server('a').lead();
     expect(sent(propose(server, 100, 100, 100, 100), 'c')).toEqual([[2, 3, 4, 5]]);
     expect(sent(limit(server, 'b', 400), 'b')).toEqual([[2, 3]]);
@@ -50,46 +50,46 @@ describe('a follower that takes smaller messages than the leader sends', () => {
     expect(sent(propose(server, 100, 100, 100), 'c')).toEqual([[6, 7, 8]]);
   });
 
-  it('gets what it takes at once, also while it is probed', () => {
+  it('gets a smaller append immediately, even while being probed', () => {
     const server = new Server('a').lead();
     server.step({ type: 'peer', id: 'b', up: true });
     propose(server, 100, 100, 100, 100);
     expect(sent(limit(server, 'b', 400), 'b')).toEqual([[2, 3]]);
   });
 
-  it('gets a command of its limit, whatever else goes with one', () => {
+  it('gets a command exactly as large as its limit, regardless of overhead', () => {
     const server = new Server('a').lead();
     propose(server, 400);
     expect(sent(limit(server, 'b', 400), 'b')).toEqual([[2]]);
   });
 
-  it('gets as much again once it is back: it may take more now', () => {
+  it('gets full-size appends again after reconnecting, since its limit may have changed', () => {
     const server = new Server('a').lead();
     propose(server, 100, 100, 100, 100);
     limit(server, 'b', 400);
     expect(sent(server.step({ type: 'peer', id: 'b', up: true }), 'b')).toEqual([[2, 3, 4, 5]]);
   });
 
-  it('is sent the same again with a heartbeat only, when there is no news of its limit', () => {
+  it('is not resent entries immediately when the reported limit is unchanged', () => {
     const server = heldUp();
     propose(server, 1);
     expect(limit(server, 'b', 500).messages).toEqual([]);
   });
 
-  it('gets entries that have left memory as it takes them', () => {
+  it('gets entries read from the journal within its limit', () => {
     const server = new Server('a', { log: [1, 1, 1, 1], logMemoryBytes: 0 });
     server.elect();
     server.stored();
     server.accept('c');
     const refusal = { success: false, prevLogIndex: 4, conflictTerm: 0, conflictIndex: 1, round: 0 } as const;
     server.receive('b', { type: 'appendEntriesReply', term: server.state.currentTerm, ...refusal });
-    expect(limit(server, 'b', 140).said('readLog')).toEqual([]); // it is read already
+    expect(limit(server, 'b', 140).said('readLog')).toEqual([]); // a read is already pending
     const entries = [1, 2, 3, 4].map((index) => server.journal.get(index)!);
     const taken = server.command({ type: 'logRead', reader: 'b', entries });
     expect(sent(taken, 'b')).toEqual([[1, 2]]);
   });
 
-  it('gets snapshots in pieces that it takes', () => {
+  it('gets snapshot chunks within its limit', () => {
     const server = new Server('a', { snapshotChunkBytes: 1000 }).lead();
     propose(server, 100, 100);
     server.stored();
@@ -107,8 +107,8 @@ describe('a follower that takes smaller messages than the leader sends', () => {
   });
 });
 
-describe('an entry that fits into no message to a follower', () => {
-  it('is left out in case that the follower has it', () => {
+describe("an entry that exceeds a follower's message size limit", () => {
+  it('is skipped at first, in case the follower already has it', () => {
     const server = heldUp();
     const { prevLogIndex, entries } = propose(server, 1).sent('appendEntries', 'b')[0]!;
     expect([prevLogIndex, entries.length]).toEqual([2, 1]);
@@ -116,7 +116,7 @@ describe('an entry that fits into no message to a follower', () => {
     expect(sent(propose(server, 1), 'b')).toEqual([[4]]);
   });
 
-  it('is told to the host once the follower said that it lacks it', () => {
+  it('is reported as `tooLarge` once, when the follower turns out to lack it', () => {
     const server = heldUp();
     expect(lacks(server, 'b').said('tooLarge')).toEqual([{ type: 'tooLarge', peer: 'b', index: 2 }]);
     expect(propose(server, 1).said('tooLarge')).toEqual([]);
@@ -125,13 +125,13 @@ describe('an entry that fits into no message to a follower', () => {
   it.each([
     ['both', 2],
     ['the second', 3],
-  ])('is told also when the next one does not fit either, and the follower lacks %s', (_, first) => {
+  ])('is reported even if the next entry is also too large, when the follower lacks %s', (_, first) => {
     const server = heldUp();
     propose(server, 1000);
     expect(refuse(server, 'b', 3, first).said('tooLarge')).toEqual([{ type: 'tooLarge', peer: 'b', index: first }]);
   });
 
-  it('holds up no other follower, and nothing that is committed without this one', () => {
+  it('does not block other followers or commits', () => {
     const server = heldUp();
     lacks(server, 'b');
     expect(sent(propose(server, 1), 'c')).toEqual([[3]]);
@@ -140,7 +140,7 @@ describe('an entry that fits into no message to a follower', () => {
     expect(server.state).toMatchObject({ role: 'leader', commitIndex: 3 });
   });
 
-  it('has a snapshot taken as soon as one can cover it, and sent', () => {
+  it('triggers a snapshot for the follower as soon as the entry is applied', () => {
     const server = heldUp();
     server.accept('c');
     expect(lacks(server, 'b').said('snapshotNeeded')).toEqual([]);
@@ -151,7 +151,7 @@ describe('an entry that fits into no message to a follower', () => {
     expect(taken.said('snapshotNeeded')).toEqual([]);
   });
 
-  it('has another snapshot taken when the next one does not cover it', () => {
+  it('triggers another snapshot if the completed snapshot does not cover it', () => {
     const server = heldUp();
     server.accept('c');
     server.command({ type: 'applied', index: 2 });
@@ -160,7 +160,7 @@ describe('an entry that fits into no message to a follower', () => {
     expect(taken.said('snapshotNeeded')).toHaveLength(1);
   });
 
-  it('has another snapshot taken when the first one failed', () => {
+  it('triggers another snapshot if the first fails', () => {
     const server = heldUp();
     server.accept('c');
     server.command({ type: 'applied', index: 2 });
@@ -169,7 +169,7 @@ describe('an entry that fits into no message to a follower', () => {
     expect(server.command({ type: 'snapshotNotTaken' }).said('snapshotNeeded')).toHaveLength(1);
   });
 
-  it('has another snapshot taken when its leader leads anew: the one before may have failed', () => {
+  it('triggers another snapshot after the leader is re-elected', () => {
     const server = heldUp();
     server.accept('c');
     server.command({ type: 'applied', index: 2 });
@@ -177,11 +177,11 @@ describe('an entry that fits into no message to a follower', () => {
     server.append('c', { term: 2 });
     server.elect();
     limit(server, 'b', 500);
-    lacks(server, 'b'); // left out at first, in case that it has it
+    lacks(server, 'b'); // the entry is skipped at first, in case `b` has it
     expect(lacks(server, 'b').said('snapshotNeeded')).toHaveLength(1);
   });
 
-  it('is sent to a follower that is back and takes more', () => {
+  it('is sent again after the follower reconnects', () => {
     const server = heldUp();
     lacks(server, 'b');
     expect(sent(server.step({ type: 'peer', id: 'b', up: true }), 'b')).toEqual([[2]]);
@@ -189,7 +189,7 @@ describe('an entry that fits into no message to a follower', () => {
 });
 
 describe('a leader with an entry that is too large for a majority', () => {
-  it('has one of them lead, which lets the entry go', () => {
+  it('hands over to a follower, which overwrites the entry', () => {
     const group = new Group(...['a', 'b', 'c'].map((id) => new Server(id)));
     group.campaign('a');
     const a = group.servers.get('a')!;
@@ -202,7 +202,7 @@ describe('a leader with an entry that is too large for a majority', () => {
     expect(a.state.log.entries.at(-1)).toMatchObject({ index: 2, type: 'noop', term: 2 });
   });
 
-  it('waits when those who lack it could elect nobody: it may be committed', () => {
+  it('keeps leading if the followers that lack the entry do not form a quorum', () => {
     const server = heldUp({ members: ['a', 'b', 'c', 'd'] });
     limit(server, 'c', 500);
     lacks(server, 'b');
@@ -210,7 +210,7 @@ describe('a leader with an entry that is too large for a majority', () => {
     expect(server.state.role).toBe('leader');
   });
 
-  it('waits when they could elect somebody only with one that is silent', () => {
+  it('keeps leading if that majority depends on an unresponsive follower', () => {
     const server = heldUp({ members: ['a', 'b', 'c', 'd', 'e'] });
     for (const id of ['c', 'd']) limit(server, id, 500);
     lacks(server, 'd');
@@ -222,7 +222,7 @@ describe('a leader with an entry that is too large for a majority', () => {
     expect(server.state.role).toBe('leader');
   });
 
-  it('has the one lead whose log is the longest', () => {
+  it('hands over to the follower with the longest log', () => {
     const server = new Server('a').lead();
     propose(server, 600);
     server.accept('c', 2);
@@ -234,7 +234,7 @@ describe('a leader with an entry that is too large for a majority', () => {
     expect(taken.messages.filter(({ message }) => message.type === 'timeoutNow').map(({ to }) => to)).toEqual(['c']);
   });
 
-  it('goes on when it is committed: they get a snapshot', () => {
+  it('keeps leading if the entry is already committed', () => {
     const server = heldUp();
     server.accept('c', 2);
     limit(server, 'c', 500);
@@ -243,7 +243,7 @@ describe('a leader with an entry that is too large for a majority', () => {
   });
 });
 
-it('a leader gives way to a voter, also if a learner has a longer log', () => {
+it('a leader blocked by an oversized entry hands over to a voter, even if a learner is ahead', () => {
   const server = new Server('a', { learners: ['d'] }).lead();
   propose(server, 600);
   server.accept('d', 2);

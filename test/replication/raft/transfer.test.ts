@@ -15,19 +15,19 @@ function toldToCampaign(taken: Taken): NodeId[] {
   return taken.messages.filter(({ message }) => message.type === 'timeoutNow').map(({ to }) => to);
 }
 
-/** A follower that has heard from its leader, a, just now. */
+/** A follower that has just received a heartbeat from its leader, `a`. */
 function follower(id: NodeId, options: ServerOptions = {}): Server {
   const server = new Server(id, { log: [1], ...options });
   server.append('a', { round: 1 });
   return server;
 }
 
-describe('a leader that hands over (thesis, section 3.10)', () => {
-  it('tells a successor that has the whole log to campaign, at once', () => {
+describe('a leader transferring leadership (thesis, section 3.10)', () => {
+  it('sends `timeoutNow` immediately to an up-to-date successor', () => {
     expect(toldToCampaign(transfer(leader(), 'b'))).toEqual(['b']);
   });
 
-  it('chooses, of those with the longest log, the one that was heard from last', () => {
+  it('picks the follower that replied most recently when logs are equally long', () => {
     const server = leader({ members: ['a', 'b', 'c', 'd'] });
     server.now += 5;
     server.accept('c');
@@ -42,7 +42,7 @@ describe('a leader that hands over (thesis, section 3.10)', () => {
     expect(toldToCampaign(server.accept('b'))).toEqual(['b']);
   });
 
-  it('sends a successor that is behind what it lacks', () => {
+  it('sends a lagging successor its missing entries, then completes the transfer', () => {
     const group = new Group(...['a', 'b', 'c'].map((id) => new Server(id)));
     group.campaign('a');
     group.cut('b');
@@ -54,7 +54,7 @@ describe('a leader that hands over (thesis, section 3.10)', () => {
     expect(group.servers.get('b')!.terms).toEqual([1, 1, 1, 1, 2]);
   });
 
-  it('takes no proposals meanwhile, so that the log has an end', () => {
+  it('refuses proposals during the transfer', () => {
     const server = leader();
     transfer(server, 'b');
     const refused = { type: 'refused', id: 1, reason: 'transferring', leader: 'a' };
@@ -68,14 +68,14 @@ describe('a leader that hands over (thesis, section 3.10)', () => {
     expect(server.accept('b', 1, round).said('readable')).toHaveLength(1);
   });
 
-  it('repeats itself with each heartbeat: messages get lost', () => {
+  it('resends `timeoutNow` with each heartbeat', () => {
     const server = leader();
     transfer(server, 'b');
     expect(toldToCampaign(server.passToWake())).toEqual(['b']);
     expect(toldToCampaign(server.passToWake())).toEqual(['b']);
   });
 
-  it('goes on leading when nobody took over within an election timeout', () => {
+  it('keeps leading when nobody took over within an election timeout', () => {
     const server = leader();
     transfer(server, 'b');
     for (let beat = 0; beat < 9; beat++) {
@@ -89,21 +89,21 @@ describe('a leader that hands over (thesis, section 3.10)', () => {
     expect(toldToCampaign(server.passToWake())).toEqual([]);
   });
 
-  it('is told once its successor leads', () => {
+  it('emits `transferred` once the successor leads', () => {
     const server = leader();
     transfer(server, 'b');
     expect(server.append('b', { term: 2 }).said('transferred')).toEqual([{ type: 'transferred', id: 7, leader: 'b' }]);
     expect(server.state.timers.transfer).toBe(Infinity);
   });
 
-  it('is refused when another one leads instead', () => {
+  it('fails the transfer with `notLeader` when a different server is elected', () => {
     const server = leader();
     transfer(server, 'b');
     const refused = { type: 'refused', id: 7, reason: 'notLeader', leader: 'c' };
     expect(server.append('c', { term: 2 }).outputs).toContainEqual(refused);
   });
 
-  it('waits for a leader when it leads no more itself', () => {
+  it('keeps the transfer pending after stepping down, until a new leader appears', () => {
     const server = leader();
     transfer(server, 'b');
     const request = { type: 'requestVote', term: 2, lastLogIndex: 1, lastLogTerm: 1, transfer: true } as const;
@@ -111,7 +111,7 @@ describe('a leader that hands over (thesis, section 3.10)', () => {
     expect(server.append('b', { term: 2 }).said('transferred')).toHaveLength(1);
   });
 
-  it('ends when the server is elected again before its successor', () => {
+  it('ends the transfer if it is re-elected before the successor', () => {
     const server = leader();
     transfer(server, 'b');
     server.receive('b', { type: 'requestVote', term: 2, lastLogIndex: 0, lastLogTerm: 0, transfer: true });
@@ -122,7 +122,7 @@ describe('a leader that hands over (thesis, section 3.10)', () => {
     expect(server.propose(1).said('accepted')).toHaveLength(1);
   });
 
-  it('does not say that nothing happened when it leads no more and hears of nobody who does', () => {
+  it('reports a timeout if it has stepped down and no new leader appears', () => {
     const server = leader();
     transfer(server, 'b');
     server.receive('b', { type: 'requestVote', term: 2, lastLogIndex: 0, lastLogTerm: 0, transfer: true });
@@ -130,7 +130,7 @@ describe('a leader that hands over (thesis, section 3.10)', () => {
     expect(server.pass(100).said('refused')).toEqual([refused]);
   });
 
-  it('chooses the voter with the longest log, of those that answer', () => {
+  it('picks the responsive voter with the longest log', () => {
     const server = leader({ members: ['a', 'b', 'c', 'd'], learners: ['e'] });
     server.propose(1, 2);
     server.stored();
@@ -145,20 +145,20 @@ describe('a leader that hands over (thesis, section 3.10)', () => {
     expect(server.state.transfer).toEqual({ id: 7, to: 'c' });
   });
 
-  it('hands over to itself by doing nothing', () => {
+  it('completes a transfer to itself immediately', () => {
     const server = leader();
     expect(transfer(server, 'a').outputs).toEqual([{ type: 'transferred', id: 7, leader: 'a' }]);
     expect(server.propose(1).said('accepted')).toHaveLength(1);
   });
 });
 
-describe('a transfer is refused', () => {
+describe('a transfer request', () => {
   it.each([
-    ['to a learner', 'd', {}],
-    ['to a stranger', 'x', {}],
-    ['to a voter that will be none', 'c', { outgoing: ['a', 'b', 'c'], members: ['a', 'b'] }],
-    ['to whom it may be, when there is no other voter', null, { members: ['a'] }],
-  ])('%s', (_, to, options) => {
+    ['the target is a learner', 'd', {}],
+    ['the target is not a member', 'x', {}],
+    ['the target is an outgoing voter', 'c', { outgoing: ['a', 'b', 'c'], members: ['a', 'b'] }],
+    ['no target is named and there is no other voter', null, { members: ['a'] }],
+  ])('is refused if %s', (_, to, options) => {
     const server = new Server('a', { learners: ['d'], ...options });
     server.elect();
     const refused = { type: 'refused', id: 7, reason: 'noSuccessor', leader: 'a' };
@@ -166,18 +166,18 @@ describe('a transfer is refused', () => {
     expect(server.state.transfer).toBe(null);
   });
 
-  it('to whom it may be, when nobody answers', () => {
+  it('is refused if no target is named and no follower is responsive', () => {
     const server = leader({ checkQuorum: false });
     server.pass(100);
     expect(transfer(server, null).said('refused')).toMatchObject([{ reason: 'noSuccessor' }]);
   });
 
-  it('by a server that does not lead', () => {
+  it('is refused by a follower', () => {
     const refused = { type: 'refused', id: 7, reason: 'notLeader', leader: 'a' };
     expect(transfer(follower('b'), 'c').outputs).toEqual([refused]);
   });
 
-  it('while there is another one, which goes on', () => {
+  it('is refused during another transfer, which continues', () => {
     const server = leader();
     transfer(server, 'b', 1);
     expect(transfer(server, 'c', 2).said('refused')).toMatchObject([{ id: 2, reason: 'transferring' }]);
@@ -185,8 +185,8 @@ describe('a transfer is refused', () => {
   });
 });
 
-describe('a server that is told to campaign', () => {
-  it('does so at once and without asking first, though it hears its leader', () => {
+describe('a server that receives `timeoutNow`', () => {
+  it('campaigns immediately without a pre-vote, although its leader is alive', () => {
     const server = follower('b');
     const taken = server.receive('a', { type: 'timeoutNow', term: 1 });
     expect(taken.sent('preVote')).toEqual([]);
@@ -196,14 +196,14 @@ describe('a server that is told to campaign', () => {
     ]);
   });
 
-  it('campaigns once, however often it is told', () => {
+  it('campaigns only once if the message is repeated', () => {
     const server = follower('b');
     server.receive('a', { type: 'timeoutNow', term: 1 });
     expect(server.receive('a', { type: 'timeoutNow', term: 1 }).messages).toEqual([]);
     expect(server.state.currentTerm).toBe(2);
   });
 
-  it('asks first in its next campaign', () => {
+  it('uses pre-vote again in its next campaign', () => {
     const server = follower('b');
     server.receive('a', { type: 'timeoutNow', term: 1 });
     server.stored();
@@ -212,30 +212,30 @@ describe('a server that is told to campaign', () => {
     expect(taken.sent('requestVote')).toEqual([]);
   });
 
-  it('does so also when it has not heard from that leader before', () => {
+  it('campaigns even if it has not heard from that leader before', () => {
     const server = new Server('b', { log: [1], term: 1 });
     expect(server.receive('a', { type: 'timeoutNow', term: 2 }).sent('requestVote')).toHaveLength(2);
   });
 
   it.each([
-    ['it is no voter', follower('d', { learners: ['d'] }), 'a', 1],
-    ['somebody says so who does not lead', follower('b'), 'c', 1],
-    ['the leader of an older term says so', follower('b', { term: 3 }), 'a', 1],
-    ['it leads', leader(), 'b', 1],
-  ])('does not when %s', (_, server, from, term) => {
+    ['it is not a voter', follower('d', { learners: ['d'] }), 'a', 1],
+    ['the sender is not the leader', follower('b'), 'c', 1],
+    ["the sender's term is older", follower('b', { term: 3 }), 'a', 1],
+    ['it is the leader', leader(), 'b', 1],
+  ])('does not campaign when %s', (_, server, from, term) => {
     const before = server.state.currentTerm;
     expect(server.receive(from, { type: 'timeoutNow', term }).sent('requestVote')).toEqual([]);
     expect(server.state.currentTerm).toBe(before);
   });
 
-  it('does not in the last term that there is, which only a forged message brings', () => {
+  it('does not campaign at a forged term of Number.MAX_SAFE_INTEGER', () => {
     const server = new Server('a');
     const taken = server.receive('b', { type: 'timeoutNow', term: Number.MAX_SAFE_INTEGER });
     expect(taken.sent('requestVote')).toEqual([]);
     expect(server.state).toMatchObject({ role: 'follower', currentTerm: Number.MAX_SAFE_INTEGER });
   });
 
-  it('does not while a snapshot comes in: its log is not complete', () => {
+  it('does not campaign while receiving a snapshot', () => {
     const server = follower('b');
     const { configuration } = server;
     const place = { lastIncludedIndex: 5, lastIncludedTerm: 1, configuration };
@@ -244,7 +244,7 @@ describe('a server that is told to campaign', () => {
     expect(server.receive('a', { type: 'timeoutNow', term: 1 }).sent('requestVote')).toEqual([]);
   });
 
-  it('does not when its disk hangs', () => {
+  it('does not campaign while its disk is stalled', () => {
     const server = follower('b');
     server.append('a', { prevLogIndex: 1, entries: [{ type: 'noop', index: 2, term: 1, data: null }] });
     server.now += 100;
@@ -255,7 +255,7 @@ describe('a server that is told to campaign', () => {
 describe('a campaign that the leader asked for (thesis, section 4.2.3)', () => {
   const request = { type: 'requestVote', term: 2, lastLogIndex: 1, lastLogTerm: 1, transfer: true } as const;
 
-  it('gets votes from those who hear the leader', () => {
+  it('gets votes from followers that have a live leader', () => {
     const taken = follower('c').receive('b', request);
     expect(taken.sent('requestVoteReply')).toMatchObject([{ term: 2, voteGranted: true }]);
   });
@@ -266,7 +266,7 @@ describe('a campaign that the leader asked for (thesis, section 4.2.3)', () => {
     expect(server.state.role).toBe('follower');
   });
 
-  it('is the only one that does', () => {
+  it('a vote request without the `transfer` flag is ignored while the leader is alive', () => {
     const server = follower('c');
     expect(server.receive('b', { ...request, transfer: false }).messages).toEqual([]);
     expect(server.state.currentTerm).toBe(1);
@@ -277,14 +277,14 @@ describe('a campaign that the leader asked for (thesis, section 4.2.3)', () => {
     expect(taken.sent('requestVoteReply')).toMatchObject([{ voteGranted: false }]);
   });
 
-  it('gets no second vote of a term', () => {
+  it('gets no vote from a server that has already voted in that term', () => {
     const server = new Server('c', { log: [1], term: 2, votedFor: 'a' });
     expect(server.receive('b', request).sent('requestVoteReply')).toMatchObject([{ voteGranted: false }]);
   });
 });
 
-describe('leadership', () => {
-  it('goes over in one election, with no pre-vote and no other term', () => {
+describe('a leadership transfer', () => {
+  it('takes a single election, with no pre-vote and one term increment', () => {
     const group = new Group(...['a', 'b', 'c', 'd', 'e'].map((id) => new Server(id, { members: ['a', 'b', 'c', 'd', 'e'] }))); // prettier-ignore
     group.campaign('a');
     group.heartbeat('a');
@@ -297,7 +297,7 @@ describe('leadership', () => {
     }
   });
 
-  it('goes over while members change, and the next leader completes a joint configuration', () => {
+  it('stops a joint membership change on the old leader, which reports it as `lost`', () => {
     const server = leader({ members: ['a', 'b', 'c', 'd', 'e'] });
     const { voters } = server.configuration;
     server.change({ type: 'set', voters: voters.slice(0, 3), learners: [] }, 1);
@@ -305,7 +305,7 @@ describe('leadership', () => {
     server.stored();
     server.accept('b');
     const taken = server.accept('c');
-    expect(taken.writes).toEqual([]); // nothing more comes into the log of the one that hands over
+    expect(taken.writes).toEqual([]); // a transferring leader appends no more entries
     const lost = server.append('b', { term: 2 }).outputs.filter(({ type }) => type === 'lost');
     expect(lost).toEqual([{ type: 'lost', id: 1 }]);
   });

@@ -39,7 +39,7 @@ async function startEnsemble() {
   return { root, members, open, all: await Promise.all(ids.map((id) => open(id))) };
 }
 
-it('a backup of Zab founds a new cluster of Zab, whose indexes jump', async () => {
+it('restoring a Zab backup bootstraps a new Zab cluster whose indexes jump forward', async () => {
   const { root, members, open, all } = await startEnsemble();
   const [a] = all;
   const early = await a!.applied(() => a!.state.note('early'));

@@ -8,7 +8,7 @@ import { Server } from './script.js';
 
 type Messages = ElectionMessages<ElectionMessage, ZabState>;
 
-/** What members might send, often such that this server gets on. */
+/** Generates plausible election messages, biased towards letting this server advance. */
 const likely: Messages = ({ election, log, currentTerm }, term, below) => {
   const zxid = { epoch: below(term + 1), index: below(log.lastIndex + 2) };
   const round = Math.max(0, election.round + below(3) - 1);
@@ -24,7 +24,7 @@ const likely: Messages = ({ election, log, currentTerm }, term, below) => {
   ];
 };
 
-/** The same with extreme numbers and unknown servers in some fields. */
+/** The plausible messages, with extreme numbers and unknown servers in some fields. */
 const forged: Messages = (state, term, below) =>
   likely(state, term, below).map((message) => {
     const fields = Object.entries(message).map(([name, value]: [string, unknown]) => {
@@ -46,14 +46,14 @@ function run(
 }
 
 describe('a Zab machine', () => {
-  it('goes on alike from a copy of its state, at every step and in every role', () => {
+  it('behaves identically when resumed from a copy of its state, at any step and in any role', () => {
     const roles = new Set<string>();
     for (const seed of seedsFor(12, 30)) namingSeed(run)(seed, likely, ({ role }) => roles.add(role));
     if (!hasDefaultSeeds) return;
     expect([...roles].sort()).toEqual(['elected', 'follower', 'joining', 'leader', 'looking', 'prospective']);
   });
 
-  it('keeps to its bounds under forged messages, and sends only what the others can parse', () => {
+  it('keeps its state bounded and sends only parseable messages under forged input', () => {
     for (const seed of seedsFor(6, 30)) {
       const done = namingSeed(run)(seed, forged, ({ votes, election }) => {
         expect(['a', 'b', 'c']).toEqual(expect.arrayContaining(Object.keys(votes)));
@@ -66,7 +66,7 @@ describe('a Zab machine', () => {
     }
   });
 
-  it('remembers nothing of a thousand strangers that it was made to settle on', () => {
+  it('does not accumulate state for a thousand non-members that claim to lead', () => {
     const a = new Server('a', { log: [1] });
     for (let stranger = 0; stranger < 1000; stranger++) {
       a.vote(`s${stranger}`, `s${stranger}`, { state: 'leading' });

@@ -22,7 +22,7 @@ describe('an elected server', () => {
     [3, 5, 4],
     [5, 3, 4],
     [4, 3, 5],
-  ])('proposes epoch 6 when it has promised %d, and a majority with it %d and %d', (term, second, third) => {
+  ])('proposes epoch 6 when it has promised %d and its followers have promised %d and %d', (term, second, third) => {
     const a = elected({ members: FIVE, term });
     expect(a.followerInfo('b', second).messages).toEqual([]);
     const done = a.followerInfo('c', third);
@@ -44,23 +44,23 @@ describe('an elected server', () => {
     expect(a.state.role).toBe('elected');
   });
 
-  it('takes nothing from a learner: neither its voice nor its epoch', () => {
+  it("ignores a learner's `followerInfo`, including its epoch", () => {
     const a = elected({ learners: ['x'] });
     expect(a.followerInfo('x', 9).messages).toEqual([]);
     expect(a.followerInfo('b', 1).sent('leaderInfo', 'b')).toMatchObject([{ newEpoch: 2 }]);
   });
 
-  it('proposes no epoch after the last one that a number holds', () => {
+  it('proposes no epoch beyond Number.MAX_SAFE_INTEGER', () => {
     const a = elected();
     expect(a.followerInfo('b', Number.MAX_SAFE_INTEGER).writes).toEqual([]);
     expect(a.state.currentTerm).toBe(1);
   });
 
-  it('looks again if no majority turns to it', () => {
+  it('starts a new election round if no majority sends `followerInfo`', () => {
     expect(elected().timeOut().sent('notification', 'b')).toMatchObject([{ state: 'looking', round: 2 }]);
   });
 
-  it('does not take late answers to the epoch that it proposed before', () => {
+  it('ignores a late `ackEpoch` for an epoch that it proposed earlier', () => {
     const a = prospective();
     a.settleOn('a');
     a.ackEpoch('b');
@@ -68,20 +68,20 @@ describe('an elected server', () => {
   });
 });
 
-describe('a server that is proposed an epoch', () => {
-  it('stores a greater one, and then answers with its history', () => {
+describe('a server that receives `leaderInfo`', () => {
+  it('persists a higher epoch, then replies with its last zxid', () => {
     const done = new Server('b', { log: [1, 2], term: 3 }).leaderInfo('a', 4, { index: 7 });
     expect(done.writes).toEqual([{ type: 'hardState', term: 4, votedFor: 'a' }]);
     expect(done.sent('ackEpoch', 'a')).toEqual([{ type: 'ackEpoch', newEpoch: 4, epoch: 2, index: 2 }]);
     expect(done.after('ackEpoch')).toEqual([1]);
   });
 
-  it('stores the promise of an epoch that it had only heard of', () => {
+  it('persists a promise for an epoch that it knew of but had not promised', () => {
     const done = new Server('b', { log: [1], term: 4 }).leaderInfo('a', 4);
     expect(done.writes).toEqual([{ type: 'hardState', term: 4, votedFor: 'a' }]);
   });
 
-  it('answers the same server again, also after a restart, and stores nothing more', () => {
+  it('acknowledges the same proposer again after a restart, without another write', () => {
     const done = new Server('b', { log: [1], term: 4, votedFor: 'a' }).leaderInfo('a', 4);
     expect(done.sent('ackEpoch', 'a')).toHaveLength(1);
     expect(done.writes).toEqual([]);
@@ -91,7 +91,7 @@ describe('a server that is proposed an epoch', () => {
     ['the same epoch to another server', 'c', 4],
     ['an earlier epoch to another server', 'c', 3],
     ['an earlier epoch to the same server', 'a', 3],
-  ])('does not promise %s, and says what it has promised', (_, from, epoch) => {
+  ])('does not promise %s, and replies with its accepted epoch', (_, from, epoch) => {
     const b = new Server('b', { log: [1], term: 4, votedFor: 'a' });
     const done = b.leaderInfo(from, epoch);
     expect(done.messages).toMatchObject([{ to: from, message: { type: 'followerInfo', acceptedEpoch: 4 } }]);
@@ -108,7 +108,7 @@ describe('a server that is proposed an epoch', () => {
     expect(b.leaderInfo('a', 4).sent('ackEpoch')).toEqual([]);
   });
 
-  it('takes no more entries from the leader before', () => {
+  it('rejects further entries from the previous leader', () => {
     const b = new Server('b', { log: [1] });
     b.leaderInfo('a', 2);
     const done = b.append('c', { term: 1, entries: entries(1, 1) });
@@ -124,7 +124,7 @@ describe('a server that is proposed an epoch', () => {
     expect(b.state.timers.election).toBeGreaterThanOrEqual(199);
   });
 
-  it('promises nothing while it hears a leader, which may hold a lease', () => {
+  it('promises nothing while it has a live leader, which may hold a lease', () => {
     const b = new Server('b', { log: [1], leaseReads: true });
     b.append('c');
     b.now += 99;
@@ -145,7 +145,7 @@ describe('a server that is proposed an epoch', () => {
     expect(new Server('b', { members: [] }).leaderInfo('a', 2).messages).toEqual([]);
   });
 
-  it('promises nothing to a history that ends before it joined', () => {
+  it('makes no promise to a proposer whose history ends before this server joined', () => {
     const b = new Server('b');
     b.append('c', { term: 3, leaderCommit: 9, entries: entries(0, 1) });
     b.now += 100;
@@ -153,7 +153,7 @@ describe('a server that is proposed an epoch', () => {
     expect(b.leaderInfo('a', 4, { epoch: 3, index: 9 }).sent('ackEpoch')).toHaveLength(1);
   });
 
-  it('does not begin to look again if it was removed', () => {
+  it('does not restart its election timer if it was removed', () => {
     const b = new Server('b', { log: [1] });
     b.receive('c', { type: 'removed', term: 1, index: 5 });
     b.leaderInfo('a', 2);
@@ -162,7 +162,7 @@ describe('a server that is proposed an epoch', () => {
 });
 
 describe('a prospective leader', () => {
-  it('leads once a majority has promised, and puts NEWLEADER behind its history', () => {
+  it('leads once a majority has promised, and appends NEWLEADER to its history', () => {
     const a = prospective({ members: FIVE });
     a.ackEpoch('b');
     a.ackEpoch('b');
@@ -171,15 +171,15 @@ describe('a prospective leader', () => {
     expect(a.state.role).toBe('leader');
   });
 
-  it('does not count those that only told it their epoch', () => {
+  it('does not count `followerInfo` as a promise', () => {
     const a = prospective({ members: FIVE });
     a.ackEpoch('e');
     expect(a.state.role).toBe('prospective');
   });
 
   it.each([
-    ['a longer history', 'b', { index: 4 }],
-    ['a history of a later epoch', 'b', { epoch: 3, index: 2 }],
+    ['a follower with a longer history', 'b', { index: 4 }],
+    ['a follower whose history has a later epoch', 'b', { epoch: 3, index: 2 }],
     ['the promise of an earlier epoch', 'b', { newEpoch: 2 }],
     ['the promise of a later epoch', 'b', { newEpoch: 9 }],
     ['the promise of a learner', 'x', {}],
@@ -197,13 +197,13 @@ describe('a prospective leader', () => {
     expect(a.state.role).toBe('leader');
   });
 
-  it('gives up when too many are ahead', () => {
+  it('gives up when a majority has a newer history', () => {
     const a = prospective();
     for (const id of ['b', 'c']) a.ackEpoch(id, { index: 4 });
     expect(a.state).toMatchObject({ role: 'follower', leader: null });
   });
 
-  it('needs a majority of both sets of voters while they change', () => {
+  it('needs a majority of both voter sets in a joint configuration', () => {
     const a = prospective({ outgoing: ['a', 'd', 'e'] });
     for (const id of ['b', 'c']) a.ackEpoch(id);
     expect(a.state.role).toBe('prospective');
@@ -211,13 +211,13 @@ describe('a prospective leader', () => {
     expect(a.state.role).toBe('leader');
   });
 
-  it('proposes again to those that have not answered', () => {
+  it('resends `leaderInfo` to voters that have not replied', () => {
     const a = prospective({ members: FIVE });
     a.ackEpoch('c');
     expect(receivers(a.passToWake())).toEqual(['b', 'd', 'e']);
   });
 
-  it('goes above an epoch that a latecomer has promised, and counts anew', () => {
+  it('proposes a higher epoch and recounts if a late follower has promised a newer epoch', () => {
     const a = prospective({ members: FIVE });
     a.ackEpoch('b');
     expect(a.followerInfo('e', 8).sent('leaderInfo', 'b')).toMatchObject([{ newEpoch: 9 }]);
@@ -225,15 +225,15 @@ describe('a prospective leader', () => {
     expect(a.state.role).toBe('prospective');
   });
 
-  it('keeps its epoch when a follower names that very one', () => {
+  it('keeps its epoch when a follower reports the same epoch', () => {
     expect(prospective().followerInfo('b', 3).writes).toEqual([]);
   });
 
-  it('takes no proposals', () => {
+  it('refuses proposals', () => {
     expect(prospective().propose(1).said('refused')).toMatchObject([{ reason: 'notLeader' }]);
   });
 
-  it('begins its epoch once, whatever answers come later', () => {
+  it('starts its epoch only once, despite later replies', () => {
     const a = prospective();
     a.ackEpoch('b');
     for (const id of ['b', 'c']) a.ackEpoch(id);
@@ -243,8 +243,8 @@ describe('a prospective leader', () => {
   });
 });
 
-describe('a successor', () => {
-  it('proposes the next epoch without an election, and says that it is a handover', () => {
+describe('the successor in a leadership transfer', () => {
+  it('proposes the next epoch with `isHandover`, skipping the election', () => {
     const b = new Server('b', { log: [1] });
     b.append('a');
     const proposed = [{ newEpoch: 2, isHandover: true }];
@@ -252,7 +252,7 @@ describe('a successor', () => {
     expect(b.passToWake().sent('leaderInfo', 'c')).toMatchObject(proposed);
   });
 
-  it('does not take over while its history ends before it joined', () => {
+  it('does not take over while its history ends before its own join position', () => {
     const b = new Server('b');
     b.append('a', { term: 3, leaderCommit: 9, entries: entries(0, 1) });
     expect(b.receive('a', { type: 'timeoutNow', term: 3 }).messages).toEqual([]);

@@ -15,8 +15,8 @@ function joining(leader: string): Server {
   return server;
 }
 
-describe('a server that misses a leader', () => {
-  it('raises its round, votes for itself, tells all voters, and stores nothing', () => {
+describe('a server whose election timeout fires', () => {
+  it('raises its round, votes for itself, notifies all voters, and stores nothing', () => {
     const done = new Server('a', { log: [1, 2, 2], term: 7, learners: ['x'] }).timeOut();
     const vote = { type: 'notification', round: 1, state: 'looking', leader: 'a', epoch: 2, index: 3 };
     expect(done.sent('notification')).toEqual([vote, vote]);
@@ -31,13 +31,13 @@ describe('a server that misses a leader', () => {
     expect(receivers(a.passToWake())).toEqual(['b', 'c']);
   });
 
-  it('begins the next round with its own vote when one has led to nothing', () => {
+  it('starts the next round with a vote for itself if a round is undecided', () => {
     const a = looking('a', { members: FIVE });
     a.vote('e', 'e');
     expect(a.timeOut().sent('notification', 'b')).toMatchObject([{ round: 2, leader: 'a' }]);
   });
 
-  it('stays at the last round that a number holds', () => {
+  it('does not raise its round beyond Number.MAX_SAFE_INTEGER', () => {
     const a = looking('a');
     a.vote('b', 'a', { round: Number.MAX_SAFE_INTEGER });
     expect(a.timeOut().sent('notification', 'b')).toMatchObject([{ round: Number.MAX_SAFE_INTEGER }]);
@@ -47,7 +47,7 @@ describe('a server that misses a leader', () => {
     expect(looking('a', { members: ['a'] }).state).toMatchObject({ role: 'leader', currentTerm: 2 });
   });
 
-  it('does not look while its disk hangs', () => {
+  it('does not start an election while its disk is stalled', () => {
     const a = new Server('a', { log: [1], stalledWriteMs: 50 });
     a.append('b', { entries: entries(1, 1) });
     expect(a.timeOut().messages).toEqual([]);
@@ -60,13 +60,13 @@ describe('a server that misses a leader', () => {
     expect(x.state.role).toBe('follower');
   });
 
-  it('is told if it was removed, be it a voter or a learner', () => {
+  it('is sent `removed` if it is no longer a member, whether it was a voter or a learner', () => {
     const a = new Server('a', { log: [1], committed: 1 });
     expect(a.receive('x', { type: 'observerInfo' }).sent('removed', 'x')).toHaveLength(1);
     expect(a.vote('x', 'x').sent('removed', 'x')).toHaveLength(1);
   });
 
-  it('looks no more once it is told so', () => {
+  it('stops taking part in elections after a `removed` message', () => {
     const a = looking('a');
     a.receive('b', { type: 'removed', term: 1, index: 5 });
     a.vote('c', 'c');
@@ -77,19 +77,19 @@ describe('a server that misses a leader', () => {
 
 describe('the order of votes', () => {
   it.each([
-    ['a later epoch, though shorter', 'a', { epoch: 3, index: 1 }, 'a'],
-    ['a longer history of the same epoch', 'a', { epoch: 2, index: 3 }, 'a'],
-    ['the same history and a greater id', 'c', { epoch: 2, index: 2 }, 'c'],
-    ['an earlier epoch, though longer', 'c', { epoch: 1, index: 9 }, 'b'],
-    ['a shorter history of the same epoch', 'c', { epoch: 2, index: 1 }, 'b'],
-    ['the same history and a smaller id', 'a', { epoch: 2, index: 2 }, 'b'],
+    ['a later epoch wins despite a shorter history', 'a', { epoch: 3, index: 1 }, 'a'],
+    ['a longer history wins within an epoch', 'a', { epoch: 2, index: 3 }, 'a'],
+    ['a greater id wins on equal histories', 'c', { epoch: 2, index: 2 }, 'c'],
+    ['an earlier epoch loses despite a longer history', 'c', { epoch: 1, index: 9 }, 'b'],
+    ['a shorter history loses within an epoch', 'c', { epoch: 2, index: 1 }, 'b'],
+    ['a smaller id loses on equal histories', 'a', { epoch: 2, index: 2 }, 'b'],
   ])('%s: a vote for %s at %o leaves b voting for %s', (_, leader, zxid, choice) => {
     const b = looking('b', { log: [1, 2] });
     b.vote(leader, leader, zxid);
     expect(b.choice).toBe(choice);
   });
 
-  it('lets server 1 of epoch 2 lead, and not server 3 with nine entries of epoch 1', () => {
+  it('elects a server with a later epoch over a server with a longer log and a greater id', () => {
     const members = ['1', '2', '3'];
     const one = new Server('1', { members, log: [1, 1, 1, 1, 1, 2] });
     const ensemble = new Ensemble(one, new Server('3', { members, log: Array<number>(9).fill(1) }));
@@ -104,14 +104,14 @@ describe('the order of votes', () => {
   });
 });
 
-describe('a server that looks', () => {
-  it('spreads a better vote, also to a server that it does not know as a voter', () => {
+describe('a server in the `looking` state', () => {
+  it('broadcasts a better vote, including to its candidate if that is not a known voter', () => {
     const done = looking('a', { members: FIVE }).vote('b', 'x', { index: 3 });
     expect(receivers(done)).toEqual(['b', 'c', 'd', 'e', 'x']);
     expect(done.sent('notification', 'c')).toMatchObject([{ leader: 'x', index: 3 }]);
   });
 
-  it('waits for a better vote once a majority agrees, and no longer for hearing it again', () => {
+  it('waits `finalizeWaitMs` once a majority agrees, and a duplicate vote does not extend it', () => {
     const c = looking('c');
     c.vote('a', 'c');
     c.pass(19);
@@ -121,13 +121,13 @@ describe('a server that looks', () => {
     expect(c.state.role).toBe('elected');
   });
 
-  it('does not wait when all agree', () => {
+  it('decides immediately when all voters agree', () => {
     const c = looking('c');
     c.vote('a', 'c');
     expect(c.vote('b', 'c').sent('notification', 'a')).toMatchObject([{ state: 'leading', leader: 'c' }]);
   });
 
-  it('counts anew for a better vote that comes while it waits', () => {
+  it('restarts its tally if a better vote arrives during `finalizeWaitMs`', () => {
     const c = looking('c', { members: FIVE });
     for (const id of ['a', 'b']) c.vote(id, 'c');
     c.vote('e', 'e');
@@ -147,7 +147,7 @@ describe('a server that looks', () => {
     expect(c.state.votes).not.toHaveProperty('x');
   });
 
-  it('goes on counting a vote when an older one of the same server comes late', () => {
+  it("keeps counting a vote when the same server's older vote arrives late", () => {
     const e = looking('e', { members: FIVE });
     e.vote('a', 'e');
     e.vote('a', 'a');
@@ -156,7 +156,7 @@ describe('a server that looks', () => {
     expect(e.state.role).toBe('elected');
   });
 
-  it('needs a majority of both sets of voters while they change', () => {
+  it('needs a majority of both voter sets in a joint configuration', () => {
     const c = looking('c', { outgoing: ['c', 'd', 'e'] });
     for (const id of ['a', 'b']) c.vote(id, 'c');
     c.pass(30);
@@ -174,13 +174,13 @@ describe('a server that looks', () => {
     expect(e.state).toMatchObject({ role: 'looking', election: { round: 5 } });
   });
 
-  it('tells its round to a server that looks in an earlier one, and to no other', () => {
+  it('answers a notification from an earlier round only if its sender is also `looking`', () => {
     const a = looking('a');
     expect(a.vote('b', 'b', { round: 0 }).sent('notification', 'b')).toMatchObject([{ round: 1, leader: 'a' }]);
     expect(a.vote('b', 'c', { round: 0, state: 'following' }).messages).toEqual([]);
   });
 
-  it('follows an established leader as soon as it hears one', () => {
+  it('follows an established leader as soon as it receives an append', () => {
     const a = looking('a');
     a.append('b');
     expect(a.state).toMatchObject({ role: 'follower', leader: 'b', election: { vote: null } });
@@ -189,7 +189,7 @@ describe('a server that looks', () => {
 });
 
 describe('a follower', () => {
-  it('takes no part in an election while it hears its leader', () => {
+  it('ignores elections while its leader is alive', () => {
     const a = new Server('a', { log: [1] });
     a.append('b');
     a.now += 99;
@@ -209,7 +209,7 @@ describe('a follower', () => {
     expect(new Server('a', { members: [] }).vote('c', 'c').sent('notification')).toEqual([]);
   });
 
-  it('agrees, if it may not lead, to a vote for a history that is not behind its own', () => {
+  it("as a learner, supports a vote only if the candidate's history is not behind its own", () => {
     const x = new Server('x', { log: [1, 1], learners: ['x'] });
     expect(x.vote('a', 'a').sent('notification', 'a')).toMatchObject([{ state: 'following', leader: 'a' }]);
     expect(x.vote('a', 'a', { state: 'leading' }).sent('followerInfo', 'a')).toHaveLength(1);
@@ -226,8 +226,8 @@ describe('a leader', () => {
   });
 });
 
-describe('a latecomer', () => {
-  it('follows a server that says it has won, and takes its round', () => {
+describe('a server that joins an election late', () => {
+  it('follows a server in the `leading` state, and adopts its round', () => {
     const c = looking('c');
     expect(c.vote('a', 'a', { state: 'leading', round: 4 }).sent('followerInfo', 'a')).toHaveLength(1);
     expect(c.state).toMatchObject({ role: 'joining', election: { round: 4, vote: { leader: 'a' } } });
@@ -235,7 +235,7 @@ describe('a latecomer', () => {
 
   it.each([
     ['whose history is behind its own', 'a', 1],
-    ['that names another one', 'b', 2],
+    ['whose vote names a different server', 'b', 2],
   ])('does not follow a winner %s', (_, leader, index) => {
     const c = looking('c');
     expect(c.vote('a', leader, { state: 'leading', index }).messages).toEqual([]);
@@ -243,22 +243,22 @@ describe('a latecomer', () => {
   });
 });
 
-describe('a server that has settled on another', () => {
-  it('tells those that still look', () => {
+describe('a server that has chosen another server as leader', () => {
+  it('reports its choice to servers that are still `looking`', () => {
     expect(joining('c').vote('b', 'b').sent('notification', 'b')).toMatchObject([{ state: 'following', leader: 'c' }]);
   });
 
-  it('tells the winner its epoch each time that it asks', () => {
+  it("answers the winner's `leading` notification with `followerInfo`", () => {
     expect(joining('c').vote('c', 'c', { state: 'leading' }).sent('followerInfo', 'c')).toHaveLength(1);
   });
 
-  it('does not turn to a second winner', () => {
+  it('does not switch to a second server that claims to have won', () => {
     const a = joining('c');
     a.vote('b', 'b', { state: 'leading' });
     expect(a.choice).toBe('c');
   });
 
-  it('goes on waiting while that server has not counted its votes yet', () => {
+  it('keeps waiting while the chosen server is still counting votes', () => {
     const a = joining('c');
     a.vote('c', 'c');
     expect(a.state.role).toBe('joining');
@@ -267,13 +267,13 @@ describe('a server that has settled on another', () => {
   it.each([
     ['has begun another round', 'c', 2],
     ['votes for another server', 'b', 1],
-  ])('stops waiting when that server %s', (_, leader, round) => {
+  ])('returns to `looking` when the chosen server %s', (_, leader, round) => {
     const a = joining('c');
     a.vote('c', leader, { round });
     expect(a.state.role).toBe('looking');
   });
 
-  it('passes that server over for one round if it does not come to lead', () => {
+  it('skips the chosen server for one round if it fails to become leader', () => {
     const a = joining('c');
     a.timeOut();
     a.vote('c', 'c');
@@ -283,7 +283,7 @@ describe('a server that has settled on another', () => {
     expect(a.choice).toBe('c');
   });
 
-  it('tries to lead itself if its next choice does not come to lead either', () => {
+  it('tries to lead itself if its second choice also fails to become leader', () => {
     const a = joining('c');
     a.settleOn('b');
     expect(a.timeOut().sent('notification', 'b')).toMatchObject([{ state: 'leading', leader: 'a' }]);
@@ -297,7 +297,7 @@ describe('finalizeWaitMs', () => {
     expect(c.state.election.decideAt).toBe(c.now + 200);
   });
 
-  it.each([-1, 501, NaN])('is refused as %d', (finalizeWaitMs) => {
+  it.each([-1, 501, NaN])('rejects the value %d', (finalizeWaitMs) => {
     expect(() => initialState({ id: 'a', finalizeWaitMs })).toThrow(/finalizeWaitMs/);
   });
 });
@@ -306,7 +306,7 @@ describe('a follower without a leader', () => {
   it.each([
     ['looking', 'looking'],
     ['leading', 'joining'],
-  ] as const)('that hears a %s server of an earlier round is %s, and keeps its round', (state, role) => {
+  ] as const)('keeps its round on a `%s` notification from an earlier round, and becomes `%s`', (state, role) => {
     const a = new Server('a', { log: [1, 1] });
     a.state.election.round = 5;
     a.vote('b', 'b', { state, round: 2 });

@@ -20,12 +20,12 @@ const WRONG: Readonly<Record<string, readonly unknown[]>> = {
   string: [1, true, 'x'.repeat(10_000)],
 };
 
-describe.each(examples)('the message $type', (example) => {
-  it('is parsed as it was sent, without the fields that it does not have', () => {
+describe.each(examples)('parsing the message $type', (example) => {
+  it('returns the message without unknown fields', () => {
     expect(parseMessage({ ...example, more: 1 })).toStrictEqual(example);
   });
 
-  it('is refused when any field is missing or wrong', () => {
+  it('drops the message if any field is missing or invalid', () => {
     for (const [field, value] of Object.entries(example)) {
       for (const wrong of [...NEVER, ...WRONG[typeof value]!]) {
         expect(parseMessage({ ...example, [field]: wrong }), field).toBeUndefined();
@@ -35,11 +35,11 @@ describe.each(examples)('the message $type', (example) => {
 });
 
 describe('parseMessage', () => {
-  it('refuses a state that no server has', () => {
+  it('drops a notification with an unknown state', () => {
     expect(parseMessage({ ...examples[0], state: 'observing' })).toBeUndefined();
   });
 
-  it('takes the messages of the log, and refuses the votes of Raft', () => {
+  it("accepts log replication messages, and drops Raft's vote messages", () => {
     fc.assert(
       fc.property(raftMessage, (message) => {
         expect(parseMessage(message)).toEqual(message.type.includes('Vote') ? undefined : message);

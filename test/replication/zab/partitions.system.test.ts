@@ -27,32 +27,32 @@ function established(ensemble: Ensemble): string | undefined {
   return undefined;
 }
 
-describe.each(seeds)('with seed %d', (seed) => {
-  it('the greatest id leads where all hear each other, in the first epoch that is tried', () => {
+describe.each(seeds)('Zab election under partitions, seed %d', (seed) => {
+  it('the greatest id is elected on the first attempt in a fully connected cluster', () => {
     const ensemble = ensembleOf(FIVE, seed);
     expect(established(ensemble)).toBe('e');
     expect(ensemble.servers.get('a')!.state.currentTerm).toBe(2);
   });
 
-  it('the others elect a leader when the best server can send and not hear', () => {
+  it('the others elect a leader when the best server can send but not receive', () => {
     const ensemble = ensembleOf(THREE, seed);
     ensemble.lose = ({ to }) => to === 'c';
     expect(established(ensemble)).toMatch(/[ab]/);
   });
 
-  it('the others elect a leader when the best two of five can send and not hear', () => {
+  it('the others elect a leader when the best two of five can send but not receive', () => {
     const ensemble = ensembleOf(FIVE, seed);
     ensemble.lose = ({ to }) => to === 'd' || to === 'e';
     expect(established(ensemble)).toMatch(/[abc]/);
   });
 
-  it('the others elect a leader when the best server can hear and not send', () => {
+  it('the others elect a leader when the best server can receive but not send', () => {
     const ensemble = ensembleOf(THREE, seed);
     ensemble.lose = ({ from }) => from === 'c';
     expect(established(ensemble)).toBe('b');
   });
 
-  it('a leader that can send and not hear is replaced', () => {
+  it('a leader that can send but not receive is replaced', () => {
     const ensemble = ensembleOf(THREE, seed);
     established(ensemble);
     ensemble.lose = ({ to }) => to === 'c';
@@ -60,7 +60,7 @@ describe.each(seeds)('with seed %d', (seed) => {
     expect(established(ensemble)).toMatch(/[ab]/);
   });
 
-  it('a leader stays though a follower hears only another follower', () => {
+  it('the leader is not deposed by a follower that can reach only another follower', () => {
     const ensemble = ensembleOf(THREE, seed);
     established(ensemble);
     link(ensemble, 'ab', 'bc');
@@ -82,13 +82,13 @@ describe.each(seeds)('with seed %d', (seed) => {
     expect(established(ensemble)).toBe('a');
   });
 
-  it('a server in the middle of a chain leads, though the best ones are at its ends', () => {
+  it('a server in the middle of a chain leads, though the best candidates are at its ends', () => {
     const ensemble = ensembleOf(FIVE, seed);
     link(ensemble, 'da', 'ab', 'bc', 'ce');
     expect(established(ensemble)).toMatch(/[abc]/);
   });
 
-  it('a minority promises no epoch, however long it looks', () => {
+  it('a minority never promises a new epoch, however many rounds it runs', () => {
     const ensemble = ensembleOf(FIVE, seed);
     link(ensemble, 'ab', 'de');
     ensemble.pass(600);

@@ -4,8 +4,8 @@ import type { LogMessage, LogModule } from '../raft/raft-simulation.js';
 import * as zab from '../../../src/entries/zab.js';
 
 /**
- * What the simulation runs for a seed: the faults of Raft's scenario, and any wait for a better vote. Half of the runs have primaries in
- * the place of clients, and a quarter have a rigged election.
+ * The scenario for a seed: Raft's faults with a random `finalizeWaitMs`. Half of the runs have primaries instead of
+ * clients, and a quarter have a rigged election.
  */
 export function zabRunOf(options: ScenarioOptions): [Scenario, LogModule] {
   const random = seededRandom(options.seed, 5);
@@ -18,8 +18,8 @@ export function zabRunOf(options: ScenarioOptions): [Scenario, LogModule] {
 }
 
 /**
- * For a time after its start, each server takes the history of one favourite for the best. Safety must not depend on the election,
- * but a good one hides the bugs of discovery: it hardly ever elects a server that is behind.
+ * For `forMs` after starting, each server treats the favourite's history as the best. Safety must not depend on the
+ * election, but a good election hides bugs in discovery, because it rarely elects a server that is behind.
  */
 function rigged(favourite: NodeId, forMs: number): LogModule {
   const create: LogModule['create'] = (options, state) => {

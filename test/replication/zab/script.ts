@@ -12,24 +12,27 @@ import { voterIdsIn } from '../../../src/replication/consensus/leader-log/config
 import { lastTerm } from '../../../src/replication/consensus/leader-log/log.js';
 import { ScriptedGroup, ScriptedServer, type Beginning, type Taken } from '../raft/script.js';
 
-/** What a server of Zab wanted done. */
+/** The effects of one step of a Zab server. */
 export type Done = Taken<ElectionMessage>;
 
 /** The voters of a larger ensemble. */
 export const FIVE: readonly NodeId[] = ['a', 'b', 'c', 'd', 'e'];
 
-/** A server of Zab. Its election timeout is 100 to 200 ms, it repeats after 10 ms, and waits 20 ms for a better vote. */
+/**
+ * A scripted Zab server. Its election timeout is 100 to 200 ms, it resends after 10 ms, and it waits 20 ms for a better
+ * vote.
+ */
 export class Server extends ScriptedServer<ElectionMessage, ZabState, ZabOptions> {
   constructor(id: NodeId, options: Beginning & Partial<ZabOptions> = {}) {
     super({ initialState, create }, id, options);
   }
 
-  /** Where its history ends. */
+  /** The zxid of the last log entry. */
   get zxid(): Zxid {
     return { epoch: lastTerm(this.state.log), index: this.state.log.lastIndex };
   }
 
-  /** Whom it votes for. */
+  /** The candidate that this server votes for. */
   get choice(): NodeId | undefined {
     return this.state.election.vote?.leader;
   }
@@ -39,7 +42,7 @@ export class Server extends ScriptedServer<ElectionMessage, ZabState, ZabOptions
     return this.pass(Math.max(0, this.state.timers.election - this.now));
   }
 
-  /** A notification; by default of a server that looks in the same round, for a history as long as this one. */
+  /** Delivers a notification. By default the sender is `looking` in the same round, with the same history. */
   vote(from: NodeId, leader: NodeId, rest: Partial<Notification> = {}): Done {
     const { round } = this.state.election;
     return this.receive(from, { type: 'notification', round, state: 'looking', leader, ...this.zxid, ...rest });
@@ -49,12 +52,12 @@ export class Server extends ScriptedServer<ElectionMessage, ZabState, ZabOptions
     return this.receive(from, { type: 'followerInfo', acceptedEpoch });
   }
 
-  /** By default from a server with the same history. */
+  /** Delivers `leaderInfo`, by default from a server with the same history. */
   leaderInfo(from: NodeId, newEpoch: number, rest: Partial<Zxid & { isHandover: boolean }> = {}): Done {
     return this.receive(from, { type: 'leaderInfo', newEpoch, isHandover: false, ...this.zxid, ...rest });
   }
 
-  /** By default for the epoch that it has proposed, from a server with the same history. */
+  /** Delivers `ackEpoch`, by default for the proposed epoch and from a server with the same history. */
   ackEpoch(from: NodeId, rest: Partial<Zxid & { newEpoch: number }> = {}): Done {
     return this.receive(from, { type: 'ackEpoch', newEpoch: this.state.currentTerm, ...this.zxid, ...rest });
   }
@@ -77,7 +80,7 @@ export class Server extends ScriptedServer<ElectionMessage, ZabState, ZabOptions
     return this.#hearAll('prospective', (id) => this.ackEpoch(id));
   }
 
-  /** Hears one voter after the other, for as long as it has a role. */
+  /** Delivers a message from each voter in turn, until this server leaves `role`. */
   #hearAll(role: ZabState['role'], hear: (id: NodeId) => Done): Done {
     for (const id of voterIdsIn(this.configuration).filter((other) => other !== this.id)) {
       const done = hear(id);
@@ -87,7 +90,7 @@ export class Server extends ScriptedServer<ElectionMessage, ZabState, ZabOptions
   }
 }
 
-/** Servers of Zab that reach each other. */
+/** A connected group of scripted Zab servers. */
 export class Ensemble extends ScriptedGroup<ElectionMessage, Server> {
   /** Lets time pass for all, in steps of 5 ms. */
   pass(ms: number): void {
@@ -98,13 +101,13 @@ export class Ensemble extends ScriptedGroup<ElectionMessage, Server> {
     }
   }
 
-  /** Those that hold themselves for the leader. */
+  /** The servers that believe they are the leader. */
   get leaders(): NodeId[] {
     return [...this.servers.values()].filter(({ state }) => state.role === 'leader').map(({ id }) => id);
   }
 }
 
-/** To whom messages go. */
+/** The recipients of a step's messages. */
 export function receivers({ messages }: Done): NodeId[] {
   return messages.map(({ to }) => to);
 }

@@ -34,12 +34,12 @@ describe('Zab in simulation', () => {
     }
   });
 
-  it('does the same for the same seed, and something else for another', () => {
+  it('produces the same trace for the same seed, and a different trace for another', () => {
     expect(runSeed(7).trace).toBe(runSeed(7).trace);
     expect(runSeed(7).trace).not.toBe(runSeed(8).trace);
   });
 
-  it('shows clients a linearizable map, whatever crashes, is cut off or slow, and whoever is a member or leads', () => {
+  it('is linearizable under crashes, partitions, delays, and membership and leader changes', () => {
     const few = seedsFor(2, 60);
     const outcomes = { ok: 0, failed: 0, unknown: 0 };
     for (const seed of few) {

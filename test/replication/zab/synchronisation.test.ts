@@ -3,7 +3,10 @@ import { initialState, replay } from '../../../src/entries/zab.js';
 import { configurationOf, entries, type Message } from '../raft/script.js';
 import { Ensemble, Server, type Done } from './script.js';
 
-/** Lets a lead epoch 3 with the history 1:1 1:2 2:1 2:2 and with c, and then brings b back. Returns what b is sent. */
+/**
+ * Elects `a` for epoch 3, with the history 1:1 1:2 2:1 2:2, while `b` is partitioned. Then reconnects `b` and returns
+ * the entries that it receives.
+ */
 function synchronise(b: Server, options: { logMemoryBytes?: number } = {}): string[] {
   const log = [1, 1, 2, 2];
   const ensemble = new Ensemble(new Server('a', { log, ...options }), b, new Server('c', { log: [1] }));
@@ -23,15 +26,20 @@ function piece(b: Server, offset: number, done: boolean): Done {
   return b.receive('a', { type: 'installSnapshot', term: 3, ...snapshot, offset, data: Uint8Array.of(1), done });
 }
 
-/** Cuts 1:3 and 1:4 off a follower, and gives it an entry of epoch 2 and NEWLEADER of epoch 3. */
+/** An append that truncates 1:3 and 1:4 on a follower, and adds an entry of epoch 2 and the NEWLEADER of epoch 3. */
 const TRUNC: Partial<Message<'appendEntries'>> = { term: 3, prevLogIndex: 2, entries: entries(2, 2, 3) };
 
-// An entry is written epoch@index: indexes do not begin anew with each epoch, as ZooKeeper's counters do. 3@5 is NEWLEADER.
-describe('a follower of a leader with 1:1 1:2 2:1 2:2', () => {
+// Entries are written epoch@index. Unlike ZooKeeper's counters, indexes do not restart with each epoch. 3@5 is
+// NEWLEADER.
+describe('synchronising with a leader whose zxids are 1:1 1:2 2:1 2:2', () => {
   it.each([
-    ['at 1:2 gets 2:1 and 2:2', [1, 1], ['2@3', '2@4', '3@5']],
-    ['at 2:3 is cut to 2:2', [1, 1, 2, 2, 2], ['3@5']],
-    ['at 1:3 is cut to 1:2, and gets the rest without a snapshot', [1, 1, 1], ['2@3', '2@4', '3@5']],
+    ['a follower at 1:2 receives 2:1 and 2:2', [1, 1], ['2@3', '2@4', '3@5']],
+    ['a follower at 2:3 is truncated to 2:2', [1, 1, 2, 2, 2], ['3@5']],
+    [
+      'a follower at 1:3 is truncated to 1:2, and receives the rest without a snapshot',
+      [1, 1, 1],
+      ['2@3', '2@4', '3@5'],
+    ],
   ])('%s', (_, log, taken) => {
     const b = new Server('b', { log });
     expect(synchronise(b)).toEqual(taken);
@@ -39,7 +47,7 @@ describe('a follower of a leader with 1:1 1:2 2:1 2:2', () => {
     expect(b.state.lastApplied).toBe(5);
   });
 
-  it('gets all that it lacks, also what the leader has on its disk only', () => {
+  it('a follower also receives entries that the leader has only on disk', () => {
     expect(synchronise(new Server('b', { log: [1] }), { logMemoryBytes: 1 })).toEqual(['1@2', '2@3', '2@4', '3@5']);
   });
 });
@@ -51,7 +59,7 @@ describe('the epoch of a history', () => {
     expect(b.timeOut().sent('notification', 'c')).toMatchObject([{ epoch: 1, index: 1 }]);
   });
 
-  it('is that of the leader only with its whole history, wherever a crash cuts the writes', () => {
+  it("reaches the leader's epoch only with the full history, wherever a crash stops the writes", () => {
     const { writes } = new Server('b', { log: [1, 1, 1, 1] }).append('a', TRUNC);
     const histories = [0, 1, 2, 3].map((kept) => {
       const state = initialState({ id: 'b' });
@@ -68,7 +76,7 @@ describe('a follower', () => {
     expect(b.append('a', TRUNC).after('appendEntriesReply')).toEqual([b.written]);
   });
 
-  it('does not take the writes of what it has cut off for those of the new history', () => {
+  it('does not mistake pending writes of truncated entries for writes of the new history', () => {
     const b = new Server('b', { log: [1, 1] });
     b.append('c', { entries: entries(2, 1, 1) });
     expect(b.append('a', TRUNC).after('appendEntriesReply')).toEqual([b.written]);
@@ -80,37 +88,37 @@ describe('a follower', () => {
     expect(piece(b, 0, false).after('installSnapshotReply')).toEqual([b.written]);
   });
 
-  it('commits only what it knows to be of the leader, when a commit overtakes its proposal', () => {
+  it("commits only entries known to match the leader's when a commit overtakes its proposal", () => {
     const b = new Server('b', { log: [1, 1, 1] });
     b.append('a', { term: 3, prevLogIndex: 2, leaderCommit: 4 });
     expect(b.state.commitIndex).toBe(2);
   });
 
   it.each([
-    ['a hole', 3],
+    ['a gap', 3],
     ['an entry of another epoch', 2],
-  ])('takes nothing behind %s', (_, prevLogIndex) => {
+  ])('rejects entries that follow %s', (_, prevLogIndex) => {
     const b = new Server('b', { log: [1, 1] });
     const done = b.append('a', { term: 3, prevLogIndex, prevLogTerm: 2, entries: entries(prevLogIndex, 3) });
     expect(done.sent('appendEntriesReply')).toMatchObject([{ success: false }]);
     expect(b.terms).toEqual([1, 1]);
   });
 
-  it('takes once a proposal that repeats what came with NEWLEADER', () => {
+  it('does not rewrite entries that it already received with NEWLEADER', () => {
     const b = new Server('b', { log: [1, 1] });
     b.append('a', { ...TRUNC, entries: entries(2, 2, 3, 3) });
     expect(b.append('a', TRUNC).writes).toEqual([]);
     expect(b.terms).toEqual([1, 1, 2, 3, 3]);
   });
 
-  it('delivers nothing that a later leader may cut off', () => {
+  it('delivers no entry that a later leader may truncate', () => {
     const b = new Server('b', { log: [1, 1, 1, 1], committed: 2 });
     b.timeOut();
     expect(b.state.applying).toBe(2);
     expect(b.append('a', { ...TRUNC, leaderCommit: 4 }).said('apply')).toMatchObject([{ entries: TRUNC.entries }]);
   });
 
-  it('says that it has a snapshot only when that is durable', () => {
+  it('reports a snapshot as installed only once it is durable', () => {
     const b = new Server('b', { log: [1] });
     piece(b, 0, true);
     const received = b.command({ type: 'snapshotReceived', index: 9, offset: 1 });
@@ -120,13 +128,13 @@ describe('a follower', () => {
     ]);
   });
 
-  it('does not go on in the middle of a snapshot whose beginning it has lost', () => {
+  it('restarts a snapshot from offset 0 if it lacks the earlier chunks', () => {
     const done = piece(new Server('b', { log: [1] }), 5, true);
     expect(done.said('receiveSnapshot')).toEqual([]);
     expect(done.sent('installSnapshotReply')).toMatchObject([{ offset: 0, installed: false }]);
   });
 
-  it('takes no entries while a snapshot is about to replace its log', () => {
+  it('accepts no entries while a snapshot is about to replace its log', () => {
     const b = new Server('b', { log: [1] });
     piece(b, 0, true);
     expect(b.append('a', { entries: entries(1, 1) }).writes).toEqual([]);
@@ -134,7 +142,7 @@ describe('a follower', () => {
 });
 
 describe('a new leader', () => {
-  it('commits its history when a majority has NEWLEADER, and not when it has the history alone', () => {
+  it('commits its history only once a majority has also stored NEWLEADER', () => {
     const a = new Server('a', { log: [1, 1] });
     a.elect();
     a.stored();
