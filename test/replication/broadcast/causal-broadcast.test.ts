@@ -18,7 +18,7 @@ function setup(): { clock: VirtualClock; open: (id: string) => CausalBroadcast; 
 }
 
 describe('CausalBroadcast', () => {
-  it('brings each value to all others, and answers after questions', async () => {
+  it('delivers each value to all other members, in causal order', async () => {
     const { clock, open, got } = setup();
     const [a, b] = [open('a'), open('b'), open('c')];
     b.once('value', () => b.send('pong'));
@@ -29,7 +29,7 @@ describe('CausalBroadcast', () => {
     expect(got).toHaveLength(4);
   });
 
-  it('brings a member that opens late what was sent to it', async () => {
+  it('delivers earlier values to a member that opens late', async () => {
     const { clock, open, got } = setup();
     open('a').send('early');
     await clock.run(1000);
@@ -38,7 +38,7 @@ describe('CausalBroadcast', () => {
     expect(got).toEqual(['b got early of a']);
   });
 
-  it('says that a member was restarted', async () => {
+  it('emits `resumed` when a member restarts', async () => {
     const { clock, open } = setup();
     const [a, b] = [open('a'), open('b')];
     await clock.run(1000);
@@ -49,7 +49,7 @@ describe('CausalBroadcast', () => {
     expect(await resumed).toBe('a');
   });
 
-  it('brings the values of a restarted member, which had sent more than one in each millisecond', async () => {
+  it('delivers values from a restarted member that had sent more than one per millisecond', async () => {
     const { clock, open, got } = setup();
     const [a] = [open('a'), open('b'), open('c')];
     for (let i = 0; i < 50; i++) a.send(i);
@@ -60,7 +60,7 @@ describe('CausalBroadcast', () => {
     expect(got).toContain('b got anew of a');
   });
 
-  it('brings the others what was sent right before it closes', async () => {
+  it('delivers a value sent just before `close()`', async () => {
     const { clock, open, got } = setup();
     const [a] = [open('a'), open('b')];
     await clock.run(1000);
@@ -70,7 +70,7 @@ describe('CausalBroadcast', () => {
     expect(got).toEqual(['b got last words of a']);
   });
 
-  it('sends nothing once it is closed', async () => {
+  it('throws `closed` from `send()` and `setMembers()` after `close()`', async () => {
     const broadcast = setup().open('a');
     await broadcast.close();
     await broadcast.close();
@@ -78,7 +78,7 @@ describe('CausalBroadcast', () => {
       expect(call).toThrow(expect.toSatisfy((error) => isQuorateError(error, 'closed')));
   });
 
-  it('checks its options', () => {
+  it('validates its options', () => {
     const transport = new MemoryNetwork().transport('a');
     expect(() => new CausalBroadcast({ transport, members: 'abc' })).toThrow(InvalidOptionError);
     expect(() => new CausalBroadcast({ transport, members: ['a b'] })).toThrow(InvalidOptionError);

@@ -7,7 +7,7 @@ import { Group } from './group.js';
 
 const send = (value: string): BroadcastCommand => ({ type: 'send', value });
 
-/** All orders of events among members that know each other. `b` answers `a`, which also sends a second value. */
+/** Explores all event orders among members that have completed their handshakes. `a` asks, and `b` replies. */
 function exploreAll(nodes: readonly NodeId[], maxInFlight: number, faults: number): ExploreResult<unknown> {
   const { machines } = new Group(nodes);
   const got = Object.fromEntries(nodes.map((id) => [id, [] as readonly unknown[]]));
@@ -47,11 +47,11 @@ function exploreAll(nodes: readonly NodeId[], maxInFlight: number, faults: numbe
   });
 }
 
-describe('all states of a causal broadcast', () => {
+describe('model checking of causal broadcast', () => {
   it.each([
     [['a', 'b'], budget(2, 4), 1],
     [['a', 'b', 'c'], budget(2, 3), budget(0, 1)],
-  ] as const)('of %j hold what it promises', (nodes, maxInFlight, faults) => {
+  ] as const)('finds no duplicate or out-of-order delivery among %j', (nodes, maxInFlight, faults) => {
     const result = exploreAll(nodes, maxInFlight, faults);
     expect(result.violation?.path && formatPath(result.violation.path)).toBeUndefined();
     expect(result.complete).toBe(true);

@@ -7,7 +7,7 @@ import {
 } from 'quorate/clock/broadcast';
 import { NOTHING, type NodeId } from 'quorate/core';
 
-/** Machines by hand: messages wait in `sent` until a test delivers them. */
+/** Manually driven machines: messages wait in `sent` until a test delivers them. */
 export class Group {
   readonly sent: { readonly from: NodeId; readonly to: NodeId; readonly message: BroadcastMessage }[] = [];
   readonly outputs: Record<NodeId, BroadcastOutput[]> = {};
@@ -39,7 +39,7 @@ export class Group {
     this.step(id, { type: 'command', command: { type: 'send', value } });
   }
 
-  /** Delivers the messages for which it holds, and takes them out. */
+  /** Delivers the messages that match the predicate, and removes them from `sent`. */
   pass(isPassed: (from: NodeId, to: NodeId, message: BroadcastMessage) => boolean = () => true): void {
     const passed = this.sent.filter(({ from, to, message }) => isPassed(from, to, message));
     for (const { from, to, message } of passed) {
@@ -51,7 +51,7 @@ export class Group {
     }
   }
 
-  /** Passes everything on, and lets time pass, until all are silent. */
+  /** Advances time by `ms`, delivering all messages and firing all due timers. */
   settle(ms = 2000): void {
     const end = this.now + ms;
     while (this.now <= end) {

@@ -15,7 +15,7 @@ import { runCases } from '../../tools/testing/conformance/run-cases.js';
 const nodes = ['b', 'c', 'd'];
 const outputs: Record<string, number> = {};
 
-/** A message of a member that is right, late or made up. */
+/** Generates a random peer message, which may be valid, stale or fabricated. */
 function drawMessage(random: () => number, state: BroadcastState): BroadcastMessage {
   const pick = (limit: number): number => Math.floor(random() * limit);
   const sender = nodes[pick(3)]!;
@@ -47,16 +47,16 @@ const setup: MachineSetup<BroadcastMessage, BroadcastCommand, BroadcastOutput, n
   runs: budget(3, 40),
 };
 
-describe('the machine of causal broadcast', () => {
+describe('CausalBroadcastMachine', () => {
   runCases(machineCases(setup, { earlyWakesIdle: false }));
 
-  it('refuses a member whose values begin before the first', () => {
+  it('rejects a `seen` message whose `first` is 0', () => {
     const seen = { type: 'seen', seen: {}, run: 0, knows: 0, first: 1, asks: true };
     expect(parseMessage(seen)).toEqual(seen);
     expect(parseMessage({ ...seen, first: 0 })).toBeUndefined();
   });
 
-  it('told all that it can tell', () => {
+  it('emits every output type during the random runs', () => {
     for (const type of ['delivered', 'lost', 'resumed'])
       expect({ [type]: outputs[type] ?? 0 }).not.toEqual({ [type]: 0 });
   });

@@ -5,7 +5,7 @@ import { Group } from './group.js';
 const isValue = (message: BroadcastMessage): boolean => message.type === 'value';
 
 describe('a causal broadcast', () => {
-  it('delivers no answer before what it answers, in whatever order they arrive', () => {
+  it('delivers a reply after its causes, even if the reply arrives first', () => {
     const group = new Group(['a', 'b', 'c']);
     group.say('a', 'a1');
     group.say('a', 'a2');
@@ -29,7 +29,7 @@ describe('a causal broadcast', () => {
     expect(group.values('b')).toEqual(['a1']);
   });
 
-  it('is silent, and keeps nothing, once all have everything', () => {
+  it('has no timers and no buffered values once all members have every value', () => {
     const group = new Group(['a', 'b', 'c']);
     group.say('a', 'a1');
     group.settle();
@@ -40,7 +40,7 @@ describe('a causal broadcast', () => {
     }
   });
 
-  it('keeps only the numbers of members from what another one has seen', () => {
+  it('ignores the sequence numbers of non-members in a `seen` message', () => {
     const group = new Group(['a', 'b']);
     for (let i = 0; i < 100; i++) {
       const seen = { [`stranger${i}`]: 1, a: i };
@@ -54,19 +54,19 @@ describe('a causal broadcast', () => {
     const group = new Group(['a', 'b', 'c']);
     group.say('a', 'a1');
     group.pass((_, to) => to === 'b');
-    group.sent.length = 0; // the one to c is lost
+    group.sent.length = 0; // the message to c is lost
     delete group.machines['a'];
     group.settle(1000);
     expect(group.values('c')).toEqual(['a1']);
   });
 
-  it('keeps a value until the last member has it', () => {
+  it('retains a value until every member has received it', () => {
     const group = new Group(['a', 'b', 'c', 'd']);
     group.say('a', 'a1');
     group.pass((_, to) => to !== 'c');
     delete group.machines['a'];
     for (group.now = 5000; group.now < 6000; group.now += 200) {
-      for (const id of ['b', 'd']) group.step(id, { type: 'wake' }); // they tell each other that they have it
+      for (const id of ['b', 'd']) group.step(id, { type: 'wake' }); // b and d acknowledge the value to each other
       group.pass((_, to) => to !== 'c');
       group.sent.length = 0; // c is cut off
     }
@@ -74,7 +74,7 @@ describe('a causal broadcast', () => {
     expect(group.values('c')).toEqual(['a1']);
   });
 
-  it('gives up a value that no member has, says so, and goes on', () => {
+  it('reports a value as lost and continues when no member has it', () => {
     const group = new Group(['a', 'b', 'c']);
     group.say('a', 'a1');
     group.pass((_, to) => to === 'b');
@@ -89,7 +89,7 @@ describe('a causal broadcast', () => {
     expect(group.values('c')).toEqual(['lost a', 'b1']);
   });
 
-  it('waits no longer for a member that is removed, and says what it lost', () => {
+  it('stops waiting for the values of a removed member, and reports them as lost', () => {
     const group = new Group(['a', 'b', 'c']);
     group.say('a', 'a1');
     group.pass((_, to) => to === 'b');
@@ -99,7 +99,7 @@ describe('a causal broadcast', () => {
     expect(group.values('c')).toEqual(['lost a', 'b1']);
   });
 
-  it('starts anew with a member that was restarted', () => {
+  it('reports `resumed` and exchanges new values after a member restarts', () => {
     const group = new Group(['a', 'b']);
     group.say('a', 'a1');
     group.settle();
@@ -112,7 +112,7 @@ describe('a causal broadcast', () => {
     expect(group.values('a')).toEqual(['b1']);
   });
 
-  it('hears a member that was restarted after its clock was set back', () => {
+  it('delivers values from a member that restarted after its clock was set back', () => {
     const ids = ['a', 'b', 'c'];
     const group = new Group(ids);
     group.start('a', ids, 1000);
@@ -129,7 +129,7 @@ describe('a causal broadcast', () => {
     expect(group.machines['a']!.state().run).toBe(1002);
   });
 
-  it('gives a new member what is sent from then on', () => {
+  it('delivers to a new member only the values sent after it joined', () => {
     const group = new Group(['a', 'b']);
     group.say('a', 'a1');
     group.settle();
@@ -156,13 +156,13 @@ it('a causal broadcast remembers 1000 former members, and forgets the oldest', (
 
 const value = { type: 'value', sender: 'a', number: 1, after: {}, value: null } as const;
 
-it('a value that comes from a stranger is not delivered', () => {
+it('a value relayed by a non-member is not delivered', () => {
   const group = new Group(['a', 'b']);
   group.step('b', { type: 'message', from: 'stranger', message: value });
   expect(group.values('b')).toEqual([]);
 });
 
-it('a machine goes on from its state, and keeps no more than maxKept early values', () => {
+it('a machine resumes from saved state, and buffers at most `maxKept` out-of-order values', () => {
   const group = new Group(['a', 'b']);
   for (const text of ['1', '2', '3', '4', '5']) group.say('a', text);
   group.sent.shift();
@@ -176,7 +176,7 @@ it('a machine goes on from its state, and keeps no more than maxKept early value
   expect(group.values('b')).toEqual(['1', '2', '3', '4', '5']);
 });
 
-it('a second gap has its own time before it is given up', () => {
+it('a second gap gets its own timeout before its values are reported as lost', () => {
   const group = new Group(['a', 'b']);
   for (const text of ['1', '2', '3', '4']) group.say('a', text);
   const values = group.sent.splice(0);
@@ -191,14 +191,14 @@ it('a second gap has its own time before it is given up', () => {
   expect(group.values('b')).toEqual(['1', '2', '3', '4']);
 });
 
-it('a value of a removed member is not delivered when another one passes it on', () => {
+it("a removed member's value is not delivered when another member relays it", () => {
   const group = new Group(['a', 'b', 'c']);
   group.step('b', { type: 'command', command: { type: 'members', members: ['b', 'c'] } });
   group.step('b', { type: 'message', from: 'c', message: value });
   expect(group.values('b')).toEqual([]);
 });
 
-it('a sender that has too many values to keep can still repeat the newest', () => {
+it('a sender that exceeds `maxKept` can still retransmit its newest value', () => {
   const group = new Group(['a', 'b']);
   group.machines['a'] = create({ maxKept: 2 }, structuredClone(group.machines['a']!.state()));
   for (const text of ['1', '2', '3']) group.say('a', text);
@@ -209,7 +209,7 @@ it('a sender that has too many values to keep can still repeat the newest', () =
   expect(group.values('b')).toEqual(['1', '2', '3']);
 });
 
-it('a chain of answers through three members is delivered at once when its first value arrives', () => {
+it('a causal chain across three members is delivered as soon as its first value arrives', () => {
   const group = new Group(['a', 'b', 'c', 'd']);
   for (const id of 'abcabc') {
     group.say(id, id);
@@ -220,7 +220,7 @@ it('a chain of answers through three members is delivered at once when its first
   expect(group.values('d').join('')).toBe('abcabc');
 });
 
-it('more lost values than one answer holds all arrive, in order', () => {
+it('lost values are all retransmitted in order, even if they exceed one batch', () => {
   const group = new Group(['a', 'b']);
   const texts = Array.from({ length: 250 }, (_, i) => String(i));
   for (const text of texts) group.say('a', text);
@@ -229,7 +229,7 @@ it('more lost values than one answer holds all arrive, in order', () => {
   expect(group.values('b')).toEqual(texts);
 });
 
-it('each gap that is given up is reported with its own size', () => {
+it('each abandoned gap is reported with its own count of lost values', () => {
   const group = new Group(['a', 'b']);
   for (const text of '1234567') group.say('a', text);
   delete group.machines['a'];

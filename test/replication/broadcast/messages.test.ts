@@ -5,7 +5,7 @@ it.each([
   { type: 'missing', sender: 'a', first: 1, last: 2 },
   { type: 'value', sender: 'a', number: 1, after: { b: 1 }, value: null },
   { type: 'seen', seen: { a: 1 }, run: 0, knows: null, first: 1, asks: false },
-])('a message of the type $type needs each of its fields', (message) => {
+])('`parseMessage` rejects a $type message with any field missing', (message) => {
   expect(parseMessage(message)).toEqual(message);
   for (const field of Object.keys(message)) {
     const others = Object.entries(message).filter(([name]) => name !== field);
@@ -22,4 +22,4 @@ it.each([
   { type: 'other' },
   ...[{ sender: 'a b' }, { number: -1 }, { after: { a: 0.5 } }].map((wrong) => ({ ...value, ...wrong })),
   ...[{ seen: [] }, { run: '1' }, { knows: -1 }, { first: 0 }, { asks: 1 }].map((wrong) => ({ ...seen, ...wrong })),
-])('%j is not a message', (message) => expect(parseMessage(message)).toBeUndefined());
+])('`parseMessage` rejects %j', (message) => expect(parseMessage(message)).toBeUndefined());

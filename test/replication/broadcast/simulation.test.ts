@@ -6,17 +6,17 @@ import { budget, FIRST_SEED } from '../../support/budget.js';
 
 const nodes = ['a', 'b', 'c', 'd'];
 
-/** A value that knows what its sender had when it sent it. */
+/** A broadcast value, with the names of all values that its sender had seen. */
 interface Value {
   readonly name: string;
   readonly causes: readonly string[];
 }
 
-/** What one run of a node has sent and got. */
+/** The values that one incarnation of a node has sent and received. */
 interface Log {
   readonly got: Set<string>;
   readonly isFirst: boolean;
-  /** Whether it missed something, as it said. */
+  /** Whether the node has reported missed values. */
   misses: boolean;
 }
 
@@ -28,7 +28,7 @@ const noCrashes: Partial<NemesisWeights> = {
   wipeEveryMs: Infinity,
 };
 
-/** Simulates members that send values while things go wrong. Returns how many were delivered, and how often members said that they missed some. */
+/** Simulates members that broadcast under faults. Counts deliveries and reports of missed values. */
 function run(
   seeds: number,
   weights: Partial<NemesisWeights>,
@@ -83,13 +83,13 @@ function run(
 }
 
 describe('causal broadcast in simulations', () => {
-  it('delivers everything to all in causal order while messages are lost and members are cut off', () => {
+  it('delivers every value in causal order despite message loss and partitions', () => {
     const { delivered, misses } = run(budget(1, 300), noCrashes, 60_000);
     expect(delivered).toBeGreaterThan(budget(1, 300) * 300);
     expect(misses).toBe(0);
   });
 
-  it('goes on after crashes, says when something is missed, and comes to rest', () => {
+  it('continues after crashes, reports missed values, and ends with empty buffers', () => {
     const { delivered, misses } = run(budget(1, 300), {}, 2000);
     expect(delivered).toBeGreaterThan(budget(1, 300) * 100);
     expect(misses).toBeGreaterThan(0);

@@ -4,7 +4,7 @@ import { Group } from './group.js';
 
 const members = ['a', 'b', 'c'];
 
-/** Runs some steps while `a` gets no messages and no time. */
+/** Runs `steps` while `a` is paused: it receives no messages, and its timers do not fire. */
 function withoutA(group: Group, steps: () => void): void {
   const a = group.machines['a']!;
   delete group.machines['a'];
@@ -25,7 +25,7 @@ it('a member that restarts while another is down gets the values of the rest', (
   expect(group.values('c')).toEqual(['resumed a', 'new']);
 });
 
-it('a restarted member gets a question before its reply, although it reaches the asker later', () => {
+it('a restarted member delivers in causal order even if its handshake with a sender is late', () => {
   const group = new Group(members);
   group.start('c', members, 1000);
   withoutA(group, () => group.settle(100));
@@ -37,7 +37,7 @@ it('a restarted member gets a question before its reply, although it reaches the
   expect(group.values('c')).toEqual(['question', 'reply']);
 });
 
-it('a restarted member does not wait for the numbers between two runs of a sender', () => {
+it('a restarted member skips the sequence numbers between two incarnations of a sender', () => {
   const group = new Group(members);
   group.start('c', members, 1000);
   withoutA(group, () => group.settle(100));
@@ -47,7 +47,7 @@ it('a restarted member does not wait for the numbers between two runs of a sende
   expect(group.values('c')).toEqual(['resumed a', 'new']);
 });
 
-it('a member that began without a sender reports the values that were meant for it', () => {
+it('a member that started while a sender was unreachable reports the skipped values as lost', () => {
   const group = new Group([]);
   for (const id of ['a', 'b']) group.start(id, members);
   group.say('a', 'early');
@@ -58,7 +58,7 @@ it('a member that began without a sender reports the values that were meant for 
   expect(group.outputs['c']!.at(-1)).toEqual({ type: 'lost', sender: 'a', count: 1 });
 });
 
-it('a member reports a sender that restarted before their handshake, since it skips its earlier values', () => {
+it('a member reports `resumed` for a sender that restarted before their handshake', () => {
   const group = new Group(members);
   withoutA(group, () => {
     group.start('c', members, 1000);
@@ -86,7 +86,7 @@ it('a member reports a sender that restarts in the middle of its first handshake
 
 const late = { type: 'seen', seen: { a: 0, b: 0 }, run: 0, knows: 0, first: 1, asks: false } as const;
 
-it('a restarted member misses nothing for a late message of its former run', () => {
+it('a stale message from its previous incarnation does not make a restarted member miss values', () => {
   const group = new Group(['a', 'b']);
   group.start('b', ['a', 'b'], 1000);
   group.settle();
@@ -97,7 +97,7 @@ it('a restarted member misses nothing for a late message of its former run', () 
   expect(group.values('b')).toEqual(['lost at first']);
 });
 
-it('a restarted member does not begin where its former run was told to', () => {
+it('a restarted member ignores a handshake addressed to its previous incarnation', () => {
   const group = new Group(['a', 'b']);
   group.say('a', 'old');
   group.settle();
@@ -109,7 +109,7 @@ it('a restarted member does not begin where its former run was told to', () => {
   expect(group.values('b')).toEqual(['new']);
 });
 
-it('a member does not follow a number that leaves none for its values', () => {
+it('a member ignores an incarnation number that would overflow its sequence numbers', () => {
   const group = new Group(['a', 'b']);
   group.step('a', { type: 'message', from: 'b', message: { ...late, knows: Number.MAX_SAFE_INTEGER } });
   group.say('a', 'next');

@@ -11,13 +11,13 @@ interface Command {
 const entries = (count: number, bytes = 1): Command[] =>
   Array.from({ length: count }, (_, i) => ({ type: 'command', index: i + 1, data: new Uint8Array(bytes) }));
 
-/** A log whose state machine takes 6 ms for whatever it gets. */
+/** Opens a log whose state machine takes 6 ms per batch. */
 function openLog(limits: object = {}): {
   readonly log: AppliedLog<never, Command, unknown>;
-  /** How many commands the state machine got each time. */
+  /** The number of commands in each applied batch. */
   readonly batches: readonly number[];
   readonly turns: readonly (() => void)[];
-  /** Resolves with the id of the first thing that the machine is asked for. */
+  /** Resolves with the id of the first request submitted to the protocol machine. */
   readonly asked: Promise<number>;
 } {
   const batches: number[] = [];
@@ -47,8 +47,8 @@ function openLog(limits: object = {}): {
   return { log, batches, turns, asked };
 }
 
-describe('a log that is applied', () => {
-  it('gives the event loop a turn while a state machine is busy with a large batch', async () => {
+describe('AppliedLog', () => {
+  it('yields to the event loop while applying a large batch', async () => {
     const { log, batches, turns } = openLog();
     log.apply(entries(3500));
     expect(batches).toEqual([1000, 1000]); // 12 ms
@@ -58,30 +58,30 @@ describe('a log that is applied', () => {
     expect(batches).toEqual([1000, 1000, 1000, 500]);
   });
 
-  it('gives the state machine few large entries at a time, which may hold many commands each', async () => {
+  it('applies large entries in small batches', async () => {
     const { log, batches } = openLog();
     log.apply(entries(20, 16 * 1024));
     expect(batches).toEqual([8, 8]);
   });
 
-  it('gives the state machine nothing more once the node is over', () => {
+  it('applies no entries after `close()`', () => {
     const { log, batches } = openLog();
     log.close(new Error('over'));
     log.apply(entries(1));
     expect(batches).toEqual([]);
   });
 
-  it('rejects a read that the machine refuses since too many wait', async () => {
+  it('rejects a read with `overloaded` when the protocol machine reports overload', async () => {
     const { log, asked } = openLog();
     let code: unknown;
     const read = log.reads.read().catch((error: { code: string }) => (code = error.code));
     log.overloaded(await asked);
-    log.close(new Error('over')); // ends a read that is open still
+    log.close(new Error('over')); // rejects the read if it is still pending
     await read;
     expect(code).toBe('overloaded');
   });
 
-  it('leaves no listener with the signal of a change of members that is done', async () => {
+  it('removes its abort listener when a membership change completes', async () => {
     const { log, asked } = openLog();
     const { signal } = new AbortController();
     const change = log.requests.change({ type: 'remove', member: 'c' }, { signal });
@@ -91,7 +91,7 @@ describe('a log that is applied', () => {
   });
 });
 
-it('gives each proposal its own result when other entries stand between the commands', async () => {
+it('matches results to proposals when a no-op entry sits between the commands', async () => {
   const { log, asked } = openLog();
   const calls = Promise.allSettled(entries(4).map(({ data }) => log.propose(data)));
   log.proposals.accepted(await asked, 1, 1);
@@ -99,7 +99,7 @@ it('gives each proposal its own result when other entries stand between the comm
   expect(await calls).toMatchObject([{ value: 1 }, { reason: { code: 'replaced' } }, { value: 3 }, { value: 4 }]);
 });
 
-it('answers a read that waits for an entry when a snapshot brings it', async () => {
+it('resolves a pending read when an installed snapshot reaches its index', async () => {
   const { log, asked } = openLog();
   const read = log.reads.read();
   log.readable(await asked, 7);
@@ -108,14 +108,17 @@ it('answers a read that waits for an entry when a snapshot brings it', async () 
   await read;
 });
 
-it.each(['maxCommandBytes', 'maxProposedBytes', 'takenByAll'])('limits a command by %s if that is least', (least) => {
-  const limits = { maxCommandBytes: 3000, maxProposedBytes: 3000, takenByAll: 3000, [least]: 2000 };
-  const { log } = openLog({ ...limits, takenByAll: () => limits.takenByAll });
-  log.checkCommand(new Uint8Array(2000));
-  expect(() => log.checkCommand(new Uint8Array(2001))).toThrow('at most 2000');
-});
+it.each(['maxCommandBytes', 'maxProposedBytes', 'takenByAll'])(
+  'caps the command size at %s when that is the lowest limit',
+  (least) => {
+    const limits = { maxCommandBytes: 3000, maxProposedBytes: 3000, takenByAll: 3000, [least]: 2000 };
+    const { log } = openLog({ ...limits, takenByAll: () => limits.takenByAll });
+    log.checkCommand(new Uint8Array(2000));
+    expect(() => log.checkCommand(new Uint8Array(2001))).toThrow('at most 2000');
+  },
+);
 
-it('rejects every proposal, read and change of members when it closes', async () => {
+it('rejects all pending proposals, reads and membership changes on close', async () => {
   const { log, asked } = openLog();
   const propose = () => entries(3).map(({ data }) => log.propose(data));
   const calls = propose();

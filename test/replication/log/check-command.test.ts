@@ -15,7 +15,7 @@ it.each<[string, Open]>([
   ['ZabNode', (options) => ZabNode.open(options)],
   ['PrimaryBackupNode', (options) => openOnStore(options)],
   ['MultiPaxosNode', (options) => MultiPaxosNode.open(options)],
-])('a command that the state machine does not want never gets into the log of %s', async (_, open) => {
+])('%s never appends a command that `checkCommand` rejects', async (_, open) => {
   const unwanted = line('unwanted');
   const checkCommand = (command: Uint8Array): void => {
     if (command.length === unwanted.length) throw new QuorateError('unwanted', 'not this one');

@@ -27,7 +27,7 @@ describe.each<[string, (options: Options) => Promise<Node>]>([
   ['Raft', (options) => RaftNode.open(options)],
   ['Zab', (options) => ZabNode.open(options)],
   ['Multi-Paxos', (options) => MultiPaxosNode.open(options)],
-])('a cluster of %s', (_, open) => {
+])('the cluster id with %s', (_, open) => {
   async function start(text: string, ids = IDS) {
     const onError = vi.fn();
     const cluster = await startLogCluster<Node, Options>(open, { ids, onError, heartbeatIntervalMs: 25 });
@@ -39,7 +39,7 @@ describe.each<[string, (options: Options) => Promise<Node>]>([
     });
   }
 
-  it('gives its id to a new member, which keeps it through a snapshot and a restart', async () => {
+  it('reaches a new member, and survives a snapshot and a restart', async () => {
     const cluster = await start('x', ['a']);
     await cluster.start('b', { members: {} });
     await cluster.settled(cluster.get('a').node.changeMembers({ type: 'add', member: { id: 'b', address: null } }));
@@ -50,45 +50,51 @@ describe.each<[string, (options: Options) => Promise<Node>]>([
     expect(cluster.idOf('b')).toBe(cluster.idOf('a'));
   });
 
-  it.each([true, false])('tells whether a lone founder took writes on an empty disk: %s', async (hasWritten) => {
-    const cluster = await start('ours');
-    const alone = await start('lost', ['a']);
-    await alone.stop('a');
-    await cluster.stop('a');
-    const journal = new MemoryJournal(hasWritten ? { store: alone.store('a') } : {});
-    const { node } = await cluster.start('a', { journal, members: { a: null } });
-    await cluster.until('the failure', () => Boolean(node.status().failed));
-    const [error] = cluster.onError.mock.calls.find(([{ code }]) => code === 'journal-lost')!;
-    expect(String(error).includes('the cluster lacks')).toBe(hasWritten);
-  });
+  it.each([true, false])(
+    '`journal-lost` says whether a wiped member that bootstrapped alone accepted writes: %s',
+    async (hasWritten) => {
+      const cluster = await start('ours');
+      const alone = await start('lost', ['a']);
+      await alone.stop('a');
+      await cluster.stop('a');
+      const journal = new MemoryJournal(hasWritten ? { store: alone.store('a') } : {});
+      const { node } = await cluster.start('a', { journal, members: { a: null } });
+      await cluster.until('the failure', () => Boolean(node.status().failed));
+      const [error] = cluster.onError.mock.calls.find(([{ code }]) => code === 'journal-lost')!;
+      expect(String(error).includes('the cluster lacks')).toBe(hasWritten);
+    },
+  );
 
-  it.each(seedsFor(1, 30))('mixes no data when members get empty or foreign disks, seed %i', async (seed) => {
-    const random = seededRandom(seed);
-    const cluster = await start('ours');
-    const other = await start('theirs');
-    for (const id of IDS) await other.stop(id);
-    const written = ['ours'];
-    for (const fault of ['foreign', 'empty']) {
-      const id = IDS[Math.floor(random() * IDS.length)]!;
-      await cluster.stop(id);
-      const journal = new MemoryJournal(fault === 'foreign' ? { store: other.store(id) } : {});
-      const { notebook } = await cluster.start(id, { journal, members: { [id]: null } });
-      await cluster.run(random() * 200);
-      await write(cluster, await cluster.leader([id]), fault);
-      written.push(fault);
-      await cluster.run(60);
-      expect(notebook.lines.filter((text) => text !== 'theirs')).toEqual([]);
-      const reason = fault === 'foreign' ? 'other-cluster' : 'journal-lost';
-      expect(cluster.get(id).node.status().problems[0]).toMatchObject({ reason });
-      await cluster.stop(id);
-      await cluster.start(id);
-      await cluster.until('catch-up', () => cluster.get(id).notebook.lines.length >= written.length);
-    }
-    for (const id of IDS) expect(cluster.get(id).notebook.lines).toEqual(written);
-    expect(cluster.onError).toHaveBeenCalledWith(expect.objectContaining({ code: 'wrong-cluster' }));
-  });
+  it.each(seedsFor(1, 30))(
+    "keeps clusters' data apart when a member gets an empty or foreign disk, seed %i",
+    async (seed) => {
+      const random = seededRandom(seed);
+      const cluster = await start('ours');
+      const other = await start('theirs');
+      for (const id of IDS) await other.stop(id);
+      const written = ['ours'];
+      for (const fault of ['foreign', 'empty']) {
+        const id = IDS[Math.floor(random() * IDS.length)]!;
+        await cluster.stop(id);
+        const journal = new MemoryJournal(fault === 'foreign' ? { store: other.store(id) } : {});
+        const { notebook } = await cluster.start(id, { journal, members: { [id]: null } });
+        await cluster.run(random() * 200);
+        await write(cluster, await cluster.leader([id]), fault);
+        written.push(fault);
+        await cluster.run(60);
+        expect(notebook.lines.filter((text) => text !== 'theirs')).toEqual([]);
+        const reason = fault === 'foreign' ? 'other-cluster' : 'journal-lost';
+        expect(cluster.get(id).node.status().problems[0]).toMatchObject({ reason });
+        await cluster.stop(id);
+        await cluster.start(id);
+        await cluster.until('catch-up', () => cluster.get(id).notebook.lines.length >= written.length);
+      }
+      for (const id of IDS) expect(cluster.get(id).notebook.lines).toEqual(written);
+      expect(cluster.onError).toHaveBeenCalledWith(expect.objectContaining({ code: 'wrong-cluster' }));
+    },
+  );
 
-  it('refuses a route that has used another cluster', async () => {
+  it('a member rejects calls from a `LeaderRoute` that has used another cluster', async () => {
     const cluster = await start('x', ['a']);
     const { clock } = cluster;
     const serve = ({ transport, node } = cluster.get('a')) =>
@@ -119,7 +125,7 @@ it('a restored cluster keeps its id', async () => {
 });
 
 describe('a client', () => {
-  it('reports that its only member was founded again, and follows it only after a wait', async () => {
+  it('reports `wrong-cluster` if its only member is bootstrapped again, and switches after a delay', async () => {
     const state = defineState(
       { seats: map<string, string>() },
       { book: ({ seats }, user: string) => void seats.set('1A', user) },
@@ -142,7 +148,7 @@ describe('a client', () => {
     expect(onError.mock.calls).toMatchObject([[{ code: 'wrong-cluster' }]]);
   });
 
-  it('expects the first id that a member told, and only of members', () => {
+  it('adopts the first cluster id that a member reports, and ignores non-members', () => {
     const called = new ClientCluster(new Set(IDS), new VirtualClock());
     ['stranger', 'a', 'b'].forEach((id, i) => called.told(id, i + 1));
     expect(['stranger', 'a', 'b'].map((id) => called.expected(id))).toEqual([undefined, 2, 2]);
@@ -154,14 +160,14 @@ describe('a client', () => {
     ['a1 a2 b3 c2', 1],
     ['a1 a2 b2 a1 c2', 1],
     ['a1 a2 b2 c2 a1', 2],
-  ])('changes its cluster only with all members: after %s it expects %i', (answers, expected) => {
+  ])('switches cluster id only when all members agree: after %s it expects %i', (answers, expected) => {
     const called = new ClientCluster(new Set(IDS), new VirtualClock());
     for (const answer of answers.split(' ')) called.told(answer[0]!, Number(answer[1]));
     expect(called.expected('a')).toBe(expected);
   });
 });
 
-describe('the gate of a member', () => {
+describe('ClusterGate', () => {
   function open(stored: number, reign = 0) {
     const clock = new VirtualClock();
     const state = { reign, leader: null as string | null, acquaintances: { [CLUSTER_NOTE]: String(stored) } };
@@ -189,7 +195,7 @@ describe('the gate of a member', () => {
     return { gate, clock, state, report, hear, noted: () => Number(state.acquaintances[CLUSTER_NOTE]) };
   }
 
-  it('makes a proposal final only when all have confirmed it in this term', () => {
+  it('finalizes a proposed id only when all members have confirmed it in the current term', () => {
     const { hear, noted, state } = open(-5, 1);
     hear('b', 'reply', -5);
     hear('c', 'reply', -6);
@@ -200,7 +206,7 @@ describe('the gate of a member', () => {
     expect(noted()).toBe(5);
   });
 
-  it('as a leader, takes a final id from a follower, but not from a stranger', () => {
+  it('lets a leader adopt a final id from a follower, but not from a non-member', () => {
     const { gate, hear, noted } = open(0, 1);
     expect(gate.id.stamp).toBe(-7);
     hear('z', 'reply', 4);
@@ -208,7 +214,7 @@ describe('the gate of a member', () => {
     expect(noted()).toBe(5);
   });
 
-  it('confirms the proposal of a leader only once it is durable', async () => {
+  it("confirms the leader's proposed id only once it is durable", async () => {
     const { gate, hear } = open(0);
     hear('b', 'append', -5);
     hear('c', 'vote', 6);
@@ -226,14 +232,14 @@ describe('the gate of a member', () => {
     expect(noted()).toBe(5);
   });
 
-  it('tells clients the id only while it has a leader', () => {
+  it('reports the id to clients only while the member has a leader', () => {
     const { gate, state } = open(5);
     expect(gate.id.told).toBeUndefined();
     state.leader = 'b';
     expect(gate.id.told).toBe(5);
   });
 
-  it('refuses only another final id, reports it once, and shows it for ten election timeouts', async () => {
+  it('rejects only a different final id, reports it once, and lists it for ten election timeouts', async () => {
     const { gate, hear, report, clock } = open(5);
     expect([undefined, 0, -6, 5, 6, 6].filter((stamp) => !hear('b', 'append', stamp))).toEqual([6, 6]);
     expect(report).toHaveBeenCalledOnce();
@@ -243,7 +249,7 @@ describe('the gate of a member', () => {
     expect(gate.problems).toEqual([]);
   });
 
-  it('remembers at most 256 senders', () => {
+  it('tracks at most 256 senders from other clusters', () => {
     const { gate, hear } = open(5);
     for (let i = 0; i < 256; i++) hear(`n${i}`, 'vote', 6);
     expect(gate.problems).toHaveLength(256);
@@ -251,7 +257,7 @@ describe('the gate of a member', () => {
     expect(gate.problems).toHaveLength(1);
   });
 
-  it('sends the new binary form only to a peer that has just sent a stamp', async () => {
+  it('uses the new binary format only for peers that recently sent a cluster id', async () => {
     const { gate, hear, clock } = open(5);
     const codec = leaderLogCodec();
     const entries = Array.from({ length: 20 }, (_, i) => ({ type: 'noop', index: i + 1, term: 1, data: null }));

@@ -12,15 +12,15 @@ describe.each([
   ['Raft', RaftNode],
   ['Zab', ZabNode],
   ['Multi-Paxos', MultiPaxosNode],
-])('a busy leader of %s', (_, Node) => {
-  /** Proposes 200 commands, each when the one before is applied. */
+])('a busy %s leader', (_, Node) => {
+  /** Proposes 200 commands, each after the previous one is applied. */
   async function work() {
     const time = new VirtualTime();
     const clock: Clock = {
       now: () => time.clock.now(),
       wall: () => 0,
       after: (ms, callback) => time.clock.after(ms, callback),
-      soon: (callback) => void time.clock.after(0.001, callback), // a turn takes time
+      soon: (callback) => void time.clock.after(0.001, callback), // each event loop turn advances the clock
     };
     const network = new MemoryNetwork({ clock, latencyMs: 0.1 });
     const members = { a: null, b: null };
@@ -46,8 +46,8 @@ describe.each([
 
   it.each([
     ['a VirtualClock', (clock: Clock): Clock => clock],
-    ['a clock without soon', (c: Clock): Clock => ({ now: () => c.now(), wall: () => 0, after: c.after.bind(c) })],
-  ])('tells each commit while %s stands still', async (_, clockOf) => {
+    ['a clock without `soon`', (c: Clock): Clock => ({ now: () => c.now(), wall: () => 0, after: c.after.bind(c) })],
+  ])('notifies followers of commits even if %s never advances', async (_, clockOf) => {
     const time = new VirtualTime();
     const network = new MemoryNetwork();
     const parts = { clock: clockOf(time.clock), members: { a: null, b: null } };
@@ -69,13 +69,13 @@ describe.each([
     expect((await work()).sent).toBeLessThan(250);
   });
 
-  it('tells the last commit within 2 ms', async () => {
+  it('notifies the follower of the last commit within 2 ms', async () => {
     const { time, lag } = await work();
     await time.clock.run(2.2);
     expect(lag()).toBe(0);
   });
 
-  it('tells the last commit when it closes', async () => {
+  it('notifies the follower of the last commit on close', async () => {
     const { time, leader, lag } = await work();
     await leader.node.close();
     await time.clock.run(0.2);

@@ -3,13 +3,13 @@ import type { NodeId } from '../../../src/entries/core.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
 import { CommitNotices, commitRoleOf } from '../../../src/replication/log/commit-notices.js';
 
-/** A leader whose messages are words: their role, and a number. */
+/** A fake leader whose messages are strings such as "notice 1" or "append 2". */
 class Leader {
   readonly time = new VirtualClock();
   readonly sent: string[] = [];
   readonly notices: CommitNotices<string>;
 
-  /** Its turns never end, so it does not notice that time stands still. */
+  /** The clock's `soon` never fires, so `CommitNotices` cannot detect that time is frozen. */
   constructor() {
     const { time } = this;
     this.notices = new CommitNotices<string>({
@@ -23,7 +23,7 @@ class Leader {
     if (!this.notices.holds(to, message)) this.sent.push(`${to}: ${message}`);
   }
 
-  /** Commits so many times, and appends after a pause. Forgets what was sent. */
+  /** Runs `times` rounds of a notice followed by an append `pauseMs` later, then clears `sent`. */
   work(times: number, pauseMs = 1): this {
     for (let i = 0; i < times; i++) {
       this.send('notice');
@@ -36,18 +36,18 @@ class Leader {
   }
 }
 
-describe('a notice of the commit index', () => {
+describe('CommitNotices', () => {
   it.each([
     ['the leader has just become busy', () => new Leader().work(15)],
     ['appends follow after 2 ms', () => new Leader().work(50, 2)],
-    ['the last one was needed', () => new Leader().work(50).work(1, 2)],
-  ])('leaves at once when %s', (_, begin) => {
+    ['no append superseded the previous notice', () => new Leader().work(50).work(1, 2)],
+  ])('sends a notice immediately when %s', (_, begin) => {
     const leader = begin();
     leader.send('notice 1');
     expect(leader.sent).toEqual(['b: notice 1']);
   });
 
-  it('of a busy leader is dropped when an append to the same member overtakes it', () => {
+  it("drops a busy leader's notice when an append to the same member supersedes it", () => {
     const leader = new Leader().work(16);
     leader.send('notice 1');
     leader.send('notice 1', 'c');
@@ -56,7 +56,7 @@ describe('a notice of the commit index', () => {
     expect(leader.sent).toEqual(['b: append 2', 'c: notice 1']);
   });
 
-  it('leaves after 2 ms when nothing follows: the newest one alone', () => {
+  it('sends only the newest notice after 2 ms if no append follows', () => {
     const leader = new Leader().work(16);
     leader.send('notice 1');
     leader.time.advance(1.5);
@@ -66,7 +66,7 @@ describe('a notice of the commit index', () => {
     expect(leader.sent).toEqual(['b: notice 2']);
   });
 
-  it('waits its own 2 ms, also behind one that was overtaken', () => {
+  it('delays a notice for the full 2 ms even if the previous notice was superseded', () => {
     const leader = new Leader().work(16);
     leader.send('notice 1');
     leader.time.advance(1);
@@ -79,14 +79,14 @@ describe('a notice of the commit index', () => {
     expect(leader.sent).toEqual(['b: append 2', 'b: notice 2']);
   });
 
-  it('leaves before another message to the same member', () => {
+  it('sends a delayed notice before any other kind of message to the same member', () => {
     const leader = new Leader().work(16);
     leader.send('notice 1');
     leader.send('timeoutNow');
     expect(leader.sent).toEqual(['b: notice 1', 'b: timeoutNow']);
   });
 
-  it('leaves when its node ends, and only once', () => {
+  it('sends a delayed notice exactly once on `flush()`', () => {
     const leader = new Leader().work(16);
     leader.send('notice 1');
     leader.notices.flush();
@@ -95,7 +95,7 @@ describe('a notice of the commit index', () => {
     expect(leader.sent).toHaveLength(1);
   });
 
-  it('is a message without entries that is not a heartbeat', () => {
+  it('treats a message as a notice only if it has no entries and is not a heartbeat', () => {
     const messages = [0, 1].flatMap((round) => [[], ['entry']].map((entries) => ({ entries, round })));
     expect(messages.map(commitRoleOf)).toEqual(['notice', 'append', 'append', 'append']);
   });

@@ -17,7 +17,7 @@ type Open = (options: Options) => Promise<ReplicatedLog<string>>;
 
 const LIMIT = 20_000;
 
-/** Three members, and a carrier that treats packets above its limit as `refuse` says. */
+/** Starts three members on a fake network that calls `carrier.refuse` for packets above its size limit. */
 async function start(open: Open, declared: { maxMessageBytes?: number } = {}) {
   const errors: string[] = [];
   const onError = (error: unknown): void => void errors.push((error as Error).message);
@@ -72,7 +72,7 @@ describe.each<[string, Open]>([
   ['MultiPaxosNode', (options) => MultiPaxosNode.open(options)],
 ])('%s on a custom transport', (name, open) => {
   describe.each(['entries', 'a snapshot'])('with a member that lacks %s', (lacks) => {
-    it('fits its messages to a declared limit', async () => {
+    it('keeps messages within the declared `maxMessageBytes`', async () => {
       const { cluster, errors, fallBehind } = await start(open, { maxMessageBytes: LIMIT - 1000 });
       const { notebook } = await fallBehind(lacks);
       await cluster.run(2000);
@@ -88,7 +88,7 @@ describe.each<[string, Open]>([
       expect(errors.filter((error) => error.includes('status 413'))).toHaveLength(1);
     });
 
-    it('shows that member while large packets vanish', async () => {
+    it('lists the lagging member in `problems` while large packets are silently dropped', async () => {
       const { cluster, leader, late, carrier, errors, fallBehind } = await start(open);
       await fallBehind(lacks);
       await cluster.run(14_000);
@@ -100,7 +100,7 @@ describe.each<[string, Open]>([
       expect([leader.node.status().problems, errors]).toEqual([[], [expect.stringContaining('does not advance')]]);
     });
 
-    it('raises no alarm if that member is only slow', async () => {
+    it('reports no error if the lagging member is merely slow', async () => {
       const { cluster, errors, fallBehind } = await start(open, { maxMessageBytes: LIMIT - 1000 });
       const { notebook, journal } = await fallBehind(lacks);
       const after = (ms: number) => pause(cluster.clock, ms);
@@ -112,7 +112,7 @@ describe.each<[string, Open]>([
     });
   });
 
-  it('shows a snapshot that stalls after its first piece', async () => {
+  it('reports a snapshot transfer that stalls after its first chunk', async () => {
     const { cluster, carrier, errors, fallBehind } = await start(open, { maxMessageBytes: LIMIT - 1000 });
     await fallBehind('a snapshot');
     carrier.change = (packet) => {
@@ -123,7 +123,7 @@ describe.each<[string, Open]>([
     expect(errors).toEqual([expect.stringContaining('does not advance')]);
   });
 
-  it('raises no alarm while a snapshot of one piece is restored', async () => {
+  it('reports no error during the slow restore of a single-chunk snapshot', async () => {
     const { cluster, carrier, errors, fallBehind } = await start(open);
     carrier.limit = Infinity;
     const { notebook } = await fallBehind('a snapshot');
@@ -170,7 +170,7 @@ describe.each<[string, Open]>([
     for (const { notebook } of cluster.running.values()) expect(notebook.lines).toHaveLength(3);
   });
 
-  it('commits commands that only a minority refuses', async () => {
+  it('commits commands that only a minority rejects as too large', async () => {
     const { cluster, leader, late, carrier } = await start(open);
     carrier.refuse = () => ({ status: 413 });
     carrier.unlimited = late;
@@ -181,7 +181,7 @@ describe.each<[string, Open]>([
     for (const { notebook } of cluster.running.values()) expect(notebook.lines).toHaveLength(3);
   });
 
-  it('names the size of a command that all refuse', async () => {
+  it('reports the size of a command that all followers reject as too large', async () => {
     const { cluster, leader, carrier } = await start(open);
     carrier.refuse = () => ({ status: 413 });
     const propose = () => leader.node.propose(line('x'.repeat(LIMIT)));
@@ -195,14 +195,14 @@ describe.each<[string, Open]>([
     expect(await cluster.failure(propose())).toMatchObject({ code: 'not-leader' });
   });
 
-  it('refuses a command that cannot fit, and goes on leading', async () => {
+  it('rejects a command too large for `maxMessageBytes`, and remains leader', async () => {
     const { cluster, leader } = await start(open, { maxMessageBytes: LIMIT - 1000 });
     const most = LIMIT - 1000 - 4096;
     await expect(leader.node.propose(line('x'.repeat(most + 1)))).rejects.toThrow('maxMessageBytes');
     await write(cluster, leader, 'x'.repeat(most));
   });
 
-  it('names damaged packets until they are intact again', async () => {
+  it('reports corrupted packets, and clears the problem once packets arrive intact', async () => {
     const { cluster, carrier, errors } = await start(open);
     carrier.change = (packet) => Buffer.from(String(packet));
     await cluster.run(3000);

@@ -15,7 +15,7 @@ it.each<[string, Open]>([
   ['ZabNode', (options) => ZabNode.open(options)],
   ['PrimaryBackupNode', (options) => openOnStore(options)],
   ['MultiPaxosNode', (options) => MultiPaxosNode.open(options)],
-])('%s: one whose transport fails when it is opened does not take part all the same', async (_, open) => {
+])('%s can be opened again after a transport error fails `open()`', async (_, open) => {
   const transport = new MemoryNetwork().transport('a');
   const store = new MemoryStore();
   const openAgain = (members = {}): Promise<ReplicatedLog<string>> =>

@@ -12,7 +12,7 @@ type Open = (options: Options) => Promise<ReplicatedLog<string>>;
 
 const ids = ['a', 'b', 'c'];
 
-/** Opens nodes whose state machines begin new logs with a command; their transports announce what a test wants. */
+/** Wraps `open` so that the state machine has a `firstCommand` and, if given, peers announce `features`. */
 function beginning(open: Open, features?: readonly string[]): Open {
   return ({ transport, stateMachine, ...options }) =>
     open({
@@ -22,7 +22,7 @@ function beginning(open: Open, features?: readonly string[]): Open {
     });
 }
 
-/** A transport whose peers have said what they can do; one is no member, and knows nothing. */
+/** Wraps a transport so that its peers announce `features`. Adds a non-member peer that announces none. */
 function announcing(transport: Transport, features: readonly string[]): Transport {
   const status: Transport['status'] = () => {
     const { peers, ...rest } = transport.status();
@@ -43,8 +43,8 @@ describe.each<[string, Open]>([
   ['ZabNode', (options) => ZabNode.open(options)],
   ['PrimaryBackupNode', (options) => openOnStore(options)],
   ['MultiPaxosNode', (options) => MultiPaxosNode.open(options)],
-])('the first command of a log on %s', (_, open) => {
-  it('is applied without being asked for, before all others', async () => {
+])('`firstCommand` on %s', (_, open) => {
+  it('is applied automatically, before any other command', async () => {
     const cluster = await startLogCluster(beginning(open), {});
     const leader = await cluster.leader();
     await write(cluster, leader, 'one');
@@ -52,7 +52,7 @@ describe.each<[string, Open]>([
     for (const { notebook } of cluster.running.values()) expect(notebook.lines).toEqual(['begin', 'one']);
   });
 
-  it('does not come again when another member leads', async () => {
+  it('is not repeated after a leader change', async () => {
     const cluster = await startLogCluster(beginning(open), {});
     const former = await cluster.leader();
     await cluster.run(50);
@@ -62,7 +62,7 @@ describe.each<[string, Open]>([
     expect(leader.notebook.lines).toEqual(['begin', 'one']);
   });
 
-  it('is not added to a log that began without it', async () => {
+  it('is not added to a log that already has commands', async () => {
     let current = open;
     const cluster = await startLogCluster<ReplicatedLog<string>, Options>((options) => current(options), {});
     await write(cluster, await cluster.leader(), 'one');
@@ -74,7 +74,7 @@ describe.each<[string, Open]>([
     expect(leader.notebook.lines).toEqual(['one', 'two']);
   });
 
-  it('is there though a snapshot was asked for before any command was applied', async () => {
+  it('is still applied if a snapshot was requested before any command', async () => {
     let current = open;
     const cluster = await startLogCluster<ReplicatedLog<string>, Options>((options) => current(options), {});
     await cluster.leader();
@@ -89,9 +89,9 @@ describe.each<[string, Open]>([
   });
 
   it.each([
-    ['is left out while a member is connected that does not know such commands', ['ping'], ['one']],
+    ['is omitted if a connected member lacks the `first-command` feature', ['ping'], ['one']],
     [
-      'is there when all members say that they know such commands, whatever others know',
+      'is applied if all members have the `first-command` feature, even if a client lacks it',
       ['ping', 'first-command'],
       ['begin', 'one'],
     ],

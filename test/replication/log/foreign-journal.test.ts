@@ -29,8 +29,8 @@ function at(id: NodeId, journal: Journal) {
   return { transport: new MemoryNetwork().transport(id), journal, members };
 }
 
-describe.each(Object.entries(nodes))('a journal of %s', (_, open) => {
-  it('is refused to another member', async () => {
+describe.each(Object.entries(nodes))('a journal written by %s', (_, open) => {
+  it('cannot be opened by another member', async () => {
     const journal = new MemoryJournal();
     await (await open('a', journal)).close();
     await expect(open('b', journal)).rejects.toMatchObject({ code: 'journal-mismatch' });
@@ -38,7 +38,7 @@ describe.each(Object.entries(nodes))('a journal of %s', (_, open) => {
   });
 });
 
-it('a journal of registers is refused to another member, once it has proposed something', async () => {
+it('a register journal cannot be opened by another member after its first proposal', async () => {
   catchWarnings();
   const journal = new MemoryJournal();
   const open = (id: NodeId) => RegisterNode.open({ ...at(id, journal), members: { [id]: null }, changes });
@@ -48,7 +48,7 @@ it('a journal of registers is refused to another member, once it has proposed so
   await expect(open('b')).rejects.toMatchObject({ code: 'journal-mismatch' });
 });
 
-it('a journal whose identity names nobody is taken by whoever has it, as in version 0.1.0', () => {
+it('any member can open a journal that records no owner, as in version 0.1.0', () => {
   expect(() => requireOwn(newIdentity(), 'b')).not.toThrow();
   expect(() => requireOwn(null, 'b')).not.toThrow();
 });
@@ -66,7 +66,7 @@ function openAlone(protocol: Protocol, journal: Journal, more: Partial<Options> 
   return logs[protocol]({ ...at('a', journal), members: { a: null }, stateMachine: new Notebook(), ...more });
 }
 
-/** A journal with one line. */
+/** Returns a journal in which `protocol` has committed one line. */
 async function writtenBy(protocol: Protocol, more: Partial<Options> = {}, hasCheckpoint = false): Promise<Journal> {
   const journal = new MemoryJournal();
   await using node = await openAlone(protocol, journal, more);
@@ -94,24 +94,24 @@ const pairs: [Protocol, Protocol, string][] = [
   ['Multi-Paxos', 'Raft', 'malformed'],
 ];
 
-describe.each(pairs)('a log of %s, opened with %s,', (writer, reader, code) => {
+describe.each(pairs)('a log written by %s and opened with %s', (writer, reader, code) => {
   const group = 'shop';
   const refusal = { code, message: expect.stringContaining(`was written by ${writer}, not by ${reader}`) };
 
-  it.each([false, true])('is refused and stays as it was, with a checkpoint: %s', async (hasCheckpoint) => {
+  it.each([false, true])('is rejected and left unchanged (checkpoint: %s)', async (hasCheckpoint) => {
     const journal = await writtenBy(writer, { group }, hasCheckpoint);
     const before = await contentsOf(journal);
     await expect(openAlone(reader, journal, { group })).rejects.toMatchObject(refusal);
     expect(await contentsOf(journal)).toEqual(before);
   });
 
-  it('is refused for that reason, though the state machine cannot read its checkpoint either', async () => {
+  it('reports the protocol mismatch even if restoring the checkpoint also fails', async () => {
     const journal = await writtenBy(writer, { group }, true);
     const more = { group, stateMachine: { ...stateMachine, restore: () => Promise.reject(new Error('not mine')) } };
     await expect(openAlone(reader, journal, more)).rejects.toMatchObject(refusal);
   });
 
-  it('can have a log of another group beside it', async () => {
+  it('can share its journal with a log in another group', async () => {
     await using node = await openAlone(reader, await writtenBy(writer), { group });
     await node.ready!();
     expect(await node.propose(line('new'))).toBe('1: new');
@@ -119,7 +119,7 @@ describe.each(pairs)('a log of %s, opened with %s,', (writer, reader, code) => {
 });
 
 it.each(pairs.filter((pair) => pair.includes('Zab')))(
-  'the journal of %s is refused to %s with the default groups too, which would start empty',
+  'a %s journal is rejected by %s even with default groups, instead of starting empty',
   async (writer, reader, code) => {
     const journal = await writtenBy(writer);
     const before = await contentsOf(journal);
@@ -139,16 +139,19 @@ it.each<[Protocol, Protocol, Partial<Options>]>([
   expect(await node.propose(line('new'))).toBe('1: new');
 });
 
-it.each(pairs)('members of %s work without one of %s, and both sides say why it is missing', async (most, other) => {
-  const open = (options: Options) => logs[options.transport.id === 'c' ? other : most](options);
-  const cluster = await startLogCluster(open, { group: 'shop', newCluster: true });
-  const leader = await cluster.leader(['c']);
-  await cluster.settled(leader.node.propose(line('one')));
-  await cluster.run(500);
-  const { node, notebook } = cluster.get('c');
-  const problem = (member: NodeId): unknown =>
-    expect.objectContaining({ member, reason: 'not-answering', remedy: expect.stringContaining('another protocol') });
-  expect(leader.node.status().problems).toEqual([problem('c')]);
-  expect(node.status().problems).toContainEqual(problem(leader.id));
-  expect(notebook.lines).toEqual([]);
-});
+it.each(pairs)(
+  '%s members commit without a member that runs %s, and both sides report the mismatch',
+  async (most, other) => {
+    const open = (options: Options) => logs[options.transport.id === 'c' ? other : most](options);
+    const cluster = await startLogCluster(open, { group: 'shop', newCluster: true });
+    const leader = await cluster.leader(['c']);
+    await cluster.settled(leader.node.propose(line('one')));
+    await cluster.run(500);
+    const { node, notebook } = cluster.get('c');
+    const problem = (member: NodeId): unknown =>
+      expect.objectContaining({ member, reason: 'not-answering', remedy: expect.stringContaining('another protocol') });
+    expect(leader.node.status().problems).toEqual([problem('c')]);
+    expect(node.status().problems).toContainEqual(problem(leader.id));
+    expect(notebook.lines).toEqual([]);
+  },
+);

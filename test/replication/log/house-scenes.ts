@@ -6,12 +6,12 @@ import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
 import type { Row, Scene, Wait, Waiting } from '../../conventions/table.js';
 import { VirtualTime } from '../../support/virtual-time.js';
 
-/** Why the parts of nodes are not tried by themselves. */
+/** The reason why the convention tests skip the components of a node. */
 export const PART = 'a part of nodes, made with all options of its node: see RaftNode';
-/** Why machines are not tried. */
+/** The reason why the convention tests skip protocol machines. */
 export const MACHINE = 'a machine, which gets all options of its node';
 
-/** A state machine that keeps nothing. */
+/** A state machine that stores nothing. */
 export const forgetful: StateMachine = {
   apply: (all) => all.map(() => null),
   snapshot: () => [Uint8Array.of(0)],
@@ -20,7 +20,7 @@ export const forgetful: StateMachine = {
   },
 };
 
-/** What a node of a cluster in memory is opened with. */
+/** Returns the transport, journal and members for a node in an in-memory cluster. */
 export function partsOf(id: NodeId, ids: readonly NodeId[] = [id], network = new MemoryNetwork()) {
   const members = Object.fromEntries(ids.map((member) => [member, null]));
   return { transport: network.transport(id), journal: new MemoryJournal(), members };
@@ -29,7 +29,7 @@ export function partsOf(id: NodeId, ids: readonly NodeId[] = [id], network = new
 type Open<Node> = (options: LogNodeOptions & { readonly electionTimeoutMs?: number }) => Promise<Node>;
 type Call<Node> = (leader: Node, other: NodeId) => Waiting['call'] | Promise<Waiting['call']>;
 
-/** A call on a leader that is cut off. It was elected in virtual time, which then stands still, so it goes on leading. */
+/** Prepares a call on a partitioned leader. Virtual time stops after the election, so the leader never steps down. */
 function onLoneLeader<Node extends ReplicatedLog>(open: Open<Node>, call: Call<Node>): Wait {
   const prepare = async ({ keep }: Scene): Promise<Waiting> => {
     const [time, network, ids] = [new VirtualTime(), new MemoryNetwork(), ['a', 'b']];
@@ -50,7 +50,7 @@ function onLoneLeader<Node extends ReplicatedLog>(open: Open<Node>, call: Call<N
   return { prepare };
 }
 
-/** The row of the node of any log. */
+/** Returns the convention test row for any replicated log node. */
 export function logRow<Node extends ReplicatedLog>(open: Open<Node>, waits: Row['waits'] = {}): Row {
   const alone = (more: object, ids = ['a']): Promise<Node> =>
     open({ ...partsOf('a', ids), stateMachine: forgetful, ...more });
@@ -85,7 +85,7 @@ export function logRow<Node extends ReplicatedLog>(open: Open<Node>, waits: Row[
 
 type LeaderLog = ReplicatedLog & Pick<RaftNode, 'transferLeadership' | 'drained' | 'lead'>;
 
-/** The row of a node of Raft, Zab or primary-backup. */
+/** Returns the convention test row for a Raft, Zab or primary-backup node. */
 export function leaderLogRow(
   openNode: (options: LogNodeOptions & { readonly maxUncommittedBytes: number }) => Promise<LeaderLog>,
 ): Row {

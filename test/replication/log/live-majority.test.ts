@@ -16,7 +16,7 @@ const protocols: [string, (options: Options) => Promise<Node>][] = [
 
 const member = (id: string) => ({ id, address: null });
 
-describe.each(protocols)('%s: a change of members just after one of three has died', (_, open) => {
+describe.each(protocols)('%s: a membership change just after one of three members has crashed', (_, open) => {
   async function start(leaseReads = false) {
     const cluster = await startLogCluster<Node, Options>(open, { leaseReads });
     const leader = await cluster.leader();
@@ -45,7 +45,7 @@ describe.each(protocols)('%s: a change of members just after one of three has di
     expect(leader.node.status()).toMatchObject({ members: ['a', 'b', 'c'], learners: [] });
   });
 
-  it('is made with force', async () => {
+  it('skips the live majority check with `force`', async () => {
     const { cluster, leader, healthy, dead } = await start();
     const change = leader.node.changeMembers({ type: 'remove', member: healthy }, { force: true });
     const outcome = change.catch((error: unknown) => error);
@@ -54,7 +54,7 @@ describe.each(protocols)('%s: a change of members just after one of three has di
     expect(await cluster.settled(outcome)).toMatchObject({ outcome: 'unknown' });
   });
 
-  it('may remove the dead one, and no other change is checked meanwhile', async () => {
+  it('can remove the dead member, and rejects a concurrent change', async () => {
     const { cluster, leader, healthy, dead } = await start();
     const removal = leader.node.changeMembers({ type: 'remove', member: dead });
     const second = leader.node.changeMembers({ type: 'remove', member: healthy });
@@ -72,7 +72,7 @@ describe.each(protocols)('%s: a change of members just after one of three has di
     expect(leader.node.status().members).toContain('d');
   });
 
-  it('gives no vote to a learner that has just died too, and waits for it', async () => {
+  it('waits to promote a crashed learner until the learner restarts', async () => {
     const { cluster, leader } = await start();
     await cluster.start('d', { members: {} });
     await cluster.settled(leader.node.changeMembers({ type: 'add', member: member('d'), as: 'learner' }));
@@ -86,7 +86,7 @@ describe.each(protocols)('%s: a change of members just after one of three has di
     await cluster.settled(change);
   });
 
-  it('ends with the reason of its signal while answers are waited for', async () => {
+  it('rejects with the abort reason if aborted during the liveness check', async () => {
     const { cluster, leader, healthy } = await start();
     const end = new AbortController();
     const change = leader.node.changeMembers({ type: 'remove', member: healthy }, { signal: end.signal });

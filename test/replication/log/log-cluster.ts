@@ -10,18 +10,18 @@ import { CountingClock } from '../../io/driver/counting-clock.js';
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 
-/** A command that writes a line. */
+/** Encodes a command that appends a line to a `Notebook`. */
 export function line(text: string): Uint8Array {
   return encoder.encode(text);
 }
 
-/** A state machine that keeps every line, and answers each with its number and the line. */
+/** A state machine that stores each command as a line, and returns the line with its number. */
 export class Notebook implements StateMachine<string> {
   lines: string[] = [];
-  /** The lines of each call of apply. */
+  /** The lines passed to each `apply` call. */
   readonly batches: string[][] = [];
   restored = 0;
-  /** Called before each batch; what it returns is waited for. */
+  /** Awaited before each batch is applied. */
   beforeApply: (() => Promise<void>) | null = null;
 
   apply(commands: readonly CommittedCommand[]): string[] | Promise<string[]> {
@@ -47,7 +47,7 @@ export class Notebook implements StateMachine<string> {
   }
 }
 
-/** A journal in memory whose appends can be watched, held up or made to fail. */
+/** An in-memory journal whose appends can be observed, delayed or made to fail. */
 export class WatchedJournal extends MemoryJournal {
   readonly appended: (readonly JournalRecord[])[] = [];
   beforeAppend: (() => Promise<void>) | null = null;
@@ -59,7 +59,7 @@ export class WatchedJournal extends MemoryJournal {
   }
 }
 
-/** A member while it runs. */
+/** A running member. */
 export interface Member<Node> {
   readonly node: Node;
   readonly notebook: Notebook;
@@ -67,25 +67,25 @@ export interface Member<Node> {
   readonly transport: Transport;
 }
 
-/** What a cluster needs of a node. */
+/** The node methods that `LogCluster` uses. */
 export type AnyNode = Pick<ReplicatedLog<string>, 'propose' | 'status' | 'close'>;
 
-/** What a protocol's node is opened with. */
+/** The node options common to all protocols. */
 type Options = LogNodeOptions<string> & { readonly electionTimeoutMs?: number; readonly heartbeatIntervalMs?: number };
 
-/** What of a node's options a test may choose. */
+/** The node options that a test can override. */
 export type MemberOptions<All extends Options> = Partial<Omit<All, 'transport' | 'clock'>>;
 
 /** Opens a node of a protocol. */
 export type Open<Node, All extends Options> = (options: All) => Promise<Node>;
 
-/** The members of a cluster in one process and on one virtual clock; what they stored outlives them. */
+/** An in-process cluster on a virtual clock. Each member's storage survives restarts. */
 export class LogCluster<Node extends AnyNode, All extends Options> {
   readonly clock = new VirtualClock();
   readonly timers = new CountingClock(this.clock);
   readonly network = new MemoryNetwork({ latencyMs: 1, clock: this.clock, codec: messagePackCodec() });
   readonly running = new Map<NodeId, Member<Node>>();
-  /** How large the messages are that members take which are started from now on. Others take any. */
+  /** Message size limits by member, applied at its next start. Members without an entry have no limit. */
   readonly maxMessageBytes = new Map<NodeId, number>();
   readonly #stores = new Map<NodeId, MemoryStore>();
   readonly #open: Open<Node, All>;
@@ -98,19 +98,19 @@ export class LogCluster<Node extends AnyNode, All extends Options> {
     this.#options = options;
   }
 
-  /** What a member has stored. */
+  /** Returns a member's storage. */
   store(id: NodeId): MemoryStore {
     const store = this.#stores.get(id) ?? new MemoryStore();
     this.#stores.set(id, store);
     return store;
   }
 
-  /** A member that is stopped loses what it stored. */
+  /** Erases the storage of a stopped member. */
   wipe(id: NodeId): void {
     this.#stores.delete(id);
   }
 
-  /** Starts a member, for the first time or again. */
+  /** Starts or restarts a member. */
   async start(id: NodeId, options: Partial<MemberOptions<All>> = {}): Promise<Member<Node>> {
     const maxMessageBytes = this.maxMessageBytes.get(id);
     const transport = this.network.transport(id, maxMessageBytes === undefined ? {} : { maxMessageBytes });
@@ -134,7 +134,7 @@ export class LogCluster<Node extends AnyNode, All extends Options> {
     return member;
   }
 
-  /** Stops a member. Nothing of it remains but what it stored. */
+  /** Stops a member, keeping only its storage. */
   async stop(id: NodeId): Promise<void> {
     const { node, transport } = this.running.get(id)!;
     this.running.delete(id);
@@ -146,12 +146,12 @@ export class LogCluster<Node extends AnyNode, All extends Options> {
     return this.running.get(id)!;
   }
 
-  /** Lets time pass. */
+  /** Advances the virtual clock. */
   run(ms: number): Promise<void> {
     return this.clock.run(ms);
   }
 
-  /** Lets time pass until something holds, for ten seconds at most. */
+  /** Advances the clock until the condition holds. Throws after ten seconds. */
   async until(what: string, holds: () => boolean): Promise<void> {
     for (let waited = 0; !holds(); waited++) {
       if (waited > 10_000) throw new Error(`${what}: not within 10 s; ${JSON.stringify(this.status())}`);
@@ -159,7 +159,7 @@ export class LogCluster<Node extends AnyNode, All extends Options> {
     }
   }
 
-  /** The member that leads, once all that run and are not in `without` agree on it. */
+  /** Waits until all running members, except those in `without`, agree on a leader, and returns it. */
   async leader(without: readonly NodeId[] = []): Promise<Member<Node> & { readonly id: NodeId }> {
     const asked = (): Node[] => [...this.running].filter(([id]) => !without.includes(id)).map(([, { node }]) => node);
     await this.until('one leader', () => {
@@ -172,12 +172,12 @@ export class LogCluster<Node extends AnyNode, All extends Options> {
     return { id, ...this.get(id) };
   }
 
-  /** The ids of the others. */
+  /** Returns the ids of the other initial members. */
   others(id: NodeId): NodeId[] {
     return this.#ids.filter((other) => other !== id);
   }
 
-  /** Cuts a member off from all others, or connects it again. */
+  /** Partitions a member from all others. `rejoin` heals the partition. */
   isolate(id: NodeId): void {
     for (const other of this.others(id)) this.network.disconnect(id, other);
   }
@@ -186,7 +186,7 @@ export class LogCluster<Node extends AnyNode, All extends Options> {
     for (const other of this.others(id)) this.network.connect(id, other);
   }
 
-  /** Lets time pass until a promise is settled. */
+  /** Advances the clock until the promise settles. */
   async settled<T>(promise: Promise<T>): Promise<T> {
     let done = false;
     const watch = promise.finally(() => (done = true));
@@ -195,7 +195,7 @@ export class LogCluster<Node extends AnyNode, All extends Options> {
     return promise;
   }
 
-  /** What a promise was rejected with, once it was. */
+  /** Advances the clock until the promise settles, and returns its rejection reason. */
   async failure(promise: Promise<unknown>): Promise<unknown> {
     return this.settled(
       promise.then(
@@ -210,7 +210,7 @@ export class LogCluster<Node extends AnyNode, All extends Options> {
   }
 }
 
-/** Three members, or others, all started; they are stopped when the test ends, and then no timer may be left. */
+/** Starts a cluster, of three members by default. Stops it when the test ends, and fails if any timer leaks. */
 export async function startLogCluster<Node extends AnyNode, All extends Options>(
   open: Open<Node, All>,
   options: MemberOptions<All> & { readonly ids?: readonly NodeId[] },
@@ -234,6 +234,6 @@ export async function write<Node extends AnyNode, All extends Options>(
   for (const text of texts) await cluster.settled(node.propose(line(text)));
 }
 
-/** Lines that fill a log. */
+/** Returns `count` numbered lines. */
 export const many = (count: number, name = 'line'): string[] =>
   Array.from({ length: count }, (_, i) => `${name} ${i + 1}`);

@@ -8,6 +8,6 @@ it.each([
   ['invalidChange', 'invalid-change', 'failed'],
   ['noSuccessor', 'no-successor', 'failed'],
   ['timeout', 'transfer-timeout', 'unknown'],
-] as const)('the refusal %s has the code %s and the outcome %s', (reason, code, outcome) => {
+] as const)('`refusedError` maps %s to code %s and outcome %s', (reason, code, outcome) => {
   expect(refusedError(reason, 'b')).toMatchObject({ code, outcome });
 });

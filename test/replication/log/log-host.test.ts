@@ -10,7 +10,7 @@ type Node = RaftNode<string> | MultiPaxosNode<string>;
 describe.each<[string, (options: Options) => Promise<Node>]>([
   ['Raft', (options) => RaftNode.open(options)],
   ['Multi-Paxos', (options) => MultiPaxosNode.open(options)],
-])('a node of %s', (_, open) => {
+])('a %s node', (_, open) => {
   async function start(options: MemberOptions<Options> = {}) {
     const onError = vi.fn();
     const cluster = await startLogCluster<Node, Options>(open, { ids: ['a'], onError, ...options });
@@ -18,20 +18,20 @@ describe.each<[string, (options: Options) => Promise<Node>]>([
   }
   const withAbsentFounder = { members: { a: null, b: null } };
 
-  it('leads at once if it is the only voter', async () => {
+  it('becomes leader immediately if it is the only voter', async () => {
     const { node } = await start();
     expect(await node.propose(line('x'))).toBe('1: x');
     expect(node.status()).toMatchObject({ problems: [], metrics: { leaderChanges: 1 } });
   });
 
-  it('says at the timeout why it is not ready', async () => {
+  it('lists its problems when `ready()` times out', async () => {
     const { cluster, node } = await start(withAbsentFounder);
     expect(await cluster.failure(node.ready({ timeoutMs: 15 }))).toMatchObject({
       problems: [{ member: 'b', reason: 'never-up' }],
     });
   });
 
-  it('ends the wait for readiness by its signal, or by closing', async () => {
+  it('rejects a pending `ready()` on abort or on close', async () => {
     const { cluster, node } = await start(withAbsentFounder);
     const end = new AbortController();
     const waits = Promise.allSettled([node.ready({ signal: end.signal }), node.ready()]);
@@ -44,7 +44,7 @@ describe.each<[string, (options: Options) => Promise<Node>]>([
     expect(node.status().problems).toEqual([]);
   });
 
-  it('reports a failed disk, and is not ready and no leader then', async () => {
+  it('reports a disk failure, steps down and rejects `ready()`', async () => {
     const { cluster, node, journal, onError } = await start();
     await node.ready();
     journal.beforeAppend = () => Promise.reject(new Error('broken'));
@@ -54,7 +54,7 @@ describe.each<[string, (options: Options) => Promise<Node>]>([
     expect(onError).toHaveBeenCalledOnce();
   });
 
-  it('names a stalled disk only after stalledWriteMs', async () => {
+  it('reports `disk-stalled` only after `stalledWriteMs`', async () => {
     const { cluster, node, journal } = await start({ stalledWriteMs: 200 });
     await node.ready();
     journal.beforeAppend = () => new Promise(() => {});
@@ -65,7 +65,7 @@ describe.each<[string, (options: Options) => Promise<Node>]>([
     expect(node.status().problems[0]).toMatchObject({ reason: 'disk-stalled' });
   });
 
-  it('gives a failed snapshot to its caller alone', async () => {
+  it('rejects a failed `snapshot()` call without calling `onError`', async () => {
     const { cluster, node, notebook, onError } = await start();
     await write(cluster, cluster.get('a'), 'x');
     notebook.snapshot = () => {
@@ -75,7 +75,7 @@ describe.each<[string, (options: Options) => Promise<Node>]>([
     expect(onError).not.toHaveBeenCalled();
   });
 
-  it('reports a failed automatic snapshot, also after one that a caller took', async () => {
+  it('reports a failed automatic snapshot, even after a manual snapshot', async () => {
     const { cluster, node, notebook, onError } = await start({ snapshotEveryEntries: 5 });
     await write(cluster, cluster.get('a'), 'x');
     await cluster.settled(node.snapshot());
@@ -86,7 +86,7 @@ describe.each<[string, (options: Options) => Promise<Node>]>([
     expect(onError.mock.calls).toMatchObject([[{ message: 'broken' }]]);
   });
 
-  it('may wait for readiness without a time limit', async () => {
+  it('accepts `timeoutMs: Infinity` in `ready()`', async () => {
     const { node } = await start();
     await expect(node.ready({ timeoutMs: Infinity })).resolves.toBeUndefined();
   });
@@ -94,7 +94,7 @@ describe.each<[string, (options: Options) => Promise<Node>]>([
   it.each([
     [true, []],
     [false, ['first']],
-  ])('holds the first command back only for an older peer that is connected (%s)', async (connected, lines) => {
+  ])('omits the first command only if an older peer is connected (connected: %s)', async (connected, lines) => {
     const openBesideOlder = (options: Options) => {
       const status = options.transport.status.bind(options.transport);
       const peers = [
@@ -111,7 +111,7 @@ describe.each<[string, (options: Options) => Promise<Node>]>([
     expect(leader.notebook.lines).toEqual([...lines, 'x']);
   });
 
-  it('gives up adding a voter that never answers, and takes the next change', async () => {
+  it('times out adding an unresponsive voter, then accepts the next change', async () => {
     const { cluster, node } = await start({ callTimeoutMs: 50 });
     await node.ready();
     const adding = node.changeMembers({ type: 'add', member: { id: 'b', address: null }, role: 'voter' });

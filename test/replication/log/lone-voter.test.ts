@@ -23,7 +23,7 @@ const protocols: [string, (options: Options) => Promise<Node>][] = [
 const members = { a: null };
 const b = { id: 'b', address: null };
 
-/** On a clock that nobody moves. */
+/** Node options with a clock that never advances. */
 const parts = () => ({
   transport: new MemoryNetwork().transport('a'),
   journal: new MemoryJournal(),
@@ -43,29 +43,29 @@ describe.each(protocols)('%s: the only voter', (_, open) => {
     return node;
   }
 
-  it('takes a proposal as soon as it is open', async () => {
+  it('accepts a proposal immediately after opening', async () => {
     const node = await alone();
     expect(await node.propose(line('one'))).toBe('1: one');
   });
 
-  it.each(['read', 'ready'] as const)('answers %s as soon as it is open', async (call) => {
+  it.each(['read', 'ready'] as const)('resolves `%s()` immediately after opening', async (call) => {
     const node = await alone();
     await node[call]();
     expect(node.status()).toMatchObject({ role: 'leader', leader: 'a', problems: [] });
   });
 
-  it('tells listeners that are added right after it is open', async () => {
+  it('emits `leader` and `role` to listeners added right after opening', async () => {
     const node = await alone();
     const told = await Promise.all([next(node, 'leader'), next(node, 'role')]);
     expect(told).toMatchObject(['a', { role: 'leader', leader: 'a' }]);
   });
 
-  it('begins a new log with the first command', async () => {
+  it('starts a new log with `firstCommand`', async () => {
     const node = await alone(Object.assign(new Notebook(), { firstCommand: () => line('first') }));
     expect(await node.propose(line('one'))).toBe('2: one');
   });
 
-  it.each([false, true])('leads at once after a restart, with leaseReads: %s', async (leaseReads) => {
+  it.each([false, true])('becomes leader immediately after a restart (leaseReads: %s)', async (leaseReads) => {
     const cluster = await start({ ids: ['a'], leaseReads });
     await cluster.get('a').node.propose(line('one'));
     await cluster.stop('a');
@@ -75,7 +75,7 @@ describe.each(protocols)('%s: the only voter', (_, open) => {
     expect(await node.propose(line('two'))).toBe('2: two');
   });
 
-  it('leads at once beside a learner, which waits as one that joins does', async () => {
+  it('becomes leader immediately, while a learner or joining node stays a follower', async () => {
     const cluster = await start({ ids: ['a'] });
     const joining = await cluster.start('b', { members: {} });
     await cluster.run(0);
@@ -102,7 +102,7 @@ describe.each(protocols)('%s: the only voter', (_, open) => {
     expect(node.status()).toMatchObject({ role: 'follower', leader: null });
   });
 
-  it('fails with journal-lost when it founds its cluster again, which has grown since', async () => {
+  it('fails with `journal-lost` if it is wiped and bootstraps again after the cluster has grown', async () => {
     const cluster = await start({ ids: ['a'] });
     for (const id of ['b', 'c']) {
       await cluster.start(id, { members: {} });
@@ -121,7 +121,7 @@ describe.each(protocols)('%s: the only voter', (_, open) => {
   it.each([
     [false, 'leader'],
     [true, 'follower'],
-  ])('restarts after the leader removed itself: with leaseReads %s it is a %s at first', async (leaseReads, role) => {
+  ])('restarts after the leader removed itself: with leaseReads %s it starts as %s', async (leaseReads, role) => {
     catchWarnings();
     const cluster = await start({ ids: ['a', 'b'], leaseReads });
     const leader = await cluster.leader();
@@ -137,29 +137,29 @@ describe.each(protocols)('%s: the only voter', (_, open) => {
   });
 });
 
-describe('a lone member on a clock that nobody moves', () => {
+describe('a single-member cluster whose clock never advances', () => {
   const state = defineState(
     { seats: map<string, boolean>() },
     { hold: ({ seats }, id: string) => void seats.set(id, true) },
   );
 
-  it('of a state on Raft tells a listener, and applies a command', async () => {
+  it('a Raft replica emits `leader` and applies a command', async () => {
     await using replica = await openReplica({ ...parts(), members, state });
     expect(await Promise.all([next(replica.node, 'leader'), replica.state.hold('1A')])).toEqual(['a', undefined]);
   });
 
-  it('of a state on Multi-Paxos does so too', async () => {
+  it('a Multi-Paxos replica emits `leader` and applies a command', async () => {
     await using replica = await openReplicaOn({ ...parts(), state }, (own) => MultiPaxosNode.open({ ...own, members }));
     expect(await Promise.all([next(replica.node, 'leader'), replica.state.hold('1A')])).toEqual(['a', undefined]);
   });
 
-  it('of a store on Raft tells a listener, and takes a write', async () => {
+  it('a Raft store emits `leader` and accepts a write', async () => {
     await using store = await openStoreReplica({ ...parts(), members });
     expect(await next(store.node, 'leader')).toBe('a');
     await store.put('key', 'value');
   });
 
-  it('of a store on Multi-Paxos does so too', async () => {
+  it('a Multi-Paxos store emits `leader` and accepts a write', async () => {
     await using store = await openStoreReplicaOn(parts(), (own) => MultiPaxosNode.open({ ...own, members }));
     expect(await next(store.node, 'leader')).toBe('a');
     await store.put('key', 'value');

@@ -15,17 +15,23 @@ import { afterMistake, commit, protocols, type Mistake, type Node, type Options 
 describe.each(protocols)('%s', (_, open) => {
   it.each<[string, Mistake]>([
     ['it was killed', { isKilled: true }],
-    ['all have only snapshots', { goodTakesSnapshot: true, meanwhile: [9, 'snapshot', 'restart', 2, 'snapshot'] }],
-    ['it has only a snapshot', { goodTakesSnapshot: true }],
+    [
+      'all members have compacted their logs',
+      { goodTakesSnapshot: true, meanwhile: [9, 'snapshot', 'restart', 2, 'snapshot'] },
+    ],
+    ['it has compacted its log', { goodTakesSnapshot: true }],
     ['a term was used twice', { forgetsVote: true, meanwhile: [9, 'restart'] }],
-    ['a term was used twice for as many commands', { forgetsVote: true, meanwhile: [6, 'restart with little memory'] }],
-  ])('the last member with committed commands stops and keeps them, though %s', async (_, mistake) => {
+    [
+      'a term was reused for the same number of commands',
+      { forgetsVote: true, meanwhile: [6, 'restart with little memory'] },
+    ],
+  ])('the only member with some committed commands halts and keeps them, even if %s', async (_, mistake) => {
     const { failures, isOnDisk } = await afterMistake(open, mistake);
     expect([failures[0], isOnDisk]).toEqual(['journal-diverged', true]);
   });
 
   it.each([4, 5, 6, 7])(
-    "it also stops if the leader's snapshot ends near its own log, after %i commands",
+    "a diverged member halts if the leader's snapshot ends near its last entry (%i commands)",
     async (count) => {
       for (const goodTakesSnapshot of [false, true]) {
         const { failures } = await afterMistake(open, { goodTakesSnapshot, meanwhile: [count, 'snapshot', 2] });
@@ -34,7 +40,7 @@ describe.each(protocols)('%s', (_, open) => {
     },
   );
 
-  it.each(seedsFor(1, 100))('an old copy or a cut file loses nothing unreported (seed %i)', async (seed) => {
+  it.each(seedsFor(1, 100))('a stale or truncated journal never loses commands silently (seed %i)', async (seed) => {
     const random = seedRandom(seed, 0);
     const draw = <Value>(...values: Value[]): Value => values[Math.floor(nextRandom(random) * values.length)]!;
     const step = () => draw<number | 'snapshot' | 'restart'>(1, 5, 12, 'snapshot', 'restart');
@@ -51,7 +57,7 @@ describe.each(protocols)('%s', (_, open) => {
     if (mistake.keeps === 1) expect(failures).toEqual([undefined, undefined]);
   });
 
-  it('a member passes on the terms of a snapshot that it has installed', async () => {
+  it('a member carries the term history of an installed snapshot into its next snapshot', async () => {
     const cluster = await startLogCluster<Node, Options>(open, { trailingEntries: 0 });
     const leader = await cluster.leader();
     const late = cluster.others(leader.id)[0]!;
@@ -71,7 +77,7 @@ describe.each(protocols)('%s', (_, open) => {
   });
 });
 
-it('the commit index costs no append of its own until the node closes', async () => {
+it('persisting the commit index needs no extra append until the node closes', async () => {
   const cluster = await startLogCluster<Node, Options>(protocols[0]![1], {});
   await commit(cluster, ['first']);
   const { appended } = cluster.get('a').journal;
@@ -88,7 +94,7 @@ function stateWith(...terms: number[]) {
   return state;
 }
 
-it('notes a durable index once, and recalls it only while the log has that entry', () => {
+it('writes a commit marker once, and restores it only if the log still has that entry', () => {
   const state = Object.assign(stateWith(1, 2, 2, 2), { commitIndex: 4, storedIndex: 3 });
   const note = takeCommitNote(state)!;
   expect(takeCommitNote(state)).toBeNull();
@@ -100,7 +106,7 @@ it('notes a durable index once, and recalls it only while the log has that entry
   expect(recalled).toEqual([3, 0, 0]);
 });
 
-it('a history keeps the starts of the last 256 terms, and judges only entries in them', () => {
+it('a history keeps the last 256 terms, and detects conflicts only within them', () => {
   const entries = Array.from({ length: 600 }, (_, index) => ({ index, term: String(index >> 1) }));
   const history = [...entries, ...entries.slice(0, 9)].reduce(extendHistory, []);
   const judged = [87, 88, 89, 90, 599, 600].map((index) => coversOther({ index: 599, history }, index, '45'));

@@ -22,7 +22,7 @@ export const protocols: [string, Open][] = [
   ['Multi-Paxos', (options) => MultiPaxosNode.open(options)],
 ];
 
-/** Stops a member, and gives it a journal that has only these appends. */
+/** Stops a member, and replaces its journal with the appends in `copy`. */
 export async function revert(cluster: Cluster, id: string, copy: readonly (readonly JournalRecord[])[]): Promise<void> {
   await cluster.stop(id);
   cluster.wipe(id);
@@ -37,7 +37,7 @@ export async function commit(cluster: Cluster, lines: readonly string[]): Promis
   await cluster.run(5);
 }
 
-/** All that a member has stored, as text. */
+/** Returns everything that a member has stored, as a string. */
 async function diskOf(cluster: Cluster, id: string): Promise<string> {
   const parts: Uint8Array[] = [];
   for await (const item of new MemoryJournal({ store: cluster.store(id) }).replay()) {
@@ -60,21 +60,21 @@ async function compactAll(cluster: Cluster): Promise<void> {
   for (const { node } of cluster.running.values()) await cluster.settled(node.snapshot());
 }
 
-/** How two members come to go on without the six commands that the third has committed. */
+/** A scenario in which two members continue without six commands that the third ("good") member has committed. */
 export interface Mistake {
-  /** The share of its later records that the damaged member keeps: 0 for an old copy, more for a cut file. */
+  /** The fraction of its later records that the damaged member keeps: 0 for a stale copy, more for a truncated file. */
   readonly keeps?: number;
   /** Whether the copy is older than the election of the lost term. */
   readonly forgetsVote?: boolean;
   readonly goodIsLeader?: boolean;
-  /** Whether the good member ends without a last write. */
+  /** Whether the good member is killed before its final write. */
   readonly isKilled?: boolean;
   readonly goodTakesSnapshot?: boolean;
-  /** What the two others do before the good member returns. A number is that many commands. */
+  /** Steps that the other two members take before the good member returns. A number commits that many commands. */
   readonly meanwhile?: readonly (number | 'snapshot' | 'restart' | 'restart with little memory')[];
 }
 
-/** Makes the mistake, lets the good member return twice, and tells what became of the commands. */
+/** Runs the scenario and restarts the good member twice. Returns its failures, and whether the commands survived. */
 export async function afterMistake(open: Open, mistake: Mistake, seed = 1) {
   const cluster = await startLogCluster<Node, Options>(open, { seed, trailingEntries: 0, onError: () => {} });
   await commit(cluster, many(3));

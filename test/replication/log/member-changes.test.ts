@@ -8,7 +8,7 @@ const add = (id: string, address = `${id}:1`) => ({ type: 'add', member: { id, a
 const untilAborted: MemberChangesOptions['submit'] = (_, signal) =>
   new Promise((_, reject) => signal.addEventListener('abort', () => reject(signal.reason)));
 
-/** Leader a of the voters a, b and c and the learner d. Voter c is down. */
+/** Sets up a as leader of voters a, b and c and learner d. Voter c is down. */
 function leader() {
   const clock = new VirtualClock();
   const view = { leader: 'a', silent: ['c'], peers: members('bcd') };
@@ -30,12 +30,12 @@ function leader() {
   return { clock, view, submit, rollCall, changes };
 }
 
-describe('a change of members while a voter is down', () => {
+describe('a membership change while a voter is down', () => {
   it.each([
-    ['removes that voter', remove('c')],
-    ['moves that voter', add('c', 'c:2')],
+    ['removes the dead voter', remove('c')],
+    ["changes the dead voter's address", add('c', 'c:2')],
     ['adds a new voter', add('e')],
-  ])('is made if it %s', async (_, change) => {
+  ])('is accepted if it %s', async (_, change) => {
     const { changes, submit } = leader();
     await changes.change(change);
     expect(submit).toHaveBeenCalledOnce();
@@ -59,20 +59,20 @@ describe('a change of members while a voter is down', () => {
     await expect(changes.change(add('b', 'd:1'))).rejects.toMatchObject({ code: 'no-live-majority' });
   });
 
-  it('counts again if it depends on a learner that has just stopped answering', async () => {
+  it('probes liveness again if it depends on a learner that has just stopped responding', async () => {
     const { changes, rollCall } = leader();
     rollCall.mockResolvedValueOnce(['a', 'b']).mockResolvedValueOnce(['a']);
     await expect(changes.change(add('d'))).rejects.toMatchObject({ code: 'no-live-majority' });
   });
 
-  it('names a leader that was elected during the roll call', async () => {
+  it('rejects with `not-leader` if the leader changes during the liveness probe', async () => {
     const { changes, view } = leader();
     const change = changes.change(remove('b'));
     view.leader = 'b';
     await expect(change).rejects.toMatchObject({ code: 'not-leader', leader: 'b' });
   });
 
-  it('keeps other changes out, also right after an earlier one was cancelled', async () => {
+  it('blocks concurrent changes, even right after an earlier change was cancelled', async () => {
     const { changes, submit } = leader();
     submit.mockImplementationOnce(untilAborted).mockImplementationOnce(untilAborted);
     const begin = () => {
@@ -90,13 +90,13 @@ describe('a change of members while a voter is down', () => {
     await cancel();
   });
 
-  it('is not forced by a value that is not a boolean', async () => {
+  it('rejects a non-boolean `force`', async () => {
     await expect(leader().changes.change(remove('b'), { force: 'false' as never })).rejects.toMatchObject({
       code: 'invalid-option',
     });
   });
 
-  it('names the new leader while an earlier change is still open', async () => {
+  it('rejects with `not-leader` after a leader change, even while an earlier change is pending', async () => {
     const { changes, view } = leader();
     const earlier = changes.change(remove('c'));
     view.leader = 'b';
@@ -104,7 +104,7 @@ describe('a change of members while a voter is down', () => {
     await earlier;
   });
 
-  it('is abandoned only when a new voter falls silent', async () => {
+  it('times out only when a new voter stops responding', async () => {
     const { changes, submit, view, clock } = leader();
     const failed = vi.fn();
     submit.mockImplementation(untilAborted);

@@ -22,7 +22,9 @@ const logs: Record<string, Open> = {
   'Multi-Paxos': (parts) => MultiPaxosNode.open({ ...parts, stateMachine }),
 };
 
-/** Makes a function that runs a, b and c with these lists, always on the same journals, and returns their warnings. */
+/**
+ * Returns a function that runs a, b and c with the given member lists and returns their warnings. Runs share journals.
+ */
 function cluster(open: Open, runMs = 300): (...lists: string[]) => Promise<string[]> {
   const journals = [0, 1, 2].map(() => new MemoryJournal());
   return async (...lists) => {
@@ -42,22 +44,25 @@ function cluster(open: Open, runMs = 300): (...lists: string[]) => Promise<strin
 }
 
 describe.each(Object.entries({ ...fixed, ...logs }))('members of %s', (_, open) => {
-  it('warn once of a member that starts with another list', async () => {
+  it('warn once about a peer that starts with a different member list', async () => {
     const lines = await cluster(open)('abc', 'abc', 'abcd');
     expect(lines.filter((line) => line.includes('of a (a, b, c) differs from that of c'))).toHaveLength(1);
   });
 
-  it('take their list in any order, at each start', async () => {
+  it('ignore the order of the member list, including across restarts', async () => {
     const run = cluster(open);
     expect([await run('abc', 'bca', 'cab'), await run('cba', 'abc', 'abc')]).toEqual([[], []]);
   });
 });
 
-it.each(Object.entries(fixed))('a member of %s warns when it restarts with another list', async (_, open) => {
-  const run = cluster(open);
-  await run('abc', 'abc', 'abc');
-  expect(await run('a')).toEqual([expect.stringContaining('of a (a) differs from that of an earlier start')]);
-});
+it.each(Object.entries(fixed))(
+  'a member of %s warns when it restarts with a different member list',
+  async (_, open) => {
+    const run = cluster(open);
+    await run('abc', 'abc', 'abc');
+    expect(await run('a')).toEqual([expect.stringContaining('of a (a) differs from that of an earlier start')]);
+  },
+);
 
 const withQuorums: Record<string, (parts: Parts, quorums: FlexibleSystem) => ReturnType<Open>> = {
   Paxos: (parts, quorums) => PaxosNode.open({ ...parts, quorums }),
@@ -65,20 +70,23 @@ const withQuorums: Record<string, (parts: Parts, quorums: FlexibleSystem) => Ret
   'Multi-Paxos': (parts, quorums) => MultiPaxosNode.open({ ...parts, stateMachine, quorums: () => quorums }),
 };
 
-it.each(Object.entries(withQuorums))('a member of %s warns once of other quorums', async (name, open) => {
-  let phase2 = choose(2, 'c', 'b', 'a'); // the default, written in another way
-  const usual = { ...fixed, ...logs }[name]!;
-  const run = cluster(
-    (parts) => (parts.transport.id === 'c' ? open(parts, flexible({ phase2 })) : usual(parts)),
-    10_000,
-  );
-  expect(await run('abc', 'abc', 'abc')).toEqual([]);
-  phase2 = choose(1, 'a', 'b', 'c');
-  const lines = await run('abc', 'abc', 'abc');
-  expect(lines.filter((line) => line.includes('the option quorums of c differs'))).toHaveLength(1);
-});
+it.each(Object.entries(withQuorums))(
+  'a member of %s warns once when it restarts with different quorums',
+  async (name, open) => {
+    let phase2 = choose(2, 'c', 'b', 'a'); // the default, written in another way
+    const usual = { ...fixed, ...logs }[name]!;
+    const run = cluster(
+      (parts) => (parts.transport.id === 'c' ? open(parts, flexible({ phase2 })) : usual(parts)),
+      10_000,
+    );
+    expect(await run('abc', 'abc', 'abc')).toEqual([]);
+    phase2 = choose(1, 'a', 'b', 'c');
+    const lines = await run('abc', 'abc', 'abc');
+    expect(lines.filter((line) => line.includes('the option quorums of c differs'))).toHaveLength(1);
+  },
+);
 
-it.each(['Paxos', 'registers'])('new members of %s warn of a peer with other quorums', async (name) => {
+it.each(['Paxos', 'registers'])('new members of %s warn about a peer with different quorums', async (name) => {
   const quorumsOf = (id: string) => flexible({ phase2: choose(id === 'c' ? 1 : 2, 'a', 'b', 'c') });
   const run = cluster((parts) => withQuorums[name]!(parts, quorumsOf(parts.transport.id)));
   expect(await run('abc', 'abc', 'abc')).toContainEqual(expect.stringContaining('quorums of a differs from that of c'));

@@ -4,7 +4,7 @@ import { MessageLimits } from '../../../src/replication/log/message-limits.js';
 
 const ENVELOPE = 4096;
 
-/** The limits of a, b and c. Only a custom transport gives advice. */
+/** Creates the limits for members a, b and c. Only a custom transport has `advisedBytes`. */
 function limitsWith(advisedBytes: number | undefined) {
   const clock = new VirtualClock();
   const node = {
@@ -24,14 +24,14 @@ it.each([
   ['a batch', 300 + ENVELOPE, entries(500, 500), { maxBytes: 1000, batchBytes: 300 }],
   ['an entry without a command', Infinity, [{ data: null }], { maxBytes: 1000 }],
   ['a command on a transport that knows its limits', undefined, entries(500), { maxBytes: 1000 }],
-])('tells the machine the limits after a refusal of %s', (_, advisedBytes, refused, expected) => {
+])("submits a peer's size limits to the machine after the peer rejects %s", (_, advisedBytes, refused, expected) => {
   const { limits, submit } = limitsWith(advisedBytes);
   limits.refused('b', refused);
   limits.tell('b');
   expect(submit.mock.calls).toEqual([[{ type: 'limit', peer: 'b', ...expected }]]);
 });
 
-it('refuses a size that a quorum has refused, for one minute', async () => {
+it('lowers the command size limit for one minute after a quorum rejects a size', async () => {
   const { limits, clock, submit } = limitsWith(Infinity);
   limits.refused('b', entries(500));
   expect(limits.largestCommand()).toBe(1000);
@@ -49,6 +49,9 @@ it.each([
   [7000, Infinity, true],
   [6999, Infinity, false],
   [7000, undefined, false],
-])('suspects the size of a replaced command of %i bytes, with the advice %s: %s', (bytes, advisedBytes, suspects) => {
-  expect(limitsWith(advisedBytes).limits.replaced(bytes).message.includes('too large')).toBe(suspects);
-});
+])(
+  'the error for a replaced %i-byte command (advised bytes: %s) blames its size: %s',
+  (bytes, advisedBytes, suspects) => {
+    expect(limitsWith(advisedBytes).limits.replaced(bytes).message.includes('too large')).toBe(suspects);
+  },
+);

@@ -22,7 +22,7 @@ const protocols: [string, (options: Options) => Promise<Node>][] = [
   ['Multi-Paxos', (options) => MultiPaxosNode.open({ ...options, maxAcceptBytes: 100 })],
 ];
 
-/** An object with one of its methods replaced. */
+/** Returns a proxy of `target` with some members overridden. */
 function having<Target extends object>(target: Target, changed: Partial<Target>): Target {
   const get = (_: Target, key: string | symbol): unknown => {
     const value: unknown = changed[key as keyof Target] ?? target[key as keyof Target];
@@ -31,7 +31,7 @@ function having<Target extends object>(target: Target, changed: Partial<Target>)
   return new Proxy(target, { get });
 }
 
-/** A transport that delays and doubles messages. What is late also leaves after the sender has restarted. */
+/** Wraps a transport to delay and duplicate messages. Delayed messages are sent even if the sender has restarted. */
 function unreliable(transport: Transport, cluster: () => Cluster | undefined, random: () => number): Transport {
   const channel = (name: string): Channel => {
     const real = transport.channel(name);
@@ -52,7 +52,7 @@ function unreliable(transport: Transport, cluster: () => Cluster | undefined, ra
 describe.each(protocols)('%s', (_, open) => {
   const seeds = seedsFor(2, 200);
 
-  it.each(seeds)('suspects no journal on a bad network, with restarts and returns (seed %i)', async (seed) => {
+  it.each(seeds)('reports no journal error under network faults, restarts and rejoins (seed %i)', async (seed) => {
     const random = seededRandom(seed);
     const ids = [...(seed % 3 === 0 ? 'abcde' : 'abc')];
     const alarms: unknown[] = [];
@@ -71,7 +71,7 @@ describe.each(protocols)('%s', (_, open) => {
     rough.cluster = cluster;
     const acknowledged: string[] = [];
     const ignore = (): void => {};
-    /** Lets time pass, while all members propose and read. */
+    /** Advances the clock while members propose, read and take snapshots. */
     const work = async (ms: number): Promise<void> => {
       for (let passed = 0; passed < ms; passed += 15) {
         for (const { node } of cluster.running.values()) {

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { onNodeFailure, tellNodeFailure } from '../../../src/replication/log/node-failure.js';
 
-it('the failure of a node reaches all its listeners and no others', () => {
+it("a node's failure notifies all of its listeners, and no listeners of other nodes", () => {
   const node = {};
   const heard: number[] = [];
   for (const [at, one] of [node, {}, node, node].entries()) onNodeFailure(one, () => heard.push(at));

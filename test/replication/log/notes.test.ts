@@ -7,13 +7,13 @@ it.each([
   ['(acknowledged)', '2 9 3', acknowledgedNote, { term: 2, index: 9, notedIn: 3 }],
   ['(acknowledged)', 'settled', acknowledgedNote, null],
   ['a', 'joined 2 9', joiningNote('a'), { term: 2, index: 9 }],
-])('the note %s has the released form "%s"', (member, identity, note, value) => {
+])('the marker %s keeps its released format "%s"', (member, identity, note, value) => {
   const state = { acquaintances: {} };
   expect([note.set(state, value as never), note.read(state)]).toEqual([{ member, identity }, value]);
 });
 
 it.each(['joined', 'joined 2', 'joined 2 -9', 'joined 2 9 1', `joined 2 ${2 ** 53}`, '2 9'])(
-  '"%s" is no join position',
+  '"%s" is not a valid join marker',
   (text) => {
     expect(joiningNote('a').decode(text)).toBeNull();
   },

@@ -25,7 +25,7 @@ describe.each(protocols)('%s', (_, open) => {
     return { cluster, leader, errors, one, other, copy: [...cluster.get(one).journal.appended] };
   }
 
-  it('reports a member on an old copy once, until it has rejoined', async () => {
+  it('reports a member with a stale journal once, and clears the problem after it rejoins', async () => {
     const { cluster, leader, errors, one, copy } = await start();
     await write(cluster, leader, ...many(10));
     await revert(cluster, one, copy);
@@ -39,24 +39,27 @@ describe.each(protocols)('%s', (_, open) => {
     expect(errors).toHaveLength(1);
   });
 
-  it.each([0, 2, 30])('ends a member whose commands the others have lost, and %i follow', async (count) => {
-    const { cluster, leader, one, other, copy } = await start();
-    await cluster.stop(other);
-    await write(cluster, leader, ...many(10, 'lost'));
-    cluster.isolate(leader.id);
-    await revert(cluster, one, copy);
-    await cluster.start(one);
-    await cluster.start(other);
-    cluster.isolate(leader.id);
-    await write(cluster, await cluster.leader([leader.id]), ...many(count, 'new'));
-    await cluster.run(300);
-    cluster.rejoin(leader.id);
-    await cluster.run(count === 0 ? 30 : 300);
-    expect(await cluster.failure(leader.node.read())).toBeInstanceOf(Error);
-    expect(leader.node.status().failed?.cause).toMatchObject({ code: 'journal-diverged' });
-  });
+  it.each([0, 2, 30])(
+    'halts a member whose committed commands the others lost, after %i new commands',
+    async (count) => {
+      const { cluster, leader, one, other, copy } = await start();
+      await cluster.stop(other);
+      await write(cluster, leader, ...many(10, 'lost'));
+      cluster.isolate(leader.id);
+      await revert(cluster, one, copy);
+      await cluster.start(one);
+      await cluster.start(other);
+      cluster.isolate(leader.id);
+      await write(cluster, await cluster.leader([leader.id]), ...many(count, 'new'));
+      await cluster.run(300);
+      cluster.rejoin(leader.id);
+      await cluster.run(count === 0 ? 30 : 300);
+      expect(await cluster.failure(leader.node.read())).toBeInstanceOf(Error);
+      expect(leader.node.status().failed?.cause).toMatchObject({ code: 'journal-diverged' });
+    },
+  );
 
-  /** The leader stops with 20 commands that the two others go on without. */
+  /** Stops the leader with 20 committed commands, and lets the other two members continue without them. */
   async function lose(count: number, hasSnapshot: boolean, options?: Partial<Options>) {
     const { cluster, leader, one, other, copy, errors } = await start(options);
     await cluster.stop(other);
@@ -71,7 +74,7 @@ describe.each(protocols)('%s', (_, open) => {
     return { cluster, errors, former: leader.id };
   }
 
-  /** What the members show that answer a read. */
+  /** Returns the distinct states of the members that can serve a read. */
   async function answers(cluster: Cluster): Promise<Set<string>> {
     const shown = new Set<string>();
     for (const { node, notebook } of cluster.running.values()) {
@@ -90,18 +93,21 @@ describe.each(protocols)('%s', (_, open) => {
       [2, true],
       [40, false],
       [40, true],
-    ])('lets no member differ that restarts after %i other commands (snapshot: %s)', async (count, hasSnapshot) => {
-      const { cluster, former } = await lose(count, hasSnapshot, options);
-      for (let restart = 0; restart < 2; restart++) {
-        await cluster.start(former);
-        await cluster.run(100);
-        expect((await answers(cluster)).size).toBe(1);
-        await cluster.stop(former);
-      }
-    });
+    ])(
+      'reads agree when a diverged member restarts after %i new commands (snapshot: %s)',
+      async (count, hasSnapshot) => {
+        const { cluster, former } = await lose(count, hasSnapshot, options);
+        for (let restart = 0; restart < 2; restart++) {
+          await cluster.start(former);
+          await cluster.run(100);
+          expect((await answers(cluster)).size).toBe(1);
+          await cluster.stop(former);
+        }
+      },
+    );
   });
 
-  it('lets no member differ from one that has lost commands and leads again', async () => {
+  it('reads never disagree when a diverged former leader campaigns again', async () => {
     const { cluster, former } = await lose(40, false);
     const others = cluster.others(former);
     for (const id of others) await cluster.stop(id);
@@ -113,7 +119,7 @@ describe.each(protocols)('%s', (_, open) => {
     expect((await answers(cluster)).size).toBeLessThan(2);
   });
 
-  it('reports nothing of members that restart, take snapshots and are cut off', async () => {
+  it('reports no errors for ordinary restarts, snapshots and partitions', async () => {
     const { cluster, errors } = await start();
     for (let step = 0; step < 18; step++) {
       const id = 'abc'[step % 3]!;

@@ -4,7 +4,7 @@ import { pause } from '../../../src/base/waiting/index.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
 import { OwnSnapshot } from '../../../src/replication/log/own-snapshot.js';
 
-/** A snapshot that makes a chunk after each pause, while commands wait. */
+/** Creates a snapshot that yields one chunk after each delay, while commands are queued. */
 function snapshotWith(pausesMs: readonly number[]) {
   const clock = new VirtualClock();
   async function* chunks() {
@@ -19,13 +19,13 @@ function snapshotWith(pausesMs: readonly number[]) {
 it.each([
   [1400, 0],
   [1600, 1],
-])('a copy of %i ms gets %i warnings', async (ms, count) => {
+])('a snapshot copy that takes %i ms logs %i warnings', async (ms, count) => {
   const { clock, snapshot, warn } = snapshotWith([ms]);
   await Promise.all([snapshot.copy(), clock.run(5000)]);
   expect(warn).toHaveBeenCalledTimes(count);
 });
 
-it('a copy that advances is kept, although the journal has not begun', async () => {
+it('a slow snapshot copy is kept while it makes progress, even before the journal reads it', async () => {
   const { clock, snapshot, write } = snapshotWith([1900, 1900, 1900]);
   await Promise.all([snapshot.copy(), clock.run(6000)]);
   expect(await write()).toBe('0111');
@@ -34,7 +34,7 @@ it('a copy that advances is kept, although the journal has not begun', async () 
 it.each([
   [1900, '0111'],
   [2600, 'no progress'],
-])('a frozen snapshot that blocks installations, with a chunk each %i ms: %s', async (ms, result) => {
+])('a frozen snapshot that blocks installs and yields a chunk every %i ms results in: %s', async (ms, result) => {
   const { clock, snapshot, write } = snapshotWith([ms, ms, ms]);
   for (let i = 0; i < 3; i++) snapshot.noteBlockedInstall();
   const written = write();
@@ -42,7 +42,7 @@ it.each([
   expect(await written).toContain(result);
 });
 
-it.each(['complete', 'closed'])('a copy that is %s sets no more timers', async (how) => {
+it.each(['complete', 'closed'])('a %s snapshot copy sets no more timers', async (how) => {
   const { clock, snapshot } = snapshotWith([100]);
   snapshot.copy().catch(() => {});
   if (how === 'closed') snapshot.close();
@@ -52,7 +52,7 @@ it.each(['complete', 'closed'])('a copy that is %s sets no more timers', async (
   expect(after).not.toHaveBeenCalled();
 });
 
-it('a busy copy rests after 10 ms, and gives the journal no partial snapshot if it is closed then', async () => {
+it('a snapshot copy yields after 10 ms, and writes no partial snapshot if closed meanwhile', async () => {
   const clock = new VirtualClock();
   let made = 0;
   vi.spyOn(clock, 'now').mockImplementation(() => made);

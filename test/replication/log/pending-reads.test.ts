@@ -7,7 +7,7 @@ function openReads() {
   let id = 0;
   const reads = new PendingReads({ clock, timeoutMs: 100, maxPendingReads: 3, nextId: () => ++id, submit() {} });
   const ended: unknown[] = [];
-  /** Begins a read that needs an index, while 10 is applied. */
+  /** Starts a read that waits for `index`. The applied index is 10. */
   const begin = (index: number, how = 'read'): void => {
     (how === 'read' ? reads.read() : reads.reached(index, 10)).then(
       () => ended.push(index),
@@ -29,7 +29,7 @@ it.each(['read', 'reached'])('%s resolves when its own index is applied, and no 
   expect([await apply(10), await apply(12), await apply(14)]).toEqual([[10], [11], [13, 14]]);
 });
 
-it('reads that have timed out make room, and the open ones are kept', async () => {
+it('timed-out reads no longer count towards `maxPendingReads`, while pending reads do', async () => {
   const { clock, begin, apply } = openReads();
   for (let count = 0; count < 5; count++) {
     begin(20);

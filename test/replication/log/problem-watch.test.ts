@@ -4,14 +4,14 @@ import { ProblemWatch } from '../../../src/replication/log/problem-watch.js';
 const behind = (index: number, snapshotBytes: number) => ({ behind: [{ id: 'b', index, snapshotBytes }] });
 
 it.each<[string, number, (now: number) => unknown, number[]]>([
-  ['stands still', 100, () => null, [5000]],
-  ['stands still, with a long election timeout', 2000, () => null, [10_000]],
+  ['makes no progress', 100, () => null, [5000]],
+  ['makes no progress, with a long election timeout', 2000, () => null, [10_000]],
   ['gets one more entry', 100, (now) => now >= 3000 && behind(2, 0), [8000]],
-  ['gets one more piece of a snapshot', 100, (now) => now >= 3000 && behind(1, 9), [8000]],
+  ['gets one more snapshot chunk', 100, (now) => now >= 3000 && behind(1, 9), [8000]],
   ['is not behind at one check', 100, (now) => now === 3000 && { behind: [] }, [9000]],
   ['is silent at one check', 100, (now) => now === 3000 && { silent: ['b'] }, [6000]],
   ['falls silent after the report', 100, (now) => now > 5000 && { silent: ['b'] }, [5000]],
-])('reports a follower once that %s', (_, electionTimeoutMs, changeAt, expected) => {
+])('reports a lagging follower exactly once if it %s', (_, electionTimeoutMs, changeAt, expected) => {
   let now = 0;
   const reportedAt: number[] = [];
   const standing = () => ({ ...behind(1, 0), silent: [], ...(changeAt(now) as object) });

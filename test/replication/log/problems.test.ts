@@ -12,14 +12,18 @@ const founding = { leader: null, admitted: false, introduced: false, introductio
 
 it.each<[string, { state?: object; c?: object; b?: object; rest?: object }, string[]]>([
   ['a healthy leader', {}, []],
-  ['a stranger', { rest: { isMember: false } }, ['a not-a-member']],
+  ['a non-member', { rest: { isMember: false } }, ['a not-a-member']],
   [
     'a stalled disk and a silent peer',
     { rest: { diskSilentMs: 9, silent: ['c'] } },
     ['a disk-stalled', 'c not-answering'],
   ],
   ['a leader that reaches one peer', { c: down('c') }, ['c unreachable']],
-  ['a leader that reaches none', { b: down('b'), c: down('c') }, ['a no-majority', 'b unreachable', 'c unreachable']],
+  [
+    'a leader that reaches no peers',
+    { b: down('b'), c: down('c') },
+    ['a no-majority', 'b unreachable', 'c unreachable'],
+  ],
   ['a leader that drops packets', { rest: dropping('other-cluster', 'refused') }, ['a refused']],
   [
     'a candidate that drops packets',
@@ -36,24 +40,24 @@ it.each<[string, { state?: object; c?: object; b?: object; rest?: object }, stri
   ['a follower whose dial failed', { state: { leader: 'b' }, c: down('c', 'not-listening') }, ['c not-listening']],
   ['a connected peer with a problem', { c: { ...down('c', 'other-cluster'), connected: true } }, ['c other-cluster']],
   [
-    'founders that are away',
+    'initial members that are down',
     { state: founding, b: down('b'), c: down('c', 'not-listening') },
     ['b unreachable', 'c never-up'],
   ],
   [
-    'a founder that was up before',
+    'an initial member that was up before',
     { state: { ...founding, acquaintances: { c: 'x' } }, c: down('c') },
     ['c unreachable'],
   ],
-  ['a founder whose host is down', { state: founding, c: down('c', 'unreachable') }, ['c never-up']],
-  ['a founder of another cluster', { state: founding, c: down('c', 'other-cluster') }, ['c other-cluster']],
-  ['a founder that is only connected', { state: founding }, ['c not-answering']],
+  ['an initial member whose host is down', { state: founding, c: down('c', 'unreachable') }, ['c never-up']],
+  ['an initial member from another cluster', { state: founding, c: down('c', 'other-cluster') }, ['c other-cluster']],
+  ['an initial member that is connected but silent', { state: founding }, ['c not-answering']],
   [
     'members without usable addresses',
     { b: {}, c: {}, rest: { clusterProblems: [] } },
     ['b invalid-address', 'c no-address'],
   ],
-])('finds the problems of %s', (_, { state, b = up('b'), c = up('c'), rest }, expected) => {
+])('`findProblems` returns the expected reasons for %s', (_, { state, b = up('b'), c = up('c'), rest }, expected) => {
   const problems = findProblems({
     id: 'a',
     state: { leader: 'a', admitted: true, introduced: true, introductions: {}, acquaintances: {}, ...state },
@@ -75,7 +79,7 @@ it.each([
   ['journal-full', 'failed', 'make room'],
   ['journal-lost', 'journal-lost', 'own journal back'],
   ['timeout', 'failed', 'fix the cause'],
-] as const)('a failure by %s has its own remedy', (code, reason, remedy) => {
+] as const)('a node failure caused by %s has a specific remedy', (code, reason, remedy) => {
   const problem = failureProblem('a', new Error('failed', { cause: new QuorateError(code, 'cause') }));
   expect(problem).toMatchObject({ reason, remedy: expect.stringContaining(remedy) });
 });

@@ -3,12 +3,12 @@ import { QuorateError } from '../../../src/entries/core.js';
 import { Proposals } from '../../../src/entries/host.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
 
-/** The proposals of a node whose machine answers when the test says so. */
+/** Wraps `Proposals`, with the test acting as the protocol machine. */
 class Proposing {
   readonly clock = new VirtualClock();
-  /** How often the machine was asked. */
+  /** The number of batches submitted to the machine, which is also the last batch id. */
   asked = 0;
-  /** What proposals were rejected with. */
+  /** The rejection reasons of the proposals. */
   readonly ends: unknown[] = [];
   readonly proposals = new Proposals<string>({
     clock: this.clock,
@@ -23,7 +23,7 @@ class Proposing {
     this.proposals.propose(new Uint8Array(bytes)).catch((error: unknown) => this.ends.push(error));
   }
 
-  /** Proposes, and has it put into the log. */
+  /** Proposes a command, and accepts it at this index and term. */
   async accepted(index: number, term: number): Promise<void> {
     this.propose();
     await this.clock.run(0);
@@ -31,7 +31,7 @@ class Proposing {
   }
 }
 
-it('a proposal is lost when a later one of the same node gets its place in the log', async () => {
+it('a proposal fails with `proposal-lost` when a later proposal gets its log index', async () => {
   const node = new Proposing();
   await node.accepted(7, 1);
   await node.accepted(7, 3);
@@ -39,7 +39,7 @@ it('a proposal is lost when a later one of the same node gets its place in the l
   expect(node.ends).toMatchObject([{ code: 'proposal-lost', outcome: 'unknown' }]);
 });
 
-it('a proposal is lost when a snapshot covers its place in the log, and no further one is', async () => {
+it('an installed snapshot fails only the proposals it covers with `proposal-lost`', async () => {
   const node = new Proposing();
   await node.accepted(7, 1);
   await node.accepted(8, 1);
@@ -48,7 +48,7 @@ it('a proposal is lost when a snapshot covers its place in the log, and no furth
   expect(node.ends).toMatchObject([{ code: 'proposal-lost', outcome: 'unknown' }]);
 });
 
-it('a proposal whose node closes in the same turn is rejected, and the machine is not asked', async () => {
+it('a proposal is rejected without being submitted if its node closes in the same tick', async () => {
   const node = new Proposing();
   node.propose();
   node.proposals.close('closed');
@@ -56,7 +56,7 @@ it('a proposal whose node closes in the same turn is rejected, and the machine i
   expect([node.ends, node.asked]).toEqual([['closed'], 0]);
 });
 
-it('proposals of one turn may have as many bytes as the limit says, and not one more', async () => {
+it('proposals in one tick may total `maxBytes`, but no more', async () => {
   const node = new Proposing();
   for (const bytes of [400, 600]) node.propose(bytes);
   await node.clock.run(0);
@@ -66,7 +66,7 @@ it('proposals of one turn may have as many bytes as the limit says, and not one 
   expect(node.ends).toMatchObject([{ code: 'overloaded', outcome: 'failed' }]);
 });
 
-it('a proposal that the log has is not refused any more', async () => {
+it('a refusal is ignored once the proposal is in the log', async () => {
   const node = new Proposing();
   await node.accepted(7, 1);
   node.proposals.refused(node.asked, () => new QuorateError('not-leader', 'too late'));
@@ -74,7 +74,7 @@ it('a proposal that the log has is not refused any more', async () => {
   expect(node.ends).toEqual([]);
 });
 
-it('a proposal that was refused waits for no place in the log any more', async () => {
+it('an acceptance is ignored once the proposal has been refused', async () => {
   const node = new Proposing();
   node.propose();
   await node.clock.run(0);
@@ -83,7 +83,7 @@ it('a proposal that was refused waits for no place in the log any more', async (
   expect(node.proposals.size).toBe(0);
 });
 
-it('proposals that were applied are timed, and those that ended in any other way are counted', async () => {
+it('records the latency of applied proposals, and counts the rest as failed', async () => {
   const node = new Proposing();
   const { proposals } = node;
   await node.accepted(1, 1);
@@ -103,7 +103,7 @@ it('proposals that were applied are timed, and those that ended in any other way
   expect(proposals.seconds.status()).toMatchObject({ count: 1, sum: 0.02 });
 });
 
-it('the first proposal of a turn is taken though its entry exceeds the limit', async () => {
+it('the first proposal in a tick is accepted even if it exceeds `maxBytes`', async () => {
   const node = new Proposing();
   node.propose(1001);
   await node.clock.run(0);

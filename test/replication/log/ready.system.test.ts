@@ -25,7 +25,7 @@ describe.each(protocols)('%s: a node', (protocol, open) => {
     options: MemberOptions<Options> & { readonly ids?: string[] } = {},
   ): Promise<LogCluster<Node, Options>> => startLogCluster<Node, Options>(open, options);
 
-  /** Why a node is not ready after a while. */
+  /** Waits for `ready()` to fail, and returns its `NotReadyError`. */
   async function problemsOf(cluster: LogCluster<Node, Options>, id = 'a', timeoutMs = 2000): Promise<NotReadyError> {
     const error = await cluster.failure(cluster.get(id).node.ready({ timeoutMs }));
     expect(error).toBeInstanceOf(NotReadyError);
@@ -33,7 +33,7 @@ describe.each(protocols)('%s: a node', (protocol, open) => {
     return error as NotReadyError;
   }
 
-  it('is ready once a member leads, on each member, and has no problems then', async () => {
+  it('becomes ready, with no problems, once a leader is elected', async () => {
     const cluster = await start();
     await cluster.settled(Promise.all([...cluster.running.values()].map(({ node }) => node.ready())));
     await cluster.run(100);
@@ -42,7 +42,7 @@ describe.each(protocols)('%s: a node', (protocol, open) => {
     }
   });
 
-  it('names the member that has never been up, and what a new cluster waits for', async () => {
+  it('reports `never-up` for an initial member that blocks bootstrap', async () => {
     const cluster = await start();
     await cluster.stop('c');
     const { message, problems } = await problemsOf(cluster);
@@ -63,10 +63,10 @@ describe.each(protocols)('%s: a node', (protocol, open) => {
     await cluster.settled(ready);
   });
 
-  it('says that a majority is missing, and who', async () => {
+  it('reports `no-majority` and lists the unreachable members', async () => {
     const cluster = await start();
     await cluster.leader();
-    await cluster.run(100); // all know each other
+    await cluster.run(100); // lets all members introduce themselves
     await cluster.stop('b');
     await cluster.stop('c');
     const { message, problems } = await problemsOf(cluster);
@@ -78,7 +78,7 @@ describe.each(protocols)('%s: a node', (protocol, open) => {
     expect(message).toContain('a reaches 1 of 3 members, too few to decide anything; start or repair');
   });
 
-  it('leads without a member that is down, and names it', async () => {
+  it('stays ready as leader while one member is down, and lists that member as `unreachable`', async () => {
     const cluster = await start();
     const leader = await cluster.leader();
     await cluster.run(100);
@@ -89,7 +89,7 @@ describe.each(protocols)('%s: a node', (protocol, open) => {
     expect(cluster.get(other!).node.status().problems).toEqual([]);
   });
 
-  it('that waits to be added says so', async () => {
+  it('reports `not-a-member` while waiting to be added', async () => {
     const cluster = await start();
     await cluster.start('d', { members: {} });
     const { message, problems } = await problemsOf(cluster, 'd');
@@ -97,7 +97,7 @@ describe.each(protocols)('%s: a node', (protocol, open) => {
     expect(message).toContain('d knows no members and waits to be added; add it with changeMembers on the leader');
   });
 
-  it('that was removed says so', async () => {
+  it('reports `not-a-member` after being removed', async () => {
     const cluster = await start();
     const leader = await cluster.leader();
     const [gone] = cluster.others(leader.id);
@@ -106,7 +106,7 @@ describe.each(protocols)('%s: a node', (protocol, open) => {
     expect((await problemsOf(cluster, gone)).problems).toMatchObject([{ member: gone, reason: 'not-a-member' }]);
   });
 
-  it('whose journal is lost says so at once', async () => {
+  it('rejects `ready()` with `journal-lost` after its journal is wiped', async () => {
     const cluster = await start();
     const leader = await cluster.leader();
     await cluster.run(100);
@@ -124,7 +124,7 @@ describe.each(protocols)('%s: a node', (protocol, open) => {
     );
   });
 
-  it('whose disk hangs says so', async () => {
+  it('reports `disk-stalled` when a write hangs', async () => {
     const cluster = await start({ ids: ['a'] });
     await cluster.leader();
     const { node, journal } = cluster.get('a');
@@ -140,7 +140,7 @@ describe.each(protocols)('%s: a node', (protocol, open) => {
     ]);
   });
 
-  it('names a member that is connected and whose node does not answer', async () => {
+  it('reports `not-answering` for a connected but unresponsive member', async () => {
     const cluster = await start({ ids: ['a', 'b'] });
     await cluster.leader();
     await cluster.run(100);
@@ -152,7 +152,7 @@ describe.each(protocols)('%s: a node', (protocol, open) => {
     ]);
   });
 
-  it('that is closed rejects who waits for it', async () => {
+  it('rejects pending and later `ready()` calls once closed', async () => {
     const cluster = await start();
     await cluster.stop('c');
     const { node } = cluster.get('a');
@@ -163,7 +163,7 @@ describe.each(protocols)('%s: a node', (protocol, open) => {
     expect(node.status().problems).toEqual([]);
   });
 
-  it('is waited for until the signal aborts', async () => {
+  it('rejects `ready()` with the abort reason when its signal aborts', async () => {
     const cluster = await start();
     await cluster.stop('c');
     const controller = new AbortController();
@@ -174,24 +174,21 @@ describe.each(protocols)('%s: a node', (protocol, open) => {
     expect(await failure).toBe(reason);
   });
 
-  it.runIf(isThorough || protocol === 'Raft')(
-    'is waited for 30 s when the caller does not say for how long',
-    async () => {
-      const cluster = await start();
-      await cluster.stop('c');
-      let over = false;
-      cluster
-        .get('a')
-        .node.ready()
-        .catch(() => (over = true));
-      await cluster.run(29_900);
-      expect(over).toBe(false);
-      await cluster.run(200);
-      expect(over).toBe(true);
-    },
-  );
+  it.runIf(isThorough || protocol === 'Raft')('times out `ready()` after 30 s by default', async () => {
+    const cluster = await start();
+    await cluster.stop('c');
+    let over = false;
+    cluster
+      .get('a')
+      .node.ready()
+      .catch(() => (over = true));
+    await cluster.run(29_900);
+    expect(over).toBe(false);
+    await cluster.run(200);
+    expect(over).toBe(true);
+  });
 
-  it('gives a change of members up when a new voter does not answer, and says why', async () => {
+  it('times out a membership change, with the reason, when a new voter does not respond', async () => {
     const cluster = await start({ ids: ['a'], callTimeoutMs: 500 });
     const { node } = await cluster.leader();
     const change = node.changeMembers({ type: 'add', member: { id: 'b', address: null } });
@@ -227,7 +224,7 @@ describe.each(protocols)('%s: a node', (protocol, open) => {
   });
 });
 
-it('a log of your own needs no ready and no problems', () => {
+it('a custom `ReplicatedLog` may omit `ready` and `problems`', () => {
   const status: Omit<LogNodeStatus, 'problems'> & { problems?: never } = {} as never;
   const own: Omit<ReplicatedLog, 'ready'> & { ready?: never } = {} as never;
   const log: ReplicatedLog = { ...own, status: () => status };

@@ -23,7 +23,7 @@ const protocols: [string, (options: Options) => Promise<Node>][] = [
 const add = (id: string, as: 'voter' | 'learner' = 'voter') =>
   ({ type: 'add', member: { id, address: null }, as }) as const;
 
-/** The member loses its journal and returns under its id. Resolves with how often it was told that it is removed. */
+/** Wipes a member's journal and adds it again under the same id. Returns a getter for its count of `removed` events. */
 async function rejoin(cluster: Cluster, leader: Node, id: string): Promise<() => number> {
   await cluster.stop(id);
   cluster.wipe(id);
@@ -40,7 +40,7 @@ async function join(cluster: Cluster, id: string): Promise<() => number> {
   return () => removals;
 }
 
-describe.each(protocols)('%s: a member that returns under its id with an empty journal', (_, open) => {
+describe.each(protocols)('%s: a member that rejoins under the same id with an empty journal', (_, open) => {
   async function start(ids: string, options = {}) {
     const errors: unknown[] = [];
     const onError = (error: unknown): void => void errors.push(error);
@@ -57,7 +57,7 @@ describe.each(protocols)('%s: a member that returns under its id with an empty j
     ['abc', true],
     ['abcde', false],
     ['abcde', true],
-  ])('takes part again, also a second time (members: %s, snapshots: %s)', async (ids, hasSnapshots) => {
+  ])('catches up after each of two rejoins (members: %s, snapshots: %s)', async (ids, hasSnapshots) => {
     const { cluster, leader, errors, one, other } = await start(ids, hasSnapshots ? { trailingEntries: 0 } : {});
     if (ids.length === 5) await cluster.stop(other);
     for (const round of ['one', 'two']) {
@@ -81,7 +81,7 @@ describe.each(protocols)('%s: a member that returns under its id with an empty j
     expect([removals(), errors]).toEqual([0, []]);
   });
 
-  /** Adds it again, and leaves it with a log that ends before its removal. */
+  /** Wipes a member, adds it again, and stops it while its log still ends before its removal. */
   async function rejoinPartly(cluster: Cluster, leader: Node, id: string, lines: number): Promise<void> {
     await cluster.stop(id);
     cluster.wipe(id);
@@ -92,7 +92,7 @@ describe.each(protocols)('%s: a member that returns under its id with an empty j
     await cluster.stop(id);
   }
 
-  it.each([1, 5])('forms no majority of the past with a member that is behind (%i lines)', async (lines) => {
+  it.each([1, 5])('forms no majority with a lagging member under an outdated membership (%i lines)', async (lines) => {
     const { cluster, leader, one, other } = await start('abc');
     for (const id of 'de') await cluster.start(id, { members: {} });
     await cluster.settled(leader.node.changeMembers(add('d', 'learner')));
@@ -112,7 +112,7 @@ describe.each(protocols)('%s: a member that returns under its id with an empty j
     expect(cluster.get(one).notebook.lines).toEqual([...leader.notebook.lines, 'last']);
   });
 
-  it('does not lead alone as it did when it founded the cluster', async () => {
+  it('does not elect itself under the single-member configuration that it bootstrapped', async () => {
     const { cluster, leader: founder } = await start('a');
     for (const id of 'bc') await cluster.start(id, { members: {} });
     await cluster.settled(founder.node.changeMembers(add('b', 'learner')));
@@ -129,7 +129,7 @@ describe.each(protocols)('%s: a member that returns under its id with an empty j
     expect(node.status().leader).toBeNull();
   });
 
-  it('is refused as a founder, also when all that knew its first journal have lost theirs', async () => {
+  it('cannot bootstrap again, even if all peers that knew its first journal were wiped too', async () => {
     const { cluster, leader, errors, one, other } = await start('abc');
     for (const id of [one, other]) await rejoin(cluster, leader.node, id);
     await cluster.run(30);
@@ -142,9 +142,9 @@ describe.each(protocols)('%s: a member that returns under its id with an empty j
 });
 
 describe.each(protocols.slice(0, 3))(
-  '%s: a founder that is started with its members on an empty journal',
+  '%s: an initial member restarted with `members` on an empty journal',
   (_, open) => {
-    /** The founder `lost` has lost its journal, and is stopped. */
+    /** Starts a cluster. `lose()` stops the initial member `lost` and wipes its journal. */
     async function start(ids = 'abc') {
       const errors: unknown[] = [];
       const onError = (error: unknown): void => void errors.push(error);
@@ -163,7 +163,7 @@ describe.each(protocols.slice(0, 3))(
       return { cluster, leader, errors, lost, other, lose, change, remove };
     }
 
-    it.each(['before', 'after'])('returns once it was removed, if it is started %s it is added', async (order) => {
+    it.each(['before', 'after'])('rejoins after removal if it starts %s it is added again', async (order) => {
       const { cluster, leader, errors, lost, lose, change, remove } = await start();
       await lose();
       await remove();
@@ -176,7 +176,7 @@ describe.each(protocols.slice(0, 3))(
       expect([notebook.lines, errors]).toEqual([leader.notebook.lines, []]);
     });
 
-    it('is refused when it loses its journal again, and is not removed', async () => {
+    it('fails with `journal-lost` if it is wiped a second time without being removed', async () => {
       const { cluster, errors, lost, lose, change, remove } = await start();
       await lose();
       await remove();
@@ -188,7 +188,7 @@ describe.each(protocols.slice(0, 3))(
       expect(errors).toMatchObject([{ code: 'journal-lost' }]);
     });
 
-    it('is refused as a learner whose acknowledgements the leader still has', async () => {
+    it('fails with `journal-lost` as a learner whose acknowledgements the leader still holds', async () => {
       const { cluster, errors, lost, lose, change } = await start();
       await change(add(lost, 'learner'));
       await lose();
@@ -197,7 +197,7 @@ describe.each(protocols.slice(0, 3))(
       expect(errors).toMatchObject([{ code: 'journal-lost' }]);
     });
 
-    it('waits until it is added, and needs no founder but the leader', async () => {
+    it('is admitted only once it is added, even while another initial member is down', async () => {
       const { cluster, lost, other, lose, change, remove } = await start('abcde');
       await lose();
       await remove();
@@ -211,7 +211,7 @@ describe.each(protocols.slice(0, 3))(
   },
 );
 
-it('notes the journals of a limited number of ids', () => {
+it('caps the number of members whose journal identity is recorded', () => {
   const state = { identity: null, admitted: true, introductions: {}, acquaintances: {} };
   let notes = 0;
   for (let n = 0; n <= MAX_ACQUAINTANCES; n++) expect(knownJournal(state, `m${n}`, 'one', () => notes++)).toBe('one');

@@ -25,7 +25,7 @@ describe.each([
   ['Zab', zab, { forwardProposals: true }],
   ['primary-backup', primaryBackup, { forwardProposals: true }],
   ['Multi-Paxos', multiPaxos, {}],
-])('a node of %s', (_, open, withSecondChannel) => {
+])('a %s node', (_, open, withSecondChannel) => {
   async function start(options: MemberOptions<Options> = {}) {
     const onError = vi.fn();
     const cluster = await startLogCluster<Node, Options>(open, { onError, ...options });
@@ -47,7 +47,7 @@ describe.each([
     expect(onError).toHaveBeenCalledTimes(2);
   });
 
-  it('reports a snapshot of the leader that it cannot store, and asks for it again', async () => {
+  it("reports a failure to store the leader's snapshot, and requests it again", async () => {
     const { cluster, leader, onError, follower } = await start({ trailingEntries: 0, maxTrailingEntries: 0 });
     cluster.isolate(follower);
     await write(cluster, leader, ...many(5));
@@ -58,7 +58,7 @@ describe.each([
     expect(onError.mock.calls).toEqual([[noRoom]]);
   });
 
-  it('gives its own failure to onError when nobody listens, and names it as its problem', async () => {
+  it('passes its failure to `onError` if it has no listener, and lists it in `problems`', async () => {
     const { cluster, leader, onError } = await start();
     leader.notebook.beforeApply = () => Promise.reject(new QuorateError('malformed', 'install the new program'));
     expect(await cluster.failure(leader.node.propose(line('x')))).toMatchObject({ code: 'node-failed' });
@@ -67,7 +67,7 @@ describe.each([
     expect(leader.node.status().problems).toMatchObject([{ reason: 'failed' }]);
   });
 
-  it('reports nothing when a leader is lost, and counts what it saw', async () => {
+  it('reports no error on failover, and counts leader changes and proposals', async () => {
     const { cluster, leader, onError } = await start();
     await cluster.stop(leader.id);
     const next = await cluster.leader();
@@ -76,7 +76,7 @@ describe.each([
     expect(next.node.status().metrics).toMatchObject({ leaderChanges: 2, proposalSeconds: { count: 2 } });
   });
 
-  it('takes the context of a handler as the options of a call', async () => {
+  it("accepts a request handler's context as call options without a warning", async () => {
     const { cluster, leader } = await start();
     const [warnings, { clock }] = [catchWarnings(), cluster];
     openRequests(leader.transport.channel('c'), { clock, handler: (_, context) => leader.node.read(context) });
@@ -90,14 +90,14 @@ describe.each([
       { transport: new MemoryNetwork({ codec: messagePackCodec() }).transport('a', { maxMessageBytes: 1000 }) },
       'fits into one message',
     ],
-  ])('frees all its channels when it cannot be opened: case %#', async (wrong, message) => {
+  ])('releases all its channels when `open()` fails: case %#', async (wrong, message) => {
     const options = { ...partsOf('a'), stateMachine: new Notebook(), ...withSecondChannel };
     await expect(open({ ...options, ...(wrong as object) })).rejects.toThrow(message);
     await (await open(options)).close();
   });
 });
 
-it('a handler that gives up because its requester did is not reported', async () => {
+it('a handler aborted by its caller is not reported to `onError`', async () => {
   const [network, onError, giveUp] = [new MemoryNetwork(), vi.fn(), new AbortController()];
   await using server = openRequests(network.transport('a').channel('c'), { onError });
   server.serve((_, { signal }) => (giveUp.abort(), unlessAborted(new Promise(() => {}), signal)));

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { VirtualClock } from '../../../src/entries/testing.js';
 import { RollCalls } from '../../../src/replication/log/roll-call.js';
 
-it('a roll call counts each member once, and only for a heartbeat sent after it began', async () => {
+it('a liveness probe counts each member once, and only replies to later heartbeats', async () => {
   const clock = new VirtualClock();
   const roundsOf = { asked: Number, answered: Number };
   const calls = new RollCalls<number>({ clock, roundsOf, electionTimeoutMs: 100, hurry() {} });

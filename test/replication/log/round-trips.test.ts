@@ -15,7 +15,7 @@ function timed(): { readonly clock: VirtualClock; readonly trips: RoundTrips<Bea
   return { clock, trips: new RoundTrips(clock, { asked: numberOf(false), answered: numberOf(true) }) };
 }
 
-it('a round trip lasts from the first heartbeat of its round to the answer of each member', async () => {
+it("a round trip is measured from a round's first heartbeat to each member's reply", async () => {
   const { clock, trips } = timed();
   for (const to of ['b', 'c']) trips.sent(to, { term: 1, round: 1, isAnswer: false });
   await clock.run(10);
@@ -26,7 +26,7 @@ it('a round trip lasts from the first heartbeat of its round to the answer of ea
   expect([b!.sum, c!.sum]).toEqual([0.01, 0.02]);
 });
 
-it('an answer to the same round of an earlier term, or to one that is long over, is not timed', async () => {
+it('replies from an earlier term or an expired round are not measured', async () => {
   const { clock, trips } = timed();
   trips.sent('b', { term: 1, round: 1, isAnswer: false });
   await clock.run(5000);
@@ -37,7 +37,7 @@ it('an answer to the same round of an earlier term, or to one that is long over,
   expect(trips.status(['b'])['b']!.count).toBe(0);
 });
 
-it('a sender that was never asked takes no memory, and members are forgotten when they have gone', () => {
+it('round trips are not tracked for unknown senders or removed members', () => {
   const { trips } = timed();
   trips.sent('b', { term: 1, round: 1, isAnswer: false });
   trips.received('stranger', { term: 1, round: 1, isAnswer: true });

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { Serial } from '../../../src/replication/log/serial.js';
 
-/** A promise and how to settle it. */
+/** Returns a promise with its `resolve` and `reject` functions. */
 function deferred(): { promise: Promise<void>; resolve: () => void; reject: (error: unknown) => void } {
   let resolve!: () => void;
   let reject!: (error: unknown) => void;
@@ -9,7 +9,6 @@ function deferred(): { promise: Promise<void>; resolve: () => void; reject: (err
   return { promise, resolve, reject };
 }
 
-/** Lets promises settle. */
 async function rest(): Promise<void> {
   for (let turn = 0; turn < 10; turn++) await Promise.resolve();
 }
@@ -20,7 +19,7 @@ function serial(): { jobs: Serial; done: string[]; failures: unknown[]; note: (t
   return { jobs: new Serial((error) => failures.push(error)), done, failures, note };
 }
 
-describe('Serial', () => {
+describe('SerialQueue', () => {
   it('runs synchronous jobs at once, without a turn of the event loop', () => {
     const { jobs, done, note } = serial();
     jobs.run(note('1'));
@@ -28,7 +27,7 @@ describe('Serial', () => {
     expect(done).toEqual(['1', '2']);
   });
 
-  it('runs a job that a job adds after it, and without recursion', () => {
+  it('runs a nested job after the current job, without recursion', () => {
     const { jobs, done, note } = serial();
     jobs.run(() => {
       jobs.run(note('second'));
@@ -43,7 +42,7 @@ describe('Serial', () => {
     expect(left).toBe(-1);
   });
 
-  it('waits for a promised job before the next', async () => {
+  it('waits for an async job before running the next job', async () => {
     const { jobs, done, note } = serial();
     const { promise, resolve } = deferred();
     jobs.run(() => promise);
@@ -56,7 +55,7 @@ describe('Serial', () => {
     expect(done).toEqual(['2', '3']);
   });
 
-  it('is synchronous again after a promised job', async () => {
+  it('runs jobs synchronously again after an async job settles', async () => {
     const { jobs, done, note } = serial();
     jobs.run(() => Promise.resolve());
     await rest();
@@ -72,7 +71,7 @@ describe('Serial', () => {
       },
     ],
     ['rejects', () => Promise.reject(new Error('broken'))],
-  ])('tells once of a job that %s, and runs no further one', async (_, job) => {
+  ])('reports a job that %s once, and runs no further jobs', async (_, job) => {
     const { jobs, done, failures, note } = serial();
     jobs.run(job);
     jobs.run(note('late'));
@@ -84,7 +83,7 @@ describe('Serial', () => {
     expect(failures).toEqual([new Error('broken')]);
   });
 
-  it('tells of a job that throws after a promised one', async () => {
+  it('reports a job that throws after an async job', async () => {
     const { jobs, failures } = serial();
     jobs.run(() => Promise.resolve());
     jobs.run(() => {
@@ -94,7 +93,7 @@ describe('Serial', () => {
     expect(failures).toEqual([new Error('broken')]);
   });
 
-  it('drops what has not begun when it is closed, and what comes later', async () => {
+  it('drops queued and later jobs once closed', async () => {
     const { jobs, done, failures, note } = serial();
     const { promise, resolve } = deferred();
     jobs.run(() => promise);
@@ -107,7 +106,7 @@ describe('Serial', () => {
     expect(failures).toEqual([]);
   });
 
-  it('keeps quiet about a job that fails after it was closed', async () => {
+  it('does not report a job that fails after `close()`', async () => {
     const { jobs, failures } = serial();
     const { promise, reject } = deferred();
     jobs.run(() => promise);

@@ -24,7 +24,7 @@ const logs: Record<string, Open> = {
   sessions: (options) => RaftNode.open({ ...options, stateMachine: withSessions(options.stateMachine) }),
 };
 
-/** Three counters, which each command raises in place. */
+/** Three counters, which each command increments in place. */
 class Counters {
   readonly bytes = Uint8Array.of(0, 10, 20);
   readonly list = [this.bytes.slice()];
@@ -76,7 +76,7 @@ const forms: Record<string, Methods> = {
   }),
 };
 
-/** Members on a virtual clock. Their journals outlive them. */
+/** Creates a cluster on a virtual clock. Journals survive restarts. */
 function clusterOf(open: Open, ids = ['a'], more = {}) {
   const clock = new VirtualClock();
   const network = new MemoryNetwork({ clock });
@@ -136,7 +136,7 @@ describe.each(Object.entries(logs))('%s', (_, open) => {
     return { ...cluster, ...member, restarted };
   }
 
-  /** Three members, of which one has missed the last 9 of 12 commands. */
+  /** Starts three members, one of which misses the last 9 of 12 commands. */
   async function withLaggard(methods: Methods, ofLaggard: Methods, more = {}) {
     const ids = ['a', 'b', 'c'];
     const cluster = clusterOf(open, ids, { trailingEntries: 0, maxTrailingEntries: 0, ...more });
@@ -160,24 +160,27 @@ describe.each(Object.entries(logs))('%s', (_, open) => {
     return { ...cluster, laggard, cutLogs, rejoin };
   }
 
-  it.each(Object.entries(forms))('stores %s as of its index, and applies while the journal writes', async (_, form) => {
-    const { node, journal, add, settled, restarted, warnings } = await afterThreeCommands(form);
-    const disk = deferred();
-    const checkpoint = journal.checkpoint.bind(journal);
-    async function* late(chunks: AsyncIterable<Uint8Array>) {
-      await disk.promise;
-      yield* chunks;
-    }
-    journal.checkpoint = (group, chunks, options) => checkpoint(group, late(chunks), options);
-    const taken = node.snapshot();
-    await add(4);
-    disk.resolve();
-    await settled(taken);
-    expect(await restarted()).toEqual([7, 17, 27]);
-    expect(warnings).toEqual([]);
-  });
+  it.each(Object.entries(forms))(
+    'stores a consistent snapshot from %s, and keeps applying during the write',
+    async (_, form) => {
+      const { node, journal, add, settled, restarted, warnings } = await afterThreeCommands(form);
+      const disk = deferred();
+      const checkpoint = journal.checkpoint.bind(journal);
+      async function* late(chunks: AsyncIterable<Uint8Array>) {
+        await disk.promise;
+        yield* chunks;
+      }
+      journal.checkpoint = (group, chunks, options) => checkpoint(group, late(chunks), options);
+      const taken = node.snapshot();
+      await add(4);
+      disk.resolve();
+      await settled(taken);
+      expect(await restarted()).toEqual([7, 17, 27]);
+      expect(warnings).toEqual([]);
+    },
+  );
 
-  it('stores a slow snapshot that makes progress, and names the remedy once', async () => {
+  it('stores a slow but progressing snapshot, and suggests `snapshotIsFrozen` once', async () => {
     const slow: Methods = ({ bytes, restore }, pause) => ({
       restore,
       snapshot: () => slowly(bytes.slice(), pause, 3000),
@@ -199,7 +202,7 @@ describe.each(Object.entries(logs))('%s', (_, open) => {
     expect(await restarted(applyAlone)).toEqual([4, 14, 24]);
   });
 
-  it('never pauses for a frozen snapshot', async () => {
+  it('keeps applying commands while a frozen snapshot hangs', async () => {
     const frozen: Methods = (...given) => ({ ...hanging(...given), snapshotIsFrozen: true });
     const { add, errors, warnings } = await afterThreeCommands(frozen, { snapshotEveryBytes: 3 });
     await add(4);
@@ -214,7 +217,7 @@ describe.each(Object.entries(logs))('%s', (_, open) => {
     expect(await taken).toMatchObject({ code: 'closed' });
   });
 
-  it('keeps the log of apply alone', async () => {
+  it('never compacts the log if the state machine has only `apply`', async () => {
     const { node, settled, restarted, errors, warnings } = await afterThreeCommands(applyAlone, {
       snapshotEveryEntries: 2,
     });
@@ -223,13 +226,13 @@ describe.each(Object.entries(logs))('%s', (_, open) => {
     expect([...errors, ...warnings]).toEqual([]);
   });
 
-  it('catches a follower with apply alone up from the log', async () => {
+  it('catches a follower up from the log if state machines have only `apply`', async () => {
     const { laggard, rejoin } = await withLaggard(applyAlone, applyAlone, { snapshotEveryEntries: 2 });
     await rejoin();
     expect(laggard.counts()).toEqual([12, 22, 32]);
   });
 
-  it('fails a follower with apply alone that gets a snapshot', async () => {
+  it('fails a follower that receives a snapshot but has no `restore`', async () => {
     const { cutLogs, rejoin, errors } = await withLaggard(plain, applyAlone);
     await cutLogs();
     await rejoin();
@@ -237,7 +240,7 @@ describe.each(Object.entries(logs))('%s', (_, open) => {
   });
 
   it.each([false, true])(
-    'installs an arriving snapshot although its own hangs (frozen: %s)',
+    'installs an incoming snapshot while a local snapshot hangs (frozen: %s)',
     async (snapshotIsFrozen) => {
       const { laggard, cutLogs, rejoin, clock } = await withLaggard(plain, (...given) => ({
         ...hanging(...given),
@@ -260,7 +263,7 @@ describe.each(Object.entries(logs))('%s', (_, open) => {
     expect(await restarted()).toEqual([3, 13, 23]);
   });
 
-  it('takes the snapshots of a stateless program with two stubs', async () => {
+  it('takes snapshots of a stateless machine with stub `snapshot` and `restore`', async () => {
     const { node, settled, restarted } = await afterThreeCommands(() => ({
       snapshot: () => [],
       restore() {},
@@ -281,7 +284,7 @@ describe.each(Object.entries(logs))('%s', (_, open) => {
       ({ bytes, restore }) => ({ snapshot: () => bytes, restore: (chunks) => void restore(chunks) }),
       'unread',
     ],
-  ])('does not open on a snapshot if restore %s', async (_, methods, text) => {
+  ])('fails to open from a snapshot if `restore` %s', async (_, methods, text) => {
     const { node, settled, restarted } = await afterThreeCommands(plain);
     await settled(node.snapshot());
     await expect(restarted(methods)).rejects.toMatchObject(failure(text));
@@ -292,7 +295,7 @@ describe.each(Object.entries(logs))('%s', (_, open) => {
     ['conditional', skipIfCurrent],
     ['bound', skipIfCurrent.bind(null)],
     ['wrapped', (...given) => skipIfCurrent(...given)],
-  ])('opens, and warns through its log, if a restore that skips the data is %s', async (_, restore) => {
+  ])('opens with a warning if `restore` skips the data and is %s', async (_, restore) => {
     const { node, settled, restarted, warnings } = await afterThreeCommands(plain);
     await settled(node.snapshot());
     await restarted(({ bytes }) => ({ snapshot: () => bytes, restore }));

@@ -21,19 +21,19 @@ function collectGarbage(): void {
   (runInNewContext('gc') as () => void)();
 }
 
-/** A node that applies commands of ten bytes each, and whose machine hears of snapshots when the test says so. */
+/** A fake node that applies ten-byte commands. The test sets `known`, the protocol machine's snapshot index. */
 class Host {
   applied = 0;
   known = 0;
-  /** What the state machine does when it is asked. */
+  /** The state machine's `snapshot` implementation. */
   snapshot: () => Iterable<Uint8Array> | AsyncIterable<Uint8Array> = () => [Uint8Array.of(1)];
-  /** At which indexes it was asked. */
+  /** The applied indexes at which `snapshot` was called. */
   readonly asked: number[] = [];
-  /** What it was told of failures. */
+  /** The reported snapshot failures. */
   readonly failures: unknown[] = [];
-  /** What a checkpoint carries that is begun now: the vote. */
+  /** The records that a checkpoint started now must preserve: the vote. */
   carry: readonly JournalRecord[] = [];
-  /** The snapshots that it was told of. */
+  /** The indexes of the snapshots reported as stored. */
   readonly stored: number[] = [];
   isOver = false;
   readonly #clock = new VirtualClock();
@@ -78,7 +78,7 @@ class Host {
 }
 
 describe('taking snapshots', () => {
-  it('answers the second call though the machine has not heard of the first snapshot yet', async () => {
+  it('reuses a snapshot for a second `take()`, even before the protocol machine knows of it', async () => {
     const host = new Host();
     await host.apply(3);
     expect(await host.taking.take()).toBe(3);
@@ -86,20 +86,20 @@ describe('taking snapshots', () => {
     expect(host.asked).toEqual([3]);
   });
 
-  it('takes the next one as many entries after that of an earlier run', async () => {
+  it('counts `snapshotEveryEntries` from the snapshot restored at startup', async () => {
     const host = new Host();
     host.applied = host.known = 95;
     await host.apply(10);
     expect(host.asked).toEqual([105]);
   });
 
-  it('names one that came from another node as the last', () => {
+  it('reports a snapshot installed from another node as `last`', () => {
     const { taking } = new Host();
     taking.installed(5);
     expect(taking.last).toEqual({ index: 5, bytes: null, at: 0 });
   });
 
-  it('takes no other one while one is stored', async () => {
+  it('starts no snapshot while another is being stored', async () => {
     const journal = new MemoryJournal();
     journal.checkpoint = () => new Promise(() => {});
     const host = new Host(journal);
@@ -107,7 +107,7 @@ describe('taking snapshots', () => {
     expect(host.asked).toEqual([10]);
   });
 
-  it('ends the node when one failed because the journal is over', async () => {
+  it('fails the node if a snapshot fails because the journal is broken', async () => {
     const journal = new MemoryJournal();
     journal.checkpoint = journal.append = () => Promise.reject(new Error('broken'));
     const ends: unknown[] = [];
@@ -115,7 +115,7 @@ describe('taking snapshots', () => {
     expect(ends).toMatchObject([{ message: 'broken' }]);
   });
 
-  it('carries the vote of the moment when it is stored, not of that when it began to wait for another one', async () => {
+  it('stores the current vote, not a stale one, after waiting for another checkpoint', async () => {
     const journal = new MemoryJournal();
     const host = new Host(journal);
     const vote = (byte: number): Promise<void> => {
@@ -138,7 +138,7 @@ describe('taking snapshots', () => {
     expect(votes.at(-1)).toBe(2);
   });
 
-  it('tells of no snapshot that is stored when the node is over', async () => {
+  it('does not report a snapshot as stored after the node has stopped', async () => {
     const host = new Host();
     await host.apply(1);
     void host.taking.take();
@@ -147,7 +147,7 @@ describe('taking snapshots', () => {
     expect(host.stored).toEqual([]);
   });
 
-  it('counts bytes from the snapshot of another member on, when it got one', async () => {
+  it('resets the `snapshotEveryBytes` count when a snapshot is installed', async () => {
     const host = new Host(new MemoryJournal(), { snapshotEveryEntries: 0, snapshotEveryBytes: 100 });
     await host.apply(6);
     host.taking.installed(6);
@@ -157,7 +157,7 @@ describe('taking snapshots', () => {
     expect(host.asked).toEqual([16]);
   });
 
-  it('waits for one that is being sent to another member, but not for ever', async () => {
+  it('defers a snapshot during a transfer, by at most `maxTrailingEntries`', async () => {
     const host = new Host(new MemoryJournal(), { isSending: () => true, maxTrailingEntries: 5 });
     await host.apply(14);
     expect(host.asked).toEqual([]);
@@ -165,7 +165,7 @@ describe('taking snapshots', () => {
     expect(host.asked).toEqual([15]);
   });
 
-  it('waits for one that is being sent only until twice the bytes are applied', async () => {
+  it('defers a snapshot during a transfer only until twice `snapshotEveryBytes` is applied', async () => {
     const host = new Host(new MemoryJournal(), {
       isSending: () => true,
       maxTrailingEntries: 99,
@@ -185,7 +185,7 @@ describe('taking snapshots', () => {
     expect(host.taking.firstToKeep(10, 2)).toBe(first);
   });
 
-  it('stores none that the snapshot of another member has overtaken', async () => {
+  it('discards a local snapshot superseded by an installed snapshot', async () => {
     const host = new Host(new MemoryJournal(), { submit() {} });
     await host.apply(10);
     host.taking.installed(20);
@@ -194,7 +194,7 @@ describe('taking snapshots', () => {
     expect(host.taking.last?.index).toBe(20);
   });
 
-  it('lets the state machine know that its pieces are not needed any more', async () => {
+  it("closes the state machine's iterator when a snapshot is superseded", async () => {
     const host = new Host();
     let ended = 0;
     const next = (): Promise<never> => new Promise(() => {});
@@ -212,7 +212,7 @@ describe('taking snapshots', () => {
     expect(ended).toBe(1);
   });
 
-  it('does not store a snapshot under the index of one that was dropped', async () => {
+  it('does not store a snapshot under the index of a dropped snapshot', async () => {
     const host = new Host(new MemoryJournal(), { submit() {} });
     const good = host.snapshot;
     host.snapshot = () => ['text' as never];
@@ -224,7 +224,7 @@ describe('taking snapshots', () => {
     expect(host.taking.last).toBeNull();
   });
 
-  it('does not ask the machine again for a dropped snapshot, which would displace the next one', async () => {
+  it('does not resubmit a dropped snapshot, which would displace the next snapshot', async () => {
     const journal = new MemoryJournal();
     const other = deferred();
     journal.checkpoint = () => other.promise;
@@ -281,7 +281,7 @@ describe('taking snapshots', () => {
     expect(host.failures).toHaveLength(1);
   });
 
-  it('copies 64 MiB ahead of the journal, then follows its pace, and warns once', async () => {
+  it('buffers 64 MiB ahead of the journal, then applies backpressure and warns once', async () => {
     const journal = new MemoryJournal();
     const log = vi.fn();
     const host = new Host(journal, { log });
@@ -302,7 +302,7 @@ describe('taking snapshots', () => {
     expect(log).toHaveBeenCalledOnce();
   });
 
-  it.each(['under way', 'queued'])('installs the snapshot of another member while a copy is %s', async (when) => {
+  it.each(['under way', 'queued'])("installs another member's snapshot while a local copy is %s", async (when) => {
     const journal = new MemoryJournal();
     const serial = new Serial((error) => expect.unreachable(String(error)));
     const host = new Host(journal, { run: (job) => serial.run(job), submit() {} });
@@ -335,28 +335,31 @@ describe('taking snapshots', () => {
     },
   };
 
-  it.each(Object.entries(throwing))('tells when the state machine throws %s, and goes on', async (_, snapshot) => {
-    const unhandled = vi.fn();
-    process.on('unhandledRejection', unhandled);
-    onTestFinished(() => void process.off('unhandledRejection', unhandled));
-    const host = new Host();
-    const good = host.snapshot;
-    host.snapshot = snapshot;
-    await host.apply(35);
-    expect(host.asked).toEqual([10, 20, 30]); // no sooner after one that failed than after one that did not
-    expect(host.failures).toEqual([noRoom, noRoom, noRoom]);
-    expect(host.taking.failure).toEqual({ error: noRoom, at: 29 });
-    await expect(host.taking.take()).rejects.toBe(noRoom);
-    host.snapshot = good;
-    await host.apply(10);
-    expect(host.taking.failure).toBeNull();
-    expect(host.failures).toHaveLength(4);
-    await new Promise(setImmediate);
-    expect(unhandled).not.toHaveBeenCalled();
-  });
+  it.each(Object.entries(throwing))(
+    'reports the failure and continues when `snapshot()` throws %s',
+    async (_, snapshot) => {
+      const unhandled = vi.fn();
+      process.on('unhandledRejection', unhandled);
+      onTestFinished(() => void process.off('unhandledRejection', unhandled));
+      const host = new Host();
+      const good = host.snapshot;
+      host.snapshot = snapshot;
+      await host.apply(35);
+      expect(host.asked).toEqual([10, 20, 30]); // a failure does not shorten the interval
+      expect(host.failures).toEqual([noRoom, noRoom, noRoom]);
+      expect(host.taking.failure).toEqual({ error: noRoom, at: 29 });
+      await expect(host.taking.take()).rejects.toBe(noRoom);
+      host.snapshot = good;
+      await host.apply(10);
+      expect(host.taking.failure).toBeNull();
+      expect(host.failures).toHaveLength(4);
+      await new Promise(setImmediate);
+      expect(unhandled).not.toHaveBeenCalled();
+    },
+  );
 
-  // Collecting all garbage takes seconds in a process that has run many files.
-  it.runIf(isThorough)('keeps no piece in memory that is stored', async () => {
+  // A full garbage collection takes seconds in a process that has run many test files.
+  it.runIf(isThorough)('does not retain chunks in memory after storing them', async () => {
     await using journal = await openFileJournal(journalOptions(join(await temporaryDirectory(), 'journal')));
     const host = new Host(journal);
     const pieces: WeakRef<Uint8Array>[] = [];
@@ -366,7 +369,7 @@ describe('taking snapshots', () => {
         const piece = new Uint8Array(1000);
         pieces.push(new WeakRef(piece));
         yield piece;
-        await new Promise(setImmediate); // until then a WeakRef keeps what it was made for
+        await new Promise(setImmediate); // a WeakRef keeps its target alive until the current task ends
         collectGarbage();
         most = Math.max(most, pieces.filter((known) => known.deref() !== undefined).length);
       }
@@ -377,7 +380,7 @@ describe('taking snapshots', () => {
   });
 });
 
-it('a checkpoint is under way until it has ended, also when another one was refused meanwhile', async () => {
+it('a checkpoint stays in progress until it finishes, even if a concurrent one is rejected', async () => {
   const journal = new MemoryJournal();
   const options = { keepFrom: 1, carry: [] };
   let end = (): void => {};
@@ -394,11 +397,11 @@ it('a checkpoint is under way until it has ended, also when another one was refu
   expect(checkpointUnderWay(journal, 'g')).toBeUndefined();
 });
 
-describe('a journal that wants a checkpoint', () => {
+describe('a journal that requests a checkpoint', () => {
   const wanting = (wanted: { keepFrom: number }) =>
     Object.assign(new MemoryJournal(), { wantedCheckpoint: () => wanted });
 
-  it('gets one snapshot for each request', async () => {
+  it('triggers one snapshot per request', async () => {
     const wanted = { keepFrom: 1 };
     const host = new Host(wanting(wanted));
     await host.apply(3);
@@ -408,7 +411,7 @@ describe('a journal that wants a checkpoint', () => {
   });
 
   it.each([0, 1000])(
-    'has trailing entries dropped, but none after the snapshot (snapshotEveryBytes %i)',
+    'compacts trailing entries, but none beyond the snapshot (snapshotEveryBytes %i)',
     async (snapshotEveryBytes) => {
       const host = new Host(wanting({ keepFrom: 5 }), { snapshotEveryBytes });
       await host.apply(1);
@@ -418,7 +421,7 @@ describe('a journal that wants a checkpoint', () => {
     },
   );
 
-  it('gets none if automatic snapshots are off', async () => {
+  it('triggers no snapshot if automatic snapshots are off', async () => {
     const host = new Host(wanting({ keepFrom: 1 }), { snapshotEveryEntries: 0 });
     await host.apply(3);
     expect(host.asked).toEqual([]);

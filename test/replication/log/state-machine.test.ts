@@ -24,13 +24,13 @@ const nodes = {
 };
 const kinds = Object.keys(nodes) as (keyof typeof nodes)[];
 
-/** A state machine as a program without types may have it. */
+/** Builds a state machine with ill-typed methods, as plain JavaScript could. */
 function machine(wrong: Wrong): StateMachine {
   const apply: StateMachine['apply'] = (commands) => commands.map(() => null);
   return { apply, snapshot: () => [command], restore: buffer, ...wrong } as StateMachine;
 }
 
-/** A cluster of one, on a state machine; what happened to it is in `failures`. */
+/** Opens a single-member cluster. Its `failed` events are collected in `failures`. */
 async function alone(
   kind: keyof typeof nodes,
   stateMachine: StateMachine,
@@ -58,7 +58,7 @@ async function failureOf(clock: VirtualClock, call: Promise<unknown>): Promise<u
 
 const list = 'apply must return a list with one result for each command; it returned';
 
-it.each(kinds)('%s says what apply must return', async (kind) => {
+it.each(kinds)('%s fails with a clear error if `apply` does not return one result per command', async (kind) => {
   const answers = { undefined: undefined, 'an object': {}, '"x"': 'x', '0 results for 1 commands': [] };
   for (const [returned, value] of Object.entries(answers)) {
     const { log, failures, clock } = await alone(kind, machine({ apply: () => value }));
@@ -67,7 +67,7 @@ it.each(kinds)('%s says what apply must return', async (kind) => {
   }
 });
 
-it('takes promises of other libraries for the results', async () => {
+it('accepts a non-native thenable from `apply`', async () => {
   const later = { then: (resolve: (results: string[]) => void) => resolve(['done']) };
   for (const wrap of [(inner: StateMachine) => inner, withSessions]) {
     const { log, clock } = await alone('RaftNode', wrap(machine({ apply: () => later })));
@@ -80,7 +80,7 @@ it.each<[string, unknown, string]>([
   ['nothing', undefined, 'a Uint8Array, or a list or generator of them; it returned undefined'],
   ['texts', ['state'], 'each chunk of snapshot must be a Uint8Array; it returned "state"'],
   ['holes', [undefined], 'each chunk of snapshot must be a Uint8Array; it returned undefined'],
-])('says what snapshot must return in place of %s', async (_, returned, message) => {
+])('rejects with a clear error if `snapshot` returns %s', async (_, returned, message) => {
   for (const wrap of [(inner: StateMachine) => inner, withSessions]) {
     const { log, clock } = await alone('RaftNode', wrap(machine({ snapshot: () => returned })));
     await failureOf(clock, log.propose(plainCommand(command)));
@@ -89,7 +89,7 @@ it.each<[string, unknown, string]>([
   }
 });
 
-it.each(kinds)('%s says how restore gets its chunks where that made a mistake', async (kind) => {
+it.each(kinds)('%s suggests `for await` if `restore` treats its chunks as an array', async (kind) => {
   const store = new MemoryStore();
   const { log, clock } = await alone(kind, machine({ snapshot: () => [command] }), store);
   await failureOf(clock, log.propose(command));
@@ -102,7 +102,7 @@ it.each(kinds)('%s says how restore gets its chunks where that made a mistake', 
   await expect(alone(kind, machine({ restore: () => Promise.reject(own) }), store)).rejects.toBe(own);
 });
 
-it('says how checkCommand refuses a command', async () => {
+it('rejects with a clear error if `checkCommand` returns `false` or a promise', async () => {
   const message =
     /^checkCommand must throw to refuse a command, and not be async; it returned (false|a value of type Promise)$/;
   for (const returned of [() => false, () => Promise.reject(new Error('not this one'))]) {
@@ -113,7 +113,7 @@ it('says how checkCommand refuses a command', async () => {
   }
 });
 
-it('says what firstCommand must return', async () => {
+it('fails to open if `firstCommand` does not return a `Uint8Array`', async () => {
   for (const wrap of [(inner: StateMachine) => inner, withSessions]) {
     const wrong = alone('RaftNode', wrap(machine({ firstCommand: () => 'v1' })));
     await expect(wrong).rejects.toThrow('what firstCommand returned is "v1"; it must be a Uint8Array');

@@ -2,7 +2,7 @@ import { runInThisContext } from 'node:vm';
 import { expect, it } from 'vitest';
 import { givesPlaceholder, ignoresArgument } from '../../../src/replication/log/stubs.js';
 
-/** From text, since the compiler would rewrite it. */
+/** Compiles a method from a string, because the TypeScript compiler would rewrite its source. */
 const method = (source: string) => runInThisContext(`({ ${source} }).m`) as () => unknown;
 
 it.each([
@@ -16,7 +16,7 @@ it.each([
   ['m() { return read.apply(this, arguments); }', false],
   ['m(c) { return put("http://a", c); }', false],
   ['m: (c => read(c)).bind(null)', false],
-])('%j ignores its argument: %s', (source, expected) => {
+])('`ignoresArgument` for %j is %s', (source, expected) => {
   expect(ignoresArgument(method(source))).toBe(expected);
 });
 
@@ -27,6 +27,6 @@ it.each([
   ['m: () => [Uint8Array.of(sum)]', false],
   ["m: () => [Buffer.from('{' + sum + '}')]", false],
   ["m: () => [Buffer.from('v1'), bytes]", false],
-])('%j gives a placeholder: %s', (source, expected) => {
+])('`returnsPlaceholder` for %j is %s', (source, expected) => {
   expect(givesPlaceholder(method(source))).toBe(expected);
 });

@@ -8,7 +8,7 @@ import { openOnStore } from '../../services/primary-backup/node-store.js';
 import { catchWarnings } from '../../support/warnings.js';
 import { line, startLogCluster, write, type LogCluster } from './log-cluster.js';
 
-/** What each protocol calls the size of its messages. */
+/** The message size options of the protocols. */
 interface Sizes {
   readonly maxAppendBytes?: number;
   readonly snapshotChunkBytes?: number;
@@ -21,7 +21,7 @@ type Cluster = LogCluster<Node, Options>;
 const SMALL: Sizes = { maxAppendBytes: 5000, snapshotChunkBytes: 5000, maxAcceptBytes: 5000 };
 const large = 'x'.repeat(20_000);
 
-/** Starts members that take messages of 10,000 bytes, one after the other. */
+/** Restarts members one at a time, with a message limit of 10,000 bytes. */
 async function restartSmall(cluster: Cluster, ...ids: readonly NodeId[]): Promise<void> {
   for (const id of ids) {
     if (cluster.running.has(id)) await cluster.stop(id);
@@ -38,8 +38,8 @@ describe.each<[string, (options: Options) => Promise<Node>]>([
   ['ZabNode', (options) => ZabNode.open(options)],
   ['PrimaryBackupNode', (options) => openOnStore(options)],
   ['MultiPaxosNode', (options) => MultiPaxosNode.open(options)],
-])('members of %s that take smaller messages than the leader', (_, open) => {
-  it('have a command refused that is too large for them, and not what follows', async () => {
+])("%s members with a smaller message limit than the leader's", (_, open) => {
+  it('the leader rejects a command too large for its followers, and accepts the next', async () => {
     catchWarnings();
     const cluster = await startLogCluster(open, {});
     const leader = await cluster.leader();
@@ -51,7 +51,7 @@ describe.each<[string, (options: Options) => Promise<Node>]>([
     expect(leader.notebook.lines).toEqual(['small']);
   });
 
-  it('get many small commands of one turn in messages that they take', async () => {
+  it("the leader splits a large batch into messages that fit its followers' limit", async () => {
     const cluster = await startLogCluster(open, {});
     const leader = await cluster.leader();
     await restartSmall(cluster, ...cluster.others(leader.id));
@@ -60,9 +60,9 @@ describe.each<[string, (options: Options) => Promise<Node>]>([
   });
 
   it.each([
-    ['in the log', [large, 'small']],
-    ['the last thing in the log', [large]],
-  ])('get what is %s and too large for them, also when that is so for all', async (_where, lines) => {
+    ['earlier in the log', [large, 'small']],
+    ['at the end of the log', [large]],
+  ])("a member catches up past an entry %s that exceeds every member's limit", async (_where, lines) => {
     const cluster = await startLogCluster(open, {});
     const leader = await cluster.leader();
     const [away, other] = cluster.others(leader.id) as [NodeId, NodeId];
@@ -76,7 +76,7 @@ describe.each<[string, (options: Options) => Promise<Node>]>([
     expect(linesOf(cluster, away)).toEqual([...lines, 'later'].map(({ length }) => length));
   });
 
-  it('get what is too large for them also when the first snapshot for that fails', async () => {
+  it('a member catches up past an oversized entry even if the first snapshot fails', async () => {
     const cluster = await startLogCluster(open, {});
     const leader = await cluster.leader();
     const [away] = cluster.others(leader.id);
@@ -90,7 +90,7 @@ describe.each<[string, (options: Options) => Promise<Node>]>([
     expect(snapshot).toHaveBeenCalledTimes(2);
   });
 
-  it('have a snapshot that fails taken again once in a heartbeat', async () => {
+  it('the leader retries a failed snapshot only once per heartbeat', async () => {
     const cluster = await startLogCluster(open, {});
     const leader = await cluster.leader();
     const [away] = cluster.others(leader.id);
@@ -105,7 +105,7 @@ describe.each<[string, (options: Options) => Promise<Node>]>([
     expect(calls).toBeLessThan(8);
   });
 
-  it('can be added as voters', async () => {
+  it('a member with a small limit can join as a voter despite an oversized entry', async () => {
     const cluster = await startLogCluster(open, {});
     const leader = await cluster.leader();
     await write(cluster, leader, large);

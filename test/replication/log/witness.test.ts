@@ -6,7 +6,7 @@ import { replaySnapshot } from '../../../src/replication/consensus/leader-log/st
 import { configurationOf } from '../../../src/replication/consensus/leader-log/configuration.js';
 import { Server } from '../raft/script.js';
 
-it('takes only the answer to a later heartbeat of the same term for proof that a member has less', () => {
+it('reports `journal-reverted` only from a reply to a later heartbeat in the same term', () => {
   const state = initialState({ id: 'a', seed: 1, incarnation: 1 });
   replaySnapshot(state, { index: 9, term: 2, configuration: configurationOf([]) });
   Object.assign(state, { role: 'leader', round: 5 });
@@ -15,7 +15,7 @@ it('takes only the answer to a later heartbeat of the same term for proof that a
   const witness = new Witness({ evidence, state, isMember: () => true, reverted: ignore, diverged: ignore });
   const reply = { type: 'appendEntriesReply', term: 2 } as const;
   const refusal = { ...reply, success: false, prevLogIndex: 9, conflictTerm: 0, conflictIndex: 9 } as const;
-  witness.received('c', { ...reply, success: true, matchIndex: 8, round: 0 }); // of a former member, perhaps
+  witness.received('c', { ...reply, success: true, matchIndex: 8, round: 0 }); // may come from a former member
   witness.received('c', { ...refusal, round: 6, conflictIndex: 1 });
   witness.received('b', { ...reply, success: true, matchIndex: 9, round: 0 });
   witness.received('b', { ...refusal, round: 0 });
@@ -27,7 +27,7 @@ it('takes only the answer to a later heartbeat of the same term for proof that a
   expect(witness.problems).toMatchObject([{ member: 'b', reason: 'journal-reverted' }]);
 });
 
-it('ends a follower whose leader answers any read with less than was committed when it asked', () => {
+it("reports divergence if the leader's read index is below the follower's earlier commit index", () => {
   let committed = 0;
   const diverged: unknown[] = [];
   const witness = new Witness<object>({
@@ -62,13 +62,16 @@ it.each([
   [1, [1, 1], 2],
   [3, [3], 3],
   [4, [3, 3], 0],
-])('a leader that has from index %i the terms %j contradicts the committed entry %i', (prevLogIndex, terms, index) => {
-  const { state } = new Server('a', { log: [1, 2, 2, 2], committed: 3 });
-  const entries = terms.slice(1).map((term) => ({ term }));
-  const message = { type: 'appendEntries', prevLogIndex, prevLogTerm: terms[0], entries };
-  const contradicted = (term: number) => evidenceOf(state).contradicts({ ...message, term } as never, 'b');
-  expect([contradicted(3), contradicted(1)]).toEqual([index, 0]); // a former leader proves nothing
-});
+])(
+  'an append from index %i with terms %j conflicts with committed entry %i (0 for none)',
+  (prevLogIndex, terms, index) => {
+    const { state } = new Server('a', { log: [1, 2, 2, 2], committed: 3 });
+    const entries = terms.slice(1).map((term) => ({ term }));
+    const message = { type: 'appendEntries', prevLogIndex, prevLogTerm: terms[0], entries };
+    const contradicted = (term: number) => evidenceOf(state).contradicts({ ...message, term } as never, 'b');
+    expect([contradicted(3), contradicted(1)]).toEqual([index, 0]); // a former leader proves nothing
+  },
+);
 
 function leaderWitness() {
   const reverted = vi.fn();
@@ -89,13 +92,13 @@ function leaderWitness() {
   return { witness, reverted, diverged };
 }
 
-it('ends a node that gets a message which contradicts a committed entry', () => {
+it('reports divergence when a message contradicts a committed entry', () => {
   const { witness, diverged } = leaderWitness();
   witness.received('b', { contradicts: 1 });
   expect(diverged.mock.calls).toEqual([['b', 1]]);
 });
 
-it('reports each member that has less once, and forgets one that is removed', () => {
+it('reports each reverted member once, and forgets removed members', () => {
   const { witness, reverted } = leaderWitness();
   for (const message of [{ confirms: 3 }, { lacks: true }, { lacks: true }])
     for (const id of 'bcx') witness.received(id, message);

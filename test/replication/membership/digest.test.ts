@@ -13,12 +13,12 @@ const digestOf = (members: readonly Member[], parts: number): Uint8Array => new 
 
 function tableOf(members: readonly Member[]): MemberTable {
   const table = new MemberTable([], 0, {});
-  table.digest(null, 16); // it follows the table from now on
+  table.digest(null, 16); // from here on, the digest is updated incrementally
   for (const member of members) table.add({ member, accuser: null }, null);
   return table;
 }
 
-/** What all versions send. */
+/** A reference implementation of the digest's wire format, which is the same in all versions. */
 function naiveDigest(members: readonly Member[], parts: number): Uint8Array {
   const view = new DataView(new ArrayBuffer(4 * parts));
   for (const { name, run, incarnation } of members) {
@@ -30,14 +30,14 @@ function naiveDigest(members: readonly Member[], parts: number): Uint8Array {
 }
 
 describe('a digest', () => {
-  it.each([16, 512, 2048])('has the bytes of earlier versions, in %i parts', (parts) => {
+  it.each([16, 512, 2048])('matches the wire format of earlier versions, with %i buckets', (parts) => {
     const members = many.map((_, i) =>
       memberOf(`${'~'.repeat(i % 7)}${i}`, { run: runOf(i ** 5), incarnation: i * i }),
     );
     expect(digestOf(members, parts)).toEqual(naiveDigest(members, parts));
   });
 
-  it('follows a table whose members come, change and go', () => {
+  it('stays correct as members are added, updated and removed', () => {
     const random = seedRandom(1, 1);
     const below = (count: number): number => Math.floor(nextRandom(random) * count);
     const table = new MemberTable([], 0, {});
@@ -51,7 +51,7 @@ describe('a digest', () => {
     }
   });
 
-  it('finds the members of a part while they come, go and change places', () => {
+  it('finds the members of a bucket as members are added, removed and reordered', () => {
     const random = seedRandom(1, 1);
     const below = (count: number): number => Math.floor(nextRandom(random) * count);
     const table = new MemberTable([], 0, {});
@@ -67,32 +67,32 @@ describe('a digest', () => {
     }
   });
 
-  it('finds the first and the last of thousands that came after it was made', () => {
+  it('finds the first and last of 3000 members added after it was created', () => {
     const members = Array.from({ length: 3000 }, (_, i) => memberOf(`m${i}`));
     const differing = tableOf(members).differing(digestOf(members, 2048), digestOf(members.slice(1, -1), 2048));
     expect(differing).toEqual(expect.arrayContaining([members[0], members.at(-1)]));
   });
 
-  it('is read where it stands in the bytes of a message', () => {
+  it('is read correctly at an unaligned offset in a message', () => {
     const message = Uint8Array.of(1, ...digestOf(many, 16), 1);
     expect(differenceOf(message.subarray(1, -1), digestOf(many, 16))).toBeNull();
   });
 
-  it('is the same in whatever order members are known', () => {
+  it('does not depend on the order of members', () => {
     expect(differenceOf(digestOf(many, 512), digestOf([...many].reverse(), 512))).toBeNull();
   });
 
   it.each([
     ['is missing', many.slice(1)],
     ['was restarted', [memberOf('m0', { run: runOf(200) }), ...many.slice(1)]],
-    ['said something new', [memberOf('m0', { incarnation: 1 }), ...many.slice(1)]],
-  ])('finds a member that %s, and few others', (_, others) => {
+    ['has a newer incarnation', [memberOf('m0', { incarnation: 1 }), ...many.slice(1)]],
+  ])('finds a member that %s, with few false positives', (_, others) => {
     const differing = tableOf(many).differing(digestOf(many, 512), digestOf(others, 512))!;
     expect(differing).toContain(many[0]);
     expect(differing.length).toBeLessThan(10);
   });
 
-  it('has at most 2048 parts, and those that fit', () => {
+  it('has at most 2048 buckets, and fewer if the byte limit requires', () => {
     expect([partsFor(2, 1e6), partsFor(1000, 1e6), partsFor(65_536, 1e6)]).toEqual([16, 512, 2048]);
     expect([partsFor(1000, 1000), partsFor(1000, 63)]).toEqual([128, 0]);
     expect([64, 8192, 4, 96, 16_384].map((bytes) => isDigest(new Uint8Array(bytes)))).toEqual([
@@ -105,8 +105,8 @@ describe('a digest', () => {
   });
 });
 
-describe('two members that compare what they know', () => {
-  /** What each sends the other, by how many members it has in it, until both are silent. */
+describe('anti-entropy sync between two members', () => {
+  /** Runs a sync exchange to completion, and returns the number of members in each message. */
   function compare(a: Solo, b: Solo): number[] {
     const sizes: number[] = [];
     a.clear().pass(10_000);
@@ -119,7 +119,7 @@ describe('two members that compare what they know', () => {
     return sizes;
   }
 
-  it('send only what one of them lacks, and both know all then', () => {
+  it('exchanges little more than the missing members, and both sides converge', () => {
     const a = new Solo({ name: 'a' }).meet(memberOf('b'), ...many.slice(1));
     const b = new Solo({ name: 'b' }).meet(memberOf('a'), ...many.slice(0, -1));
     const sizes = compare(a, b);
@@ -128,7 +128,7 @@ describe('two members that compare what they know', () => {
     for (const { machine } of [a, b]) expect([machine.member('m0'), machine.member('m999')]).not.toContain(undefined);
   });
 
-  it('pass on no news that both know', () => {
+  it('stops gossiping updates that both members already have', () => {
     const a = new Solo({ name: 'a' }).meet(memberOf('b'), ...many);
     const b = new Solo({ name: 'b' }).meet(memberOf('a'), ...many);
     a.pass(3000);
@@ -140,7 +140,7 @@ describe('two members that compare what they know', () => {
   it.each([
     [128, false],
     [129, true],
-  ])('agree with %i news waiting: another comparison follows soon: %s', (news, isSoon) => {
+  ])('after matching digests with %i updates queued, syncs again soon: %s', (news, isSoon) => {
     const known = many.slice(0, news);
     const solo = new Solo().meet(...known);
     const state = solo.machine.state();
@@ -151,7 +151,7 @@ describe('two members that compare what they know', () => {
     expect(machine.state().timers['sync']! < 10_000).toBe(isSoon);
   });
 
-  it('send all to one of an earlier version, which sends no digest', () => {
+  it('sends the full member list to an older peer that sends no digest', () => {
     const solo = new Solo().meet(...many).clear();
     solo.hear('m1', { type: 'sync', ask: true, time: 0, members: [many[1]!] });
     expect(solo.sent).toMatchObject([

@@ -23,7 +23,7 @@ it('a hash ring follows the members', async () => {
   expect(c!.member('b')?.state).toBeDefined();
 });
 
-it('lists name where members say that they serve', async () => {
+it('`memberEndpoints` builds endpoints from member metadata with `toEndpoint`', async () => {
   const [a, b] = await groupOf('a', 'b');
   b!.setMetadata({ http: '10.0.0.2:80', zone: 'x' });
   const endpoints = memberEndpoints(a!, {
@@ -37,7 +37,7 @@ it('lists name where members say that they serve', async () => {
   expect(await endpoints.next()).toEqual({ done: true, value: undefined });
 });
 
-it('lists follow what this member says of itself', async () => {
+it("`memberEndpoints` yields a new list when the local member's metadata changes", async () => {
   const [a] = await groupOf('a', 'b');
   const endpoints = memberEndpoints(a!, { toEndpoint: ({ metadata }) => metadata['http'] ?? null });
   expect((await endpoints.next()).value).toEqual([]);
@@ -46,7 +46,7 @@ it('lists follow what this member says of itself', async () => {
   expect((await next).value).toEqual([{ node: '10.0.0.1:80' }]);
 });
 
-it('health says that a member has left', async () => {
+it('`memberHealth` reports a member as unhealthy when it leaves', async () => {
   const [a, b] = await groupOf('a', 'b');
   const health = memberHealth(a!);
   expect(health.isHealthy('b')).toBe(true);
@@ -55,7 +55,7 @@ it('health says that a member has left', async () => {
   expect(await told).toEqual(['b', false]);
 });
 
-it('a member that names an invalid server does not hide the others', async () => {
+it("one member's invalid endpoint does not hide the other endpoints", async () => {
   const [a] = await groupOf('a', 'b');
   const ring = new RendezvousHash();
   const source = memberEndpoints(a!, { toEndpoint: ({ name }) => (name === 'a' ? '' : name) });
@@ -63,7 +63,7 @@ it('a member that names an invalid server does not hide the others', async () =>
   expect([...ring.nodes]).toEqual(['b']);
 });
 
-it('lists end when the membership closes', async () => {
+it('`memberEndpoints` ends when the membership closes', async () => {
   const [a] = await groupOf('a');
   const endpoints = memberEndpoints(a!);
   await endpoints.next();

@@ -6,7 +6,7 @@ import { membershipModel, twoSuspicions, type Bounds, type Happening } from './e
 const two = ['a', 'b'];
 const three = ['a', 'b', 'c'];
 
-/** Things happen to `b`, while `a` suspects one member. */
+/** Returns bounds in which the scripted events happen to `b`, while `a` suspects one member. */
 function happening(living: readonly string[], maxInFlight: number, ...happenings: Happening[]): Bounds {
   return { living, probes: { a: 1 }, script: happenings.map((what) => ['b', what]), hasHelpers: false, maxInFlight };
 }
@@ -50,8 +50,8 @@ const cases: [string, Bounds][] = [
 ];
 const small = cases.filter(([, { living, script }]) => living.length === 2 && script?.length === 1);
 
-it.each(budget(small.slice(0, 1), cases))('all learn the truth in every order of events when %s', (_, bounds) => {
-  const { complete, properties } = exploreMachines(membershipModel(bounds), { maxStates: 500_000 }); // a bug may make them endless
+it.each(budget(small.slice(0, 1), cases))('members converge in every order of events when %s', (_, bounds) => {
+  const { complete, properties } = exploreMachines(membershipModel(bounds), { maxStates: 500_000 }); // a bug can make the state space infinite
   expect(properties.filter(({ outcome }) => outcome !== 'holds').map(({ name }) => name)).toEqual([]);
   expect(complete).toBe(true);
 });

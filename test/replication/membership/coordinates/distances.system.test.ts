@@ -5,7 +5,7 @@ import { Distances, Membership } from '../../../../src/entries/membership.js';
 import { VirtualClock } from '../../../../src/entries/testing.js';
 import { MemoryNetwork } from '../../../../src/entries/transport/memory.js';
 
-it('a group knows its distances from the pings that it sends', async () => {
+it('members estimate round-trip times from their pings', async () => {
   const clock = new VirtualClock();
   const network = new MemoryNetwork({ clock, latencyMs: 20, codec: messagePackCodec() });
   const names = ['a', 'b', 'c'];

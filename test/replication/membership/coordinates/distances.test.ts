@@ -3,7 +3,7 @@ import { distance } from '../../../../src/replication/membership/coordinates/coo
 import { Distances } from '../../../../src/replication/membership/coordinates/distances.js';
 import { NetworkPosition } from '../../../../src/replication/membership/coordinates/position.js';
 
-it('measures by the newest coordinate of each member, and publishes its own', () => {
+it("estimates distances from each member's latest coordinate, and publishes the local one", () => {
   let answered: (ping: object) => void = () => {};
   const locate = vi.fn();
   const on = (_: string, listener: typeof answered) => (answered = listener);
@@ -36,7 +36,7 @@ it('leaves out adjustments that would make a distance zero or negative', () => {
 
 it.each([
   ['too large an error', at(1, 0, 1.6)],
-  ['a text', at('1')],
+  ['a string', at('1')],
   ['too few numbers', [1]],
 ])('has no estimate for a member whose coordinate has %s', (_, coordinate) => {
   let answered: (ping: object) => void = () => {};

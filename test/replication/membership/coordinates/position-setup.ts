@@ -2,7 +2,7 @@ import { seededRandom } from '../../../../src/entries/core.js';
 import { distance } from '../../../../src/replication/membership/coordinates/coordinate.js';
 import { NetworkPosition } from '../../../../src/replication/membership/coordinates/position.js';
 
-/** Round trips between so many processes: some regions, each process with a line of its own, and noise on each measurement. */
+/** Models round-trip times between `size` processes, with regions, an access latency per process, and noise. */
 function syntheticNetwork(size: number, seed: number) {
   const random = seededRandom(seed);
   const regions = Array.from({ length: 6 }, () => [random() * 160, random() * 80]);
@@ -18,7 +18,9 @@ function syntheticNetwork(size: number, seed: number) {
   return { real, random, measure: (a: number, b: number): number => real(a, b) * noise() };
 }
 
-/** Each process measures so many round trips to others at random. */
+/**
+ * Has each process measure `rounds` round trips to random peers. Returns the positions and the median relative error.
+ */
 export function settle(size: number, rounds: number, seed: number, positions?: NetworkPosition[]) {
   const { real, random, measure } = syntheticNetwork(size, seed);
   const all = positions ?? Array.from({ length: size }, () => new NetworkPosition(random));

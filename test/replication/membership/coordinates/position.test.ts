@@ -10,8 +10,8 @@ const centre = (all: readonly NetworkPosition[]): number => {
   return Math.sqrt(sums.reduce((sum, each) => sum + (each / all.length) ** 2, 0));
 };
 
-describe('positions on a map of delays', () => {
-  it.runIf(isThorough)('stay where they are together, and as good', () => {
+describe('NetworkPosition', () => {
+  it.runIf(isThorough)('does not drift or lose accuracy over 5000 more measurements', () => {
     const before = settle(40, 300, 4);
     const { median, all } = settle(40, 5000, 4, before.all);
     expect(median).toBeLessThan(0.15);
@@ -22,21 +22,21 @@ describe('positions on a map of delays', () => {
     ['a round trip that is not a number', far(), NaN],
     ['a negative round trip', far(), -1],
     ['a round trip of more than ten seconds', far(), 10_001],
-    ['a place that is not a number', far({ 0: NaN }), 10],
-    ['a place that is endlessly far away', far({ 3: Infinity }), 10],
-    ['a place beyond the earth', far({ 3: 20_001 }), 10],
-    ['a height below all', far({ 8: 0 }), 10],
+    ['a coordinate with NaN', far({ 0: NaN }), 10],
+    ['an infinite coordinate', far({ 3: Infinity }), 10],
+    ['a coordinate out of range', far({ 3: 20_001 }), 10],
+    ['a height below the minimum', far({ 8: 0 }), 10],
     ['a negative error', far({ 10: -1 }), 10],
-    ['too few numbers', far().slice(1), 10],
-    ['something else', 'there', 10],
-  ])('ignore %s', (_what, coordinate, roundTripMs) => {
+    ['a coordinate with too few numbers', far().slice(1), 10],
+    ['a coordinate that is not an array', 'there', 10],
+  ])('ignores %s', (_what, coordinate, roundTripMs) => {
     const position = new NetworkPosition(seededRandom(1));
     const before = position.coordinate;
     expect(position.measured('liar', roundTripMs, coordinate)).toBe(false);
     expect(position.coordinate).toEqual(before);
   });
 
-  it('can be told to others, whatever one of them claims within the limits', () => {
+  it('keeps its coordinate valid whatever in-range values peers report', () => {
     const random = seededRandom(FIRST_SEED);
     const position = new NetworkPosition(random);
     const any = (most: number): number => (random() < 0.3 ? most : (random() - 0.5) * 2 * most);
@@ -48,7 +48,7 @@ describe('positions on a map of delays', () => {
     }
   });
 
-  it('count the median of three round trips, so one late answer moves nobody', () => {
+  it('uses the median of three round trips, so one slow reply has no effect', () => {
     const [steady, disturbed] = [1, 1].map((seed) => new NetworkPosition(seededRandom(seed)));
     for (let i = 0; i < 30; i++) {
       steady!.measured('b', 10, far());
@@ -58,7 +58,7 @@ describe('positions on a map of delays', () => {
   });
 });
 
-/** A place ten milliseconds away from the origin, with some numbers replaced. */
+/** Returns a coordinate ten milliseconds from the origin, with some components replaced. */
 function far(changes: Readonly<Record<number, number>> = {}): number[] {
   return Object.assign([10, 0, 0, 0, 0, 0, 0, 0, 0.01, 0, 0.5], changes);
 }
