@@ -4,18 +4,18 @@ import { AdaptiveTimeout } from '../../../src/io/client/adaptive-timeout.js';
 function setUp() {
   let now = 0;
   const timeout = new AdaptiveTimeout({ now: () => now, wall: () => now, after: () => () => {} }, 5000);
-  /** Resolves with the limit that the request got. */
+  /** Simulates a request that takes `ms`, and resolves with the timeout that it was given. */
   return (ms: number) => timeout.measure(async (limitMs) => ((now += ms), limitMs));
 }
 
-it('stays raised for as long as requests are slow', async () => {
+it('keeps the timeout raised while requests stay slow', async () => {
   const taking = setUp();
   await taking(5000);
   await taking(8000);
   for (let count = 0; count < 20; count++) expect(await taking(7000)).toBe(16_000);
 });
 
-it('only doubles after a frozen process', async () => {
+it('at most doubles the timeout after a long process pause', async () => {
   const taking = setUp();
   expect([await taking(900_000), await taking(1), await taking(1)]).toEqual([5000, 10_000, 10_000]);
 });

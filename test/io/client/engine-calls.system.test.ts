@@ -4,13 +4,13 @@ import { EngineCalls } from '../../../src/io/client/engine-calls.js';
 
 const never = (): Promise<never> => new Promise(() => {});
 
-describe('calls of an engine', () => {
+describe('EngineCalls', () => {
   const start = () => {
     const clock = new VirtualClock();
     return { clock, calls: new EngineCalls({ engine: 'etcd', clock, timeoutMs: 100 }) };
   };
 
-  it('are refused when 10,000 are under way', async () => {
+  it('rejects with `overloaded` when 10,000 calls are in flight', async () => {
     const { calls } = start();
     const open = Array.from({ length: 10_000 }, () => calls.run(undefined, never).catch(() => {}));
     await expect(calls.run(undefined, never)).rejects.toMatchObject({ code: 'overloaded', outcome: 'failed' });

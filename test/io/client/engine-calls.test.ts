@@ -4,17 +4,17 @@ import { asUpkeep, EngineCalls, isUpkeep } from '../../../src/io/client/engine-c
 
 const never = (): Promise<never> => new Promise(() => {});
 
-describe('calls of an engine', () => {
+describe('EngineCalls', () => {
   const start = () => {
     const clock = new VirtualClock();
     return { clock, calls: new EngineCalls({ engine: 'etcd', clock, timeoutMs: 100 }) };
   };
 
-  it('end with their answers', async () => {
+  it('resolves with the result of the call', async () => {
     expect(await start().calls.run(undefined, async () => 5)).toBe(5);
   });
 
-  it('have an unknown outcome when there is no answer in time', async () => {
+  it('rejects with an unknown outcome when a call times out', async () => {
     const { clock, calls } = start();
     const call = calls.run(undefined, never);
     const ended = expect(call).rejects.toMatchObject({ code: 'timeout', outcome: 'unknown' });
@@ -22,7 +22,7 @@ describe('calls of an engine', () => {
     await ended;
   });
 
-  it('end by their signals, which reach what carries them out', async () => {
+  it('rejects with the abort reason, and propagates the abort to the running call', async () => {
     const controller = new AbortController();
     const reason = new Error('enough');
     let passed: AbortSignal | null = null;
@@ -32,14 +32,14 @@ describe('calls of an engine', () => {
     expect(passed!.reason).toBe(reason);
   });
 
-  it('pass on whether they are renewals', async () => {
+  it("propagates the maintenance mark of the caller's signal", async () => {
     const { calls } = start();
     const signals = [undefined, asUpkeep(new AbortController().signal), new AbortController().signal];
     const marks = signals.map((given) => calls.run(given, async (signal) => isUpkeep(signal)));
     expect(await Promise.all(marks)).toEqual([false, true, false]);
   });
 
-  it('end when the engine closes, and none begins afterwards', async () => {
+  it('rejects pending and new calls after close()', async () => {
     const { calls } = start();
     const call = calls.run(undefined, never);
     calls.close();

@@ -3,8 +3,8 @@ import { checkEngineTls } from '../../../src/io/client/tls.js';
 
 const block = (label: string): string => `-----BEGIN ${label}-----\nQUJD\n-----END ${label}-----`;
 
-describe('the option tls of a store', () => {
-  it('takes PEM as bytes, and with the line ends of an environment variable', () => {
+describe("a store's `tls` option", () => {
+  it('accepts PEM as bytes, or with escaped newlines as in an environment variable', () => {
     const [cert, key] = [Buffer.from(block('CERTIFICATE')), block('EC PRIVATE KEY').replaceAll('\n', '\\n')];
     expect(checkEngineTls({ cert, key })).toEqual({
       cert: `\n${block('CERTIFICATE')}\n`,
@@ -12,7 +12,7 @@ describe('the option tls of a store', () => {
     });
   });
 
-  it('refuses a path in place of its contents', () => {
+  it('rejects a file path passed instead of PEM contents', () => {
     expect(() => checkEngineTls({ ca: '/etc/ssl/ca.pem' })).toThrow(/tls\.ca.*not its path/);
   });
 
@@ -24,7 +24,7 @@ describe('the option tls of a store', () => {
     expect(() => checkEngineTls({ key: block('PRIVATE KEY') })).toThrow(/tls\.cert/);
   });
 
-  it('does not show a key that stands in the wrong place', () => {
+  it('does not leak a private key in the error when it is passed as `ca`', () => {
     expect(() => checkEngineTls({ ca: block('PRIVATE KEY') })).toThrow(/^(?!.*QUJD)/s);
   });
 });

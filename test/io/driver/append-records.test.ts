@@ -3,11 +3,13 @@ import type { JournalRecord } from '../../../src/entries/core.js';
 import { appendRecords } from '../../../src/entries/host.js';
 import { WatchedJournal } from '../../replication/log/log-cluster.js';
 
-/** Records of so many KiB each. */
+/** Creates records of the given sizes, in KiB. */
 const records = (...sizes: readonly number[]): JournalRecord[] =>
   sizes.map((size, i) => ({ group: 'g', index: i + 1, data: new Uint8Array(size * 1024) }));
 
-/** In which pieces records reach the journal, and of how many it is told meanwhile that they are durable. */
+/**
+ * Appends records of the given sizes. Returns the length of each batch, and the durable counts reported as progress.
+ */
 async function append(...sizes: readonly number[]): Promise<{ pieces: number[]; told: number[] }> {
   const journal = new WatchedJournal();
   const told: number[] = [];
@@ -16,15 +18,15 @@ async function append(...sizes: readonly number[]): Promise<{ pieces: number[]; 
   return { pieces: journal.appended.map(({ length }) => length), told };
 }
 
-it('appends what is little at once', async () => {
+it('appends small records in a single batch', async () => {
   expect(await append(1, 2, 3)).toEqual({ pieces: [3], told: [] });
 });
 
-it('appends much in pieces, and tells of each, so that a slow disk is seen to work', async () => {
+it('splits a large append into batches, and reports progress between them', async () => {
   expect(await append(600, 400, 30, 5000, 1, 1023, 1)).toEqual({ pieces: [2, 1, 1, 2, 1], told: [2, 3, 4, 6] });
 });
 
-it('fails when any piece does', async () => {
+it('rejects if any batch fails', async () => {
   const journal = new WatchedJournal();
   journal.beforeAppend = async () => {
     if (journal.appended.length === 1) throw new Error('no space');
@@ -33,7 +35,7 @@ it('fails when any piece does', async () => {
   await expect(appendRecords(journal, loose, () => {})).rejects.toThrow('no space');
 });
 
-it('tells of no piece while an earlier one is not durable', async () => {
+it('reports progress in order when batches become durable out of order', async () => {
   const journal = new WatchedJournal();
   const ends: (() => void)[] = [];
   journal.append = () => new Promise((resolve) => ends.push(resolve));

@@ -13,11 +13,11 @@ async function read(all: Uint8Array, chunkBytes: number): Promise<string[]> {
   return found;
 }
 
-it('blocks come back from chunks of any size, also empty blocks', async () => {
+it('decodes blocks, including empty blocks, from chunks of any size', async () => {
   for (let size = 1; size <= bytes.length; size++) expect(await read(bytes, size), `chunks of ${size}`).toEqual(blocks);
 });
 
-it('blocks that are cut off anywhere but between two are refused', async () => {
+it('rejects input that is truncated in the middle of a block', async () => {
   const accepted: number[] = [];
   for (let end = 1; end <= bytes.length; end++) {
     await read(bytes.subarray(0, end), 5).then(

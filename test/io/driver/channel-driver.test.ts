@@ -5,7 +5,7 @@ import { VirtualClock } from '../../../src/entries/testing.js';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
 import { CountingClock } from './counting-clock.js';
 
-/** Notes what it is told, and wants to be woken every second. */
+/** A machine that records its inputs and requests a wake-up every second. */
 class Listener implements Machine<string, string, never, never, null> {
   wakeAt = -Infinity;
   readonly told: string[] = [];
@@ -56,7 +56,7 @@ function stage() {
   return { clock, counting, network, machine, told, open };
 }
 
-it('hands on what is a message, and counts what is none', async () => {
+it('delivers valid messages to the machine, and counts malformed messages', async () => {
   const { clock, network, machine, open } = stage();
   const driver = open();
   const other = network.transport('b').channel('talk');
@@ -67,7 +67,7 @@ it('hands on what is a message, and counts what is none', async () => {
   expect(driver.counters).toEqual({ malformed: 1, droppedMessages: 0 });
 });
 
-it('that fails tells whoever waits first, and then its failure, once', async () => {
+it('calls `ended` and then `failed`, once each, when the driver fails', async () => {
   const { clock, counting, machine, told, open } = stage();
   const driver = open();
   await clock.run(10);
@@ -88,7 +88,7 @@ it('that fails tells whoever waits first, and then its failure, once', async () 
   );
 });
 
-it('that is closed leaves open calls with an unknown outcome, and is no failure', async () => {
+it('ends pending calls with an unknown outcome on close(), without reporting a failure', async () => {
   const { told, open } = stage();
   const driver = open();
   driver.close();
@@ -97,7 +97,7 @@ it('that is closed leaves open calls with an unknown outcome, and is no failure'
   expect(driver.over).toMatchObject({ code: 'closed', outcome: 'unknown' });
 });
 
-it('on a channel that is in use leaves nothing behind', async () => {
+it('leaks no timer when opening fails because the channel is in use', async () => {
   const { clock, counting, open } = stage();
   open();
   await clock.run(10);
@@ -107,7 +107,7 @@ it('on a channel that is in use leaves nothing behind', async () => {
   expect(counting.armed).toBe(1);
 });
 
-it('tells which messages the channel dropped at once', async () => {
+it('reports messages that the channel drops synchronously', async () => {
   const { clock, network, machine, open } = stage();
   const dropped: string[] = [];
   open({ dropped: (to, message) => dropped.push(`${to}: ${message}`) });

@@ -6,8 +6,8 @@ import { recordChunks } from '../../../src/io/driver/record-checkpoints.js';
 import { replayGroup } from '../../../src/io/driver/replay-group.js';
 import { toArray } from '../../support/to-array.js';
 
-describe('a checkpoint', () => {
-  it('of many records comes in several chunks, and gives each record back once', async () => {
+describe('checkpoint chunks', () => {
+  it('round-trips records that span several chunks', async () => {
     const records = [0, 70_000, 1, 40_000, 40_000, 0, 3].map((length, i) => new Uint8Array(length).fill(i));
     expect(await toArray(recordChunks(records))).toHaveLength(3);
     const read = await toArray(blocksIn(recordChunks(records), 'the checkpoint'));
@@ -17,14 +17,14 @@ describe('a checkpoint', () => {
   it.each([
     ['replaced', { sequence: 2, offset: 1, size: 2, data: Uint8Array.of(9) }],
     ['gone', null],
-  ])('that is %s while it is read ends with an error, and not with mixed bytes', async (_, second) => {
+  ])('rejects instead of mixing bytes if the checkpoint is %s during a read', async (_, second) => {
     const first = { sequence: 1, offset: 0, size: 2, data: Uint8Array.of(1) };
     const read = toArray(chunksOf(async (offset) => (offset === 0 ? first : second)));
     await expect(read).rejects.toMatchObject({ code: 'checkpoint-replaced' });
   });
 });
 
-it('a group is replayed without the others, also from a journal that gives all groups', async () => {
+it('replayGroup skips other groups even if the journal replays all of them', async () => {
   const journal = new MemoryJournal();
   await journal.checkpoint('other', recordChunks([]), { keepFrom: Infinity, carry: [] });
   await journal.append(['own', 'other'].map((group) => ({ group, index: 0, data: Uint8Array.of(1) })));

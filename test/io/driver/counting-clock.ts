@@ -1,7 +1,7 @@
 import { soon } from '../../../src/base/waiting/index.js';
 import type { Cancel, Clock } from '../../../src/entries/core.js';
 
-/** A clock that knows how many of its timers are armed. */
+/** A clock that counts its armed timers. */
 export class CountingClock implements Clock {
   readonly #clock: Clock;
   /** Timers that have neither fired nor been cancelled. */

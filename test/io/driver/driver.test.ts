@@ -6,7 +6,7 @@ import { CountingClock } from './counting-clock.js';
 
 type TestEffects = Effects<string, string, string>;
 
-/** A machine that does as it is told: each command is what the next take returns. */
+/** A machine controlled by the test: each command holds the effects that the next `take` returns. */
 class Puppet implements Machine<string, Partial<TestEffects>, string, string, null> {
   wakeAt = Infinity;
   readonly steps: { readonly type: string; readonly at: number; readonly upTo?: number }[] = [];
@@ -38,14 +38,14 @@ class Puppet implements Machine<string, Partial<TestEffects>, string, string, nu
   }
 }
 
-/** A driver of a puppet, with a disk that answers when told, and a list of all that left in its order. */
+/** Drives a `ScriptedMachine` with a manually controlled disk, and logs every write, message and output in `left`. */
 class Stage {
   readonly puppet = new Puppet();
   readonly clock = new VirtualClock();
   readonly counting = new CountingClock(this.clock);
   readonly left: string[] = [];
   readonly failures: unknown[] = [];
-  /** Ends the writes under way, in the order in which they were handed over. */
+  /** The submitted writes, in order, with callbacks to complete or fail them. */
   readonly disk: { readonly writes: readonly string[]; done(): void; fail(error: unknown): void }[] = [];
   onDeliver: (output: string) => void = () => {};
   onSend: (message: string) => void = () => {};
@@ -86,8 +86,8 @@ class Stage {
 const message = (text: string, after = 0): TestEffects['messages'][number] => ({ to: 'b', message: text, after });
 const output = (text: string, after = 0): TestEffects['outputs'][number] => ({ output: text, after });
 
-describe('a turn', () => {
-  it('steps all inputs of a turn of the event loop before it takes', async () => {
+describe('Driver turns', () => {
+  it('steps all inputs of one event loop turn before collecting effects', async () => {
     const stage = new Stage();
     stage.command({ outputs: [output('1')] });
     stage.command({ outputs: [output('2')] });
@@ -95,11 +95,11 @@ describe('a turn', () => {
     expect(stage.puppet.steps).toEqual([]);
     await stage.rest();
     expect(stage.puppet.steps.map(({ type }) => type)).toEqual(['command', 'command', 'message']);
-    expect(stage.puppet.takes).toBe(2); // the effects, and NOTHING
+    expect(stage.puppet.takes).toBe(2); // one take returns the effects, and one returns NOTHING
     expect(stage.left).toEqual(['1', '2']);
   });
 
-  it('takes until it sees NOTHING', async () => {
+  it('calls take() until it returns NOTHING', async () => {
     const stage = new Stage();
     let more = 3;
     const take = stage.puppet.take.bind(stage.puppet);
@@ -109,14 +109,14 @@ describe('a turn', () => {
     expect(stage.left).toEqual(['take 2', 'take 1', 'take 0']);
   });
 
-  it('hands writes to the disk before it sends, and sends before it delivers', async () => {
+  it('starts writes first, then sends messages, then delivers outputs', async () => {
     const stage = new Stage();
     stage.command({ outputs: [output('decision')], messages: [message('hello')], writes: ['record'] });
     await stage.rest();
     expect(stage.left).toEqual(['store record', 'hello to b', 'decision']);
   });
 
-  it('lets a journal that begins in a microtask begin before it delivers, and takes nothing meanwhile', async () => {
+  it('delivers outputs, in order, only after a write deferred to a microtask has started', async () => {
     const stage = new Stage();
     stage.store = () =>
       new Promise(() => {
@@ -130,7 +130,7 @@ describe('a turn', () => {
     expect(stage.left).toEqual(['store record', 'the disk begins', 'first', 'second', 'later']);
   });
 
-  it('tells the machine the time', async () => {
+  it('passes the current time to the machine', async () => {
     const stage = new Stage();
     stage.clock.advance(42);
     stage.driver.input({ type: 'wake' });
@@ -138,7 +138,7 @@ describe('a turn', () => {
     expect(stage.puppet.steps).toEqual([{ type: 'wake', at: 42 }]);
   });
 
-  it('is not re-entrant: what an output leads to at once waits for the end of the step', async () => {
+  it('defers an input submitted during delivery instead of re-entering the machine', async () => {
     const stage = new Stage();
     let depth = 0;
     stage.puppet.onStep = () => {
@@ -155,7 +155,7 @@ describe('a turn', () => {
     expect(stage.left).toEqual(['ask', 'other', 'answered']);
   });
 
-  it('is not re-entrant with a journal that answers at once', async () => {
+  it('does not re-enter the machine when the journal completes synchronously', async () => {
     const stage = new Stage();
     stage.store = () => ({ then: (done: () => void) => done() }) as Promise<void>; // synchronously
     let stepping = false;
@@ -172,8 +172,8 @@ describe('a turn', () => {
   });
 });
 
-describe('effects that wait for the disk', () => {
-  it('leave once the write that they name is durable, those that need not wait at once', async () => {
+describe('Driver write dependencies', () => {
+  it('holds an effect until its write is durable, and releases independent effects at once', async () => {
     const stage = new Stage();
     stage.command({
       writes: ['one', 'two'],
@@ -187,7 +187,7 @@ describe('effects that wait for the disk', () => {
     expect(stage.left.slice(3)).toEqual(['waits to b', 'also waits']);
   });
 
-  it('wait for a write of an earlier turn, also when their own turn writes nothing', async () => {
+  it("holds effects that depend on an earlier turn's write, even if their turn writes nothing", async () => {
     const stage = new Stage();
     stage.command({ writes: ['w'] });
     await stage.rest();
@@ -199,7 +199,7 @@ describe('effects that wait for the disk', () => {
     expect(stage.left).toEqual(['store w', 'm to b', 'o']);
   });
 
-  it('leave in their order, each after its own write', async () => {
+  it('releases effects in order, each after the write it depends on', async () => {
     const stage = new Stage();
     stage.command({ writes: ['one'], messages: [message('m1', 1)] });
     await stage.rest();
@@ -218,7 +218,7 @@ describe('effects that wait for the disk', () => {
     expect(stage.left.slice(4)).toEqual(['m2 to b', 'o2']);
   });
 
-  it('wait for all earlier writes, in whichever order the disk ends them', async () => {
+  it('holds an effect until all earlier writes are durable, even if they finish out of order', async () => {
     const stage = new Stage();
     for (const n of [1, 2, 3]) {
       stage.command({ writes: [`w${n}`], messages: [message(`m${n}`, n)] });
@@ -234,7 +234,7 @@ describe('effects that wait for the disk', () => {
     expect(stage.puppet.steps.flatMap(({ upTo }) => upTo ?? [])).toEqual([1, 3]);
   });
 
-  it('leave before the machine hears of it', async () => {
+  it('releases held effects before the machine receives `stored`', async () => {
     const stage = new Stage();
     stage.command({ writes: ['one'], messages: [message('m1', 1)] });
     await stage.rest();
@@ -244,7 +244,7 @@ describe('effects that wait for the disk', () => {
     expect(stage.left.slice(1)).toEqual(['m1 to b', 'step stored']);
   });
 
-  it('leave at once when their write is durable already', async () => {
+  it('releases an effect immediately if its write is already durable', async () => {
     const stage = new Stage();
     stage.command({ writes: ['one'] });
     await stage.rest();
@@ -255,7 +255,7 @@ describe('effects that wait for the disk', () => {
     expect(stage.left).toEqual(['store one', 'm1 to b']);
   });
 
-  it('do not hold up the writes that follow: those are handed over at once', async () => {
+  it('submits new writes without waiting for earlier writes', async () => {
     const stage = new Stage();
     for (const record of ['one', 'two', 'three']) {
       stage.command({ writes: [record] });
@@ -264,7 +264,7 @@ describe('effects that wait for the disk', () => {
     expect(stage.disk.map(({ writes }) => writes)).toEqual([['one'], ['two'], ['three']]);
   });
 
-  it('that are durable in part let go what waits for that part', async () => {
+  it('releases the effects that depend only on the durable prefix of a batch', async () => {
     const stage = new Stage();
     let tell = (_count: number): void => {};
     stage.store = (_, stored) => {
@@ -282,7 +282,7 @@ describe('effects that wait for the disk', () => {
     expect(stage.puppet.steps.flatMap(({ upTo }) => upTo ?? [])).toEqual([1, 3]);
   });
 
-  it('that are durable stay so when an older answer of the disk comes late', async () => {
+  it('ignores a stale progress report for writes that are already durable', async () => {
     const stage = new Stage();
     let answer = (_: number): void => {};
     stage.store = (_, stored) => ((answer = stored), Promise.resolve());
@@ -294,7 +294,7 @@ describe('effects that wait for the disk', () => {
     expect(stage.left).toContain('after both to b');
   });
 
-  it('are numbered across takes', async () => {
+  it('numbers writes consecutively across turns', async () => {
     const stage = new Stage();
     stage.command({ writes: ['1', '2'] });
     await stage.rest();
@@ -306,7 +306,7 @@ describe('effects that wait for the disk', () => {
   });
 });
 
-it('counts the silence of the disk from its last progress, also while more writes arrive', async () => {
+it("measures `diskSilentMs` from the disk's last progress, even as more writes arrive", async () => {
   const stage = new Stage();
   const silentAfter = async (ms: number): Promise<number> => {
     await stage.rest();
@@ -326,7 +326,7 @@ it('counts the silence of the disk from its last progress, also while more write
   expect(await silentAfter(7)).toBe(7);
 });
 
-describe('a driver that failed', () => {
+describe('Driver failure', () => {
   const failures: readonly [string, (stage: Stage, error: Error) => Promise<void> | void][] = [
     [
       'because a write did',
@@ -385,7 +385,7 @@ describe('a driver that failed', () => {
     ],
   ];
 
-  it.each(failures)('%s says so once, and nothing more leaves', async (_, fail) => {
+  it.each(failures)('reports once and releases no more effects after failing %s', async (_, fail) => {
     const stage = new Stage();
     const error = new Error('broken');
     stage.puppet.wakeAt = 100;
@@ -402,7 +402,7 @@ describe('a driver that failed', () => {
     expect(stage.counting.armed).toBe(0);
   });
 
-  it('lets nothing leave that waited for the write that failed', async () => {
+  it('never releases effects that depend on a failed write', async () => {
     const stage = new Stage();
     stage.command({ writes: ['one'], messages: [message('vote', 1)], outputs: [output('decision', 1)] });
     await stage.rest();
@@ -415,8 +415,8 @@ describe('a driver that failed', () => {
   });
 });
 
-describe('a closed driver', () => {
-  it('does nothing any more', async () => {
+describe('Driver.close', () => {
+  it('ignores later inputs, timers and write completions', async () => {
     const stage = new Stage();
     stage.puppet.wakeAt = 50;
     stage.command({ writes: ['one'], messages: [message('waits', 1)] });
@@ -429,7 +429,7 @@ describe('a closed driver', () => {
     expect(stage.puppet.steps.map(({ type }) => type)).toEqual(['command']);
   });
 
-  it('drops what came in the turn in which it was closed', async () => {
+  it('drops inputs queued earlier in the same turn', async () => {
     const stage = new Stage();
     stage.command({ outputs: [output('late')] });
     stage.driver.close();
@@ -437,7 +437,7 @@ describe('a closed driver', () => {
     expect(stage.left).toEqual([]);
   });
 
-  it('lets nothing more leave of the effects of which one closed it', async () => {
+  it('skips the remaining outputs when called from `deliver`', async () => {
     const stage = new Stage();
     stage.onDeliver = () => stage.driver.close();
     stage.command({ outputs: [output('close'), output('late')] });
@@ -445,7 +445,7 @@ describe('a closed driver', () => {
     expect(stage.left).toEqual(['close']);
   });
 
-  it('lets nothing more leave of the effects that waited, when one of them closed it', async () => {
+  it('skips the remaining held effects when called from `send`', async () => {
     const stage = new Stage();
     stage.onSend = () => stage.driver.close();
     stage.command({
@@ -459,7 +459,7 @@ describe('a closed driver', () => {
     expect(stage.left).toEqual(['store one', 'close to b']);
   });
 
-  it('has no timer armed', async () => {
+  it('cancels the wake-up timer', async () => {
     const stage = new Stage();
     stage.puppet.wakeAt = 50;
     stage.driver.start();
@@ -469,7 +469,7 @@ describe('a closed driver', () => {
     expect(stage.counting.armed).toBe(0);
   });
 
-  it('arms none when it was closed within the turn', async () => {
+  it('arms no timer when called during a turn', async () => {
     const stage = new Stage();
     stage.puppet.wakeAt = 50;
     stage.onDeliver = () => stage.driver.close();
@@ -478,7 +478,7 @@ describe('a closed driver', () => {
     expect(stage.counting.armed).toBe(0);
   });
 
-  it('may be closed again', () => {
+  it('is idempotent', () => {
     const stage = new Stage();
     stage.driver.close();
     stage.driver.close();
@@ -486,8 +486,8 @@ describe('a closed driver', () => {
   });
 });
 
-describe('the timer', () => {
-  it('wakes the machine when it wants to be', async () => {
+describe('Driver wake-up timer', () => {
+  it('wakes the machine at `wakeAt`', async () => {
     const stage = new Stage();
     stage.puppet.wakeAt = 50;
     stage.driver.start();
@@ -503,7 +503,7 @@ describe('the timer', () => {
     ]);
   });
 
-  it('is one, however often the deadline moves', async () => {
+  it('keeps a single timer armed however often the deadline changes', async () => {
     const stage = new Stage();
     for (let i = 0; i < 100; i++) {
       stage.puppet.wakeAt = 50 + ((i * 37) % 100);
@@ -513,7 +513,7 @@ describe('the timer', () => {
     }
   });
 
-  it('is not armed anew when the deadline moves back, which happens with every heartbeat', async () => {
+  it('does not re-arm when the deadline is postponed, as on every heartbeat', async () => {
     const stage = new Stage();
     for (let i = 0; i < 100; i++) {
       stage.puppet.wakeAt = 50 + i;
@@ -523,7 +523,7 @@ describe('the timer', () => {
     expect(stage.counting.total).toBe(1);
   });
 
-  it('that fires before the deadline, which has moved, is armed again and wakes nobody', async () => {
+  it('re-arms without waking the machine when it fires before a postponed deadline', async () => {
     const stage = new Stage();
     stage.puppet.wakeAt = 50;
     stage.driver.start();
@@ -537,7 +537,7 @@ describe('the timer', () => {
     expect(stage.puppet.steps.at(-1)).toEqual({ type: 'wake', at: 120 });
   });
 
-  it('is armed earlier when the deadline comes closer', async () => {
+  it('re-arms when the deadline moves earlier', async () => {
     const stage = new Stage();
     stage.puppet.wakeAt = 100;
     stage.driver.start();
@@ -551,14 +551,14 @@ describe('the timer', () => {
     expect(stage.counting.armed).toBe(0);
   });
 
-  it('is not armed for a machine that never wants to wake', async () => {
+  it('is not armed when `wakeAt` is Infinity', async () => {
     const stage = new Stage();
     stage.driver.start();
     await stage.rest();
     expect(stage.counting.total).toBe(0);
   });
 
-  it('comes at once for a deadline that has passed', async () => {
+  it('fires immediately if the deadline has already passed', async () => {
     const stage = new Stage();
     stage.clock.advance(100);
     stage.puppet.wakeAt = 40;
@@ -575,17 +575,17 @@ describe('the timer', () => {
   });
 });
 
-describe('a clock that has soon', () => {
+describe('Driver with a clock that implements soon()', () => {
   const hello = { type: 'message', from: 'b', message: 'hello' } as const;
 
-  /** A stage whose event loop turns when it is told to. */
+  /** Creates a harness whose event loop the test advances with `turnLoop`. */
   function withLoop(): { stage: Stage; turnLoop: () => void } {
     const waiting: (() => void)[] = [];
     const clock = Object.assign(new VirtualClock(), { soon: (callback: () => void) => void waiting.push(callback) });
     return { stage: new Stage(clock), turnLoop: () => waiting.splice(0).forEach((callback) => callback()) };
   }
 
-  it('has what came from several sockets stepped together', async () => {
+  it('batches messages that arrive in the same event loop turn', async () => {
     const { stage, turnLoop } = withLoop();
     stage.driver.input(hello);
     await stage.rest(); // a microtask would have run by now
@@ -623,7 +623,7 @@ it('fails once if an output that follows a write throws, and the write fails too
   expect(stage.left).toEqual(['store record', 'first']);
 });
 
-it('steps an input that arrives during a step without effects', async () => {
+it('processes an input that arrives during a step that produces no effects', async () => {
   const stage = new Stage();
   stage.puppet.onStep = ({ type }) => {
     if (type === 'wake') stage.command({ outputs: [output('late')] });

@@ -14,8 +14,8 @@ interface Events {
 
 const newEmitter = () => new Emitter<Events>() as EventEmitter<Events> & NodeEmitter;
 
-describe('an emitter of this package', () => {
-  it('is waited for by once of node:events', async () => {
+describe('Emitter', () => {
+  it('works with once() from node:events', async () => {
     const emitter = newEmitter();
     const event = once(emitter, 'leader');
     emitter.emit('leader', 'a', 2);
@@ -23,7 +23,7 @@ describe('an emitter of this package', () => {
     expect(emitter.listenerCount('leader')).toBe(0);
   });
 
-  it('is iterated by on of node:events', async () => {
+  it('works with on() from node:events', async () => {
     const emitter = newEmitter();
     const events = on(emitter, 'leader');
     emitter.emit('leader', 'a', 2);
@@ -32,7 +32,7 @@ describe('an emitter of this package', () => {
     expect(emitter.listenerCount('leader')).toBe(0);
   });
 
-  it('has types that once of node:events takes, whatever it is of', () => {
+  it('makes consensus nodes and Heartbeats type-compatible with once() from node:events', () => {
     type Waited = Parameters<typeof once>[0] | NodeJS.EventEmitter;
     expectTypeOf<RaftNode>().toExtend<Waited>();
     expectTypeOf<ZabNode>().toExtend<Waited>();
@@ -42,7 +42,7 @@ describe('an emitter of this package', () => {
     expectTypeOf<Heartbeats>().toExtend<Waited>();
   });
 
-  it('knows the arguments of each event', () => {
+  it('infers the argument types of each event', () => {
     const emitter = newEmitter();
     emitter.on('leader', (id, term) => {
       expectTypeOf(id).toEqualTypeOf<string | null>();
@@ -53,7 +53,7 @@ describe('an emitter of this package', () => {
     expect(emitter.rawListeners('leader')).toHaveLength(1);
   });
 
-  it('calls listeners first that are put first, and each once if it was put so', () => {
+  it('calls prepended listeners first, and a prependOnceListener listener only once', () => {
     const emitter = newEmitter();
     const called: string[] = [];
     emitter.prependListener('closed', () => called.push('second'));
@@ -64,7 +64,7 @@ describe('an emitter of this package', () => {
     expect(called).toEqual(['first', 'second', 'third', 'second', 'third']);
   });
 
-  it('keeps `this` and `once` of the others when a listener is put first, and brings back none that is gone', () => {
+  it("preserves other listeners' `this` and `once` on prepend, and restores no removed listener", () => {
     const emitter = newEmitter();
     const called: string[] = [];
     function note(this: { readonly name: string }): void {
@@ -82,12 +82,12 @@ describe('an emitter of this package', () => {
     expect(called).toEqual(['used', 'first', 'always', 'once', 'before', 'first', 'always']);
   });
 
-  it('takes any number of listeners', () => {
+  it('has no listener limit, even after setMaxListeners()', () => {
     expect(newEmitter().setMaxListeners(1).getMaxListeners()).toBe(0);
   });
 });
 
-it('removing all listeners of one event keeps those of others', () => {
+it('removeAllListeners(event) keeps the listeners of other events', () => {
   const emitter = newEmitter();
   for (const event of ['leader', 'closed'] as const) emitter.on(event, () => {});
   expect(emitter.removeAllListeners('leader').eventNames()).toEqual(['closed']);

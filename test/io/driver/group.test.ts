@@ -2,12 +2,12 @@ import { expect, it } from 'vitest';
 import { checkGroup } from '../../../src/entries/host.js';
 import { fittedSize, maxPayloadBytes } from '../../../src/io/driver/group.js';
 
-it('the name of a group has 64 characters at most', () => {
+it('limits a group name to 64 characters', () => {
   expect(checkGroup('g'.repeat(64))).toHaveLength(64);
   expect(() => checkGroup('g'.repeat(65))).toThrow('group');
 });
 
-it('a payload fits the smallest limit among this node and its known peers', () => {
+it('limits payloads by the smallest message size of this node and its known peers', () => {
   const limits: Record<string, number> = { a: 7096, b: 5096, c: 20_000 };
   const channel = { supports: { maxBytes: 9096 }, maxBytesTo: (id: string) => limits[id] };
   expect(['abcd', 'ba', 'da', 'c'].map((ids) => maxPayloadBytes(channel as never, [...ids]))).toEqual([
@@ -15,7 +15,7 @@ it('a payload fits the smallest limit among this node and its known peers', () =
   ]);
 });
 
-it('a default size shrinks to fit a message, and a given size must fit', () => {
+it('clamps a default size to the message limit, but rejects an explicit size above it', () => {
   const usual = { size: 10 };
   expect([1, 9, 11].map((most) => fittedSize('size', {}, usual, most))).toEqual([1, 9, 10]);
   expect(() => fittedSize('size', {}, usual, 0)).toThrow('none does');

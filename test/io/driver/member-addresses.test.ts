@@ -6,7 +6,7 @@ import { MemoryJournal } from '../../../src/entries/storage/memory.js';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
 import { Notebook } from '../../replication/log/log-cluster.js';
 
-/** Of the node `a`; keeps addresses, in small letters, and says so unless it is a silent one. */
+/** Creates a transport for node `a` that stores addresses in lower case. Unless `silent`, `status()` lists them. */
 function transport(silent = false): { transport: Transport; addresses: Map<NodeId, string> } {
   const transport = new MemoryNetwork().transport('a');
   const addresses = new Map<NodeId, string>();
@@ -23,8 +23,8 @@ function transport(silent = false): { transport: Transport; addresses: Map<NodeI
 
 const members = (...ids: NodeId[]) => ids.map((id) => ({ id, address: `Host-${id}:1` }));
 
-describe('the address of who is a member no more', () => {
-  it('is taken back, and no other', () => {
+describe('MemberAddresses', () => {
+  it('deletes only the address of a removed member', () => {
     const { transport: shared, addresses } = transport();
     const group = new MemberAddresses(shared);
     group.add(members('a', 'b', 'c'));
@@ -36,7 +36,7 @@ describe('the address of who is a member no more', () => {
     expect([...addresses.keys()]).toEqual(['c']);
   });
 
-  it('stays while another group on the transport has that member, though it did not give the address', () => {
+  it('keeps an address while another group has the member, even if that group set no address', () => {
     const { transport: shared, addresses } = transport();
     const groups = [new MemberAddresses(shared), new MemberAddresses(shared)] as const;
     groups[0].add(members('b', 'c'));
@@ -47,7 +47,7 @@ describe('the address of who is a member no more', () => {
     expect([...addresses.keys()]).toEqual(['c']);
   });
 
-  it('stays for those whose members never change', () => {
+  it('keeps an address that a group with static membership uses', () => {
     const { transport: shared, addresses } = transport();
     const group = new MemberAddresses(shared);
     group.add(members('b', 'c'));
@@ -56,7 +56,7 @@ describe('the address of who is a member no more', () => {
     expect([...addresses.keys()]).toEqual(['b']);
   });
 
-  it('does not stay for a group that is closed', () => {
+  it('does not retain an address on behalf of a closed group', () => {
     const { transport: shared, addresses } = transport();
     const groups = [new MemberAddresses(shared), new MemberAddresses(shared)] as const;
     for (const group of groups) group.add(members('b'));
@@ -66,7 +66,7 @@ describe('the address of who is a member no more', () => {
     expect([...addresses.keys()]).toEqual([]);
   });
 
-  it('does not stay for a node that is closed', async () => {
+  it('does not retain an address on behalf of a closed RaftNode', async () => {
     const { transport: shared, addresses } = transport();
     const founders = { a: null, b: 'host-b:1' };
     const options = { transport: shared, journal: new MemoryJournal(), stateMachine: new Notebook() };
@@ -77,7 +77,7 @@ describe('the address of who is a member no more', () => {
     expect(addresses.has('b')).toBe(false);
   });
 
-  it('stays when the program gave it, before or after', () => {
+  it('keeps an address that the application set, before or after the member was added', () => {
     const { transport: shared, addresses } = transport();
     shared.setAddress('b', 'host-b:1');
     const group = new MemberAddresses(shared);
@@ -90,7 +90,7 @@ describe('the address of who is a member no more', () => {
     ]);
   });
 
-  it('stays on a transport that does not say whom it dials', () => {
+  it("keeps addresses if the transport's status does not list its peers", () => {
     const { transport: shared, addresses } = transport(true);
     const group = new MemberAddresses(shared);
     group.add(members('b'));

@@ -5,7 +5,7 @@ import { MAX_MEMBERS, parseMembers, sameMembers } from '../../../src/io/driver/m
 
 const list = (ids: Iterable<string>) => Array.from(ids, (id) => ({ id, address: 'here' }));
 
-it('lists of members differ by their length, by any id and by any address', () => {
+it('sameMembers detects a difference in length, id or address', () => {
   const members = list('abc');
   const changed = members.flatMap((member, i) => [
     members.with(i, { ...member, id: 'x' }),
@@ -15,17 +15,17 @@ it('lists of members differ by their length, by any id and by any address', () =
   expect(sameMembers(members, list('abc'))).toBe(true);
 });
 
-it.each(['aab', 'abb', 'aba', 'acb'])('the received members %s are refused, since they do not ascend', (ids) => {
+it.each(['aab', 'abb', 'aba', 'acb'])('parseMembers rejects the ids %s, which are not strictly ascending', (ids) => {
   expect(parseMembers(list(ids))).toBeUndefined();
 });
 
-it('a received list may have the largest number of members, and no more', () => {
+it('parseMembers accepts at most MAX_MEMBERS members', () => {
   const members = list(Array.from({ length: MAX_MEMBERS + 1 }, (_, i) => `n${100 + i}`));
   expect(parseMembers(members.slice(1))).toEqual(members.slice(1));
   expect(parseMembers(members)).toBeUndefined();
 });
 
-it.each(['abc', 'bac', 'cba'])('a payload for the members %s fits the one with the smallest limit', (ids) => {
+it.each(['abc', 'bac', 'cba'])('limits payloads for the members %s by the smallest message size among them', (ids) => {
   const limits: Record<string, number> = { a: 10_001, b: 20_002, c: 90_009 };
   const channel = { supports: { maxBytes: 50_005 }, maxBytesTo: (id: string) => limits[id]! } as Channel;
   expect(maxPayloadBytes(channel, [...ids])).toBe(10_001 - 4096);

@@ -3,7 +3,7 @@ import { MemoryJournal } from '../../../src/entries/storage/memory.js';
 import { RecordCheckpoints, recordChunks } from '../../../src/io/driver/record-checkpoints.js';
 import { QuorateError } from '../../../src/entries/core.js';
 
-/** Has records of these sizes appended, one after the other; returns how many checkpoints were written by then. */
+/** Appends records of the given sizes one by one, and returns the checkpoint count after each. */
 async function checkpointsAfter(sizes: readonly number[], stateBytes: number): Promise<number[]> {
   const journal = new MemoryJournal();
   const written = vi.spyOn(journal, 'checkpoint');
@@ -18,24 +18,24 @@ async function checkpointsAfter(sizes: readonly number[], stateBytes: number): P
   return counts;
 }
 
-describe('the next checkpoint of records', () => {
-  it('comes when as many bytes as the option says were appended since the last one', async () => {
+describe('RecordCheckpoints', () => {
+  it('writes a checkpoint after each `everyBytes` of appended records', async () => {
     expect(await checkpointsAfter([999, 1, 999, 1], 0)).toEqual([0, 1, 1, 2]);
   });
 
-  it('comes early when the journal wants one', () => {
+  it('writes a checkpoint early when the journal requests it', () => {
     const journal = Object.assign(new MemoryJournal(), { wantedCheckpoint: () => ({ keepFrom: 1 }) });
     const written = vi.spyOn(journal, 'checkpoint');
     new RecordCheckpoints({ journal, group: 'g', everyBytes: 1000, chunks: () => recordChunks([]) }).appended([]);
     expect(written).toHaveBeenCalledOnce();
   });
 
-  it('comes no sooner than as much was appended as the last one holds', async () => {
+  it('waits until the appended bytes reach the size of the previous checkpoint', async () => {
     expect(await checkpointsAfter([1000, 5000, 4999, 1000], 10_000)).toEqual([1, 1, 1, 2]);
   });
 });
 
-it('checkpoints of records are written one at a time, and go on after each failure, which is reported', async () => {
+it('writes one checkpoint at a time, and reports each failure and continues', async () => {
   const journal = new MemoryJournal();
   const written = vi.spyOn(journal, 'checkpoint').mockRejectedValue(new Error('no room'));
   const report = vi.fn();
@@ -55,12 +55,12 @@ it('checkpoints of records are written one at a time, and go on after each failu
   }
 });
 
-it('the distance between checkpoints follows the last one, not the sum of all', async () => {
+it("bases the checkpoint interval on the last checkpoint's size, not the cumulative size", async () => {
   expect(await checkpointsAfter([1000, 3000, 3000, 3000], 2000)).toEqual([1, 2, 3, 4]);
 });
 
 it.each(['closed', 'overloaded', 'checkpoint-replaced'])(
-  'a checkpoint that ends with %s is not reported',
+  'does not report a checkpoint that fails with %s',
   async (code) => {
     const journal = new MemoryJournal();
     const written = vi.spyOn(journal, 'checkpoint').mockRejectedValue(new QuorateError(code, code));

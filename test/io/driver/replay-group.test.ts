@@ -19,7 +19,7 @@ async function replay(journal: MemoryJournal): Promise<string[]> {
   return seen;
 }
 
-it('leaves out other groups where a journal replays all', async () => {
+it('skips other groups when the journal replays all groups', async () => {
   const journal = new MemoryJournal();
   for (const group of 'fgh') {
     await journal.checkpoint(group, source(group), { keepFrom: 1, carry: [] });
@@ -38,7 +38,7 @@ it.each(['record', 'checkpoint'])('refuses an encrypted %s', async (kind) => {
   await expect(replay(below)).rejects.toMatchObject({ code: 'journal-key' });
 });
 
-it('waits for a checkpoint that is under way, also after a second one was refused', async () => {
+it('waits for a checkpoint in progress, even after a concurrent checkpoint was rejected', async () => {
   const journal = new MemoryJournal();
   async function* slowly() {
     for (let turn = 0; turn < 3; turn++) await new Promise((resolve) => setImmediate(resolve));

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { readAddress, withHashTag } from '../../../src/io/redis/address.js';
 
-describe('the address of Redis', () => {
-  it('gives user and database to the primary, and tries sentinels without a user first', () => {
+describe('Redis address parsing', () => {
+  it('applies credentials and database to the primary, and tries sentinels anonymously first', () => {
     const address = readAddress('rediss+sentinel://me:secret@one,[::1]:5/main/2', {});
     expect(address).toMatchObject({ kind: 'sentinel', hosts: ['one:26379', '[::1]:5'], name: 'main' });
     expect(address.urlOf('two:1')).toBe('rediss://me:secret@two:1/2');
@@ -10,24 +10,24 @@ describe('the address of Redis', () => {
   });
 
   it.each(['redis+sentinel://me:secret@one', 'redis+cluster://me:secret@one/1', 'redis+cluster://me:secret/x@one'])(
-    'refuses %s, and does not show the password',
+    'rejects %s without leaking the password',
     (url) => expect(() => readAddress(url, {})).toThrow(/^(?!.*secret).*url/s),
   );
 
-  it('leaves keys that have a hash tag where they are', () => {
+  it('adds a hash tag only to a prefix that has none, and rejects an empty tag', () => {
     expect(['{q}:', 'shop:'].map((prefix) => withHashTag(prefix))).toEqual(['{q}:', 'shop:{shop:}']);
     expect(() => withHashTag('{}')).toThrow(/keyPrefix/);
   });
 
-  it('has a hash tag also for an empty prefix', () => {
+  it('uses a default hash tag for an empty prefix', () => {
     expect(withHashTag('')).toBe('{quorate}');
   });
 
-  it('gives each node the parameters of the url', () => {
+  it("applies the URL's query parameters to every cluster node", () => {
     expect(readAddress('redis+cluster://one?family=6', {}).urlOf('two:1')).toBe('redis://two:1?family=6');
   });
 
-  it('refuses a user in both url and options, and a password that is not a string', () => {
+  it('rejects credentials in both URL and options, and a non-string password', () => {
     expect(() => readAddress('redis://me:a@one', { password: 'b' })).toThrow(/without a user/);
     expect(() => readAddress('redis://one', { password: null as never })).toThrow(/password/);
   });

@@ -45,14 +45,14 @@ function open(url = 'redis://a:1', users: object = {}) {
   return { clock, settings, client, clients, script, subscribe, dial };
 }
 
-describe('a script client', () => {
-  it('declares all keys, and tells missing arguments from empty ones', async () => {
+describe('ScriptClient', () => {
+  it('declares all keys, and distinguishes missing arguments from empty strings', async () => {
     const { client, script } = open();
     await client.run([0, '', null, undefined], undefined, ['third']);
     expect(script).toHaveBeenCalledWith([3, 'first', 'second', 'third', 0, '', '\0', '\0']);
   });
 
-  it('doubles its time limit after each timeout, until a minute has passed without a slow call', async () => {
+  it('doubles the timeout each time it expires, and resets it after a minute without slow calls', async () => {
     const { client, script, clock } = open();
     const callFor = async (ms: number) => {
       script.mockImplementation(() => new Promise((resolve) => void clock.after(ms, () => resolve('done'))));
@@ -69,26 +69,26 @@ describe('a script client', () => {
     expect(await callFor(6000)).toBe('5000');
   });
 
-  it('connects with its user and TLS, and lets the process end', async () => {
+  it('connects with credentials and TLS, and unrefs the socket', async () => {
     const { client, clients } = open('redis://a:1/2', { username: 'a@b', password: 'c/%' });
     await client.run([]);
     expect(clients[0]!.args).toMatchObject(['redis://a%40b:c%2F%25@a:1/2', { tls: { servername: 'cache' } }]);
     expect(clients[0]!.stream.unref).toHaveBeenCalled();
   });
 
-  it('gives sentinels only their own password', () => {
+  it('uses only `sentinelPassword` for sentinels', () => {
     const { address } = open('redis+sentinel://s/main', { password: 'a', sentinelPassword: 'b' }).settings;
     expect([address.urlOf('p'), ...address.sentinelUrlsOf('s')]).toEqual(['redis://:a@p', 'redis://:b@s']);
   });
 
-  it('has a hash tag only in a cluster', () => {
+  it('adds a hash tag to the prefix only in cluster mode', () => {
     expect([open().settings.prefix, open('redis+cluster://a').settings.prefix]).toEqual([
       'quorate:',
       'quorate:{quorate:}',
     ]);
   });
 
-  it('sends nothing for a call that is given up while it connects', async () => {
+  it('sends nothing for a call that is aborted while connecting', async () => {
     const { client, script, clock } = open();
     const call = new AbortController();
     const running = client.run([], call.signal);
@@ -98,14 +98,14 @@ describe('a script client', () => {
     expect(script).not.toHaveBeenCalled();
   });
 
-  it('names each setting that loses data', async () => {
+  it('lists each server setting that risks data loss', async () => {
     expect(await open().client.risks('jobs')).toEqual([
       expect.stringContaining('allkeys-lfu'),
       expect.stringContaining('appendonly no'),
     ]);
   });
 
-  it('tells the remaining listeners of messages, and of both ends of a gap', async () => {
+  it('notifies active listeners of messages, disconnects and reconnects', async () => {
     const { client, clients, clock, subscribe } = open();
     const gone = vi.fn();
     const heard: unknown[] = [];
@@ -122,7 +122,7 @@ describe('a script client', () => {
     expect(gone).not.toHaveBeenCalled();
   });
 
-  it('ends all connections when it is closed', async () => {
+  it('closes all connections on close()', async () => {
     const { client, clients } = open();
     client.listen(() => {});
     await client.run([]);
@@ -132,7 +132,7 @@ describe('a script client', () => {
   });
 });
 
-it('a retired connection ends with the last of its calls', async () => {
+it('a retired connection closes when its last call finishes', async () => {
   const { dial, clients } = open();
   const connection = new Connection(dial);
   const replies = [deferred(), deferred(), deferred()];
@@ -148,7 +148,7 @@ it('a retired connection ends with the last of its calls', async () => {
 it.each([
   ['NOPERM no channels', 60_000, 1],
   ['Connection is closed.', 1000, 0],
-])('a subscription that fails with "%s" is tried again after %i ms', async (message, ms, reports) => {
+])('a subscription that fails with "%s" is retried after %i ms', async (message, ms, reports) => {
   const { dial, clock, clients, subscribe } = open();
   const report = vi.fn();
   const subscription = new Subscription({ clock, open: dial, channels: [], take: () => {}, report });
@@ -163,7 +163,7 @@ it.each([
   expect(report).toHaveBeenCalledTimes(reports);
 });
 
-it('a connection for one question ends with the answer', async () => {
+it('withScopedSignal closes the connection once the callback resolves', async () => {
   expect(await briefly(new AbortController().signal, open().dial)).toMatchObject({ isEnded: true });
 });
 
@@ -174,7 +174,7 @@ it('a redirect may name an IPv6 address, or only a port', () => {
   ]);
 });
 
-it('an error keeps no arguments of its command', () => {
+it('removes command arguments from Redis errors', () => {
   const error = redisError(
     Object.assign(new Error('ERR unknown command, with args beginning with: secret'), { command: 'secret' }),
     'failed',
@@ -182,7 +182,7 @@ it('an error keeps no arguments of its command', () => {
   expect(error.message + JSON.stringify(error.cause)).not.toContain('secret');
 });
 
-it('a right that the script misses is a lasting error', async () => {
+it('rejects with `unauthorized` when the script lacks permission for a command', async () => {
   const { client, script } = open();
   script.mockRejectedValue(new Error('NORIGHT ZADD; script: 0f'));
   await expect(client.run([])).rejects.toMatchObject({
@@ -198,13 +198,13 @@ it('a server with safe settings has no risks', async () => {
   expect(await client.risks('jobs')).toEqual([]);
 });
 
-it('a connection that has ended before it is handed over takes no calls', async () => {
+it('a connection that is already closed when the dial resolves rejects calls', async () => {
   const connection = new Connection(async () => ({ status: 'end', once() {} }) as never);
   await expect(connection.run(undefined, async () => {})).rejects.toMatchObject({ outcome: 'failed' });
   expect(connection.takesCalls).toBe(false);
 });
 
-it('a connection for one question ends when its caller gives up', async () => {
+it('withScopedSignal aborts the scoped signal when the caller aborts', async () => {
   const caller = new AbortController();
   expect(await briefly(caller.signal, async (signal) => (caller.abort(), signal.aborted))).toBe(true);
 });

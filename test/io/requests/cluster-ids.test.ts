@@ -5,10 +5,10 @@ import { ChannelRequests } from '../../../src/io/requests/request.js';
 
 it.each([
   ['its own cluster', 5, null, 'result'],
-  ['a version without ids', undefined, null, 'result'],
-  ['another cluster, which serves it', 6, null, 'timeout'],
-  ['another cluster, which refuses it', 6, 'not ours', 'not-served'],
-])('a request takes no result from another cluster: it goes to %s', async (_, id, refusal, expected) => {
+  ['an older server without cluster ids', undefined, null, 'result'],
+  ['another cluster that serves it', 6, null, 'timeout'],
+  ['another cluster that refuses it', 6, 'not ours', 'not-served'],
+])("checks the reply's cluster id when a request goes to %s", async (_, id, refusal, expected) => {
   const clock = new VirtualClock();
   const network = new MemoryNetwork({ clock });
   const server = new ChannelRequests(network.transport('a').channel('calls'), { clock, handler: () => 'result' });

@@ -3,7 +3,7 @@ import { processHolds } from '../../../src/base/waiting/process-hold.js';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
 import { ChannelRequests } from '../../../src/io/requests/request.js';
 
-it('only requests that the program waits for keep the process alive', async () => {
+it('foreground requests keep the process alive, and background requests do not', async () => {
   const network = new MemoryNetwork();
   const asking = new ChannelRequests(network.transport('a').channel('c'), {});
   await using _silent = new ChannelRequests(network.transport('b').channel('c'), {

@@ -1,9 +1,9 @@
 import type { DropReason, NodeId, Transport } from '../../../src/entries/core.js';
 
-/** Sends a message on; returns why it was dropped. */
+/** Forwards the intercepted message. Returns the drop reason, or `null` if it was sent. */
 type Send = () => DropReason | null;
 
-/** Hands all that a node sends on a channel to a test, which sends it on, or says why it is dropped. */
+/** Passes each message sent on a channel to `handle`, which forwards it or returns a drop reason. */
 export function intercept(
   transport: Transport,
   name: string,

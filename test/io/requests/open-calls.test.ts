@@ -5,7 +5,7 @@ import { VirtualClock } from '../../../src/entries/testing.js';
 import { Platform } from '../../base/core/platform.js';
 import { CountingClock } from '../driver/counting-clock.js';
 
-/** Calls with a timeout of 100 ms, by number; each notes how it ended. */
+/** Numbered calls with a 100 ms timeout. Their results and errors are recorded in `ends`. */
 class Calls {
   readonly clock = new VirtualClock();
   readonly counting = new CountingClock(this.clock);
@@ -18,8 +18,8 @@ class Calls {
   }
 }
 
-describe('open calls', () => {
-  it('are given up when their time is over, with an unknown outcome', () => {
+describe('OpenCalls', () => {
+  it('times out a call at its deadline with an unknown outcome', () => {
     const calls = new Calls();
     calls.make(1);
     calls.clock.advance(99);
@@ -31,7 +31,7 @@ describe('open calls', () => {
     expect(calls.open.size).toBe(0);
   });
 
-  it('are waited for by those who stop, whether they have an answer or are given up', async () => {
+  it('resolves drained() once every call is answered or timed out', async () => {
     const calls = new Calls();
     calls.make(1);
     calls.make(2);
@@ -44,7 +44,7 @@ describe('open calls', () => {
     expect(done).toEqual(['a', 'b']);
   });
 
-  it('are not given up when the answer arrived in time, and the process was busy', () => {
+  it('does not time out a call whose reply arrived while the event loop was blocked', () => {
     const platform = new Platform();
     const open = new OpenCalls<number, OpenCall<string>>(platform, 'the call', 100);
     const ends: unknown[] = [];
@@ -59,7 +59,7 @@ describe('open calls', () => {
     expect(ends).toEqual(['in time']);
   });
 
-  it('are given up each in its own time', () => {
+  it('times out each call at its own deadline', () => {
     const calls = new Calls();
     for (const key of [1, 2, 3]) {
       calls.make(key);
@@ -73,7 +73,7 @@ describe('open calls', () => {
     expect([...calls.ends.keys()]).toEqual([1, 2, 3]);
   });
 
-  it('share one timer', () => {
+  it('uses one timer for all calls', () => {
     const calls = new Calls();
     for (let key = 0; key < 50; key++) {
       calls.make(key);
@@ -83,7 +83,7 @@ describe('open calls', () => {
     expect(calls.counting.total).toBe(1);
   });
 
-  it('are not given up once they were taken', () => {
+  it('does not time out a call that take() removed', () => {
     const calls = new Calls();
     calls.make(1);
     calls.make(2);
@@ -93,7 +93,7 @@ describe('open calls', () => {
     expect([...calls.ends.keys()]).toEqual([2]);
   });
 
-  it('leave no timer when all are answered and their time is over', () => {
+  it('does not re-arm the timer when no call is pending', () => {
     const calls = new Calls();
     calls.make(1);
     calls.open.take(1);
@@ -103,7 +103,7 @@ describe('open calls', () => {
     expect(calls.counting.armed).toBe(1);
   });
 
-  it('can be rejected all, or those that fit', () => {
+  it('rejects all calls, or only the calls that match a predicate', () => {
     const calls = new Calls();
     for (const key of [1, 2, 3, 4]) calls.make(key);
     calls.open.rejectAll('even', (key) => key % 2 === 0);
@@ -116,7 +116,7 @@ describe('open calls', () => {
     expect(calls.open.size).toBe(0);
   });
 
-  it('have no timer armed after closing', () => {
+  it('cancels the timer on close()', () => {
     const calls = new Calls();
     calls.make(1);
     calls.open.rejectAll('over');
@@ -126,12 +126,12 @@ describe('open calls', () => {
 });
 
 describe('openCall', () => {
-  it('settles as the call is settled', async () => {
+  it("resolves or rejects with the call's outcome", async () => {
     await expect(openCall<number>(0, undefined, (call) => call.resolve(5))).resolves.toBe(5);
     await expect(openCall<number>(0, undefined, (call) => call.reject(new Error('no')))).rejects.toThrow('no');
   });
 
-  it('rejects with what its beginning throws', async () => {
+  it('rejects if the start callback throws', async () => {
     const begin = (): void => {
       throw new Error('full');
     };
@@ -139,14 +139,14 @@ describe('openCall', () => {
     await expect(openCall(0, { signal: new AbortController().signal }, begin)).rejects.toThrow('full');
   });
 
-  it('does not begin when its signal has aborted', async () => {
+  it('does not start the call if the signal is already aborted', async () => {
     let begun = false;
     const call = openCall(0, { signal: AbortSignal.abort(new Error('early')) }, () => (begun = true));
     await expect(call).rejects.toThrow('early');
     expect(begun).toBe(false);
   });
 
-  it('rejects with the reason of its signal when that aborts; an answer that comes later is harmless', async () => {
+  it('rejects with the abort reason, and ignores a late reply', async () => {
     const controller = new AbortController();
     let open!: OpenCall<number>;
     const call = openCall<number>(0, { signal: controller.signal }, (begun) => (open = begun));
@@ -168,7 +168,7 @@ describe('openCall', () => {
     ],
   ];
 
-  it.each(endings)('leaves nothing with its signal when it %s: signals may live long', async (_, begin) => {
+  it.each(endings)('removes its abort listener when the call %s', async (_, begin) => {
     const { signal } = new AbortController();
     let listeners = 0;
     const counted = Object.assign(Object.create(signal) as AbortSignal, {

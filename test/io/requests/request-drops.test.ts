@@ -6,7 +6,7 @@ import { Platform } from '../../base/core/platform.js';
 
 type Sent = { readonly type: string; readonly id: number; readonly run: number } & Readonly<Record<string, unknown>>;
 
-/** A channel that notes what is sent, and drops what a test wants. */
+/** A channel that records sent messages, and drops the messages that `drop` selects. */
 class DroppingChannel implements Channel {
   readonly name = 'requests';
   readonly supports = { ordered: true, maxBytes: 1000 };
@@ -30,14 +30,14 @@ class DroppingChannel implements Channel {
   }
 }
 
-describe('a request that was not handed over has failed', () => {
+describe('a request that the channel drops', () => {
   it.each<[string, DropReason]>([
     ['too-large', 'too-large'],
     ['overloaded', 'queue-full'],
     ['closed', 'closed'],
     ['unreachable', 'unreachable'],
     ['unreachable', 'dropped'],
-  ])('as %s, since the channel says %s', async (code, reason) => {
+  ])('fails with %s when the drop reason is %s', async (code, reason) => {
     const channel = new DroppingChannel();
     channel.drop = () => reason;
     const requests = openRequests(channel, { clock: new VirtualClock() });
@@ -46,7 +46,7 @@ describe('a request that was not handed over has failed', () => {
   });
 });
 
-/** What a server answers whose channel drops some answers. */
+/** Serves one request on a channel that applies `drop`, and returns the replies that were sent. */
 function answersTo(handler: RequestHandler, drop: (message: Sent) => DropReason | null): readonly Sent[] {
   const channel = new DroppingChannel();
   channel.drop = drop;
@@ -55,8 +55,8 @@ function answersTo(handler: RequestHandler, drop: (message: Sent) => DropReason 
   return channel.sent;
 }
 
-describe('a request that does not fit', () => {
-  it('says what the peer takes', async () => {
+describe('an oversized request', () => {
+  it("fails with an error that states the peer's size limit", async () => {
     const channel = Object.assign(new DroppingChannel(), { maxBytesTo: () => 1234 });
     channel.drop = () => 'too-large';
     const request = openRequests(channel, { clock: new VirtualClock() }).request('b', 'large');
@@ -64,8 +64,8 @@ describe('a request that does not fit', () => {
   });
 });
 
-describe('an answer that does not fit', () => {
-  it('is replaced by an error that callers of all versions know, and that says why', () => {
+describe('an oversized reply', () => {
+  it('is replaced by a backward-compatible `reply-dropped` error that includes the reason', () => {
     const answers = answersTo(
       () => 'large',
       ({ type }) => (type === 'reply' ? 'too-large' : null),
@@ -75,7 +75,7 @@ describe('an answer that does not fit', () => {
     ]);
   });
 
-  it('since it is an error with large details goes without them', () => {
+  it('is resent without details and with a truncated message if it is an error', () => {
     const handler = (): never => {
       throw new RequestError('not-leader', 'x'.repeat(10_000), { details: 'large' });
     };
@@ -86,8 +86,8 @@ describe('an answer that does not fit', () => {
   });
 });
 
-describe('a process that was busy when the time of a request was up', () => {
-  it('takes the answer that has arrived meanwhile', async () => {
+describe('a request whose deadline passes while the event loop is blocked', () => {
+  it('resolves with a reply that arrived in the meantime', async () => {
     const [platform, channel] = [new Platform(), new DroppingChannel()];
     const requests = openRequests(channel, { clock: platform, timeoutMs: 100 });
     const answer = requests.request('b', 1);
@@ -98,7 +98,7 @@ describe('a process that was busy when the time of a request was up', () => {
     expect(requests.status().lateReplies).toBe(0);
   });
 
-  it('gives it up when there is none', async () => {
+  it('times out if no reply has arrived', async () => {
     const [platform, channel] = [new Platform(), new DroppingChannel()];
     const answer = openRequests(channel, { clock: platform, timeoutMs: 100 }).request('b', 1);
     platform.advance(800);
@@ -107,7 +107,7 @@ describe('a process that was busy when the time of a request was up', () => {
   });
 });
 
-it('a request that was handed over before its peer came into reach waits for the answer', () => {
+it('a request sent before its peer becomes reachable stays pending', () => {
   const channel = new DroppingChannel();
   const requests = openRequests(channel, { clock: new VirtualClock() });
   requests.request('server', null).catch(expect.unreachable);
@@ -115,7 +115,7 @@ it('a request that was handed over before its peer came into reach waits for the
   expect(requests.status().pending).toBe(1);
 });
 
-it('a request that was answered is not cancelled when its time is up', async () => {
+it('sends no cancel message at the deadline of an answered request', async () => {
   const [clock, channel] = [new VirtualClock(), new DroppingChannel()];
   const answer = openRequests(channel, { clock, timeoutMs: 100 }).request('server', null);
   channel.listener.message('server', { ...channel.sent[0], type: 'reply', body: 'in time' });
@@ -124,13 +124,13 @@ it('a request that was answered is not cancelled when its time is up', async () 
   expect(channel.sent).toHaveLength(1);
 });
 
-it('a handler that is no function is refused, also by serve', () => {
+it('serve() rejects a handler that is not a function', () => {
   const requests = openRequests(new DroppingChannel(), { clock: new VirtualClock() });
   expect(() => requests.serve({} as never)).toThrow('handler');
 });
 
-describe('a requester', () => {
-  /** A server whose handler answers when the test says so, and what it sends. */
+describe('serving requests', () => {
+  /** Creates a server whose handler replies only when the test calls an entry of `answers`. */
   function server() {
     const [channel, contexts, answers] = [new DroppingChannel(), [] as RequestContext[], [] as (() => void)[]];
     const handler: RequestHandler = (_, context) => {
@@ -143,7 +143,7 @@ describe('a requester', () => {
     return { channel, contexts, answers, requests, receive };
   }
 
-  it('that gave up is sent no answer', async () => {
+  it('sends no reply to a cancelled request', async () => {
     const { channel, answers, receive } = server();
     receive('request');
     receive('cancel');
@@ -152,14 +152,14 @@ describe('a requester', () => {
     expect(channel.sent).toEqual([]);
   });
 
-  it('that gave up is known to a handler that first asks for its signal later', () => {
+  it('returns an aborted signal if the handler first reads it after cancellation', () => {
     const { contexts, receive } = server();
     receive('request');
     receive('cancel');
     expect(contexts[0]!.signal.aborted).toBe(true);
   });
 
-  it('that was started anew is served, though a request of its former run with the same number still is', () => {
+  it('serves a restarted client that reuses the id of a request still in progress', () => {
     const { requests, receive } = server();
     receive('request', 1);
     receive('request', 2);

@@ -8,7 +8,7 @@ it('drops a traceparent of more than 128 characters, and keeps the request', () 
   expect(parseEnvelope({ ...request, traceparent: 'a'.repeat(129) })).toEqual(request);
 });
 
-it.each(['run', 'id', 'code', 'message', 'outcome'])('refuses an error with a wrong %s', (field) => {
+it.each(['run', 'id', 'code', 'message', 'outcome'])('rejects an error envelope with an invalid %s', (field) => {
   const error = { type: 'error', run: 1, id: 2, code: 'overloaded', message: '', outcome: 'failed', retryAfterMs: 7 };
   expect(parseEnvelope(error)).toEqual(error);
   expect(parseEnvelope({ ...error, [field]: -1 })).toBeNull();

@@ -29,7 +29,7 @@ async function scene(handler?: RequestHandler, options: Partial<RequestsOptions>
   return { clock, network, server, client, transports };
 }
 
-/** The outcome of a promise, looked at after time has passed. */
+/** Tracks a promise, so that a test can read its outcome synchronously after advancing the clock. */
 function watch(promise: Promise<unknown>): { readonly result: () => unknown } {
   let result: unknown = 'pending';
   promise.then(
@@ -41,8 +41,8 @@ function watch(promise: Promise<unknown>): { readonly result: () => unknown } {
 
 const never = (): Promise<never> => new Promise(() => {});
 
-describe('a request', () => {
-  it('is answered, by a value or a promise of one', async () => {
+describe('Requests', () => {
+  it('resolves with the result of a sync or async handler', async () => {
     const { clock, client } = await scene((body, { from }) =>
       body === 'now' ? { body, from } : Promise.resolve([body]),
     );
@@ -54,7 +54,7 @@ describe('a request', () => {
     expect(client.status()).toMatchObject({ pending: 0, lateReplies: 0 });
   });
 
-  it('is answered by the peer that was asked alone', async () => {
+  it('ignores a reply from a peer other than the recipient', async () => {
     let asked: RequestContext | undefined;
     const { clock, network, client } = await scene((_, context) => ((asked = context), never()));
     const other = network.transport('other').channel('requests');
@@ -66,7 +66,7 @@ describe('a request', () => {
     expect(client.status()).toMatchObject({ pending: 1, lateReplies: 1 });
   });
 
-  it('goes in both directions over one channel, also from within a handler', async () => {
+  it('lets a handler send its own request on the same channel', async () => {
     const { clock, network, client } = await scene();
     const both = openRequests(network.transport('both').channel('requests'), {
       clock,
@@ -79,7 +79,7 @@ describe('a request', () => {
     expect(answer.result()).toBe('client asked x, echo x');
   });
 
-  it('that is answered with nothing resolves to null', async () => {
+  it('resolves to null when the handler returns undefined', async () => {
     const { clock, client } = await scene(() => undefined);
     const answer = watch(client.request('server', null));
     await clock.run(2);
@@ -87,8 +87,8 @@ describe('a request', () => {
   });
 });
 
-describe('a request fails', () => {
-  it('with the code, message, outcome and details that the handler threw', async () => {
+describe('request failures', () => {
+  it('rejects with the code, message, outcome and details that the handler threw', async () => {
     const { clock, client } = await scene((body) => {
       if (body === 'leader') throw new RequestError('not-leader', 'ask c', { details: { leader: 'c' } });
       throw new QuorateError('maybe', 'who knows', { outcome: 'unknown' });
@@ -106,7 +106,7 @@ describe('a request fails', () => {
     expect(second.result()).toMatchObject({ code: 'maybe', message: 'who knows', outcome: 'unknown' });
   });
 
-  it('without telling what went wrong inside the handler', async () => {
+  it('hides an unexpected handler error from the caller, and reports it to `onError`', async () => {
     const onError = vi.fn();
     const { clock, client } = await scene(() => Promise.reject(new Error('secret')), { onError });
     const answer = watch(client.request('server', 1));
@@ -116,7 +116,7 @@ describe('a request fails', () => {
     expect(onError.mock.calls).toEqual([[new Error('secret'), expect.objectContaining({ from: 'client' })]]);
   });
 
-  it('when the answer cannot be encoded, or its details cannot', async () => {
+  it('rejects with `internal` for an unencodable reply, and omits unencodable error details', async () => {
     const { clock, client } = await scene((body) => {
       if (body === 'answer') return new Map();
       throw new RequestError('odd', 'odd details', { details: { at: new Date(0) } });
@@ -128,12 +128,12 @@ describe('a request fails', () => {
     expect(details.result()).toMatchObject({ code: 'odd', details: undefined });
   });
 
-  it.each([undefined, '', 5])('for certain, when %j is no name that could ever be reached', async (to) => {
+  it.each([undefined, '', 5])('rejects the invalid recipient %j with `invalid-option`', async (to) => {
     const { client } = await scene();
     await expect(client.request(to as never, 1)).rejects.toMatchObject({ code: 'invalid-option' });
   });
 
-  it('for certain, when it could not be sent, or nobody serves', async () => {
+  it('rejects with outcome `failed` if the peer is unreachable or has no handler', async () => {
     const { clock, client } = await scene();
     await expect(client.request('nobody', 1)).rejects.toMatchObject({ code: 'unreachable', outcome: 'failed' });
     const unserved = watch(client.request('server', 1));
@@ -141,7 +141,7 @@ describe('a request fails', () => {
     expect(unserved.result()).toMatchObject({ code: 'not-served', outcome: 'failed' });
   });
 
-  it('until the other side serves, and not from then on', async () => {
+  it('rejects with `not-served` only until the peer calls serve()', async () => {
     const { clock, client, server } = await scene();
     const early = watch(client.request('server', 'early'));
     await clock.run(2);
@@ -152,15 +152,15 @@ describe('a request fails', () => {
     expect(late.result()).toBe('served late');
   });
 
-  it('at once, with the mistake, when the body cannot be encoded', async () => {
+  it('rejects immediately with `not-encodable` if the body cannot be encoded', async () => {
     const { client } = await scene(() => null);
     await expect(client.request('server', new Map())).rejects.toMatchObject({ code: 'not-encodable' });
     expect(client.status().pending).toBe(0);
   });
 });
 
-describe('the outcome of a request is unknown', () => {
-  it('after its timeout, and a late answer is ignored and counted', async () => {
+describe('requests with an unknown outcome', () => {
+  it('rejects on timeout, then ignores and counts the late reply', async () => {
     let finish = (_: string): void => {};
     const { clock, server, client } = await scene(() => new Promise((resolve) => (finish = resolve)));
     const short = watch(client.request('server', 1, { timeoutMs: 10 }));
@@ -174,7 +174,7 @@ describe('the outcome of a request is unknown', () => {
     expect(server.status().serving).toBe(0);
   });
 
-  it('each after its own timeout, with one timer', async () => {
+  it('times out each request at its own deadline, using a shared timer', async () => {
     let armed = 0;
     const clock = new VirtualClock();
     const counting = { ...bind(clock), after: (ms: number, run: () => void) => (armed++, clock.after(ms, run)) };
@@ -199,7 +199,7 @@ describe('the outcome of a request is unknown', () => {
     expect(armed).toBe(4);
   });
 
-  it('when the peer goes away, or this side closes', async () => {
+  it('rejects pending requests when the peer disconnects or the client closes', async () => {
     const { clock, network, client } = await scene(never);
     const lost = watch(client.request('server', 1));
     await clock.run(2);
@@ -216,7 +216,7 @@ describe('the outcome of a request is unknown', () => {
     await expect(client.request('server', 1)).rejects.toMatchObject({ code: 'closed', outcome: 'failed' });
   });
 
-  it('when the peer stops serving, though its transport stays', async () => {
+  it('rejects with `connection-lost` when the server closes but its transport stays open', async () => {
     const { clock, server, client } = await scene(never);
     const open = watch(client.request('server', 1));
     await clock.run(2);
@@ -225,7 +225,7 @@ describe('the outcome of a request is unknown', () => {
     expect(open.result()).toMatchObject({ code: 'connection-lost', outcome: 'unknown' });
   });
 
-  it('when its signal aborts, with the reason of the signal', async () => {
+  it('rejects with the abort reason when the signal aborts', async () => {
     const { clock, server, client } = await scene(never);
     const reason = new Error('no longer wanted');
     await expect(client.request('server', 1, { signal: AbortSignal.abort(reason) })).rejects.toBe(reason);
@@ -239,7 +239,7 @@ describe('the outcome of a request is unknown', () => {
     expect(client.status().pending).toBe(0);
   });
 
-  it('and the handler learns that nobody waits', async () => {
+  it("aborts the handler's signal on timeout or disconnect", async () => {
     const signals: AbortSignal[] = [];
     const { clock, network, server, client } = await scene((_body, context: RequestContext) => {
       signals.push(context.signal);
@@ -260,11 +260,11 @@ describe('the outcome of a request is unknown', () => {
   });
 });
 
-describe('nothing is left', () => {
+describe('request cleanup', () => {
   it.each<[string, RequestHandler]>([
     ['answered', () => 'done'],
     ['refused', () => Promise.reject(new Error('no'))],
-  ])('with the signal of a request that was %s', async (_, handler) => {
+  ])('removes the abort listener once a request is %s', async (_, handler) => {
     const { clock, client } = await scene(handler);
     const { signal } = new AbortController();
     watch(client.request('server', 1, { signal }));
@@ -272,7 +272,7 @@ describe('nothing is left', () => {
     expect(getEventListeners(signal, 'abort')).toEqual([]);
   });
 
-  it('for handlers to do when their side closes', async () => {
+  it('aborts running handlers when the server closes', async () => {
     let signal: AbortSignal | undefined;
     const { clock, server, client } = await scene((_, context) => {
       signal = context.signal;
@@ -284,13 +284,13 @@ describe('nothing is left', () => {
     expect(signal?.aborted).toBe(true);
   });
 
-  it('with a channel that is closed: it can be opened again', async () => {
+  it('releases the channel on close(), so that it can be reopened', async () => {
     const { clock, client, transports } = await scene();
     await client.close();
     expect(() => openRequests(transports.client.channel('requests'), { clock })).not.toThrow();
   });
 
-  it('with the clock when requests are closed that wait', async () => {
+  it('cancels the timer when closed with pending requests', async () => {
     const { clock, network } = await scene(never);
     const counting = new CountingClock(clock);
     const client = openRequests(network.transport('other').channel('requests'), { clock: counting });
@@ -301,8 +301,8 @@ describe('nothing is left', () => {
   });
 });
 
-describe('limits', () => {
-  it('of pending requests', async () => {
+describe('request limits', () => {
+  it('rejects with `overloaded` beyond `maxPending`', async () => {
     const { clock, client } = await scene((body) => body, { maxPending: 3 });
     const pending = [1, 2, 3].map((n) => watch(client.request('server', n)));
     await expect(client.request('server', 4)).rejects.toMatchObject({ code: 'overloaded', outcome: 'failed' });
@@ -313,7 +313,7 @@ describe('limits', () => {
     expect(next.result()).toBe(4);
   });
 
-  it('of requests being served', async () => {
+  it('rejects with `overloaded` beyond `maxServing`', async () => {
     const finish: (() => void)[] = [];
     const { clock, server, client } = await scene(() => new Promise((resolve) => finish.push(() => resolve('done'))), {
       maxServing: 2,
@@ -329,7 +329,7 @@ describe('limits', () => {
     expect(server.status().serving).toBe(0);
   });
 
-  it('of requests being served for one peer, which leave room for the others', async () => {
+  it('limits concurrent requests per peer, so that other peers are still served', async () => {
     const finish: (() => void)[] = [];
     const handler = (): Promise<unknown> => new Promise((resolve) => finish.push(() => resolve('done')));
     const { clock, network, client } = await scene(handler, { maxServing: 4 });
@@ -352,7 +352,7 @@ describe('limits', () => {
     expect(again.result()).toBe('done');
   });
 
-  it('of requests being served are not upset by a handler whose answer settles twice', async () => {
+  it("keeps the serving count correct when a handler's thenable resolves twice", async () => {
     const twice = { then: (resolve: (value: string) => void) => (resolve('first'), resolve('second')) };
     const { clock, server, client } = await scene((body) => (body === 1 ? never() : twice), { maxServing: 4 });
     const requests = [1, 2, 3].map((n) => watch(client.request('server', n)));
@@ -361,7 +361,7 @@ describe('limits', () => {
     expect(server.status()).toMatchObject({ serving: 1, served: 3, overloaded: 0 });
   });
 
-  it('of options', () => {
+  it('rejects invalid options and a channel that is already in use', () => {
     const channel = new MemoryNetwork().transport('a').channel('c');
     const clock = new VirtualClock();
     expect(() => openRequests(channel, { clock, timeoutMs: 0 })).toThrow('timeoutMs is 0');
@@ -376,8 +376,8 @@ describe('limits', () => {
   });
 });
 
-describe('messages from outside', () => {
-  it('that are no envelopes are dropped and counted', async () => {
+describe('incoming messages', () => {
+  it('drops and counts malformed envelopes', async () => {
     const { clock, server, transports } = await scene(() => 'served');
     const bad = [null, 7, 'text', [], {}, { type: 'request' }, { type: 'request', run: 1, id: -1 }];
     const worse = [
@@ -391,7 +391,7 @@ describe('messages from outside', () => {
     expect(server.status()).toMatchObject({ malformed: bad.length + worse.length, served: 0 });
   });
 
-  it('answers of others, to former runs, and repeated ones are ignored and counted', async () => {
+  it('ignores and counts replies that are duplicated, from other peers, or predate a restart', async () => {
     const clock = new VirtualClock();
     const network = new MemoryNetwork({ latencyMs: 1, clock });
     const server = network.transport('server').channel('requests');
@@ -424,7 +424,7 @@ describe('messages from outside', () => {
     expect(after.status().lateReplies).toBe(3);
   });
 
-  it('requests that arrive twice while they are served are served once', async () => {
+  it('ignores a duplicate of a request that is still being served', async () => {
     const { clock, server, transports } = await scene(() => new Promise(() => {}));
     for (let i = 0; i < 2; i++) {
       transports.client.channel('requests').send('server', { type: 'request', run: 1, id: 1, body: null });
@@ -433,7 +433,7 @@ describe('messages from outside', () => {
     expect(server.status()).toMatchObject({ served: 1, serving: 1, duplicates: 1 });
   });
 
-  it('the number of a run comes from the injected generator, so that simulations repeat', async () => {
+  it('draws the run id from the `random` option, so that simulations are reproducible', async () => {
     const runs: unknown[] = [];
     for (const random of [() => 0.25, () => 0.25, () => 0.75]) {
       const network = new MemoryNetwork();
@@ -452,8 +452,8 @@ describe('messages from outside', () => {
   });
 });
 
-describe('over TCP', () => {
-  it('answers, and reports a server that went away', async () => {
+describe('requests over TCP', () => {
+  it('delivers replies, and rejects requests once the server has closed', async () => {
     const listen = { host: '127.0.0.1', port: 0 };
     const server = await openTcpTransport({ id: 'server', cluster: 'test', listen });
     const addresses = { server: server.address! };
@@ -473,7 +473,7 @@ describe('over TCP', () => {
     await client.close();
   });
 
-  it('says so when an answer is too large', async () => {
+  it('rejects with `reply-dropped` when the reply is too large', async () => {
     const listen = { host: '127.0.0.1', port: 0 };
     const server = await openTcpTransport({ id: 'server', cluster: 'test', listen, maxFrameBytes: 1000 });
     const addresses = { server: server.address! };

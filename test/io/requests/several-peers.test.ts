@@ -5,7 +5,7 @@ import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
 
 const PEERS = ['a', 'b', 'c'];
 
-/** A hub and three peers. All draw the same run number, and none answers. */
+/** Creates a hub and three peers that share the same run id and never reply. */
 async function star(options: RequestsOptions = {}) {
   const clock = new VirtualClock();
   const network = new MemoryNetwork({ latencyMs: 1, clock });
@@ -48,7 +48,7 @@ it('a lost connection aborts all handlers for that peer, and no others', async (
   expect(aborted()).toEqual(['b', 'b']);
 });
 
-it('a server that closes tells each peer that still waits', async () => {
+it('a closing server notifies each peer that has a pending request', async () => {
   const { clock, hub, ask, failures } = await star();
   for (const peer of PEERS) ask(peer, 'hub', peer === 'b' ? 3 : 1000);
   await clock.run(5);
@@ -57,7 +57,7 @@ it('a server that closes tells each peer that still waits', async () => {
   expect(failures.toSorted()).toEqual(['a>hub connection-lost', 'b>hub timeout', 'c>hub connection-lost']);
 });
 
-it('maxServing counts the handlers of all peers, also cancelled ones that still run', async () => {
+it('maxServing counts the handlers of all peers, including cancelled handlers still running', async () => {
   const { clock, hub, ask } = await star({ maxServing: 5 });
   for (const peer of [...PEERS, ...PEERS]) {
     ask(peer, 'hub', 3);

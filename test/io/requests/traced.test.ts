@@ -20,7 +20,7 @@ afterEach(async () => {
   for (const end of ends.splice(0)) await end();
 });
 
-/** Listens to a channel until the test is over, and returns what it tells. */
+/** Subscribes to a tracing channel until the test ends, and returns the list of its events. */
 function listen<Context extends object>(name: string, onStart?: (context: Context) => void): string[] {
   const told: string[] = [];
   const add = (event: string) => (context: unknown) => void told.push(`${event} ${JSON.stringify(context)}`);
@@ -40,7 +40,7 @@ function listen<Context extends object>(name: string, onStart?: (context: Contex
   return told;
 }
 
-/** The requests of one node to another one, which has a handler. */
+/** Creates a client for node `b`, which serves requests with `handler`. */
 function asking(handler: RequestHandler): Requests {
   const network = new MemoryNetwork();
   const [a, b] = ['a', 'b'].map((id) => network.transport(id).channel('calls'));
@@ -53,8 +53,8 @@ function asking(handler: RequestHandler): Requests {
   return requests;
 }
 
-describe('the tracing channels', () => {
-  it('tell of a request at both ends, and its traceparent travels along', async () => {
+describe('tracing channels', () => {
+  it('traces a request on client and server, and propagates its traceparent', async () => {
     const asked = listen<TracedRequest>('quorate:request', (context) => (context.traceparent = TRACEPARENT));
     const served = listen<TracedService>('quorate:serve');
     expect(await asking((body) => body).request('b', 1)).toBe(1);
@@ -64,7 +64,7 @@ describe('the tracing channels', () => {
     expect(served[0]).toBe(`start ${JSON.stringify({ channel: 'calls', from: 'a', traceparent: TRACEPARENT })}`);
   });
 
-  it('tell of a request that fails, which is rejected as without them', async () => {
+  it('publishes `error` for a failed request without changing the rejection', async () => {
     const asked = listen('quorate:request');
     listen('quorate:serve');
     const fail = (): never => {
@@ -74,7 +74,7 @@ describe('the tracing channels', () => {
     expect(asked[1]).toMatch(/^error /);
   });
 
-  it('tell of a proposal until it is applied', async () => {
+  it('traces a proposal until it is applied', async () => {
     const cluster = await StoreCluster.start();
     const proposed = listen<TracedProposal>('quorate:propose');
     await cluster.settled(cluster.members.get(cluster.leader!)!.put('a', '1'));
@@ -83,7 +83,7 @@ describe('the tracing channels', () => {
   });
 });
 
-it('the current trace can be resumed later, while requests are traced', () => {
+it('currentTrace captures the async context for later use while tracing is on', () => {
   const spans = new AsyncLocalStorage<string>();
   ends.push(() => spans.disable());
   listen('quorate:request');

@@ -10,13 +10,13 @@ export function creationCases(here: DatabasesHere): void {
     await new TransactionTable(database, { table: `${prefix}_sagas` }).createTables();
   };
 
-  it('succeeds in four processes at once, also with a column to add', async () => {
+  it('creates tables from four clients concurrently, even when a column must be added', async () => {
     await new Outbox(here.database, { table: 'race_outbox' }).createTable();
     await Promise.all([1, 2, 3, 4].map(() => createAll(here.open(), 'race')));
     expect(await here.database.connection((query) => query('SELECT traceparent FROM race_outbox'))).toEqual([]);
   });
 
-  it('only reads when they are there', async () => {
+  it('runs no DDL when the tables already exist', async () => {
     await createAll(here.database, 'again');
     const verbs = new Set<string>();
     await createAll(
@@ -27,7 +27,7 @@ export function creationCases(here: DatabasesHere): void {
     expect([...verbs]).toEqual(['SELECT']);
   });
 
-  // The others have the index in the table's statement, or one writer.
+  // PostgreSQL only: MySQL declares the index in CREATE TABLE, and SQLite has a single writer.
   it.runIf(here.dialect === 'postgres')(
     'does not wait for an open transaction, even if an index is missing',
     async () => {

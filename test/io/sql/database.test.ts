@@ -12,7 +12,7 @@ const running =
   };
 const failingAt = (at: string, code: string | number) => mockDatabase('mysql', (text) => text === at && fail(code));
 
-describe('a connection of MySQL with autocommit off', () => {
+describe('a MySQL connection with autocommit off', () => {
   it.each(['UPDATE,SELECT', 'SELECT,UPDATE', 'INSERT INTO a SELECT 1'])(
     'reports a lost COMMIT after %s',
     async (texts) => {
@@ -27,13 +27,13 @@ describe('a connection of MySQL with autocommit off', () => {
     expect(log.slice(2)).toEqual(['COMMIT', 'closed']);
   });
 
-  it('is kept if COMMIT is refused because of an XA branch', async () => {
+  it('returns to the pool if COMMIT is rejected inside an XA branch', async () => {
     const { database, log } = failingAt('COMMIT', 1399);
     await database.connection(running('XA START'));
     expect(log.at(-1)).toBe('kept');
   });
 
-  it('commits what follows a committed statement', async () => {
+  it('sends COMMIT if a later statement opens a new transaction', async () => {
     const { database, log } = mockDatabase('mysql', (text) => ({ serverStatus: text === 'a' ? 2 : 3 }));
     await database.connection(running('a', 'b'));
     expect(log.join()).toBe('a,b,COMMIT,kept');
@@ -55,7 +55,7 @@ it.each(['connection', 'borrow'] as const)('%s closes a discarded connection', a
   expect(log).toEqual(['closed']);
 });
 
-it('runs a late query on another connection, with its values', async () => {
+it('runs a query issued after release on a new connection, with its parameters', async () => {
   muteWarnings();
   const { database, log } = mockDatabase('postgres', (_, [id]) => [{ id }]);
   const late = await database.connection(async (query) => query);
@@ -71,16 +71,16 @@ it('retries a single write maxRetries times, and leaves autocommit on', async ()
   expect(sent(/UPDATE|SET/).join()).toBe('UPDATE,UPDATE,UPDATE');
 });
 
-describe('a transaction', () => {
+describe('Database.transaction', () => {
   const bounds = { begin: running('begin'), end: running('end'), undo: running('undo') };
 
-  it('closes its connection if its bounds say so, also after a failure', async () => {
+  it('closes the connection when `closes` is set, even after a failure', async () => {
     const { database, log } = mockDatabase('postgres');
     await expect(database.transaction(() => fail('22000'), { ...bounds, closes: true })).rejects.toThrow('22000');
     expect(log.join()).toBe('begin,undo,closed');
   });
 
-  it('calls no listener when COMMIT fails', async () => {
+  it('calls no afterCommit listener when COMMIT fails', async () => {
     const listener = vi.fn();
     await expect(
       failingAt('COMMIT', 1180).database.transaction((query) => afterCommit(query, listener)),
@@ -88,7 +88,7 @@ describe('a transaction', () => {
     expect(listener).not.toHaveBeenCalled();
   });
 
-  it('sends the values that a queued statement had when it was called', async () => {
+  it("copies a statement's parameters when it is queued", async () => {
     const { database } = mockDatabase('postgres', (_, [id]) => [{ id }]);
     const values = [0];
     const rows = await database.transaction((query) =>
@@ -100,7 +100,7 @@ describe('a transaction', () => {
   it.each([
     ['TRUNCATE a', 'begin,begin,UPDATE,UPDATE'],
     ['LOCK TABLES a', 'begin,UPDATE,UPDATE'],
-  ])('goes on after %s as %s', async (text, expected) => {
+  ])('continues after the implicit commit of %s, sending %s', async (text, expected) => {
     muteWarnings();
     const { database, sent } = mockDatabase('mysql');
     await database.transaction(running(text, 'UPDATE', 'UPDATE'), bounds);
@@ -110,7 +110,7 @@ describe('a transaction', () => {
   it.each([
     ['mysql', 'BEGIN', 1568],
     ['postgres', 'SELECT 1; COMMIT', '25P01'],
-  ] as const)('that is indivisible fails in %s after %s', async (dialect, text, code) => {
+  ] as const)('fails an `indivisible` transaction on %s if the callback runs %s', async (dialect, text, code) => {
     const { database } = mockDatabase(dialect, (sent) => /READ WRITE|^SAVEPOINT/.test(sent) && fail(code));
     await expect(database.transaction(running(text), { ...bounds, indivisible: true })).rejects.toMatchObject({
       code: 'transaction-over',
@@ -129,7 +129,7 @@ describe('a transaction', () => {
     expect(log.at(-2)).toBe(end);
   });
 
-  it('reports the first error of PostgreSQL, not the refusals that follow', async () => {
+  it('reports PostgreSQL\'s first error, not the subsequent "transaction aborted" errors', async () => {
     const { database } = mockDatabase('postgres', (text) => /^\d/.test(text) && fail(text));
     await expect(database.transaction((query) => query('23505').catch(() => query('25P02')))).rejects.toThrow('23505');
   });
@@ -141,14 +141,14 @@ it('closes a connection that was discarded during a transaction', async () => {
   expect(log).toEqual(['BEGIN', 'COMMIT', 'closed']);
 });
 
-it('does not repeat work that MySQL committed before a statement met a deadlock', async () => {
+it('does not retry a deadlock after MySQL has implicitly committed part of the transaction', async () => {
   muteWarnings();
   const { database, sent, settle } = failingAt('TRUNCATE a', 1213);
   expect(await settle(database.transaction(running('UPDATE', 'TRUNCATE a')))).toMatchObject({ errno: 1213 });
   expect(sent(/UPDATE/)).toHaveLength(1);
 });
 
-it('sends no more work to PostgreSQL after a COMMIT of the work has failed', async () => {
+it("sends no more statements to PostgreSQL after the callback's own COMMIT fails", async () => {
   const { database, sent } = mockDatabase('postgres', (text) =>
     text === 'commit' ? fail('23505') : text.startsWith('SAVEPOINT') && fail('25P01'),
   );

@@ -5,7 +5,7 @@ import { changedRows, rowsOf, withWrittenNames } from '../../../src/io/sql/query
 import { afterCommit } from '../../../src/io/sql/statements.js';
 import { cut } from '../../services/transaction/intercept.js';
 
-/** A pool of each driver that notes statements, and how each connection came back. */
+/** Creates mock pg and mysql2 pools that log statements, and whether each connection was kept or closed. */
 function pools(answer: (text: string) => unknown) {
   const log: string[] = [];
   const query = async (text: string) => (log.push(text.replace(' AND NO CHAIN NO RELEASE', '')), answer(log.at(-1)!));
@@ -15,23 +15,23 @@ function pools(answer: (text: string) => unknown) {
   return { log, pg, mysql };
 }
 
-describe.each(['pg', 'mysql'] as const)('a pool of %s', (driver) => {
+describe.each(['pg', 'mysql'] as const)('%s pool', (driver) => {
   it.each([
     ['SELECT', 'database-unavailable', 'failed'],
     ['COMMIT', 'commit-unknown', 'unknown'],
-  ])('closes a connection that ended at %s, and does not work again', async (at, code, outcome) => {
+  ])('closes a connection lost at %s, and does not retry the transaction', async (at, code, outcome) => {
     const { log, [driver]: database } = pools((text) => (text === at ? Promise.reject(cut()) : []));
     await expect(database.transaction((query) => query('SELECT'))).rejects.toMatchObject({ code, outcome });
     expect([log.filter((text) => text === 'SELECT').length, log.at(-1)]).toEqual([1, 'closed']);
   });
 
-  it('rolls back and keeps the connection when the work throws', async () => {
+  it('rolls back and keeps the connection when the callback throws', async () => {
     const { log, [driver]: database } = pools(() => []);
     await expect(database.transaction(() => Promise.reject(new Error('no')))).rejects.toThrow('no');
     expect(log.slice(1)).toEqual(['ROLLBACK', 'kept']);
   });
 
-  it('rolls back and begins again after each deadlock, and tells only the listeners of the last attempt', async () => {
+  it("retries after each deadlock, and calls only the last attempt's afterCommit listeners", async () => {
     const deadlock = Object.assign(new Error('deadlock'), driver === 'pg' ? { code: '40P01' } : { errno: 1213 });
     const { log, [driver]: database } = pools((text) => (/UPDATE [12]/.test(text) ? Promise.reject(deadlock) : []));
     let attempts = 0;
@@ -46,7 +46,7 @@ describe.each(['pg', 'mysql'] as const)('a pool of %s', (driver) => {
     );
   });
 
-  it('does not commit after a statement has failed that nobody waited for', async () => {
+  it('does not commit after an unawaited statement fails', async () => {
     const { log, [driver]: database } = pools((text) => (text === 'UPDATE 2' ? Promise.reject(cut()) : []));
     const work = database.transaction((query) => {
       for (const n of [1, 2, 3]) query(`UPDATE ${n}`).catch(() => {});
@@ -55,13 +55,13 @@ describe.each(['pg', 'mysql'] as const)('a pool of %s', (driver) => {
     expect(log.filter((text) => /UPDATE|COMMIT/.test(text))).toEqual(['UPDATE 1', 'UPDATE 2']);
   });
 
-  it('does not call a single write failed whose answer was lost', async () => {
+  it('reports an unknown outcome when the reply to a single write is lost', async () => {
     const store = new TransactionTable(pools(() => Promise.reject(cut()))[driver]);
     await expect(store.renew('a', ['t1'], 1000)).rejects.toMatchObject({ code: 'commit-unknown', outcome: 'unknown' });
   });
 });
 
-it('does not commit in PostgreSQL after the work has swallowed an error', async () => {
+it('does not commit on PostgreSQL after the callback swallows an error', async () => {
   const { log, pg } = pools((text) => (text.startsWith('SELECT') ? Promise.reject(new Error(text)) : []));
   await expect(pg.transaction((query) => query('SELECT nonsense').catch(() => {}))).rejects.toThrow('nonsense');
   expect(log).not.toContain('COMMIT');
@@ -71,13 +71,13 @@ it.each([
   [2, false],
   [1, true],
   [undefined, true],
-])('after a single write with the status %s of MySQL, COMMIT follows: %s', async (serverStatus, commits) => {
+])('decides from MySQL server status %s whether a single write needs COMMIT (%s)', async (serverStatus, commits) => {
   const { log, mysql } = pools(() => [{ affectedRows: 1, serverStatus }, undefined]);
   await new TransactionTable(mysql).renew('a', ['t1'], 1000);
   expect(log.includes('COMMIT')).toBe(commits);
 });
 
-it('reads the results of each driver', async () => {
+it('normalizes rows, row counts and column names across drivers', async () => {
   const rows = [{ a: 1 }, { a: 2 }];
   for (const result of [rows, { rows }, [rows, ['a']]]) expect(rowsOf(result)).toEqual(rows);
   const ask = () => [{ changed: 7n }];
@@ -87,11 +87,14 @@ it('reads the results of each driver', async () => {
     expect(withWrittenNames([{ [name]: 1 }])).toEqual([{ message_id: 1 }]);
 });
 
-it.each([mysqlDatabase, postgresDatabase, sqliteDatabase])('%o refuses what is not of its driver', (open) => {
-  expect(() => open('postgres://localhost' as never)).toThrow(expect.objectContaining({ code: 'invalid-option' }));
-});
+it.each([mysqlDatabase, postgresDatabase, sqliteDatabase])(
+  '%o rejects an argument that is not a driver object',
+  (open) => {
+    expect(() => open('postgres://localhost' as never)).toThrow(expect.objectContaining({ code: 'invalid-option' }));
+  },
+);
 
-it('writes nothing more in MySQL after the work has swallowed a deadlock', async () => {
+it('skips further MySQL statements and retries if the callback swallows a deadlock', async () => {
   const deadlock = Object.assign(new Error('deadlock'), { errno: 1213 });
   const { log, mysql } = pools(() => (log.length === 2 ? Promise.reject(deadlock) : []));
   await mysql.transaction(async (query) => {
@@ -100,13 +103,13 @@ it('writes nothing more in MySQL after the work has swallowed a deadlock', async
   expect(log.join()).toBe('START TRANSACTION,UPDATE a,ROLLBACK,kept,START TRANSACTION,UPDATE a,UPDATE b,COMMIT,kept');
 });
 
-it('turns autocommit of MySQL on for a single write, and off again also if that fails', async () => {
+it('enables MySQL autocommit for a single write, and disables it again even on failure', async () => {
   const { log, mysql } = pools((text) => (text === 'UPDATE' ? Promise.reject(new Error('no')) : [{ autocommit: 0 }]));
   await expect(writeAlone(mysql, (query) => query('UPDATE'))).rejects.toThrow('no');
   expect(log.slice(1, 4)).toEqual(['SET autocommit = 1', 'UPDATE', 'SET autocommit = 0']);
 });
 
-it('gives booleans to SQLite as numbers', async () => {
+it('binds booleans as numbers on SQLite', async () => {
   const all = vi.fn();
   await sqliteDatabase({ prepare: () => ({ all, run() {} }) }).connection((query) =>
     query('SELECT', [true, false, '1']),
@@ -114,7 +117,7 @@ it('gives booleans to SQLite as numbers', async () => {
   expect(all.mock.calls).toEqual([[1, 0, '1']]);
 });
 
-it('keeps the 100 statements of SQLite that were used last', async () => {
+it('caches the 100 most recently used SQLite statements', async () => {
   const prepare = vi.fn((_text: string) => ({ reader: false, all() {}, run() {} }));
   await sqliteDatabase({ prepare }).connection(async (query) => {
     for (let n = 0; n < 100; n++) await query(`UPDATE ${n}`);

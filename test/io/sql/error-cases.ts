@@ -3,7 +3,7 @@ import { faultOf, isPermanent, LOCKED_BY_BRANCH } from '../../../src/io/sql/erro
 import type { DatabasesHere } from '../../services/transaction/databases.js';
 
 export function errorCases(here: DatabasesHere): void {
-  it('are final, whatever their values say', async () => {
+  it('classifies invalid statements as permanent, even if their values look like transient errors', async () => {
     const { database, dialect } = here;
     await database.connection((query) => query('CREATE TABLE numbers (n integer CHECK (n < 10))'));
     const [first, second] = dialect === 'postgres' ? ['$1', '$2'] : ['?', '?'];

@@ -6,7 +6,7 @@ import { isFinal } from '../../../src/services/transaction/coordinator/errors.js
 import { ALL_SERVERS, onDatabases } from '../../services/transaction/databases.js';
 
 onDatabases(ALL_SERVERS, 'permissions', (here) => {
-  /** Connects, if nothing else is said as a user who may do next to nothing. */
+  /** Runs `work` on a new pool, by default as a user with almost no permissions. */
   async function asGuest(
     name: string,
     work: (database: Database) => Promise<unknown>,
@@ -18,7 +18,7 @@ onDatabases(ALL_SERVERS, 'permissions', (here) => {
     const database = isPostgres ? postgresDatabase(pool as pg.Pool) : mysqlDatabase(pool as Pool);
     return work(database).finally(() => pool.end());
   }
-  /** What a call rejects with. */
+  /** Returns the error that a call rejects with, or `null` on success. */
   const errorOf = (call: Promise<unknown>): Promise<unknown> =>
     call.then(
       () => null,
@@ -26,7 +26,7 @@ onDatabases(ALL_SERVERS, 'permissions', (here) => {
     );
   const operation = { transaction: 't1', branch: 'debit', operation: 'run' };
 
-  it('says what to grant when the user may not use a table', async () => {
+  it('explains what to grant when the user lacks permission on a table', async () => {
     await new BranchFence(here.database).createTable();
     await here.database.connection(async (query) => {
       if (here.dialect === 'postgres') return query('CREATE ROLE guest LOGIN');
@@ -43,7 +43,7 @@ onDatabases(ALL_SERVERS, 'permissions', (here) => {
     expect(isFinal(refused)).toBe(true);
   });
 
-  it('says what to check when the database does not exist', async () => {
+  it('suggests checking the connection settings when the database does not exist', async () => {
     const refused = await errorOf(asGuest('nowhere', (database) => database.transaction(() => null)));
     expect(refused).toMatchObject({
       code: 'database-unavailable',
@@ -52,7 +52,7 @@ onDatabases(ALL_SERVERS, 'permissions', (here) => {
     expect(isFinal(refused)).toBe(true);
   });
 
-  it('says what to check when the login is refused, and repeats the step: the password may be on its way', async () => {
+  it('explains a rejected login, and treats it as retryable since the password may be changing', async () => {
     const refused = await errorOf(asGuest('test', (database) => database.transaction(() => null), 'stranger'));
     expect(refused).toMatchObject({
       message: expect.stringMatching(/check host, user, password and database/) as string,

@@ -16,7 +16,7 @@ import { statement } from '../../../src/io/sql/statement.js';
 
 const error = (fields: object, message = ''): Error => Object.assign(new Error(message), fields);
 
-it('says once that the database cannot be reached, also if one stands on another', async () => {
+it('wraps a connection error only once when one Database is layered on another', async () => {
   const below = new Database({ dialect: 'postgres', connect: () => Promise.reject(error({}, 'refused')) });
   const above = new Database({ dialect: 'postgres', connect: () => below.connection(() => expect.unreachable()) });
   await expect(above.transaction(() => null)).rejects.toThrow(/^the database cannot be reached: refused; try again$/);
@@ -25,23 +25,23 @@ it('says once that the database cannot be reached, also if one stands on another
 it.each<[string, Error]>([
   ['a lost connection', error({ code: 'ECONNRESET' })],
   ['a deadlock', error({ code: '40P01' })],
-  ['a server that takes no writes', error({ code: '25006' })],
-  ['a pooler that has given a prepared statement to others', error({ code: '42P05' })],
-  ['a limit of connections in MySQL', error({ code: 'ER_USER_LIMIT_REACHED', errno: 1226, sqlState: '42000' })],
-  ['a database of SQLite that is busy', error({ code: 'SQLITE_BUSY' })],
+  ['a read-only server', error({ code: '25006' })],
+  ['a prepared statement name clash behind a pooler', error({ code: '42P05' })],
+  ['a MySQL connection limit', error({ code: 'ER_USER_LIMIT_REACHED', errno: 1226, sqlState: '42000' })],
+  ['a busy SQLite database', error({ code: 'SQLITE_BUSY' })],
   [
     'a transaction that another statement left open in SQLite',
     error({ code: 'SQLITE_ERROR' }, 'cannot start a transaction within a transaction'),
   ],
   ['a pooler without a free connection', error({ code: '08P01', severity: 'FATAL' })],
-  ['a plan from before a migration', error({ code: '0A000', routine: 'RevalidateCachedQuery' })],
-  ['the numbered error of some other service', error({ code: 21211 })],
+  ['a cached plan invalidated by a migration', error({ code: '0A000', routine: 'RevalidateCachedQuery' })],
+  ['a numeric error code from another service', error({ code: 21211 })],
   ['an error without a code', new Error('socket hang up')],
-])('%s may be over the next time', (_, found) => {
+])('treats %s as transient', (_, found) => {
   expect(isPermanent(found)).toBe(false);
 });
 
-it('a file of SQLite that may only be read stays so', () => {
+it('treats a read-only SQLite file as a permanent error', () => {
   expect(isPermanent(error({ code: 'SQLITE_READONLY' }))).toBe(true);
   expect(isPermanent(error({ code: 'ERR_SQLITE_ERROR', errcode: 8 }))).toBe(true);
 });
@@ -56,17 +56,17 @@ it.each([
   [{ code: '23514' }, 'other', true],
   [{ errno: 3819, sqlState: 'HY000' }, 'other', true],
   [{ code: '57P01' }, 'lost', false],
-])('reads %o by itself, and behind two wrappers', (fields, fault, permanent) => {
+])('classifies %o the same whether bare or wrapped twice by an ORM', (fields, fault, permanent) => {
   for (const found of [error(fields), byOrm(byOrm(error(fields)))])
     expect([faultOf(found), isPermanent(found)]).toEqual([fault, permanent]);
 });
 
-it('does not sort the cause of an error of this package again', () => {
+it('does not reclassify the cause of a QuorateError', () => {
   const timeout = new QuorateError('lock-timeout', 'it waited too long', { cause: error({ code: '55P03' }) });
   expect([faultOf(timeout), faultOf(byOrm(timeout))]).toEqual(['other', 'other']);
 });
 
-it('keeps the words of the database, once, however long the statement is', () => {
+it("includes the database's message exactly once, however long the statement is", () => {
   const refused = error({ code: '23514' }, 'violates check constraint');
   expect(fullReasonOf(byOrm(refused)).slice(0, 1000)).toMatch(/^Failed query: .*: violates check constraint$/);
   expect(fullReasonOf(new Error(`no: ${refused.message}`, { cause: refused }))).toBe('no: violates check constraint');
@@ -76,7 +76,7 @@ it.each([
   ['no-permission', { code: '42501' }],
   ['no-permission', { errno: 1142 }],
   ['missing-table', { code: '42P01' }],
-])('says %s for %o from the query of an ORM', async (code, fields) => {
+])('reports %s when an ORM query fails with %o', async (code, fields) => {
   const fence = new BranchFence(new Database({ dialect: 'postgres', connect: () => expect.unreachable() }));
   const query = () => Promise.reject(byOrm(error(fields, 'the words of the database')));
   await expect(fence.enter(query, { transaction: 't1', branch: 'a', operation: 'run' })).rejects.toMatchObject({
@@ -85,24 +85,24 @@ it.each([
   });
 });
 
-it('does not read the values that an ORM quotes', () => {
+it("ignores parameter values quoted in an ORM's error message", () => {
   const quoting = new Error('Failed query: INSERT\nparams: connection lost', { cause: error({ code: '22P02' }) });
   expect(faultOf(quoting)).toBe('other');
 });
 
-it('takes $1 for a parameter only outside of names and quotes', async () => {
+it('treats $1 as a placeholder only outside identifiers and quotes', async () => {
   const text = 'SELECT over_$100, `$3`, "$4", \'$5\' WHERE a = $2 AND b=$1';
   const rows = await statement('mysql', text)((written, values) => [{ written, values }], 'one', 'two');
   expect(rows).toEqual([{ written: text.replace('$2 AND b=$1', '? AND b=?'), values: ['two', 'one'] }]);
 });
 
-it('says what to check when mysql2 gives up a login for lack of the key of the server', async () => {
+it("suggests checking the connection settings when mysql2 cannot get the server's public key", async () => {
   const refusal = Object.assign(new Error('no key'), { code: 'PUBLIC_KEY_RETRIEVAL_NOT_ALLOWED', fatal: true });
   const database = new Database({ dialect: 'mysql', connect: () => Promise.reject(refusal) });
   await expect(database.transaction(() => null)).rejects.toThrow(/check host, user, password and database/);
 });
 
-it('closes connections to a replica of MySQL', async () => {
+it('closes connections to a read-only MySQL replica', async () => {
   const message = 'The MySQL server is running with the --read-only option so it cannot execute this statement';
   const released: boolean[] = [];
   const query = () => Promise.reject(Object.assign(new Error(message), { errno: 1290 }));
@@ -119,7 +119,7 @@ it.each([
   ['lost', ['25006', '25P03', '25P04', '57P02', '57P03', '57P04', '57P05'], [1053, 1927, 1792, 1836, 4031]],
   ['lost', ['08006', 'ETIMEDOUT', 'PROTOCOL_CONNECTION_LOST', 'ER_SOCKET_TIMEOUT', 'CONNECTION_CLOSED'], []],
   ['other', ['57014'], [1290]],
-])('finds the fault %s in the codes %j and the numbers %j, also behind Prisma', (fault, codes, numbers) => {
+])('returns the fault %s for codes %j and errnos %j, even when wrapped by Prisma', (fault, codes, numbers) => {
   for (const code of codes) expect(faultOf(error({ code }))).toBe(fault);
   for (const errno of numbers) expect(faultOf(error({ errno }))).toBe(fault);
   for (const code of [...codes, ...numbers]) {
@@ -145,7 +145,7 @@ it.each([
   [{ code: 'UNDEFINED_VALUE' }, '', 'other', true],
   [{ fatal: true }, '', 'lost', false],
   [{}, 'Query read timeout', 'lost', false],
-])('reads %o with the message %j as %s, permanent: %s', (fields, message, fault, permanent) => {
+])('classifies %o with the message %j as %s, permanent: %s', (fields, message, fault, permanent) => {
   const found = error(fields, message);
   expect([faultOf(found), isPermanent(found)]).toEqual([fault, permanent]);
 });
@@ -158,11 +158,11 @@ it.each([
   [isLockTimeout, { errno: 1205 }, { errno: 1213 }],
   [isLockTimeout, { code: '55P03' }, { code: '40P01' }],
   [isLockedByBranch, { code: '55P03', message: LOCKED_BY_BRANCH }, { code: '55P03' }],
-])('%o holds for %o, and not for %o', (holds, yes, no) => {
+])('%o is true for %o and false for %o', (holds, yes, no) => {
   expect([yes, no].map((fields) => holds(byOrm(error(fields))))).toEqual([true, false]);
 });
 
-it('knows why a prepared transaction was refused', () => {
+it('classifies prepared transaction errors from PostgreSQL and MySQL', () => {
   expect(['42704', '55000', '53200'].map((code) => preparedFaultOf({ code }))).toEqual(['absent', 'not-now', 'full']);
   const ofMysql = [1397, 1402, 1440].map((errno) => preparedFaultOf({ errno, code: 'ER_XA' }));
   expect(ofMysql).toEqual(['absent', 'rolled-back', 'exists']);

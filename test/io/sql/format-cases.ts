@@ -20,7 +20,7 @@ function closedLater<Part extends { close(): Promise<void> }>(part: Part): Part 
 export function formatCases(here: DatabasesHere): void {
   const run = (text: string) => here.database.connection((query) => query(text));
 
-  /** Calls of a new object of each part. The first call creates its tables. */
+  /** For each component, creates an instance and returns calls to test on it. The first call creates its tables. */
   const parts: Record<string, (name: string) => (() => Promise<unknown>)[]> = {
     store: (prefix) => [() => closedLater(sqlStore({ database: here.database, prefix })).get('a')],
     streams: (prefix) => [() => closedLater(sqlStreams({ database: here.database, prefix })).createTables()],
@@ -70,19 +70,22 @@ export function formatCases(here: DatabasesHere): void {
     },
   };
 
-  it.each(Object.entries(parts))('%s: refuses a later format, and takes no row for format 1', async (part, open) => {
-    const ofPart = `WHERE name LIKE 'of_${part}%'`;
-    await open(`Of_${part}`)[0]!();
-    expect(await run(`SELECT DISTINCT format FROM quorate_formats ${ofPart}`)).toEqual([{ format: 1 }]);
-    await run(`UPDATE quorate_formats SET format = 2 ${ofPart}`);
-    const calls = open(`Of_${part}`);
-    const refusal = { code: 'unknown-format', message: expect.stringMatching(/of_\w+ has format 2, .* 1; install/) };
-    for (const call of calls) await expect(call()).rejects.toMatchObject(refusal);
-    await run(`DELETE FROM quorate_formats ${ofPart}`);
-    for (const call of calls) await call();
-  });
+  it.each(Object.entries(parts))(
+    '%s: rejects a newer table format, and assumes format 1 if none is recorded',
+    async (part, open) => {
+      const ofPart = `WHERE name LIKE 'of_${part}%'`;
+      await open(`Of_${part}`)[0]!();
+      expect(await run(`SELECT DISTINCT format FROM quorate_formats ${ofPart}`)).toEqual([{ format: 1 }]);
+      await run(`UPDATE quorate_formats SET format = 2 ${ofPart}`);
+      const calls = open(`Of_${part}`);
+      const refusal = { code: 'unknown-format', message: expect.stringMatching(/of_\w+ has format 2, .* 1; install/) };
+      for (const call of calls) await expect(call()).rejects.toMatchObject(refusal);
+      await run(`DELETE FROM quorate_formats ${ofPart}`);
+      for (const call of calls) await call();
+    },
+  );
 
-  it('is read once, and only for the own table', async () => {
+  it('checks the format once, and ignores the formats of other tables', async () => {
     for (const table of ['ours', 'theirs']) await new BranchFence(here.database, { table }).createTable();
     await run("UPDATE quorate_formats SET format = 2 WHERE name = 'theirs'");
     const sent: string[] = [];
@@ -95,7 +98,7 @@ export function formatCases(here: DatabasesHere): void {
     expect(sent.filter((text) => text.startsWith('SELECT name, format'))).toHaveLength(1);
   });
 
-  it('is read again if the first read hangs, but not after a success', async () => {
+  it('repeats a format check that hangs, but not a successful check', async () => {
     const clock = new VirtualClock();
     const retryConflicts = vi
       .fn()
@@ -114,7 +117,7 @@ export function formatCases(here: DatabasesHere): void {
     expect(retryConflicts).toHaveBeenCalledTimes(2);
   });
 
-  it('is kept in the schema of the table', async () => {
+  it('stores the format in the same schema as the table', async () => {
     await run(here.dialect === 'sqlite' ? "ATTACH ':memory:' AS apart" : 'CREATE SCHEMA apart');
     await limitTable(here.database, 'apart.limits').create();
     await run("UPDATE apart.quorate_formats SET format = 3 WHERE name = 'limits'");

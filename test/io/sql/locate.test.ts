@@ -19,7 +19,7 @@ it.each([
   [{ visible: 'own', switched: true }, 'own', true, 0],
   [{ visible: 'own', other: 'public', switched: true }, 'own', true, 1],
   [{ switched: true }, 'own', true, 1],
-])('%j leads to the schema %s', async (row, schema, mayVary, warned) => {
+])('resolves the search path %j to the schema %s', async (row, schema, mayVary, warned) => {
   forgetWarnings();
   const warnings = catchWarnings();
   const location = await locate(
@@ -44,7 +44,7 @@ it.each([
   ['shop', 'tenant', 1],
   ['Shop', 'shop', 0],
   [undefined, 'tenant', 0],
-])('a pool of MySQL for %s whose connection uses %s gives %i warnings', async (database, name, warned) => {
+])('a MySQL pool configured for %s whose connection uses %s emits %i warnings', async (database, name, warned) => {
   forgetWarnings();
   const warnings = catchWarnings();
   const pool = { getConnection: () => expect.unreachable(), pool: { config: { connectionConfig: { database } } } };
@@ -52,7 +52,7 @@ it.each([
   expect(warnings).toHaveLength(warned);
 });
 
-it('names the schema of tables, indexes and columns', () => {
+it('qualifies table names in CREATE TABLE, CREATE INDEX and ALTER TABLE', () => {
   const on = (table: string) =>
     ['CREATE TABLE IF NOT EXISTS', 'CREATE INDEX IF NOT EXISTS i ON', 'ALTER TABLE'].map(
       (start) => `${start} ${table}`,
@@ -64,28 +64,31 @@ it.each([
   [{}, undefined, ['"one".q_a', '"one".q_a', '"one".q_a']],
   [{ other: 'tenant' }, undefined, ['"one".q_a', '"one".q_a', 'q_a']],
   [{}, 'url', ['"url".q_a', '"url".q_a', '"url".q_a']],
-])('two engines and a transaction of the user, with %j and the schema %s, use %j', async (more, schema, names) => {
-  const paths = ['one', 'two'].map((first) => ({ first, visible: first, ...more }));
-  const { database, query, sent } = mockDatabase('postgres', (text) => {
-    if (text.includes('search_path')) return [paths.shift()];
-    return text.includes('format >') ? [] : [{ value: 'UTF8' }];
-  });
-  const connections = { database, listen: undefined, schema };
-  const tables = { what: 'queue', schema: ['CREATE TABLE IF NOT EXISTS q_a (id)'], lastTable: 'q_a' };
-  const open = () =>
-    new Access(connections, { ...tables, sessionOf: (...given) => new SqlSession('postgres', 'q', ...given) });
-  const work = (session: SqlSession<string>) => session.run`${session.table('a')}`;
-  await open().read(undefined, work);
-  await open().read(undefined, work);
-  await open().within(query, undefined, work);
-  expect(sent(/q_a$/)).toEqual(names);
-});
+])(
+  'with search path %j and schema %s, two engines and a user transaction use the tables %j',
+  async (more, schema, names) => {
+    const paths = ['one', 'two'].map((first) => ({ first, visible: first, ...more }));
+    const { database, query, sent } = mockDatabase('postgres', (text) => {
+      if (text.includes('search_path')) return [paths.shift()];
+      return text.includes('format >') ? [] : [{ value: 'UTF8' }];
+    });
+    const connections = { database, listen: undefined, schema };
+    const tables = { what: 'queue', schema: ['CREATE TABLE IF NOT EXISTS q_a (id)'], lastTable: 'q_a' };
+    const open = () =>
+      new Access(connections, { ...tables, sessionOf: (...given) => new SqlSession('postgres', 'q', ...given) });
+    const work = (session: SqlSession<string>) => session.run`${session.table('a')}`;
+    await open().read(undefined, work);
+    await open().read(undefined, work);
+    await open().within(query, undefined, work);
+    expect(sent(/q_a$/)).toEqual(names);
+  },
+);
 
 it.each([
   ['', '', undefined],
   ['?schema=public', '', undefined],
   ['?sslmode=require&schema=Shop&pgbouncer=true&a=%20&connection_limit=5', '?sslmode=require&a=%20', 'Shop'],
-])('reads the url with "%s"', (given, kept, schema) => {
+])('parses a PostgreSQL URL with the query string "%s"', (given, kept, schema) => {
   expect(readPostgresUrl(`postgres://a,b/db${given}`)).toEqual({ url: `postgres://a,b/db${kept}`, schema });
 });
 
@@ -100,7 +103,7 @@ it.each([
   [[], { options: { onConnect() {} } }, '"a".q_a'],
   [['a', 'a'], {}, '"a".q_a'],
   [['a', 'b', 'b'], {}, 'q_a'],
-])('with SET search_path, createTables in %j and the pool %o lead to %s', async (tenants, pool, name) => {
+])('with SET search_path, after createTables in schemas %j on pool %o, queries use %s', async (tenants, pool, name) => {
   catchWarnings();
   const path = { first: 'a', visible: 'public', writable: true, switched: true };
   const { database, sent } = mockDatabase('postgres', (text) => {

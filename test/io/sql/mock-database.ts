@@ -1,7 +1,7 @@
 import { VirtualClock } from '../../../src/entries/testing.js';
 import { Database, type SqlDialect } from '../../../src/io/sql/database.js';
 
-/** Fails as a driver does: with the SQLSTATE of PostgreSQL, or the error number of MySQL. */
+/** Rejects with a driver-style error: a PostgreSQL SQLSTATE for a string, or a MySQL errno for a number. */
 export function fail(code: string | number): Promise<never> {
   return Promise.reject(
     Object.assign(new Error(`error ${code}`), typeof code === 'string' ? { code } : { errno: code }),
@@ -19,7 +19,7 @@ export function mockDatabase(
   const query = (text: string, values: unknown[]) => (log.push(text), answer(text, values));
   const release = (isBroken: boolean) => log.push(isBroken ? 'closed' : 'kept');
   const database = new Database({ dialect, clock, maxRetries: 2, connect: () => ({ query, release, driver }) });
-  /** The result or the error of a call, after its retries. */
+  /** Advances the clock through a call's retries, and returns its result or error. */
   const settle = async (call: Promise<unknown>) => {
     let isOver = false;
     const ended = call.catch((error: unknown) => error).finally(() => (isOver = true));

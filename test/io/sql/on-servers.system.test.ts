@@ -5,6 +5,6 @@ import { formatCases } from './format-cases.js';
 import { statementCases } from './statement-cases.js';
 
 onEachServer('creating tables', creationCases);
-onEachServer('wrong statements', errorCases);
-onEachServer('the statements of a transaction', statementCases);
-onEachServer('the format of tables', formatCases);
+onEachServer('invalid statements', errorCases);
+onEachServer('statements in a transaction', statementCases);
+onEachServer('table format versions', formatCases);

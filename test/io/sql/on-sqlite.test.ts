@@ -5,6 +5,6 @@ import { formatCases } from './format-cases.js';
 import { statementCases } from './statement-cases.js';
 
 onSqlite('creating tables', creationCases);
-onSqlite('the format of tables', formatCases);
-onSqlite('wrong statements', errorCases);
-onSqlite('the statements of a transaction', statementCases);
+onSqlite('table format versions', formatCases);
+onSqlite('invalid statements', errorCases);
+onSqlite('statements in a transaction', statementCases);

@@ -12,14 +12,14 @@ import { mockDatabase } from './mock-database.js';
 
 const over = expect.objectContaining({ code: 'transaction-over' }) as Error;
 
-describe('the handle of SQLite in a transaction', () => {
+describe('connectionOf with SQLite', () => {
   function open() {
     const handle = new Sqlite(':memory:');
     handle.exec('CREATE TABLE notes (id integer CHECK (id > 0))');
     return { database: sqliteDatabase(handle), notes: () => handle.prepare('SELECT id FROM notes').all() };
   }
 
-  it('counts rows, and is refused afterwards', async () => {
+  it('reports changed rows, and throws if the handle is used after the transaction', async () => {
     const { database, notes } = open();
     const insert = await database.transaction(async (query) => {
       const prepared = connectionOf<Sqlite.Database>(query).prepare('INSERT INTO notes VALUES (1), (2)');
@@ -30,7 +30,7 @@ describe('the handle of SQLite in a transaction', () => {
     expect(notes()).toEqual([{ id: 2 }]);
   });
 
-  it('is refused after an error that has rolled back', async () => {
+  it('blocks further writes after an error has rolled the transaction back', async () => {
     const { database, notes } = open();
     const ended = database.transaction((query) => {
       const handle = connectionOf<Sqlite.Database>(query);
@@ -41,13 +41,13 @@ describe('the handle of SQLite in a transaction', () => {
     expect(notes()).toEqual([]);
   });
 
-  it('is not found by a function that wraps the query', async () => {
+  it("throws if given a wrapper instead of the transaction's query function", async () => {
     const ended = open().database.transaction((query) => connectionOf((text) => query(text)));
     await expect(ended).rejects.toThrow(/query is .* the query function/);
   });
 });
 
-describe('the client of pg in a transaction', () => {
+describe('connectionOf with pg', () => {
   async function send(...texts: string[]) {
     const sent: string[] = [];
     const client = { query: async (text: string) => void sent.push(text), release() {} };
@@ -61,19 +61,22 @@ describe('the client of pg in a transaction', () => {
     return sent;
   }
 
-  it('makes a savepoint of a transaction', async () => {
+  it('turns a nested transaction into a savepoint', async () => {
     expect((await send('begin', 'commit;')).slice(1, 3)).toEqual([
       'SAVEPOINT quorate_orm',
       'RELEASE SAVEPOINT quorate_orm',
     ]);
   });
 
-  it.each(['BEGIN,BEGIN', 'COMMIT', 'BEGIN ISOLATION LEVEL SERIALIZABLE'])('rolls all back after %s', async (texts) => {
-    expect((await send(...texts.split(','))).at(-1)).toBe('ROLLBACK');
-  });
+  it.each(['BEGIN,BEGIN', 'COMMIT', 'BEGIN ISOLATION LEVEL SERIALIZABLE'])(
+    'rolls back the whole transaction after %s',
+    async (texts) => {
+      expect((await send(...texts.split(','))).at(-1)).toBe('ROLLBACK');
+    },
+  );
 });
 
-it('tells the affected rows of pg, postgres, mysql2 and mariadb', () => {
+it('affectedRows reads the results of pg, postgres, mysql2 and mariadb', () => {
   const ofPostgres = Object.assign([], { count: 3, command: 'UPDATE' });
   const results = [{ rows: [{}], rowCount: 3 }, ofPostgres, [{ affectedRows: 3 }, undefined], { affectedRows: 3 }, []];
   expect(results.map((result) => affectedRows(rowsOf(result)))).toEqual([3, 3, 3, 3, undefined]);
@@ -82,7 +85,7 @@ it('tells the affected rows of pg, postgres, mysql2 and mariadb', () => {
 it.each([
   ["SELECT $2, '$1?', $1, $2", ['SELECT ', ", '$1?', ", ', ', ''], ['b', 'a', 'b']],
   ['SELECT ?, `?`, ?', ['SELECT ', ', `?`, ', ''], ['a', 'b']],
-])('makes a template of %s', (text, parts, values) => {
+])('converts %s to a tagged template call', (text, parts, values) => {
   expect(templateQuery((given, ...rest) => [[...given], rest])(text, ['a', 'b'])).toEqual([parts, values]);
 });
 
@@ -94,17 +97,17 @@ it('does not count selected rows as affected', () => {
   expect(results.map((result) => affectedRows(rowsOf(result)))).toEqual([undefined, undefined]);
 });
 
-describe('a lent driver', () => {
+describe('the driver proxy from connectionOf', () => {
   const lend = <Driver>(driver: Driver, work: (lent: Driver) => unknown) =>
     mockDatabase('postgres', undefined, driver).database.transaction((query) => work(connectionOf<Driver>(query)));
 
-  it.each([{ text: 'BEGIN' }, { sql: 'BEGIN' }])('makes a savepoint of %o', async (statement) => {
+  it.each([{ text: 'BEGIN' }, { sql: 'BEGIN' }])('turns %o into a savepoint', async (statement) => {
     const query = vi.fn<(statement: object) => unknown>();
     await lend({ query }, (lent) => lent.query(statement));
     expect(query.mock.calls).toEqual([['SAVEPOINT quorate_orm']]);
   });
 
-  it('returns cursors and streams at once', async () => {
+  it('returns cursors and streams synchronously', async () => {
     const query = (...given: unknown[]) => given;
     const cursor = [{ submit() {} }, [1], () => {}];
     await lend({ query, connection: { query } }, (lent) => {
@@ -113,23 +116,23 @@ describe('a lent driver', () => {
     });
   });
 
-  it('keeps its class, and stays guarded in a chain of calls', async () => {
+  it('preserves the constructor, and returns the proxy from chainable methods', async () => {
     await lend(new Set<number>(), (lent) => {
       expect(lent.constructor).toBe(Set);
       expect(lent.add(1) === lent).toBe(true);
     });
   });
 
-  it('returns the helpers of postgres as they are', async () => {
+  it('returns the results of postgres.js helpers unchanged', async () => {
     const helper = (name: string) => ({ name });
     expect(await lend(helper, (lent) => lent('notes'))).toEqual({ name: 'notes' });
   });
 
-  it('is refused if the connection has none', async () => {
+  it('throws if the connection exposes no driver object', async () => {
     await expect(lend(undefined, vi.fn())).rejects.toMatchObject({ code: 'invalid-option' });
   });
 
-  it.each(['inTransaction', 'isTransaction'])('fails the work when %s of SQLite turns false', async (flag) => {
+  it.each(['inTransaction', 'isTransaction'])("fails the transaction when SQLite's %s becomes false", async (flag) => {
     const handle = { [flag]: false, exec() {} };
     const { database } = mockDatabase('sqlite', undefined, handle);
     await expect(database.transaction((query) => connectionOf<typeof handle>(query).exec())).rejects.toEqual(over);

@@ -10,8 +10,8 @@ import { forgetWarnings } from '../../../src/base/core/report.js';
 import { escaperOf } from '../../../src/io/sql/old-drivers.js';
 import { catchWarnings } from '../../support/warnings.js';
 
-describe('a pool of pg', () => {
-  it('has one listener for errors, and so has a client while it is lent', async () => {
+describe('pg pool', () => {
+  it('adds one error listener to the pool, and one to a client while it is checked out', async () => {
     const client = Object.assign(new EventEmitter(), { query: async () => [], release() {} });
     const pool = Object.assign(new EventEmitter(), { connect: async () => client });
     postgresDatabase(pool);
@@ -27,7 +27,7 @@ describe('a pool of pg', () => {
     return { client, Client, listen: listenerOf({ Client: Client, options: 'settings' })! };
   }
 
-  it('listens on a client of its own, until it is stopped', async () => {
+  it('listens for notifications on a dedicated client until stopped', async () => {
     const { client, Client, listen } = listening();
     const heard: string[] = [];
     const stop = await listen(
@@ -46,7 +46,7 @@ describe('a pool of pg', () => {
     expect(client.end).toHaveBeenCalledOnce();
   });
 
-  it('ends a client that cannot listen', async () => {
+  it('closes the client if LISTEN fails', async () => {
     const { client, listen } = listening();
     client.query.mockRejectedValue(new Error('no'));
     await expect(listen('jobs', vi.fn(), vi.fn())).rejects.toThrow('no');
@@ -54,8 +54,8 @@ describe('a pool of pg', () => {
   });
 });
 
-describe('a pool of postgres', () => {
-  it('gets the values, and its connection back', async () => {
+describe('postgres.js pool', () => {
+  it('passes query parameters, and releases the connection', async () => {
     const connection = { unsafe: vi.fn(async () => []), release: vi.fn() };
     await postgresDatabase({ reserve: async () => connection }).connection((query) => query('SELECT', [1, 2]));
     expect([connection.unsafe.mock.calls, connection.release.mock.calls]).toEqual([[['SELECT', [1, 2]]], [[]]]);
@@ -64,14 +64,14 @@ describe('a pool of postgres', () => {
   it.each([
     ['25006', 1],
     ['22003', 0],
-  ])('closes a connection after the error %s: %i times', async (code, times) => {
+  ])('after error %s, destroys the connection %i times', async (code, times) => {
     const connection = { destroy: vi.fn() };
     const reserve = async () => ({ unsafe: () => Object.assign(fail(code), { connection }), release() {} });
     await expect(postgresDatabase({ reserve }).connection((query) => query('UPDATE'))).rejects.toThrow(code);
     expect(connection.destroy).toHaveBeenCalledTimes(times);
   });
 
-  it('reports the end of a listener when it connects for the second time', async () => {
+  it('calls `onEnd` when the listener reconnects', async () => {
     const onEnd = vi.fn();
     const unlisten = vi.fn();
     let connected = () => {};
@@ -84,14 +84,14 @@ describe('a pool of postgres', () => {
   });
 });
 
-describe('a pool of mysql2', () => {
+describe('mysql2 pool', () => {
   function open(length: number) {
     const query = vi.fn(async (_text: string, _values: unknown[]) => [{ length }]);
     const connection = { query, connection: {}, release: vi.fn(), destroy: vi.fn() };
     return { ...connection, database: mysqlDatabase({ getConnection: async () => connection }) };
   }
 
-  it('ends transactions whatever completion_type says', async () => {
+  it('overrides completion_type on COMMIT and ROLLBACK', async () => {
     const { database, query } = open(1);
     await database.transaction(() => {});
     expect(query).toHaveBeenLastCalledWith('COMMIT AND NO CHAIN NO RELEASE', []);
@@ -99,7 +99,7 @@ describe('a pool of mysql2', () => {
     expect(query).toHaveBeenLastCalledWith('ROLLBACK AND NO CHAIN NO RELEASE', []);
   });
 
-  it('doubles each quote where backslashes do not escape, also in lists and on later use', async () => {
+  it('doubles quotes under NO_BACKSLASH_ESCAPES, including in arrays and on connection reuse', async () => {
     muteWarnings();
     const { database, query } = open(2);
     for (let use = 0; use < 2; use++) {
@@ -109,13 +109,13 @@ describe('a pool of mysql2', () => {
     }
   });
 
-  it('leaves escaping to the driver where backslashes escape', async () => {
+  it('leaves escaping to the driver when backslash escapes are enabled', async () => {
     const { database, query } = open(1);
     await database.borrow((run) => run('SELECT', ["\\'"]));
     expect(query).toHaveBeenLastCalledWith('SELECT', ["\\'"]);
   });
 
-  it('destroys a connection that fails at once', async () => {
+  it('destroys a connection whose first query fails', async () => {
     const { database, query, destroy } = open(1);
     query.mockRejectedValue(new Error('no'));
     await expect(database.transaction(() => {})).rejects.toMatchObject({ code: 'database-unavailable' });
@@ -123,11 +123,11 @@ describe('a pool of mysql2', () => {
   });
 });
 
-describe('a connection that is lent to an ORM', () => {
+describe('a connection shared with an ORM', () => {
   type Method = (...given: unknown[]) => unknown;
 
   it.each(['query', 'execute', 'batch', 'prepare', 'queryStream'])(
-    'passes %s on only during the transaction',
+    'forwards %s() only during the transaction',
     async (name) => {
       const method = vi.fn();
       const late = await mockDatabase('mysql', undefined, { [name]: method }).database.transaction(async (query) => {
@@ -140,7 +140,7 @@ describe('a connection that is lent to an ORM', () => {
     },
   );
 
-  it('makes savepoints of transactions in a row, and ignores release', async () => {
+  it('turns consecutive nested transactions into savepoints, and ignores release()', async () => {
     const raw = vi.fn<Method>();
     const client = { query: vi.fn<Method>(), beginTransaction: raw, commit: raw, rollback: raw, release: raw };
     await mockDatabase('postgres', undefined, client).database.transaction(async (query) => {
@@ -153,7 +153,7 @@ describe('a connection that is lent to an ORM', () => {
     expect(raw).not.toHaveBeenCalled();
   });
 
-  it('gives results and errors to callbacks, and does not commit after a fatal one', async () => {
+  it('passes results and errors to callbacks, and does not commit after a fatal error', async () => {
     const error = new Error('rolled back');
     const client = {
       connection: { query: (text: string, done: Method) => done(text === 'UPDATE' ? error : null, 'rows', 'fields') },
@@ -172,7 +172,7 @@ describe('a connection that is lent to an ORM', () => {
     await expect(database.transaction((query) => void connectionOf(query))).rejects.toThrow('25P02');
   });
 
-  it.each(['tag', 'unsafe'])('notices a connection of postgres that is lost in %s', async (way) => {
+  it.each(['tag', 'unsafe'])('detects a postgres.js connection lost during a %s query', async (way) => {
     const tag = Object.assign(() => fail('EPIPE'), { unsafe: () => fail('EPIPE') });
     const ended = mockDatabase('postgres', undefined, tag).database.transaction((query) => {
       const lent = connectionOf<typeof tag>(query);
@@ -196,14 +196,14 @@ describe('old and unsuitable drivers', () => {
     ['a new postgres', () => postgresDatabase({ reserve() {}, file() {}, identifier() {} } as never), []],
     ['rowsAsArray', () => escaperFor([1]), ['unreadable-rows']],
     ['nestTables', () => escaperFor({ '': { length: 1 } }), ['unreadable-rows']],
-  ])('have the right warnings for %s', async (_, open, codes) => {
+  ])('emits the expected warnings for %s', async (_, open, codes) => {
     forgetWarnings();
     const warnings = catchWarnings();
     await open();
     expect(warnings.map(({ code }) => code)).toEqual(codes);
   });
 
-  it('get values that need no escaping as they are', async () => {
+  it('leaves values that need no escaping unchanged', async () => {
     catchWarnings();
     const values = [1, null, 'plain', Buffer.from("'")];
     expect((await escaperFor({ length: 2 }))(values)).toEqual(values);

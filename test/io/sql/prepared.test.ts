@@ -10,7 +10,7 @@ function open(traits: object = { connectionParameters: {} }) {
   return { query, run, names };
 }
 
-it('names each marked statement by its text', async () => {
+it("derives a prepared statement's name from its text, and leaves other statements unnamed", async () => {
   const { query, run, names } = open();
   for (const text of [prepared('A'), `/* tag */ ${prepared('A')}`, prepared('A'), 'A']) await run(text);
   const [first, second] = names();
@@ -19,14 +19,14 @@ it('names each marked statement by its text', async () => {
   expect(query.mock.calls[0]).toMatchObject([{ text: prepared('A') }, [7]]);
 });
 
-it('gives only texts to a pool that is not of pg', async () => {
+it('sends plain SQL strings to a pool that is not from pg', async () => {
   const { run, names } = open({});
   await run(prepared('A'));
   expect(names()).toEqual([null]);
 });
 
 it.each(['26000', '42P05'])(
-  'repeats a statement after the error %s of a pooler, and prepares no more',
+  'retries unprepared after the pooler error %s, and stops preparing statements',
   async (code) => {
     const { query, run, names } = open();
     query.mockRejectedValueOnce(Object.assign(new Error('refused'), { code }));
@@ -35,7 +35,7 @@ it.each(['26000', '42P05'])(
   },
 );
 
-it('repeats no statement after another error', async () => {
+it('does not retry a prepared statement after an unrelated error', async () => {
   const { query, run } = open();
   query.mockRejectedValueOnce(new Error('refused'));
   await expect(run(prepared('A'))).rejects.toThrow('refused');

@@ -18,7 +18,7 @@ import {
 } from '../../../src/entries/transaction.js';
 import { onEachServer } from '../../services/transaction/databases.js';
 
-onEachServer('the privileges that the guide lists', (here) => {
+onEachServer('database privileges', (here) => {
   const isPostgres = here.dialect === 'postgres';
 
   async function logIn(user: string, ...grants: string[]) {
@@ -37,7 +37,7 @@ onEachServer('the privileges that the guide lists', (here) => {
     return { database, store, fence, outbox, inbox, create };
   }
 
-  it('are enough to create the tables, and then to use them', async () => {
+  it('creates and uses the tables with only the privileges that the guide lists', async () => {
     await (
       await logIn('migrator', isPostgres ? 'CREATE ON SCHEMA public' : 'CREATE, ALTER, SELECT ON test.*')
     ).create();
@@ -58,7 +58,7 @@ onEachServer('the privileges that the guide lists', (here) => {
     expect(handled).toBe(2);
   });
 
-  it('need not cover the table of formats, also in a transaction of the user', async () => {
+  it("needs no privilege on the formats table, even in a user's transaction", async () => {
     await using owner = sqlJobs({ database: here.database });
     await owner.createTables();
     const grants = tablesOf(owner.schema).map((table) => `SELECT, INSERT, UPDATE, DELETE ON ${table}`);

@@ -12,7 +12,7 @@ import { Loan } from '../../../src/io/sql/loan.js';
 import { ofPool } from '../../../src/io/sql/pools.js';
 import { besideEngines, forCall } from '../../../src/io/sql/share.js';
 
-/** A mock of a pool of `pg`. Statements wait until the test answers them. */
+/** Creates a mock `pg` pool whose statements block until the test answers them. */
 function setUp(max: number) {
   const clock = new VirtualClock();
   const log: string[] = [];
@@ -50,7 +50,7 @@ function setUp(max: number) {
     const result = send(name, name === name.toUpperCase() ? asUpkeep(caller.signal) : caller.signal);
     return { result, giveUp: () => caller.abort(new TimeoutError('it', 1)) };
   };
-  /** The statements that were sent. Capitals are renewals. */
+  /** Advances the clock, and returns the names of the statements sent so far. Upper-case names are renewals. */
   const after = async (ms: number) => {
     await clock.run(ms);
     return [...running.keys()].join('');
@@ -65,14 +65,14 @@ it.each([
   [4, 'abX'],
   [10, 'abcdefgX'],
   [0, 'abcdefghijXY'],
-])('a pool of %i runs %s at once, each with its own tag', async (max, names) => {
+])('a pool of size %i runs the calls %s concurrently, each with its own tag', async (max, names) => {
   const { call, after, running } = setUp(max);
   for (const name of 'abcdefghijXY') call(name);
   expect(await after(1)).toBe(names);
   expect(new Set([...running.values()].map(({ tag }) => tag)).size).toBe(names.length);
 });
 
-it('a share beside the engines neither waits for their connections nor takes them', async () => {
+it("a separate pool share neither waits for nor uses up the engines' connections", async () => {
   const { pool, call, after } = setUp(5);
   for (const name of 'abcd') call(name);
   await after(1);
@@ -83,7 +83,7 @@ it('a share beside the engines neither waits for their connections nor takes the
   expect(await after(1)).toBe('abcpqX');
 });
 
-it('serves renewals first, then the others in order, except those that have left', async () => {
+it('serves renewals first, then other calls in FIFO order, skipping aborted calls', async () => {
   const { call, after, answer } = setUp(1);
   [...'abcdX'].map(call)[2]!.giveUp();
   for (const name of 'aXb') await after(1).then(() => answer(name));
@@ -95,7 +95,7 @@ it.each([
   ['a', 260, ['closed', 'kept']],
   ['X', 1990, ['kept']],
   ['X', 2010, ['closed', 'kept']],
-])('the call %s, answered %i ms after it was given up, leaves connections %j', async (name, ms, expected) => {
+])('when call %s is answered %i ms after its abort, the connections end up %j', async (name, ms, expected) => {
   const { call, after, answer, log } = setUp(4);
   await after(1).then(call(name).giveUp);
   await after(ms).then(() => answer(name));
@@ -103,7 +103,7 @@ it.each([
   expect(log).toEqual(expected);
 });
 
-it('a statement keeps its slot until it has left the server, and its tag is not used again', async () => {
+it('an aborted statement holds its slot until it ends on the server, and its tag is not reused', async () => {
   const { call, after, server, running } = setUp(1);
   const [first] = [...'ab'].map(call);
   server.keeps = true;
@@ -118,20 +118,23 @@ it('a statement keeps its slot until it has left the server, and its tag is not 
 it.each([
   [3, 3],
   [Infinity, 20],
-])('after a timeout with %d silent connections, only renewals pass until %i are closed', async (silent, closed) => {
-  const { call, after, server, log } = setUp(10);
-  server.silent = silent;
-  await after(1).then(call('a').giveUp);
-  await after(1);
-  for (const name of 'bX') call(name);
-  expect([await after(closed * 1000), await after(300)]).toEqual(['aX', 'aXb']);
-  expect(log.filter((entry) => entry === 'closed')).toHaveLength(1 + closed);
-});
+])(
+  'after a timeout with %d unresponsive connections, admits only renewals until %i are closed',
+  async (silent, closed) => {
+    const { call, after, server, log } = setUp(10);
+    server.silent = silent;
+    await after(1).then(call('a').giveUp);
+    await after(1);
+    for (const name of 'bX') call(name);
+    expect([await after(closed * 1000), await after(300)]).toEqual(['aX', 'aXb']);
+    expect(log.filter((entry) => entry === 'closed')).toHaveLength(1 + closed);
+  },
+);
 
 it.each([
   ['SELECT', ['closed', 'kept']],
   ['CREATE', []],
-])('%s without a signal leaves connections %j after half a minute', async (name, expected) => {
+])('when a %s without a signal hangs for 30 s, the connections end up %j', async (name, expected) => {
   const { send, after, log } = setUp(4);
   void send(name);
   await after(29_000);
@@ -140,7 +143,7 @@ it.each([
   expect(log).toEqual(expected);
 });
 
-it('only renewals go beside a full pool, one at a time, and late connections are given back', async () => {
+it('only renewals bypass an exhausted pool, one at a time, and late connections are released', async () => {
   const { pool, call, after, answer, log } = setUp(10);
   const free = deferred();
   pool.free = free.promise;
@@ -155,7 +158,7 @@ it('only renewals go beside a full pool, one at a time, and late connections are
   expect(log.filter((entry) => entry === 'kept')).toHaveLength(3);
 });
 
-it('a renewal that gets two connections at once gives one back', async () => {
+it('a renewal that acquires two connections at once releases both', async () => {
   const clock = new VirtualClock();
   const free = deferred();
   let releases = 0;
@@ -173,7 +176,7 @@ it('a renewal that gets two connections at once gives one back', async () => {
   expect(releases).toBe(2);
 });
 
-it('ends a statement from beside a pool that the application has filled', async () => {
+it('kills a statement over an extra connection when the application has exhausted the pool', async () => {
   const { pool, call, after, server, running } = setUp(4);
   await after(1).then(call('a').giveUp);
   pool.free = deferred().promise;
@@ -181,7 +184,7 @@ it('ends a statement from beside a pool that the application has filled', async 
   expect(server.ended).toEqual([running.get('a')!.tag]);
 });
 
-it('relays on locked tables keep to the share', async () => {
+it('outbox relays blocked on a locked table do not exceed the pool share', async () => {
   const clock = new VirtualClock();
   const unlocked = deferred<object[]>();
   let held = 0;
@@ -208,7 +211,7 @@ it('a failure to connect frees the slot', async () => {
 it.each([
   ['SyncRepWaitForLSN', { code: 'unavailable', outcome: 'unknown' }],
   ['exec_stmt_raise', []],
-])('a statement with a notice of %s gives %j', async (routine, expected) => {
+])('a statement that receives a notice from %s results in %j', async (routine, expected) => {
   const { call, after, answer, running } = setUp(1);
   const { result } = call('a');
   await after(1);
@@ -218,7 +221,7 @@ it.each([
   expect([await result, client.listenerCount('notice')]).toMatchObject([expected, 0]);
 });
 
-it('tags no commit of MySQL, and sends nothing after the release', async () => {
+it('does not tag a MySQL COMMIT, and rejects queries after release', async () => {
   const loan = new Loan({ query: (text) => text, release() {} }, 'mysql', 'tag');
   expect([await loan.query('COMMIT', []), await loan.query('UPDATE a', [])]).toEqual(['COMMIT', 'UPDATE /* tag */ a']);
   loan.release(true);
@@ -228,7 +231,7 @@ it('tags no commit of MySQL, and sends nothing after the release', async () => {
 it.each([
   ['mysql', / tag .*,KILL 7$/],
   ['postgres', /SyncRep.* THEN false.*'role', 'none', true.*state <> 'idle' AND .* tag /s],
-] as const)('ends only the tagged session in %s', async (dialect, pattern) => {
+] as const)('kills only the tagged session on %s', async (dialect, pattern) => {
   const sent: string[] = [];
   const query = (text: string) => sent.push(text) && [{ id: 7 }];
   expect(await endStatement(dialect, { query, release() {} }, 'tag')).toBe(true);

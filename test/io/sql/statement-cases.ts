@@ -22,7 +22,7 @@ export function statementCases(here: DatabasesHere): void {
   });
   beforeEach(() => run('DELETE FROM notes').then(ignore));
 
-  it('go on after an error that a savepoint takes back', async () => {
+  it('continues after an error that is rolled back to a savepoint', async () => {
     await here.database.transaction(async (query) => {
       await note(query, 1);
       await query('SAVEPOINT a');
@@ -32,7 +32,7 @@ export function statementCases(here: DatabasesHere): void {
     expect(await notes()).toEqual([1, 2]);
   });
 
-  it('are rolled back after a statement that has committed', async () => {
+  it('rolls back the statements that follow a mid-transaction commit', async () => {
     muteWarnings();
     const ended = here.database.transaction(async (query) => {
       await note(query, 1);
@@ -44,7 +44,7 @@ export function statementCases(here: DatabasesHere): void {
     expect(await notes()).toEqual([1]);
   });
 
-  it('may commit and begin by themselves', async () => {
+  it('allows the callback to run its own COMMIT and BEGIN', async () => {
     muteWarnings();
     await here.database.transaction(async (query) => {
       for (const id of [1, 2]) await Promise.all([note(query, id), query('COMMIT'), query('BEGIN')]);
@@ -52,7 +52,7 @@ export function statementCases(here: DatabasesHere): void {
     expect(await notes()).toEqual([1, 2]);
   });
 
-  it('do not include a query whose connection was given back', async () => {
+  it('runs a query from a released connection outside the current transaction', async () => {
     muteWarnings();
     const { query: late } = await here.database.connection(async (query) => ({ query }));
     let noted: Promise<unknown> | undefined;
@@ -63,7 +63,7 @@ export function statementCases(here: DatabasesHere): void {
   });
 
   if (here.dialect === 'sqlite') {
-    it('are refused after a conflict that rolls back', async () => {
+    it('blocks further writes after INSERT OR ROLLBACK fails', async () => {
       const ended = here.database.transaction(async (query) => {
         await query('INSERT OR ROLLBACK INTO notes VALUES (-1)').catch(ignore);
         await note(query, 1);
@@ -76,10 +76,10 @@ export function statementCases(here: DatabasesHere): void {
 
   const take = (query: Query, id: number) => query(`UPDATE seats SET taken = taken + 1 WHERE id = ${id}`);
   it.each<[string, (query: Query, seat: number) => Promise<unknown>]>([
-    ['are sent together', (query, seat) => Promise.all([take(query, seat), note(query, seat)])],
-    ['hide their errors', (query, seat) => Promise.allSettled([take(query, seat), note(query, seat)])],
-    ['go on after an error', (query, seat) => take(query, seat).then(ignore, ignore).then(() => note(query, seat))], // prettier-ignore
-  ])('happen once after a deadlock if they %s', async (_, rest) => {
+    ['are sent concurrently', (query, seat) => Promise.all([take(query, seat), note(query, seat)])],
+    ['have their errors swallowed', (query, seat) => Promise.allSettled([take(query, seat), note(query, seat)])],
+    ['continue after an error', (query, seat) => take(query, seat).then(ignore, ignore).then(() => note(query, seat))], // prettier-ignore
+  ])('applies writes exactly once after a deadlock when statements %s', async (_, rest) => {
     await run('UPDATE seats SET taken = 0');
     const taken = [new Moment(), new Moment()];
     const cross = (seat: number) =>
@@ -93,7 +93,7 @@ export function statementCases(here: DatabasesHere): void {
     expect([await notes(), await run('SELECT DISTINCT taken FROM seats')]).toEqual([[1, 2], [{ taken: 2 }]]);
   });
 
-  it('fail a held branch if one of them ends it', async () => {
+  it('fails a held branch if one of its statements ends the transaction', async () => {
     const held = new HeldBranches(here.database, { store: { get: async () => null } });
     await held.createTable();
     const branch = held.branch((query) => Promise.allSettled([query('ROLLBACK'), note(query, 1)]));
@@ -104,7 +104,7 @@ export function statementCases(here: DatabasesHere): void {
 
   if (here.dialect !== 'mysql') return;
 
-  it('go on in a branch of XA after a procedure, and after an error that leaves it open', async () => {
+  it('continues an XA branch after a procedure call and a non-fatal error', async () => {
     await run('CREATE PROCEDURE note() INSERT INTO notes VALUES (1)');
     const xa = new XaBranches(here.database, { coordinator: 'the-only-coordinator' });
     await xa.createTable();
@@ -117,14 +117,14 @@ export function statementCases(here: DatabasesHere): void {
     expect(await notes()).toEqual([1, 2]);
   });
 
-  it('are refused after a procedure that has rolled back', async () => {
+  it('blocks further writes after a procedure has rolled back', async () => {
     await run("CREATE PROCEDURE refuse() BEGIN ROLLBACK; SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT = 'refused'; END");
     const ended = here.database.transaction((query) => Promise.allSettled([query('CALL refuse()'), note(query, 1)]));
     await expect(ended).rejects.toThrow(/^refused/);
     expect(await notes()).toEqual([]);
   });
 
-  it('are not needed to commit, or to see new rows, with autocommit off', async () => {
+  it('connection() commits writes and sees new rows even with autocommit off', async () => {
     await run('SET GLOBAL autocommit = 0');
     onTestFinished(() => run('SET GLOBAL autocommit = 1').then(ignore));
     const other = here.open();

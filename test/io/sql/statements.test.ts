@@ -6,7 +6,7 @@ import { ignore, muteWarnings } from './statement-cases.js';
 import { MICROS } from '../../../src/io/sql/time.js';
 import { NOW } from '../../../src/services/transaction/store/bulk-writes.js';
 
-it('warns of work that ends its transaction, and does not repeat it', async () => {
+it('warns when a callback ends its own transaction, and does not retry it', async () => {
   const warnings = muteWarnings();
   const busy = Object.assign(new Error('deadlock'), { errno: 1213 });
   const database = new Database({ dialect: 'mysql', connect: () => ({ query: () => [], release: ignore }) });
@@ -16,14 +16,17 @@ it('warns of work that ends its transaction, and does not repeat it', async () =
   expect(warnings.mock.calls).toMatchObject([[/no longer atomic/, { code: 'transaction-divided' }]]);
 });
 
-it.each(['postgres', 'mysql'] as const)('sends no more work to %s once the connection was lost', async (dialect) => {
-  const sent: string[] = [];
-  const query = (text: string) => (sent.push(text), text === 'SELECT 1' ? Promise.reject(cut()) : []);
-  const database = new Database({ dialect, connect: () => ({ query, release: ignore }) });
-  const ended = database.transaction((run) => Promise.allSettled([run('SELECT 1'), run('SELECT 2')]));
-  await expect(ended).rejects.toMatchObject({ code: 'database-unavailable' });
-  expect(sent.slice(1)).toEqual(['SELECT 1', 'ROLLBACK']);
-});
+it.each(['postgres', 'mysql'] as const)(
+  'sends no more statements to %s once the connection is lost',
+  async (dialect) => {
+    const sent: string[] = [];
+    const query = (text: string) => (sent.push(text), text === 'SELECT 1' ? Promise.reject(cut()) : []);
+    const database = new Database({ dialect, connect: () => ({ query, release: ignore }) });
+    const ended = database.transaction((run) => Promise.allSettled([run('SELECT 1'), run('SELECT 2')]));
+    await expect(ended).rejects.toMatchObject({ code: 'database-unavailable' });
+    expect(sent.slice(1)).toEqual(['SELECT 1', 'ROLLBACK']);
+  },
+);
 
 it.each([
   ['/* why */ commit', 'commit'],
@@ -32,11 +35,11 @@ it.each([
   ['ROLLBACK TO SAVEPOINT a', undefined],
   ['start  transaction read only', 'begin'],
   ['BEGIN NOT ATOMIC SELECT 1; END', undefined],
-])('knows whether %j begins or ends a transaction', (text, control) => {
+])('detects whether %j begins or ends a transaction', (text, control) => {
   expect(controlOf(text)).toBe(control);
 });
 
-it('asks the server only after statements that may have ended the transaction', () => {
+it('identifies the statements that may end a transaction in each dialect', () => {
   const texts = ['(SELECT 1);', 'SET @a = 1', 'SET autocommit = 1', 'CALL pay()', 'SELECT 1; COMMIT'];
   expect(texts.map((text) => mayEnd('mysql', text))).toEqual([false, false, true, true, true]);
   expect(texts.map((text) => mayEnd('postgres', text))).toEqual([false, false, false, false, true]);
@@ -45,6 +48,6 @@ it('asks the server only after statements that may have ended the transaction', 
 it.each([
   ['microseconds', MICROS],
   ['milliseconds', NOW],
-])('asks MySQL for the time in %s by UTC, not by the zone of the session', (_, { mysql }) => {
+])("reads MySQL's time in %s from UTC, not from the session time zone", (_, { mysql }) => {
   expect(mysql).toMatch(/'1970-01-01', UTC_TIMESTAMP\([36]\)/);
 });

@@ -19,13 +19,13 @@ it.each([
   ['42P07', 11],
   ['55P03', 11],
   ['42501', 1],
-])('rolls back a creation that fails with %s, %i times', async (code, attempts) => {
+])('rolls back a CREATE that fails with %s on each of %i attempts', async (code, attempts) => {
   const { database, sent, settle } = mockDatabase('postgres', (text) => text.startsWith('CREATE') && fail(code));
   expect(await settle(createMissing(database, schema))).toMatchObject({ code });
   expect(sent(/ROLLBACK/)).toHaveLength(attempts);
 });
 
-it('adds each missing index to a table in a schema, also after another process has added one', async () => {
+it('adds missing indexes to a schema-qualified table, even if another process adds one first', async () => {
   const { database, sent } = mockDatabase('postgres', (text, values) =>
     values.join() === 's,a' ? [{}] : text === schema[1] && fail('42P07'),
   );
@@ -44,7 +44,7 @@ it('creates a transactional table in MySQL, and restores the settings', async ()
   expect(log.join()).toMatch(/InnoDB.*CREATE TABLE.*default_storage_engine = @quorate_engine/);
 });
 
-it('compares names by their bytes', () => {
+it('uses column types that compare names bytewise', () => {
   expect([exactTypes('mysql', 77).name, exactTypes('postgres').name]).toEqual(['varbinary(77)', 'text COLLATE "C"']);
 });
 
@@ -57,7 +57,7 @@ it.each([
   expect(sent(pattern)).toHaveLength(1);
 });
 
-it.each(['mysql', 'postgres'] as const)('locks the first rows in %s as asked', async (dialect) => {
+it.each(['mysql', 'postgres'] as const)('applies the requested row locking mode in first() on %s', async (dialect) => {
   const { query, log } = mockDatabase(dialect);
   const session = new SqlSession(dialect, 'q', query);
   for (const locking of [undefined, 'wait', 'skip'] as const)
@@ -65,7 +65,7 @@ it.each(['mysql', 'postgres'] as const)('locks the first rows in %s as asked', a
   expect(log.map((text) => /FOR[A-Z ]+/.exec(text)?.[0])).toEqual([undefined, 'FOR UPDATE', 'FOR UPDATE SKIP LOCKED']);
 });
 
-it('gathers the rows of all parts of a long list', async () => {
+it('each() collects the rows from all batches of a long list', async () => {
   const session = new SqlSession('postgres', 'q', (text) => [{ text }]);
   const ids = Array.from({ length: 803 }, (_, id) => id);
   const rows = await session.each(ids, (part) => sql`${part}`);
@@ -89,14 +89,14 @@ it('deletes by keys and condition in MySQL', async () => {
   expect(log[0]).toMatch(/^DELETE q_a FROM \(SELECT 1 AS wanted UNION ALL SELECT 2 .* WHERE id = wanted AND done$/);
 });
 
-it('declares all indexes of MySQL inside the table', () => {
+it('declares MySQL indexes inside CREATE TABLE', () => {
   const indexes = [['x', 'x'] as const, ['both', 'y, x', 'y > 0'] as const];
   expect(creationOf('mysql', 'a', { columns: 'x, y', indexes })).toEqual([
     'CREATE TABLE IF NOT EXISTS a (x, y, INDEX by_x (x), INDEX by_both (y, x))',
   ]);
 });
 
-it('warns of an index that it may not add, and adds the next', async () => {
+it('warns when it lacks permission to add an index, and continues with the next', async () => {
   const warnings = catchWarnings();
   const { database, log } = mockDatabase('postgres', (text, values) =>
     values.join() === 's,a' ? [{}] : text === schema[1] && fail('42501'),
@@ -106,7 +106,7 @@ it('warns of an index that it may not add, and adds the next', async () => {
   expect(log).toContain(schema[2]);
 });
 
-it('does not take a deadlock for a missing table', async () => {
+it('does not mistake a deadlock for a missing table', async () => {
   await expect(hasTable('mysql', () => fail(1213), 'a')).rejects.toThrow('1213');
 });
 

@@ -5,18 +5,21 @@ it.each([
   ['postgres', 'SET 1 -(-2), $1 OR $2, NULL,$3', ["it's", 'é\n', '$1']],
   ['sqlite', 'SET 1 -(-2), ? OR ?, NULL,?', ["it's", 'é\n', '$1']],
   ['mysql', "SET 1 -(-2), ? OR X'c3a90a', NULL,?", ["it's", '$1']],
-] as const)('a template keeps texts out of the statement for %s', async (dialect, text, values) => {
-  const query = vi.fn(() => []);
-  await sql`SET 1 -${-2}, ${joined([sql`${"it's"}`, sql`${'é\n'}`], ' OR ')}, ${[null, '$1']}`.run(dialect, query);
-  expect(query).toHaveBeenCalledExactlyOnceWith(text, values);
-});
+] as const)(
+  'the sql template binds or hex-encodes strings instead of inlining them on %s',
+  async (dialect, text, values) => {
+    const query = vi.fn(() => []);
+    await sql`SET 1 -${-2}, ${joined([sql`${"it's"}`, sql`${'é\n'}`], ' OR ')}, ${[null, '$1']}`.run(dialect, query);
+    expect(query).toHaveBeenCalledExactlyOnceWith(text, values);
+  },
+);
 
-it.each([0, 1, 400, 401, 1203])('a list of %i is divided into parts with each item once', (length) => {
+it.each([0, 1, 400, 401, 1203])('splits %i items into batches that contain each item once', (length) => {
   const items = Array.from({ length }, (_, at) => at);
   expect(inParts(items).join()).toBe(items.join());
   expect(inParts(items)).toHaveLength(Math.ceil(length / 400));
 });
 
-it('a text that arrives as bytes keeps its byte order mark', () => {
+it('textOf keeps the byte order mark when decoding bytes', () => {
   expect(textOf(Buffer.from('\ufeffé'))).toBe('\ufeffé');
 });

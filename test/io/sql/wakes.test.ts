@@ -4,7 +4,7 @@ import { VirtualClock } from '../../../src/entries/testing.js';
 import type { Listen } from '../../../src/io/sql/listen.js';
 import { Wakes } from '../../../src/io/sql/wakes.js';
 
-/** Wakes on a mock of PostgreSQL, which gives each notification to the listeners of its channel. */
+/** Creates a sending and a receiving `WakeNotifier` on a mock of PostgreSQL's LISTEN/NOTIFY. */
 function setUp() {
   const clock = new VirtualClock();
   const listeners = new Map<(text: string) => void, string>();
@@ -25,7 +25,7 @@ function setUp() {
   return { listeners, listen, cancels, wokenIn, sender: new Wakes({ database, listen }, 'Jobs') };
 }
 
-it('another process wakes the watchers of its messages, also of those that it announces while it sends', async () => {
+it('wakes watchers in another process, including for messages announced during a send', async () => {
   const { sender, wokenIn, cancels, listeners } = setUp();
   await wokenIn(100);
   for (const message of 'acc') sender.announce(message);
@@ -37,7 +37,7 @@ it('another process wakes the watchers of its messages, also of those that it an
   expect([await wokenIn(100), listeners.size]).toEqual(['', 0]);
 });
 
-it('watchers poll each time that their connection goes silent, until another one hears', async () => {
+it('watchers poll whenever the LISTEN connection goes silent, until a new connection works', async () => {
   const { wokenIn, listeners, listen } = setUp();
   await wokenIn(100);
   for (const connections of [2, 3]) {
@@ -64,7 +64,7 @@ it('a watcher that is cancelled at once is never woken', async () => {
   expect(await wokenIn(100)).toMatch(/^(ac)+$/);
 });
 
-it('announcements go on after one has failed', async () => {
+it('keeps sending announcements after a failure', async () => {
   const { sender, wokenIn, listeners } = setUp();
   await wokenIn(100);
   listeners.set(
@@ -78,7 +78,7 @@ it('announcements go on after one has failed', async () => {
   expect(await wokenIn(100)).toBe('b');
 });
 
-it('closing ends the connection that listens', async () => {
+it('close() closes the LISTEN connection', async () => {
   const { sender, wokenIn, listeners } = setUp();
   sender.watch('a', () => {});
   await wokenIn(100);

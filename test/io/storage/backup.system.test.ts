@@ -24,7 +24,7 @@ import { journalOptions, openForTest, temporaryDirectory, withJournal } from './
 
 const options = (directory: string) => journalOptions(directory, { segmentBytes: 4096 });
 
-/** Several segments, a stub, a checkpoint with what it carried, two groups. */
+/** Writes two groups, producing several segments, a stub, and a checkpoint with a carried record. */
 async function fill(journal: FileJournal): Promise<void> {
   await journal.append([loose('idle', 'vote'), entry('idle', 1)]);
   for (let index = 1; index <= 40; index += 1) await journal.append([entry('g', index, `${index} `.repeat(100))]);
@@ -32,7 +32,7 @@ async function fill(journal: FileJournal): Promise<void> {
   await journal.append([entry('g', 41), loose('g', 'vote')]);
 }
 
-/** A closed journal, and what it replays. */
+/** Creates, fills and closes a journal. Returns its directory and replayed contents. */
 async function prepare(): Promise<{ root: string; directory: string; contents: string[] }> {
   const root = await temporaryDirectory();
   const directory = join(root, 'journal');
@@ -55,15 +55,15 @@ async function refusal(promise: Promise<unknown>): Promise<JournalError> {
   );
 }
 
-/** All files of a directory with their bytes. */
+/** Reads all files in a directory, as base64 by file name. */
 async function snapshot(directory: string): Promise<Record<string, string>> {
   const files = (await readdir(directory)).sort();
   const bytes = await Promise.all(files.map((name) => readFile(join(directory, name), 'base64')));
   return Object.fromEntries(files.map((name, i) => [name, bytes[i]!]));
 }
 
-describe('the inspection of a journal', () => {
-  it('tells whose it is and what is in it', async () => {
+describe('inspectFileJournal', () => {
+  it("reports the journal's owner and groups", async () => {
     const { directory } = await prepare();
     expect(await inspectFileJournal(directory)).toEqual({
       directory,
@@ -79,7 +79,7 @@ describe('the inspection of a journal', () => {
     });
   });
 
-  it('changes nothing, not even a torn tail, and says where that begins', async () => {
+  it('reports the offset of a torn tail without modifying any file', async () => {
     const { directory } = await prepare();
     const path = join(
       directory,
@@ -95,7 +95,7 @@ describe('the inspection of a journal', () => {
     expect(await snapshot(directory)).toEqual(before);
   });
 
-  it('names file and byte of damage', async () => {
+  it('reports the file and offset of corruption', async () => {
     const { directory } = await prepare();
     const path = join(directory, 'checkpoint-0000000001-g');
     const file = await open(path, 'r+');
@@ -104,7 +104,7 @@ describe('the inspection of a journal', () => {
     expect(await refusal(inspectFileJournal(directory))).toMatchObject({ code: 'journal-corrupt', path, offset: 0 });
   });
 
-  it('works beside the process that has the journal open', async () => {
+  it('works while the journal is open for writing', async () => {
     const directory = join(await temporaryDirectory(), 'journal');
     const journal = await openForTest(directory);
     await journal.append([entry('g', 1)]);
@@ -113,7 +113,7 @@ describe('the inspection of a journal', () => {
     await journal.append([entry('g', 2)]);
   });
 
-  it('of a directory without a journal, or that is not there, says so', async () => {
+  it('rejects an empty or missing directory', async () => {
     const root = await temporaryDirectory();
     await mkdir(join(root, 'empty'));
     const empty = await refusal(inspectFileJournal(join(root, 'empty')));
@@ -121,7 +121,7 @@ describe('the inspection of a journal', () => {
     await expect(inspectFileJournal(join(root, 'missing'))).rejects.toMatchObject({ code: 'journal-directory' });
   });
 
-  it('of a journal without its metadata names the file', async () => {
+  it('names the metadata file when it is missing', async () => {
     const { directory } = await prepare();
     const path = join(directory, 'journal.json');
     await rm(path);
@@ -129,8 +129,8 @@ describe('the inspection of a journal', () => {
   });
 });
 
-describe('a backup', () => {
-  it('holds what the journal held, and the inspection says when it was taken', async () => {
+describe('backupFileJournal', () => {
+  it("copies the journal's contents, and records when the backup was taken", async () => {
     const { root, directory, contents } = await prepare();
     const before = await snapshot(directory);
     const report = await backupFileJournal(directory, join(root, 'backup'));
@@ -140,7 +140,7 @@ describe('a backup', () => {
     expect(await snapshot(directory)).toEqual(before);
   });
 
-  it('leaves out what is unfinished', async () => {
+  it('omits a torn tail', async () => {
     const { root, directory, contents } = await prepare();
     const last = (await readdir(directory))
       .filter((name) => name.startsWith('segment'))
@@ -151,7 +151,7 @@ describe('a backup', () => {
     expect(await contentsOf(join(root, 'backup'))).toEqual(contents);
   });
 
-  it.each(seedsFor(4, 40))('is there after a loss of power (seed %i)', async (seed) => {
+  it.each(seedsFor(4, 40))('writes a backup that survives a power loss (seed %i)', async (seed) => {
     const { directory, contents } = await prepare();
     const layer = new ForgetfulFileLayer(seededRandom(seed));
     await layer.makeDirectory('/backup');
@@ -162,7 +162,7 @@ describe('a backup', () => {
     expect(await replayed({ replay: () => replay(store, all) })).toEqual(contents);
   });
 
-  it('that lacks what a disk has dropped in silence is refused, and removed', async () => {
+  it('rejects and removes the backup if the disk silently drops data', async () => {
     const { root, directory } = await prepare();
     const last = (await readdir(directory))
       .filter((name) => name.startsWith('segment'))
@@ -182,7 +182,7 @@ describe('a backup', () => {
     expect(await readdir(root)).toEqual(['journal']);
   });
 
-  it('that is undamaged, but has less than was expected, is refused', async () => {
+  it('rejects an intact copy that has fewer entries than expected', async () => {
     const { root, directory } = await prepare();
     const expected = (await inspectFileJournal(directory)).groups.map((group) => ({ ...group, lastIndex: 42 }));
     const written = withFrozenJournal(directory, async (store) =>
@@ -191,7 +191,7 @@ describe('a backup', () => {
     await expect(written).rejects.toThrow('the copy differs from the original');
   });
 
-  it('that a later version wrote is refused', async () => {
+  it('refuses to read a backup in a newer format', async () => {
     const { root, directory } = await prepare();
     const backup = join(root, 'backup');
     await backupFileJournal(directory, backup);
@@ -201,7 +201,7 @@ describe('a backup', () => {
     expect(await refusal(openJournalBackup(backup))).toMatchObject(later);
   });
 
-  it('is refused as a journal, whoever opens it', async () => {
+  it('refuses to open a backup as a live journal', async () => {
     const { root, directory } = await prepare();
     const backup = join(root, 'backup');
     await backupFileJournal(directory, backup);
@@ -214,7 +214,7 @@ describe('a backup', () => {
     expect(await snapshot(backup)).toEqual(before);
   });
 
-  it('of a damaged journal is refused, and leaves nothing behind', async () => {
+  it('rejects a damaged journal, and leaves no files behind', async () => {
     const { root, directory } = await prepare();
     await rm(join(directory, 'checkpoint-0000000001-g'));
     const error = await refusal(backupFileJournal(directory, join(root, 'backup')));
@@ -222,7 +222,7 @@ describe('a backup', () => {
     expect(await readdir(root)).toEqual(['journal']);
   });
 
-  it('goes into an empty directory, and never over what is there', async () => {
+  it('writes into an empty directory, but never overwrites existing files', async () => {
     const { root, directory } = await prepare();
     const backup = join(root, 'backup');
     await mkdir(backup);
@@ -232,7 +232,7 @@ describe('a backup', () => {
     expect(await snapshot(backup)).toEqual(before);
   });
 
-  it('of a backup is refused: a copy is enough', async () => {
+  it('refuses to back up a backup, which can simply be copied', async () => {
     const { root, directory } = await prepare();
     await backupFileJournal(directory, join(root, 'backup'));
     const again = refusal(backupFileJournal(join(root, 'backup'), join(root, 'again')));
@@ -241,19 +241,19 @@ describe('a backup', () => {
     expect(await contentsOf(join(root, 'copy'))).toEqual(await contentsOf(join(root, 'backup')));
   });
 
-  it('into a directory that cannot be made says why', async () => {
+  it('reports the cause when the target directory cannot be created', async () => {
     const { root, directory } = await prepare();
     const target = join(root, 'missing', 'backup');
     const error = await refusal(backupFileJournal(directory, target));
     expect(error).toMatchObject({ code: 'journal-directory', path: target, cause: { code: 'ENOENT' } });
   });
 
-  it('is what openJournalBackup opens, and a journal is not', async () => {
+  it("openJournalBackup rejects a live journal's directory", async () => {
     const { directory } = await prepare();
     await expect(openJournalBackup(directory)).rejects.toMatchObject({ code: 'journal-directory' });
   });
 
-  it('taken again and again during appends and checkpoints holds all that was acknowledged before', async () => {
+  it('includes all acknowledged entries when run during appends and checkpoints', async () => {
     const root = await temporaryDirectory();
     const journal = await openForTest(join(root, 'journal'), { segmentBytes: 4096 });
     let acknowledged = 0;
@@ -280,8 +280,11 @@ describe('a backup', () => {
   });
 });
 
-describe('reading a journal as of one moment', () => {
-  /** The system, and something that happens between opening and looking again, so many times. */
+describe('freeze', () => {
+  /**
+   * Real file access that runs `disturb` between opening the files and listing them again, on the first `times`
+   * attempts.
+   */
   function disturbed(times: number, disturb: (attempt: number) => Promise<void>): DirectoryAccess {
     let lists = 0;
     return {
@@ -296,7 +299,7 @@ describe('reading a journal as of one moment', () => {
     };
   }
 
-  it('begins again when a checkpoint came meanwhile', async () => {
+  it('retries if a checkpoint completes concurrently', async () => {
     const directory = join(await temporaryDirectory(), 'journal');
     const journal = await openForTest(directory);
     await journal.append([entry('g', 1)]);
@@ -306,7 +309,7 @@ describe('reading a journal as of one moment', () => {
     expect(files.names).toContain('checkpoint-0000000001-g');
   });
 
-  it('begins again when only the file of a checkpoint came meanwhile', async () => {
+  it('retries if just a checkpoint file appears concurrently', async () => {
     const directory = await temporaryDirectory();
     await openForTest(directory);
     const name = 'checkpoint-0000000001-g';
@@ -316,7 +319,7 @@ describe('reading a journal as of one moment', () => {
     expect(files.names).toContain(name);
   });
 
-  it('gets through although opening all files of records takes longer than from one checkpoint to the next', async () => {
+  it('succeeds even if opening all record files takes longer than the checkpoint interval', async () => {
     const directory = join(await temporaryDirectory(), 'journal');
     const journal = await openForTest(directory);
     const records = ['1.records', '2.records', '3.records', '4.records'];
@@ -334,7 +337,7 @@ describe('reading a journal as of one moment', () => {
     expect(files.names.filter((name) => name.endsWith('.records')).sort()).toEqual(records.slice(1));
   });
 
-  it('gives up when something changes each time', async () => {
+  it('rejects with `journal-locked` if the directory changes on every attempt', async () => {
     const directory = join(await temporaryDirectory(), 'journal');
     const journal = await openForTest(directory);
     const access = disturbed(Infinity, () => journal.checkpoint('g', source('state'), { keepFrom: 1, carry: [] }));
@@ -342,7 +345,7 @@ describe('reading a journal as of one moment', () => {
   });
 });
 
-it('a backup that fails leaves its directory empty, if that was there before', async () => {
+it('a failed backup leaves a pre-existing target directory empty', async () => {
   const directory = await temporaryDirectory();
   const target = await temporaryDirectory();
   await openForTest(directory);
@@ -360,7 +363,7 @@ it('every attached file is copied for a restore', async () => {
   expect(await snapshot(target)).toEqual({ '1.records': btoa('1'), '2.records': btoa('2'), '3.records': btoa('3') });
 });
 
-it('a file that may not be read is not taken for a journal that keeps changing', async () => {
+it('freeze rethrows a permission error instead of treating it as a concurrent change', async () => {
   const error = systemError('EACCES');
   const access = { list: async () => ['journal.json'], open: () => Promise.reject(error), inode: async () => 1 };
   await expect(freeze('/journal', access)).rejects.toBe(error);

@@ -1,7 +1,7 @@
 import type { Journal } from '../../../src/entries/core.js';
 import { MemoryJournal } from '../../../src/entries/storage/memory.js';
 
-/** What a backup of a journal would hold. */
+/** Copies a journal's contents into memory, as a stand-in for a backup. */
 export async function copyOf(journal: Journal): Promise<MemoryJournal> {
   const copy = new MemoryJournal();
   for await (const item of journal.replay()) {

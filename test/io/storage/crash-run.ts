@@ -17,11 +17,11 @@ export interface CrashRunOptions {
 }
 
 /**
- * One journal through several lives: each does random appends, truncations and checkpoints, and ends by a close, a
- * killed process, a failing disk or a power loss, at a random operation. After each reopening everything acknowledged
- * must be there, and what is there must be a prefix of what was done. A reopening is often cut short as well.
+ * Runs a journal through several restarts. Each round does random appends, truncations and checkpoints, and ends with a
+ * close, a process kill, a disk failure or a power loss at a random operation. After each reopen, all acknowledged
+ * writes must be present, and the contents must be a prefix of the history. Recovery itself is often interrupted too.
  *
- * @throws when that does not hold
+ * @throws if either invariant is violated
  */
 export async function crashRun(options: CrashRunOptions): Promise<void> {
   await new CrashRun(options).run();
@@ -33,7 +33,7 @@ class CrashRun {
   readonly #random: () => number;
   readonly #layer: ForgetfulFileLayer;
   readonly #history = new History();
-  /** Whether an opening succeeded: then the directory belongs to its owner for good. */
+  /** Set after the first successful open, from which point the directory must reject other owners. */
   #owned = false;
   #nextId = 1;
 
@@ -72,7 +72,7 @@ class CrashRun {
     else this.#layer.killProcess();
   }
 
-  /** Undefined when the planned fault hit the opening. */
+  /** Returns `undefined` if the planned fault occurred during the open. */
   async #open(): Promise<FileJournal | undefined> {
     const faultBefore = this.#layer.fault;
     let journal: FileJournal;

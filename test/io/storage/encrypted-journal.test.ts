@@ -13,12 +13,12 @@ const NEW = new Uint8Array(32).fill(2);
 const FRAME = 64 * 1024;
 const text = (data: Uint8Array | undefined): string => Buffer.from(data ?? []).toString('latin1');
 
-/** A journal, and the one below it with what is really stored. */
+/** Creates an encrypted journal. `below` is the underlying journal, which holds the ciphertext. */
 function encrypted(below: Journal = new MemoryJournal(), keys = [OLD], acceptPlain = false) {
   return { below, journal: new EncryptedJournal(below, { keys, acceptPlain }) };
 }
 
-/** Stores other data in the place of entry 1. */
+/** Overwrites entry 1 with a modified copy of its data. */
 async function replace(below: Journal, change: (data: Uint8Array) => void): Promise<void> {
   const [record] = await below.read('g', 1, 1);
   const data = Uint8Array.from(record!.data);
@@ -26,47 +26,47 @@ async function replace(below: Journal, change: (data: Uint8Array) => void): Prom
   await below.append([{ ...record!, data }]);
 }
 
-describe('what an encrypted journal stores', () => {
-  it('has no status of a disk when the journal below has none', () => {
+describe('EncryptedJournal storage', () => {
+  it('reports no directory or disk status when the underlying journal has none', () => {
     const { journal } = encrypted();
     expect([journal.directory, journal.status()]).toEqual([undefined, {}]);
   });
 
-  it('shows neither records, nor what a checkpoint says and carries', async () => {
+  it('stores no plaintext of records, checkpoints or carried records', async () => {
     const { below, journal } = encrypted();
     await journal.append([entry('g', 1, 'secret')]);
     await journal.checkpoint('g', source('secret'), { keepFrom: 1, carry: [loose('g', 'secret')] });
     expect((await replayed(below)).join()).not.toContain('secret');
   });
 
-  it('differs each time, also for equal records', async () => {
+  it('produces different ciphertexts for equal records', async () => {
     const { below, journal } = encrypted();
     await journal.append([loose('g', 'same'), loose('g', 'same')]);
     const stored = await replayed(below);
     expect(stored[0]).not.toBe(stored[1]);
   });
 
-  it('makes a record 40 bytes longer', async () => {
+  it('adds 40 bytes to each record', async () => {
     const { below, journal } = encrypted();
     await journal.append([entry('g', 1, 'four')]);
     expect((await below.read('g', 1, 1))[0]!.data.length).toBe(44);
   });
 });
 
-describe('what was changed on the disk', () => {
+describe('EncryptedJournal tamper detection', () => {
   it.each([
     ['the salt', 6],
-    ['the number', 20],
+    ['the counter', 20],
     ['the data', 24],
     ['the tag', 30],
-  ])('does not open when it is %s of a record', async (_, at) => {
+  ])('rejects a record with a flipped bit in %s', async (_, at) => {
     const { below, journal } = encrypted();
     await journal.append([entry('g', 1, 'four')]);
     await replace(below, (data) => (data[at]! ^= 1));
     await expect(journal.read('g', 1, 1)).rejects.toMatchObject({ code: 'journal-damaged' });
   });
 
-  it('does not open when a record was cut short', async () => {
+  it('rejects a truncated record', async () => {
     const { below, journal } = encrypted();
     await journal.append([entry('g', 1, 'four')]);
     const [{ data }] = (await below.read('g', 1, 1)) as [JournalRecord];
@@ -77,8 +77,8 @@ describe('what was changed on the disk', () => {
   it.each([
     ['another index', { group: 'g', index: 2 }],
     ['another group', { group: 'h', index: 1 }],
-    ['a record that is no entry', { group: 'g', index: 0 }],
-  ])('does not open when a record was moved to %s', async (_, place) => {
+    ['index 0, outside the log', { group: 'g', index: 0 }],
+  ])('rejects a record that was moved to %s', async (_, place) => {
     const { below, journal } = encrypted();
     await journal.append([entry('g', 1)]);
     const [record] = await below.read('g', 1, 1);
@@ -87,9 +87,9 @@ describe('what was changed on the disk', () => {
   });
 
   it.each([
-    ['was cut behind a frame', (data: Uint8Array) => data.slice(0, 18 + FRAME + 16)],
+    ['was truncated at a frame boundary', (data: Uint8Array) => data.slice(0, 18 + FRAME + 16)],
     [
-      'has two frames exchanged',
+      'has two frames swapped',
       (data: Uint8Array) => {
         const [head, first, second] = [0, 18, 18 + FRAME + 16].map((start, i) =>
           data.slice(start, i === 0 ? 18 : start + FRAME + 16),
@@ -97,7 +97,7 @@ describe('what was changed on the disk', () => {
         return Buffer.concat([head!, second!, first!, data.slice(18 + 2 * (FRAME + 16))]);
       },
     ],
-  ])('does not open when a checkpoint %s', async (_, change) => {
+  ])('rejects a checkpoint that %s', async (_, change) => {
     const { below, journal } = encrypted();
     await journal.checkpoint('g', source('a'.repeat(FRAME), 'b'.repeat(FRAME), 'c'), { keepFrom: 1, carry: [] });
     const stored = (await below.readCheckpoint('g', 0, 1e9))!.data;
@@ -110,9 +110,9 @@ describe('what was changed on the disk', () => {
   });
 });
 
-describe('a checkpoint of an encrypted journal', () => {
+describe('encrypted checkpoint sizes', () => {
   it.each([0, 1, FRAME - 1, FRAME, FRAME + 1, 2 * FRAME, 3 * FRAME + 5])(
-    'comes back whole with %i bytes',
+    'round-trips a checkpoint of %i bytes',
     async (size) => {
       const { journal } = encrypted();
       const state = Array.from({ length: size }, (_, i) => String.fromCharCode(97 + (i % 26))).join('');
@@ -127,8 +127,8 @@ describe('a checkpoint of an encrypted journal', () => {
   );
 });
 
-describe('keys', () => {
-  it('are changed while the journal is open, and the old one is needed until the next checkpoint', async () => {
+describe('encryption keys', () => {
+  it('rotates keys while open, and needs the old key only until the next checkpoint', async () => {
     const { below, journal } = encrypted();
     await journal.append([entry('g', 1)]);
     journal.useKeys({ keys: [NEW, OLD] });
@@ -140,7 +140,7 @@ describe('keys', () => {
     expect(await replayed(encrypted(below, [NEW]).journal)).toEqual(['g=both', 'g2:g2']);
   });
 
-  it.each([...'fgh'])('are in use while only the checkpoint of group %s needs them', async (quiet) => {
+  it.each([...'fgh'])('lists a key as in use when only the checkpoint of group %s needs it', async (quiet) => {
     const { journal } = encrypted();
     for (const group of 'fgh') {
       journal.useKeys({ keys: group === quiet ? [OLD, NEW] : [NEW, OLD] });
@@ -149,7 +149,7 @@ describe('keys', () => {
     expect(await journal.keysInUse()).toEqual([keyId(OLD), keyId(NEW)].sort());
   });
 
-  it('may be wiped by the caller once the journal has them', async () => {
+  it('copies keys, so that the caller may wipe its buffers', async () => {
     const key = Buffer.from(OLD);
     const { below, journal } = encrypted(undefined, [key]);
     key.fill(0);
@@ -157,7 +157,7 @@ describe('keys', () => {
     expect(await replayed(encrypted(below).journal)).toEqual(['g=state']);
   });
 
-  it('of other groups are not needed to replay one group', async () => {
+  it('replays one group without the keys of other groups', async () => {
     const { below, journal } = encrypted();
     await journal.append([entry('f', 1)]);
     journal.useKeys({ keys: [NEW] });
@@ -166,27 +166,27 @@ describe('keys', () => {
       expect(await replayed({ replay: () => reader.replay({ group: 'g' }) })).toEqual(['g1:g1']);
   });
 
-  it('that are missing are named', async () => {
+  it("names a missing key's id in the error", async () => {
     const { below, journal } = encrypted();
     await journal.append([entry('g', 1)]);
     const reading = replayed(encrypted(below, [NEW]).journal);
     await expect(reading).rejects.toMatchObject({ code: 'journal-key', message: expect.stringContaining(keyId(OLD)) });
   });
 
-  it('are not told by errors', () => {
+  it('does not leak key material in errors', () => {
     expect(() => new EncryptedJournal(new MemoryJournal(), { keys: [new Uint8Array(16).fill(7)] })).toThrow(
       /^keys is "16 bytes"; it must be keys of 32 random bytes$/,
     );
   });
 
-  it('open what a backup replays', async () => {
+  it("decryptReplay decrypts a backup's records", async () => {
     const { below, journal } = encrypted();
     await journal.append([entry('g', 1)]);
     expect(await replayed(decryptReplay(below, { keys: [OLD] }))).toEqual(['g1:g1']);
   });
 });
 
-describe('a key file', () => {
+describe('readKeyFile', () => {
   const [first, second] = [1, 2].map((seed) => Buffer.alloc(32, seed)) as [Buffer, Buffer];
   const write = async (text: string): Promise<string> => {
     const path = join(await temporaryDirectory(), 'keys');
@@ -201,19 +201,23 @@ describe('a key file', () => {
       'a byte-order mark, CRLF, comments and capitals',
       `\uFEFF# new\r\n\r\n ${first.toString('hex').toUpperCase()} \r\n${second.toString('hex')}`,
     ],
-  ])('may have %s', async (_, text) => {
+  ])('accepts a key file with %s', async (_, text) => {
     expect(await readKeyFile(await write(text))).toEqual([first, second].map((key) => Uint8Array.from(key)));
   });
 
   it.each([
-    ['names the line that is no key, and does not tell it', `# mine\nsecret`, /^line 2 of .*keys is "6 characters"/],
-    ['without keys is refused', '\n', /keys is "without keys"/],
+    [
+      'reports the number of an invalid line without leaking its contents',
+      `# mine\nsecret`,
+      /^line 2 of .*keys is "6 characters"/,
+    ],
+    ['rejects a file without keys', '\n', /keys is "without keys"/],
   ])('%s', async (_, text, message) => {
     await expect(readKeyFile(await write(text))).rejects.toThrow(message);
   });
 });
 
-describe('a journal that was used without encryption', () => {
+describe('encrypting an existing plaintext journal', () => {
   const plain = async (): Promise<Journal> => {
     const below = new MemoryJournal();
     await below.checkpoint('g', source('state'), { keepFrom: 1, carry: [] });
@@ -221,14 +225,14 @@ describe('a journal that was used without encryption', () => {
     return below;
   };
 
-  it('is refused', async () => {
+  it('rejects plaintext data by default', async () => {
     const { journal } = encrypted(await plain());
     await expect(replayed(journal)).rejects.toMatchObject({ code: 'journal-plain' });
     await expect(journal.read('g', 1, 1)).rejects.toMatchObject({ code: 'journal-plain' });
     await expect(journal.readCheckpoint('g', 0, 9)).rejects.toMatchObject({ code: 'journal-plain' });
   });
 
-  it('is read with acceptPlain, until the next checkpoint has encrypted all', async () => {
+  it('reads plaintext with `acceptPlain`, and is fully encrypted after the next checkpoint', async () => {
     const { below, journal } = encrypted(await plain(), [OLD], true);
     await journal.append([entry('g', 2)]);
     expect(await replayed(journal)).toEqual(['g=state', 'g1:g1', 'g2:g2']);
@@ -240,7 +244,7 @@ describe('a journal that was used without encryption', () => {
 });
 
 describe('an encrypted checkpoint', () => {
-  it('is read whole from a journal that gives it in short pieces', async () => {
+  it('is read completely even if the underlying journal returns short reads', async () => {
     const { below, journal } = encrypted();
     const state = 'state of things '.repeat(10);
     await journal.checkpoint('g', source(state), { keepFrom: 1, carry: [] });
@@ -249,7 +253,7 @@ describe('an encrypted checkpoint', () => {
     expect(text((await journal.readCheckpoint('g', 0, 1000))?.data)).toBe(state);
   });
 
-  it('has each chunk as it was, if the source fills one buffer again and again', async () => {
+  it('preserves each chunk when the source reuses one buffer', async () => {
     async function* chunks(): AsyncIterable<Uint8Array> {
       const buffer = Buffer.alloc(2);
       for (const letter of 'abc') yield buffer.fill(letter);
@@ -261,7 +265,7 @@ describe('an encrypted checkpoint', () => {
 });
 
 describe('a journal with acceptPlain', () => {
-  it('refuses records and checkpoints of a key that it lacks', async () => {
+  it('rejects records and checkpoints encrypted with an unknown key', async () => {
     const { below, journal } = encrypted();
     await journal.checkpoint('g', source(), { keepFrom: 1, carry: [] });
     await journal.append([entry('g', 1, '')]);
@@ -279,7 +283,7 @@ describe('a journal with acceptPlain', () => {
   it.each([
     ['is too short', [...varied(16), ...zeros(21)]],
     ['has random bytes', varied(38)],
-    ['has too high a number', [...varied(16), 0, 1, ...zeros(20)]],
+    ['has too high a counter', [...varied(16), 0, 1, ...zeros(20)]],
     ['has few distinct bytes', [...varied(16, 8), ...zeros(22)]],
     ['has text', text],
   ])('reads a plain record that begins like an encrypted one, but %s', async (_, rest) => {
@@ -300,7 +304,7 @@ describe('a journal with acceptPlain', () => {
     expect((await journal.readCheckpoint('g', 0, 99))?.data).toEqual(data);
   });
 
-  it('refuses a late record of a key that it lacks', async () => {
+  it('rejects a record with a high counter that was encrypted with an unknown key', async () => {
     const { below, journal } = encrypted(undefined, [OLD], true);
     const data = Uint8Array.of(0xc1, 1, ...varied(15, 8), 65, 0, 0, ...varied(20));
     await below.append([{ group: 'g', index: 1, data }]);

@@ -8,7 +8,7 @@ interface Entry {
   readonly position: number;
 }
 
-/** The same table as a plain list. */
+/** The reference model of `EntryTable.put`, on a plain array. */
 function put(entries: readonly Entry[], entry: Entry): Entry[] {
   return [...entries.filter(({ index }) => index < entry.index), entry];
 }
@@ -23,7 +23,7 @@ function check(table: EntryTable, entries: readonly Entry[]): void {
   expect([table.positionOf(first - 1), table.positionOf(last + 1)]).toEqual([-1, -1]);
 }
 
-describe('an entry table', () => {
+describe('EntryTable', () => {
   it.each(seedsFor(1, 8))('behaves like a plain list (seed %i)', (seed) => {
     const random = seededRandom(seed);
     const below = (limit: number): number => Math.floor(random() * limit);
@@ -52,7 +52,7 @@ describe('an entry table', () => {
     for (const entry of snapshot.entries) expect(snapshot.table.positionOf(entry.index)).toBe(entry.position);
   });
 
-  it('knows which reserved entries were never filled', () => {
+  it('finds the first reserved entry that was never filled', () => {
     const table = new EntryTable();
     table.reserve(5, 8);
     for (const index of [5, 8, 6]) table.fill(index, index * 10, 1);
@@ -63,7 +63,7 @@ describe('an entry table', () => {
   });
 });
 
-it('an entry table reserves room for many entries, and takes none behind a gap', () => {
+it('EntryTable reserves a large range, and rejects an index that would leave a gap', () => {
   const table = new EntryTable();
   table.reserve(5, 44);
   for (let index = 5; index < 44; index++) table.fill(index, index * 10, 1);

@@ -1,19 +1,19 @@
 import type { FileLayer, OpenFile } from '../../../src/entries/storage/file.js';
 import { nodeFileLayer } from '../../../src/io/storage/file/node-file-layer.js';
 
-/** What a test puts in the place of operations; the others go through. */
+/** Hooks that intercept file operations. Operations without a hook pass through. */
 export interface Faults {
-  /** `growth`: by how many bytes the file would become larger. */
+  /** `growth` is the number of bytes by which the write would extend the file. */
   readonly write?: (source: Uint8Array, put: (part: Uint8Array) => Promise<void>, growth: number) => Promise<void>;
-  /** Told how many bytes are read. */
+  /** Called with the size of each read. */
   readonly read?: (bytes: number) => void;
-  /** Told of each cut. */
+  /** Called on each truncation. */
   readonly truncate?: () => void;
   readonly sync?: (sync: () => Promise<void>) => Promise<void>;
   readonly open?: () => Promise<void>;
 }
 
-/** A file layer over another one, with faults that may be exchanged at any time. */
+/** Wraps a file layer with fault hooks, which the test may change at any time. */
 export function faultyLayer(under: FileLayer, faults: Faults): FileLayer {
   const wrap = (file: OpenFile): OpenFile => ({
     read: (target, position) => {
@@ -51,7 +51,7 @@ export function faultyLayer(under: FileLayer, faults: Faults): FileLayer {
   };
 }
 
-/** The file system, which notes the files that are open. */
+/** Wraps the real file layer, and tracks the currently open files in `openPaths`. */
 export function notingLayer(held: string[]): FileLayer {
   return {
     ...nodeFileLayer,
@@ -68,7 +68,7 @@ export function notingLayer(held: string[]): FileLayer {
   };
 }
 
-/** What the system says, as Node passes it on. */
+/** Creates a Node.js-style system error with the given code. */
 export function systemError(code: string): Error {
   return Object.assign(new Error(`${code}: as injected`), { code });
 }

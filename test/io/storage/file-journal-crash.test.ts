@@ -3,7 +3,7 @@ import type { SyncPurpose } from '../../../src/entries/storage/file.js';
 import { budget, seedsFor } from '../../support/budget.js';
 import { crashRun } from './crash-run.js';
 
-/** All purposes: the type makes a new one fail to compile until it is listed here, and so tested. */
+/** Every sync purpose. The type causes a compile error until a new purpose is listed here, and thus tested. */
 const PURPOSES: Readonly<Record<SyncPurpose, true>> = {
   'journal-parent': true,
   'metadata-file': true,
@@ -17,11 +17,11 @@ const PURPOSES: Readonly<Record<SyncPurpose, true>> = {
   'stub-directory': true,
 };
 const SEEDS = seedsFor(5, 300);
-/** How many histories are searched for one that needs a sync; most need a few. */
+/** The maximum number of seeds to try when looking for a history that needs a given sync. A few usually suffice. */
 const MOST_SEEDS = 300;
 
-describe('a file journal on a disk that forgets what was not synced', () => {
-  it(`keeps what it acknowledged through ${SEEDS.length} histories of crashes and faults`, async () => {
+describe('a file journal on a disk that loses unsynced writes', () => {
+  it(`keeps acknowledged writes through ${SEEDS.length} histories of crashes and faults`, async () => {
     for (const seed of SEEDS) {
       await crashRun({ seed }).catch((cause: unknown) => {
         throw new Error(`seed ${seed}: ${(cause as Error).message}`, { cause });
@@ -30,7 +30,7 @@ describe('a file journal on a disk that forgets what was not synced', () => {
   });
 
   it.each(budget<SyncPurpose[]>(['stub-file'], Object.keys(PURPOSES) as SyncPurpose[]))(
-    'loses something without the sync %s',
+    'fails the crash test if the %s sync is skipped',
     async (ignored) => {
       let harmed = 0;
       for (let seed = 1; seed <= MOST_SEEDS && harmed === 0; seed += 1) {

@@ -15,7 +15,7 @@ const FRAME_BYTES = 29 + 1 + 20;
 const content = (index: number): string => `entry ${index} `.padEnd(20, '.');
 const expected = (count: number): string[] => Array.from({ length: count }, (_, i) => `g${i + 1}:${content(i + 1)}`);
 
-/** A journal in memory with `count` entries of equal size, in one append or in as many as there are. */
+/** Creates a journal on a simulated disk with `count` equal-sized entries, appended together or one by one. */
 async function prepare(count: number, together: boolean): Promise<{ layer: ForgetfulFileLayer; intact: Buffer }> {
   const layer = new ForgetfulFileLayer(seededRandom(1));
   await withJournal(journalOptions('/journal', { fileLayer: layer }), async (journal) => {
@@ -26,7 +26,7 @@ async function prepare(count: number, together: boolean): Promise<{ layer: Forge
   return { layer, intact: Buffer.from(layer.content(SEGMENT)) };
 }
 
-/** What a journal replays after a crash, or the error with which it refuses to open. */
+/** Reopens the journal as after a crash. Returns its contents, or the `JournalError`. */
 async function outcome(layer: ForgetfulFileLayer): Promise<string[] | JournalError> {
   await forgetClose(layer).catch(() => undefined); // some tests damage the metadata
   try {
@@ -46,8 +46,8 @@ function flip(bytes: Buffer, at: number, mask = 0xff): Buffer {
 describe.each([
   { how: 'one append', together: true },
   { how: 'an append each', together: false },
-])('a file journal whose records came in $how', ({ together }) => {
-  it('loses only what was cut off, wherever the file ends, and goes on', async () => {
+])('a file journal with records written in $how', ({ together }) => {
+  it('keeps all complete records and accepts appends, wherever the file is truncated', async () => {
     const { layer, intact } = await prepare(4, together);
     for (let size = 0; size <= intact.length; size += budget(7, 1)) {
       layer.damage(SEGMENT, intact.subarray(0, size));
@@ -60,7 +60,7 @@ describe.each([
     }
   });
 
-  it('cuts zeros at the end', async () => {
+  it('discards trailing zeros', async () => {
     const { layer, intact } = await prepare(3, together);
     for (const tail of [Buffer.alloc(1), Buffer.alloc(5000)]) {
       layer.damage(SEGMENT, Buffer.concat([intact, tail]));
@@ -71,7 +71,7 @@ describe.each([
     expect(await outcome(layer)).toEqual(expected(2));
   });
 
-  it('refuses to open when something else is at the end, and changes nothing', async () => {
+  it('refuses to open a segment with trailing garbage, and leaves it unchanged', async () => {
     const { layer, intact } = await prepare(3, together);
     for (const tail of [Buffer.alloc(700, 0xa7), Buffer.from(intact.subarray(28))]) {
       const longer = Buffer.concat([intact, tail]);
@@ -93,7 +93,7 @@ describe.each([
     }
   });
 
-  it('refuses to open when any byte of the last record is damaged, but for a length that now reaches beyond the file', async () => {
+  it('refuses a corrupt last record, unless its length points past the end of the file', async () => {
     const { layer, intact } = await prepare(4, together);
     const start = intact.length - FRAME_BYTES;
     for (let at = start; at < intact.length; at += 1) {
@@ -106,7 +106,7 @@ describe.each([
 });
 
 describe('a file journal with damaged files', () => {
-  it('names file, byte and remedy', async () => {
+  it('reports the file, the offset and how to recover', async () => {
     const { layer, intact } = await prepare(3, false);
     layer.damage(SEGMENT, flip(intact, HEADER_BYTES + 40));
     const error = (await outcome(layer)) as JournalError;
@@ -115,7 +115,7 @@ describe('a file journal with damaged files', () => {
     expect(isQuorateError(error, 'journal-corrupt')).toBe(true);
   });
 
-  it('is not fooled by data that looks like a frame in its place', async () => {
+  it('does not mistake a forged frame inside a payload for a real frame', async () => {
     const { layer } = await prepare(2, false);
     const position = 2 * FRAME_BYTES + 29 + 1;
     const forged = Buffer.alloc(FRAME_BYTES);
@@ -127,7 +127,7 @@ describe('a file journal with damaged files', () => {
     expect(await outcome(layer)).toEqual(expected(2));
   });
 
-  it('cuts a write of which a sector in the middle never came, but not when a later write proves it was there', async () => {
+  it('treats a blank middle sector as a torn write, but as corruption if a later write follows', async () => {
     const layer = new ForgetfulFileLayer(seededRandom(1));
     const options = journalOptions('/journal', { fileLayer: layer });
     const batch = Array.from({ length: 60 }, (_, i) => entry('g', i + 2, content(i + 2)));
@@ -145,7 +145,7 @@ describe('a file journal with damaged files', () => {
     expect(await outcome(proven.layer)).toMatchObject({ code: 'journal-corrupt' });
   });
 
-  it('refuses a bad tail of a segment that is not the last, and a missing one', async () => {
+  it('refuses to open if a segment before the last is truncated, corrupt or missing', async () => {
     const { layer, segments } = await manySegments();
     const second = `/journal/${segments[1]}`;
     const intact = Buffer.from(layer.content(second));
@@ -192,7 +192,7 @@ describe('a file journal with damaged files', () => {
     expect(await outcome(layer)).toMatchObject({ code: 'journal-missing-file', path: '/journal/journal.json' });
   });
 
-  it('refuses metadata of which any byte is another, and cuts nothing off', async () => {
+  it('detects a change to any significant metadata byte, and truncates no segment', async () => {
     const { layer, intact } = await prepare(2, false);
     const path = '/journal/journal.json';
     const metadata = Buffer.from(layer.content(path));
@@ -227,8 +227,8 @@ async function manySegments(): Promise<{ layer: ForgetfulFileLayer; segments: st
   return { layer, segments: names.filter((name) => name.startsWith('segment')).sort() };
 }
 
-describe('a file journal with intact files in wrong places', () => {
-  it('refuses an older checkpoint in the place of the newest', async () => {
+describe('a file journal with intact but misplaced files', () => {
+  it('refuses to open if an older checkpoint replaces the newest', async () => {
     const { layer } = await prepare(3, true);
     await withJournal(journalOptions('/journal', { fileLayer: layer }), async (journal) => {
       await journal.checkpoint('g', source('old'), { keepFrom: 1, carry: [] });
@@ -242,7 +242,7 @@ describe('a file journal with intact files in wrong places', () => {
     expect(await outcome(layer)).toMatchObject({ code: 'journal-missing-file', path });
   });
 
-  it('removes no segment that the one before it overlaps', async () => {
+  it('reports overlapping segments as corrupt without deleting the later segment', async () => {
     const { layer, segments } = await manySegments();
     const path = `/journal/${segments.at(-2)}`;
     layer.damage(path, Buffer.concat([layer.content(path), Buffer.alloc(10)]));
@@ -250,7 +250,7 @@ describe('a file journal with intact files in wrong places', () => {
     expect(await layer.list('/journal')).toContain(segments.at(-1));
   });
 
-  it('refuses a segment with the header of another one', async () => {
+  it("rejects a segment that has another segment's header", async () => {
     const { layer, segments } = await manySegments();
     const path = `/journal/${segments[1]}`;
     const header = layer.content(SEGMENT).subarray(0, HEADER_BYTES);

@@ -25,7 +25,7 @@ const EXPLAINED = [
   { system: 'EMFILE', code: 'journal-failed', remedy: 'ulimit -n' },
 ] as const;
 
-/** A journal in a new directory whose disk does as `faults` says; they may be set and removed at any time. */
+/** Opens a journal in a new directory, with `faults` hooks that the test may set or clear at any time. */
 async function openFaulty(options: Partial<FileJournalOptions> = {}): Promise<{
   journal: FileJournal;
   faults: { -readonly [K in keyof Faults]?: Faults[K] | undefined };
@@ -37,7 +37,7 @@ async function openFaulty(options: Partial<FileJournalOptions> = {}): Promise<{
   return { journal: await openFileJournal(all), faults, options: all };
 }
 
-/** The error with which something is refused. */
+/** Returns the error that a promise rejects with. */
 async function refusal(promise: Promise<unknown>): Promise<JournalError> {
   return promise.then(
     () => expect.unreachable('it was not refused'),
@@ -45,23 +45,26 @@ async function refusal(promise: Promise<unknown>): Promise<JournalError> {
   );
 }
 
-describe('what the system refuses', () => {
-  it.each(EXPLAINED)('while a journal is open: $system ends it with $code', async ({ system, code, remedy }) => {
-    const { journal, faults, options } = await openFaulty();
-    await journal.append([entry('g', 1)]);
-    faults.write = () => Promise.reject(systemError(system));
-    const error = await refusal(journal.append([entry('g', 2)]));
-    const path = join(options.directory, 'segment-0000000000000000');
-    expect(error).toMatchObject({ code, outcome: 'unknown', path, cause: { code: system } });
-    expect(error.message).toContain(`${path}: `);
-    expect(error.message).toContain(remedy);
-    faults.write = undefined;
-    expect(await refusal(journal.append([entry('g', 2)]))).toMatchObject({ code, outcome: 'failed', path });
-    await journal.close();
-    expect(await withJournal(options, replayed)).toEqual(['g1:g1']);
-  });
+describe('system errors in a file journal', () => {
+  it.each(EXPLAINED)(
+    'fails an open journal with $code when a write returns $system',
+    async ({ system, code, remedy }) => {
+      const { journal, faults, options } = await openFaulty();
+      await journal.append([entry('g', 1)]);
+      faults.write = () => Promise.reject(systemError(system));
+      const error = await refusal(journal.append([entry('g', 2)]));
+      const path = join(options.directory, 'segment-0000000000000000');
+      expect(error).toMatchObject({ code, outcome: 'unknown', path, cause: { code: system } });
+      expect(error.message).toContain(`${path}: `);
+      expect(error.message).toContain(remedy);
+      faults.write = undefined;
+      expect(await refusal(journal.append([entry('g', 2)]))).toMatchObject({ code, outcome: 'failed', path });
+      await journal.close();
+      expect(await withJournal(options, replayed)).toEqual(['g1:g1']);
+    },
+  );
 
-  it.each(EXPLAINED)('at the opening: $system is $code and leaves the journal as it was', async (explained) => {
+  it.each(EXPLAINED)('reports $system during open as $code, and leaves the journal intact', async (explained) => {
     const { journal, faults, options } = await openFaulty();
     await journal.append([entry('g', 1)]);
     await journal.close();
@@ -73,7 +76,7 @@ describe('what the system refuses', () => {
     expect(await withJournal(options, replayed)).toEqual(['g1:g1']);
   });
 
-  it('and Node has no name for is told by its number: a used-up quota is journal-full', async () => {
+  it('recognizes EDQUOT by errno when Node has no name for it, and reports `journal-full`', async () => {
     const { journal, faults } = await openFaulty();
     const number = -constants.errno.EDQUOT;
     const nameless = Object.assign(systemError(`Unknown system error ${number}`), { errno: number });
@@ -83,7 +86,7 @@ describe('what the system refuses', () => {
     await journal.close();
   });
 
-  it('and nobody has heard of ends a journal with journal-failed, and the reason', async () => {
+  it('reports an unrecognized error as `journal-failed`, with its code in the message', async () => {
     const { journal, faults } = await openFaulty();
     faults.write = () => Promise.reject(systemError('EHWPOISON'));
     const error = await refusal(journal.append([entry('g', 1)]));
@@ -92,7 +95,7 @@ describe('what the system refuses', () => {
   });
 });
 
-it('a journal whose disk failed is closed without another change', async () => {
+it('close() truncates nothing after a disk failure', async () => {
   const { journal, faults } = await openFaulty();
   await journal.append([entry('g', 1)]);
   faults.write = () => Promise.reject(systemError('EIO'));
@@ -103,8 +106,8 @@ it('a journal whose disk failed is closed without another change', async () => {
   expect(cuts).toBe(0);
 });
 
-describe('a write', () => {
-  it('that is cut short in the middle of a batch leaves whole records only', async () => {
+describe('a short write', () => {
+  it('leaves only complete records when it interrupts a batch', async () => {
     const { journal, faults, options } = await openFaulty();
     await journal.append([entry('g', 1)]);
     faults.write = async (source, put) => {
@@ -122,7 +125,7 @@ describe('a write', () => {
 });
 
 describe('an fsync that fails once', () => {
-  it('ends the journal until it is opened again, though the next one would succeed', async () => {
+  it('fails the journal until it is reopened, even though the next fsync would succeed', async () => {
     const { journal, faults, options } = await openFaulty();
     await journal.append([entry('g', 1)]);
     let syncs = 0;
@@ -143,7 +146,7 @@ describe('an fsync that fails once', () => {
   });
 });
 
-it('a disk that fails in an append over several batches fails that append, and leaves no rejection unhandled', async () => {
+it('a disk failure in a multi-batch append rejects the append, with no unhandled rejection', async () => {
   const { journal, faults } = await openFaulty();
   const unhandled: unknown[] = [];
   const note = (reason: unknown): void => void unhandled.push(reason);
@@ -176,7 +179,7 @@ async function hang(options: Partial<FileJournalOptions>) {
 }
 
 describe('an fsync that hangs', () => {
-  it('makes appends wait, and those beyond maxQueuedBytes are refused', async () => {
+  it('queues appends up to `maxQueuedBytes`, and rejects the rest', async () => {
     const { journal, append, answer } = await hang({ maxQueuedBytes: 4096 });
     const waiting = journal.append([entry('g', 2, 'x'.repeat(4000))]);
     for (let i = 0; i < 1000; i += 1) {
@@ -188,7 +191,7 @@ describe('an fsync that hangs', () => {
     await journal.close();
   });
 
-  it('leaves a close until the disk answers', async () => {
+  it('delays close() until the disk responds', async () => {
     const { journal, append, answer, options } = await hang({ clock: new VirtualClock() });
     const closing = journal.close();
     answer();
@@ -196,7 +199,7 @@ describe('an fsync that hangs', () => {
     expect(await withJournal(options, replayed)).toEqual(['g1:g1']);
   });
 
-  it('makes close and what waits give up after closeTimeoutMs', async () => {
+  it('rejects close() and pending appends after `closeTimeoutMs`', async () => {
     const clock = new VirtualClock();
     const { journal, append, answer } = await hang({ clock, closeTimeoutMs: 500 });
     const closing = refusal(journal.close());
@@ -210,7 +213,7 @@ describe('an fsync that hangs', () => {
     answer();
   });
 
-  it('keeps the directory locked after close gave up, until the disk answers', async () => {
+  it('keeps the directory locked after close() times out, until the disk responds', async () => {
     const clock = new VirtualClock();
     const { journal, answer, options } = await hang({ clock, closeTimeoutMs: 500 });
     const closing = refusal(journal.close());
@@ -227,8 +230,8 @@ describe('an fsync that hangs', () => {
   });
 });
 
-describe('the directory of a journal', () => {
-  it('that is removed while the journal is open ends it at the next append', async () => {
+describe('journal directory', () => {
+  it('fails the next append if the directory is removed while the journal is open', async () => {
     const { journal, options } = await openFaulty();
     await journal.append([entry('g', 1)]);
     await rm(options.directory, { recursive: true });
@@ -238,34 +241,34 @@ describe('the directory of a journal', () => {
     await journal.close();
   });
 
-  it('that is removed before the first append ends the journal too', async () => {
+  it('fails the first append if the directory was removed before it', async () => {
     const { journal, options } = await openFaulty();
     await rm(options.directory, { recursive: true });
     await expect(journal.append([entry('g', 1)])).rejects.toMatchObject({ code: 'journal-missing-file' });
     await journal.close();
   });
 
-  it('may be given as a relative path', async () => {
+  it('accepts a relative path', async () => {
     const directory = join(await temporaryDirectory(), 'journal');
     await using journal = await openFileJournal(journalOptions(relative(process.cwd(), directory)));
     expect(journal.directory).toBe(directory);
   });
 
-  it('has a path that is too long: journal-directory says so', async () => {
+  it('rejects a path that is too long with `journal-directory`', async () => {
     const directory = join(await temporaryDirectory(), 'x'.repeat(300));
     const error = await refusal(openFileJournal(journalOptions(directory)));
     expect(error).toMatchObject({ code: 'journal-directory', cause: { code: 'ENAMETOOLONG' } });
     expect(error.message).toContain('choose a shorter one');
   });
 
-  it('may hold lost+found and directories of others', async () => {
+  it('tolerates lost+found and unrelated subdirectories', async () => {
     const directory = await temporaryDirectory();
     for (const name of ['lost+found', '.snapshots', 'segments']) await mkdir(join(directory, name));
     await withJournal(journalOptions(directory), (journal) => journal.append([entry('g', 1)]));
     expect(await withJournal(journalOptions(directory), replayed)).toEqual(['g1:g1']);
   });
 
-  it('with a directory in the place of a segment is refused by name', async () => {
+  it("refuses to open if a subdirectory has a segment's name", async () => {
     const directory = await temporaryDirectory();
     await withJournal(journalOptions(directory), async () => undefined);
     await mkdir(join(directory, 'segment-0000000000000000'));

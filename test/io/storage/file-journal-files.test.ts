@@ -10,7 +10,7 @@ import { journalOptions, openForTest, temporaryDirectory } from './temporary-pla
 
 const OPTIONS = { keepFrom: Infinity, carry: [] };
 
-/** A journal with a record, and the files that it has open. */
+/** Opens a journal with one record. `held` lists its open files. */
 async function start(): Promise<{ journal: FileJournal; directory: string; held: string[] }> {
   const directory = await temporaryDirectory();
   const held: string[] = [];
@@ -38,7 +38,7 @@ const checkpointsIn = async (directory: string): Promise<string[]> =>
   (await readdir(directory)).filter((name) => name.startsWith('checkpoint-'));
 
 describe('a file journal', () => {
-  it('has its last segment and the last checkpoint open, and nothing once it is closed', async () => {
+  it('keeps only the latest segment and checkpoint open, and no files after close()', async () => {
     const { journal, held } = await start();
     for (let i = 0; i < 3; i++) await journal.checkpoint('g', source('state'), OPTIONS);
     await journal.readCheckpoint('g', 0, 10);
@@ -48,13 +48,13 @@ describe('a file journal', () => {
     expect(held).toEqual([]);
   });
 
-  it('keeps one checkpoint of a group', async () => {
+  it("keeps only a group's latest checkpoint file", async () => {
     const { journal, directory } = await start();
     for (let i = 0; i < 3; i++) await journal.checkpoint('g', source('state'), OPTIONS);
     expect(await checkpointsIn(directory)).toEqual(['checkpoint-0000000003-g']);
   });
 
-  it('gives other work a turn for each 64 KiB of a checkpoint that it writes and reads', async () => {
+  it('yields to the event loop every 64 KiB while writing or reading a checkpoint', async () => {
     const { journal } = await start();
     const turns = new Turns();
     const [written, read] = [new Set<number>(), new Set<number>()];
@@ -73,7 +73,7 @@ describe('a file journal', () => {
     expect(Math.min(written.size, read.size)).toBeGreaterThan(5); // two turns may have the same number
   });
 
-  it('has nothing open of a checkpoint that failed, and tells its source that it is over', async () => {
+  it('closes both the file and the source iterator of a failed checkpoint', async () => {
     const { journal, held } = await start();
     let isOver = false;
     const chunks = async function* (): AsyncGenerator<Uint8Array> {
@@ -88,14 +88,14 @@ describe('a file journal', () => {
     expect(isOver).toBe(true);
   });
 
-  it('ends a checkpoint that was begun just before it is closed', async () => {
+  it('aborts a checkpoint started just before close()', async () => {
     const { journal, held } = await start();
     const checkpoint = journal.checkpoint('g', gated('state').chunks, OPTIONS);
     await Promise.all([journal.close(), expect(checkpoint).rejects.toMatchObject({ code: 'closed' })]);
     expect(held).toEqual([]);
   });
 
-  it('takes a checkpoint after one that failed', async () => {
+  it('can write a checkpoint after a failed attempt', async () => {
     const { journal, directory } = await start();
     const broken = (async function* () {
       throw new Error('no state');
@@ -105,7 +105,7 @@ describe('a file journal', () => {
     expect(await checkpointsIn(directory)).toHaveLength(1);
   });
 
-  it('has nothing open of a segment that could not be made', async () => {
+  it('leaks no file handle when creating a segment fails', async () => {
     const held: string[] = [];
     const sync = (): Promise<void> => Promise.reject(systemError('EIO'));
     const faults: { sync?: typeof sync } = {};
@@ -123,7 +123,7 @@ describe('a file journal', () => {
     expect(clock.armed).toBe(0);
   });
 
-  it('has nothing open when it cannot be opened', async () => {
+  it('leaks no file handles when opening fails', async () => {
     const { journal, directory, held } = await start();
     for (const group of ['g', 'h']) await journal.checkpoint(group, source('state'), OPTIONS);
     await journal.close();

@@ -11,7 +11,7 @@ const SEGMENT = 'segment-0000000000000000';
 const CHECKPOINT = 'checkpoint-0000000001-g';
 const HEADER_BYTES = 28;
 
-/** A crashed journal of a checkpoint and three entries, each of which was durable before the next. */
+/** Creates a crashed journal with a checkpoint and three separately synced entries. */
 async function prepare(data?: string): Promise<ForgetfulFileLayer> {
   const fileLayer = new ForgetfulFileLayer(seededRandom(1));
   await withJournal(journalOptions('/journal', { fileLayer }), async (journal) => {
@@ -32,7 +32,7 @@ function change(layer: ForgetfulFileLayer, name: string, edit: (content: Buffer)
   layer.damage(`/journal/${name}`, edit(content) ?? content);
 }
 
-/** How the journal refuses to open; makes sure that this changes no file. */
+/** Returns the error from opening the journal, and asserts that no file changed. */
 async function refusal(layer: ForgetfulFileLayer): Promise<unknown> {
   const before = await filesOf(layer);
   const error = await openFileJournal(journalOptions('/journal', { fileLayer: layer })).then(
@@ -48,7 +48,7 @@ function setVersion(header: Buffer): void {
   header.writeUInt32LE(crc32(header.subarray(0, 24)), 24);
 }
 
-/** Frames whose checksum is made in another way. */
+/** Alters every frame's checksum, as if a different algorithm had computed it. */
 function otherFrames(segment: Buffer): void {
   for (let at = HEADER_BYTES; at < segment.length; at += 29 + segment[at + 28]! + segment.readUInt32LE(at + 4)) {
     segment[at]! ^= 1;
@@ -65,35 +65,35 @@ function withFacts(checkpoint: Buffer, more: object): Buffer {
   return Buffer.concat([checkpoint.subarray(0, start), json, trailer]);
 }
 
-describe('a journal that a later version wrote is refused, and no file changes', () => {
+describe('a journal written by a newer version', () => {
   const later = { code: 'journal-mismatch', message: expect.stringContaining('newer version of quorate') };
 
-  it('by the format in journal.json, whatever else that says', async () => {
+  it('rejects a newer format in journal.json, whatever its other fields are', async () => {
     const layer = await prepare();
     await layer.open(`/journal/${SEGMENT}.temporary`, 'create');
     layer.damage('/journal/journal.json', Buffer.from('{ "format": 2, "owner": "c/a" }'));
     expect(await refusal(layer)).toMatchObject({ ...later, path: '/journal/journal.json' });
   });
 
-  it('by the version of a segment', async () => {
+  it('rejects a segment with a newer version', async () => {
     const layer = await prepare();
     change(layer, SEGMENT, setVersion);
     expect(await refusal(layer)).toMatchObject({ ...later, path: `/journal/${SEGMENT}` });
   });
 
-  it('by the version of a segment whose records have another form', async () => {
+  it('reports a version mismatch, not corruption, for a newer segment with different frames', async () => {
     const layer = await prepare();
     change(layer, SEGMENT, (segment) => (setVersion(segment), otherFrames(segment)));
     expect(await refusal(layer)).toMatchObject({ ...later, path: `/journal/${SEGMENT}` });
   });
 
-  it('by the format of a checkpoint', async () => {
+  it('rejects a checkpoint with a newer format', async () => {
     const layer = await prepare();
     change(layer, CHECKPOINT, (checkpoint) => withFacts(checkpoint, { format: 2 }));
     expect(await refusal(layer)).toMatchObject({ ...later, path: `/journal/${CHECKPOINT}` });
   });
 
-  it('also when an older checkpoint is there still', async () => {
+  it('rejects a newer-format checkpoint even if an older checkpoint still exists', async () => {
     const layer = await prepare();
     const older = Buffer.from(layer.content(`/journal/${CHECKPOINT}`));
     await layer.open('/journal/checkpoint-0000000002-g', 'create');
@@ -103,7 +103,7 @@ describe('a journal that a later version wrote is refused, and no file changes',
   });
 });
 
-describe('a version that knows a newer format', () => {
+describe('a future version that supports a newer format', () => {
   const later: Mutant = {
     name: 'a later version of the file journal',
     suite: 'test/io/storage/file-journal-formats.system.test.ts',
@@ -126,7 +126,7 @@ describe('a version that knows a newer format', () => {
     await journal.close();
   }
 
-  it('goes on in the format that a journal has, so that this version can take it back', async () => {
+  it("keeps writing the journal's existing format, so that a downgrade works", async () => {
     const layer = await prepare();
     await write(layer, 4);
     await withJournal(journalOptions('/journal', { fileLayer: layer }), async (journal) => {
@@ -134,7 +134,7 @@ describe('a version that knows a newer format', () => {
     });
   });
 
-  it('writes all files in the newer format once journal.json has it, and this version refuses them', async () => {
+  it('writes the newer format once journal.json selects it, which the current version rejects', async () => {
     const layer = await prepare();
     change(layer, 'journal.json', (content) => {
       const { checksum: _, ...metadata } = JSON.parse(content.toString()) as Record<string, unknown>;
@@ -152,24 +152,24 @@ describe('a version that knows a newer format', () => {
   });
 });
 
-describe('records that no torn write explains are refused, and no file changes', () => {
+describe('damage that a torn write cannot explain', () => {
   it.each([
     { what: 'short', data: 'acknowledged' },
     { what: 'sectors of zeros', data: '\0'.repeat(5000) },
-  ])('when all have another checksum ($what)', async ({ data }) => {
+  ])('refuses to open when every record has a wrong checksum ($what)', async ({ data }) => {
     const layer = await prepare(data);
     change(layer, SEGMENT, otherFrames);
     const error = { code: 'journal-corrupt', path: `/journal/${SEGMENT}`, offset: HEADER_BYTES };
     expect(await refusal(layer)).toMatchObject(error);
   });
 
-  it('when they have other headers', async () => {
+  it('refuses to open when record headers are unrecognizable', async () => {
     const layer = await prepare();
     change(layer, SEGMENT, (segment) => Buffer.concat([segment.subarray(0, HEADER_BYTES), Buffer.alloc(200, 'later')]));
     expect(await refusal(layer)).toMatchObject({ code: 'journal-corrupt', offset: HEADER_BYTES });
   });
 
-  it('when a checkpoint counts on records behind the torn write', async () => {
+  it('refuses to open when a checkpoint depends on a truncated record', async () => {
     const layer = await prepare();
     await withJournal(journalOptions('/journal', { fileLayer: layer }), (journal) =>
       journal.checkpoint('g', source('state'), { keepFrom: 3, carry: [] }),
@@ -179,7 +179,7 @@ describe('records that no torn write explains are refused, and no file changes',
   });
 });
 
-it('a torn write is cut off, and what was acknowledged before it is there', async () => {
+it('truncates a torn write, and keeps the records acknowledged before it', async () => {
   const layer = await prepare();
   change(layer, SEGMENT, (segment) => segment.subarray(0, -1));
   expect(await withJournal(journalOptions('/journal', { fileLayer: layer }), replayed)).toEqual([

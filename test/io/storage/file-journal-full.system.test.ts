@@ -13,7 +13,7 @@ import { journalOptions, withJournal } from './temporary-place.js';
 const data = (index: number): string => `${index} `.repeat(2000);
 const entries = (count: number): string[] => Array.from({ length: count }, (_, i) => `g${i + 1}:${data(i + 1)}`);
 
-/** Appends, four at a time, until the journal refuses; resolves to how many were acknowledged and to the refusal. */
+/** Appends four entries at a time until an append fails. Returns the acknowledged count and the error. */
 async function fill(journal: FileJournal): Promise<{ acknowledged: number; refusal: JournalError }> {
   let acknowledged = 0;
   for (let index = 1; ; index += 4) {
@@ -26,7 +26,7 @@ async function fill(journal: FileJournal): Promise<{ acknowledged: number; refus
 }
 
 describe(`a file journal on ${SMALL_DISK}`, () => {
-  it('says that the disk is full, where, and what to do', async () => {
+  it('reports a full disk with the file path and how to recover', async () => {
     const disk = await smallDisk();
     const options = optionsOn(disk);
     const { refusal } = await withJournal(options, fill);
@@ -36,7 +36,7 @@ describe(`a file journal on ${SMALL_DISK}`, () => {
     expect(refusal.message).toContain('make room, then close it and open it again');
   });
 
-  it('holds everything acknowledged, and whole records only, when it is opened after room was made', async () => {
+  it('recovers all acknowledged records and no partial record after space is freed', async () => {
     const disk = await smallDisk();
     const { acknowledged } = await withJournal(optionsOn(disk), fill);
     await disk.free();
@@ -50,14 +50,14 @@ describe(`a file journal on ${SMALL_DISK}`, () => {
     expect(await withJournal(optionsOn(disk), replayed)).toEqual(entries(found.length + 1));
   });
 
-  it('can be opened and read while the disk is still full, or says that it is', async () => {
+  it('either opens with all data or reports `journal-full` while the disk is still full', async () => {
     const disk = await smallDisk();
     const { acknowledged } = await withJournal(optionsOn(disk), fill);
     const found = await withJournal(optionsOn(disk), replayed).catch((error: JournalError) => error.code);
     if (found !== 'journal-full') expect(found.length).toBeGreaterThanOrEqual(acknowledged);
   });
 
-  it('is ended by a checkpoint that finds no room, and keeps the old state', async () => {
+  it('fails when a checkpoint runs out of space, and keeps the previous state', async () => {
     const disk = await smallDisk();
     await using journal = await openFileJournal(optionsOn(disk));
     await journal.append([entry('g', 1)]);

@@ -11,7 +11,7 @@ import { forgetClose, journalOptions, openForTest, temporaryDirectory, withJourn
 const SEGMENT = 'segment-0000000000000000';
 const FIRST = `/journal/${SEGMENT}`;
 
-/** A journal of three entries, which was closed after each. */
+/** Creates a journal with three entries, closing it cleanly after each. */
 async function closed(data?: string) {
   const layer = new ForgetfulFileLayer(seededRandom(1));
   const options = journalOptions('/journal', { fileLayer: layer, segmentBytes: 4096 });
@@ -20,14 +20,17 @@ async function closed(data?: string) {
 }
 
 describe('a journal that was closed cleanly', () => {
-  it.each([0, 27, 28, 60, 92, 123])('refuses a segment that was cut to %i bytes, and leaves it', async (size) => {
-    const { layer, options } = await closed();
-    layer.damage(FIRST, layer.content(FIRST).subarray(0, size));
-    await expect(openFileJournal(options)).rejects.toMatchObject({ code: 'journal-corrupt', path: FIRST });
-    expect(layer.content(FIRST)).toHaveLength(size);
-  });
+  it.each([0, 27, 28, 60, 92, 123])(
+    'rejects a segment truncated to %i bytes, and leaves it unchanged',
+    async (size) => {
+      const { layer, options } = await closed();
+      layer.damage(FIRST, layer.content(FIRST).subarray(0, size));
+      await expect(openFileJournal(options)).rejects.toMatchObject({ code: 'journal-corrupt', path: FIRST });
+      expect(layer.content(FIRST)).toHaveLength(size);
+    },
+  );
 
-  it('refuses zeros in place of its last record, and names both lengths', async () => {
+  it('rejects a zeroed last record, and reports the actual and expected lengths', async () => {
     const { layer, options } = await closed();
     layer.damage(FIRST, Buffer.from(layer.content(FIRST)).fill(0, 92));
     await expect(openFileJournal(options)).rejects.toThrow(
@@ -35,7 +38,7 @@ describe('a journal that was closed cleanly', () => {
     );
   });
 
-  it('names the newest segment that is missing, down to the first', async () => {
+  it('names the first missing segment as segments are removed from the end', async () => {
     const { layer, options } = await closed('x'.repeat(4096));
     for (const name of ['segment-0000000000008252', 'segment-0000000000004126', SEGMENT]) {
       await layer.remove(`/journal/${name}`);
@@ -43,7 +46,7 @@ describe('a journal that was closed cleanly', () => {
     }
   });
 
-  it('misses its newest segment also when the others were freed', async () => {
+  it('detects a missing last segment even if the earlier segments were reclaimed', async () => {
     const { layer, options } = await closed('x'.repeat(4096));
     await withJournal(options, async (journal) => {
       const stored = journal.checkpoint('g', source('state'), { keepFrom: 4, carry: [] });
@@ -54,7 +57,7 @@ describe('a journal that was closed cleanly', () => {
     await expect(openFileJournal(options)).rejects.toMatchObject({ code: 'journal-missing-file', path });
   });
 
-  it('cuts off a torn write of a later run', async () => {
+  it('still truncates a torn write from a later crash', async () => {
     const { layer, options } = await closed();
     const metadata = Buffer.from(layer.content('/journal/journal.json'));
     await withJournal(options, (journal) => journal.append([entry('g', 4), entry('g', 5)]));
@@ -65,7 +68,7 @@ describe('a journal that was closed cleanly', () => {
 });
 
 describe('closing a journal', () => {
-  it('succeeds although the length cannot be written', async () => {
+  it('succeeds even if the final length cannot be written', async () => {
     const { layer, options } = await closed();
     await forgetClose(layer);
     const renamed = vi.spyOn(layer, 'rename').mockRejectedValue(new Error('ENOSPC'));
@@ -73,14 +76,14 @@ describe('closing a journal', () => {
     expect(renamed).toHaveBeenCalledOnce();
   });
 
-  it('writes no length that is already stored', async () => {
+  it('does not rewrite the metadata when the length is unchanged', async () => {
     const { layer, options } = await closed();
     const renamed = vi.spyOn(layer, 'rename');
     await withJournal(options, replayed);
     expect(renamed).not.toHaveBeenCalled();
   });
 
-  it('leaves another journal alone that has taken its path', async () => {
+  it('does not touch another journal that now occupies the same path', async () => {
     const directory = join(await temporaryDirectory(), 'journal');
     const moved = await openForTest(directory);
     await moved.append([entry('g', 1)]);
@@ -90,7 +93,7 @@ describe('closing a journal', () => {
     expect(await withJournal(journalOptions(directory), replayed)).toEqual(['h1:h1']);
   });
 
-  it('during an inspection hides no segment from it', async () => {
+  it('does not hide a segment from a concurrent inspection', async () => {
     const directory = await temporaryDirectory();
     const journal = await openForTest(directory);
     const list = vi.fn(() => readdir(directory));
@@ -105,7 +108,7 @@ describe('closing a journal', () => {
   });
 });
 
-it('a backup that was cut between two records is refused', async () => {
+it('rejects a backup that was truncated at a record boundary', async () => {
   const journal = await openForTest(await temporaryDirectory());
   await journal.append([1, 2, 3].map((index) => entry('g', index)));
   const { directory } = await backupFileJournal(journal.directory, await temporaryDirectory());

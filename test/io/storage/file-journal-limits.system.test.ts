@@ -17,8 +17,8 @@ function inMemory(): ForgetfulFileLayer {
 
 const large = (index: number): ReturnType<typeof entry> => entry('g', index, 'x'.repeat(500));
 
-describe('the queue of a file journal', () => {
-  it('takes exactly maxQueuedBytes and refuses a byte more', async () => {
+describe('file journal write queue', () => {
+  it('accepts exactly `maxQueuedBytes`, and rejects one byte more', async () => {
     await using journal = await openFileJournal(
       journalOptions('/journal', { fileLayer: inMemory(), maxQueuedBytes: 4096 }),
     );
@@ -36,7 +36,7 @@ describe('the queue of a file journal', () => {
     expect((await journal.read('g', 1, 9)).map(({ index }) => index)).toEqual([1, 2, 3]);
   });
 
-  it('refuses what follows in the same turn on records that it refused, though there is room for it', async () => {
+  it("rejects a group's later appends in the same turn as a rejected append, even if they fit", async () => {
     await using journal = await openFileJournal(
       journalOptions('/journal', { fileLayer: inMemory(), maxQueuedBytes: 4096 }),
     );
@@ -50,7 +50,7 @@ describe('the queue of a file journal', () => {
     await journal.append([entry('g', 2, 'new')]);
   });
 
-  it('refuses in the same turn also what follows on records that came along with those', async () => {
+  it('extends a same-turn rejection to the other groups in a rejected append', async () => {
     await using journal = await openFileJournal(
       journalOptions('/journal', { fileLayer: inMemory(), maxQueuedBytes: 4096 }),
     );
@@ -62,7 +62,7 @@ describe('the queue of a file journal', () => {
     await journal.append([entry('h', 1, 'new')]);
   });
 
-  it('counts what is being written too', async () => {
+  it('counts in-flight writes toward `maxQueuedBytes`', async () => {
     const layer = inMemory();
     await using journal = await openFileJournal(journalOptions('/journal', { fileLayer: layer, maxQueuedBytes: 4096 }));
     const first = journal.append([entry('g', 1, 'x'.repeat(4000))]);
@@ -75,7 +75,7 @@ describe('the queue of a file journal', () => {
 });
 
 describe('groups that share a file journal', () => {
-  it('have room of their own: none has the appends of another refused', async () => {
+  it('applies `maxQueuedBytes` to each group separately', async () => {
     await using journal = await openFileJournal(
       journalOptions('/journal', { fileLayer: inMemory(), maxQueuedBytes: 4096 }),
     );
@@ -91,7 +91,7 @@ describe('groups that share a file journal', () => {
 });
 
 describe('group commit of a file journal', () => {
-  it('joins the appends of one turn, and those made during a sync, in one sync each', async () => {
+  it('uses one sync for the appends of a turn, and one for the appends made during that sync', async () => {
     const layer = inMemory();
     await using journal = await openFileJournal(journalOptions('/journal', { fileLayer: layer }));
     await journal.append([entry('g', 1)]);
@@ -103,7 +103,7 @@ describe('group commit of a file journal', () => {
     expect(layer.syncs.slice(before)).toEqual(['segment-data', 'segment-data']);
   });
 
-  it('makes what waits durable piece by piece, so that a slow disk is seen to work', async () => {
+  it('syncs a large backlog in batches, so that a slow disk shows progress', async () => {
     let syncs = 0;
     const sync = (): void => void (syncs += 1);
     const fileLayer = faultyLayer(nodeFileLayer, { sync: (real) => real().then(sync) });
@@ -129,8 +129,8 @@ describe('group commit of a file journal', () => {
   });
 });
 
-describe('space of a file journal', () => {
-  it('is freed by a checkpoint', async () => {
+describe('file journal space reclamation', () => {
+  it('frees segments after a checkpoint', async () => {
     const directory = join(await temporaryDirectory(), 'journal');
     const journal = await openForTest(directory, { segmentBytes: 4096 });
     for (let index = 1; index <= 200; index += 1) await journal.append([large(index)]);
@@ -143,7 +143,7 @@ describe('space of a file journal', () => {
     expect(items).toHaveLength(1 + 6);
   });
 
-  it('is freed around what an idle group still needs', async () => {
+  it('frees segments while keeping the records that an idle group needs', async () => {
     const directory = join(await temporaryDirectory(), 'journal');
     const options = { segmentBytes: 4096 };
     const journal = await openForTest(directory, options);
@@ -169,7 +169,7 @@ describe('space of a file journal', () => {
     await reopened.append([entry('idle', 3), large(201)]);
   });
 
-  it('stays readable for those who began to read', async () => {
+  it('lets reads in progress finish after their segments are freed', async () => {
     const directory = join(await temporaryDirectory(), 'journal');
     const journal = await openForTest(directory, { segmentBytes: 4096 });
     for (let index = 1; index <= 100; index += 1) await journal.append([large(index)]);
@@ -184,7 +184,7 @@ describe('space of a file journal', () => {
     expect(await journal.read('g', 1, 100)).toEqual([]);
   });
 
-  it('of a checkpoint whose source throws is freed too', async () => {
+  it("removes the partial file when a checkpoint's source throws", async () => {
     const directory = join(await temporaryDirectory(), 'journal');
     const journal = await openForTest(directory);
     const names = await readdir(directory);
@@ -210,7 +210,7 @@ describe('a file journal whose disk fails', () => {
   it.each([
     { what: 'write', after: 1 },
     { what: 'sync', after: 2 },
-  ])('is poisoned by a failed $what until it is opened anew', async ({ after }) => {
+  ])('rejects all calls after a failed $what until it is reopened', async ({ after }) => {
     const { layer, journal } = await failingAfter(after);
     const appends = [journal.append([entry('g', 2)]), journal.append([loose('g', 'vote')])];
     const [failure, other] = (await Promise.allSettled(appends)).map(reasonOf);
@@ -234,7 +234,7 @@ describe('a file journal whose disk fails', () => {
     expect(['g1:g1', 'g1:g1,g2:g2', 'g1:g1,g2:g2,g0:vote']).toContain(items.join());
   });
 
-  it('is poisoned also for appends that wait behind the failed one, which were never begun', async () => {
+  it('rejects appends queued behind the failed append with outcome `failed`', async () => {
     const { layer, journal } = await failingAfter(2);
     const first = journal.append([entry('g', 2)]);
     const syncs = layer.syncs.length;
@@ -245,14 +245,14 @@ describe('a file journal whose disk fails', () => {
     await journal.close();
   });
 
-  it('does not say that nothing of an append was stored when its first records may be', async () => {
+  it('reports an unknown outcome when part of an append may have been stored', async () => {
     const { journal } = await failingAfter(2);
     const large = [2, 3, 4].map((index) => entry('g', index, 'x'.repeat(1_500_000)));
     await expect(journal.append(large)).rejects.toMatchObject({ code: 'journal-full', outcome: 'unknown' });
     await journal.close();
   });
 
-  it.each([1, 2, 3, 4, 5, 6])('is poisoned by step %i of a checkpoint, and nothing is lost', async (after) => {
+  it.each([1, 2, 3, 4, 5, 6])('loses no data when step %i of a checkpoint fails', async (after) => {
     const { layer, journal } = await failingAfter(after);
     const gate = gated('state');
     const checkpoint = journal.checkpoint('g', gate.chunks, { keepFrom: 1, carry: [] });
@@ -265,7 +265,7 @@ describe('a file journal whose disk fails', () => {
     expect(items.at(-1)).toBe('g1:g1');
   });
 
-  it('ends a checkpoint under way when an append fails', async () => {
+  it('fails a checkpoint in progress when an append fails', async () => {
     const { layer, journal } = await failingAfter(3);
     const gate = gated('state');
     const checkpoint = journal.checkpoint('g', gate.chunks, { keepFrom: Infinity, carry: [] });
@@ -279,7 +279,7 @@ describe('a file journal whose disk fails', () => {
     expect(items[0]).toBe('g1:g1');
   });
 
-  it('goes on after a failed read', async () => {
+  it('keeps accepting appends after a failed read', async () => {
     const layer = inMemory();
     const open = layer.open.bind(layer);
     layer.open = async (path, mode) => ({ ...(await open(path, mode)), read: () => Promise.reject(new Error('EIO')) });
@@ -290,7 +290,7 @@ describe('a file journal whose disk fails', () => {
   });
 });
 
-/** What a call is told of which nothing reached the disk. */
+/** The expected error for a call that never reached the disk. */
 const neverBegun = { code: 'journal-full', outcome: 'failed', cause: { code: 'ENOSPC' } };
 
 function reasonOf(outcome: PromiseSettledResult<unknown> | undefined): JournalError | undefined {

@@ -13,10 +13,10 @@ import { notingLayer } from './faulty-layer.js';
 import { entry, loose, replayed, source } from './records.js';
 import { journalOptions, openForTest, temporaryDirectory, withJournal } from './temporary-place.js';
 
-/** The id of the user without rights. */
+/** The uid of the unprivileged user `nobody`. */
 const NOBODY = 65534;
 
-/** The error with which a journal refuses to open, after which it holds no file any more. */
+/** Returns the error from opening a journal, and asserts that no file is left open. */
 async function refusal(options: FileJournalOptions): Promise<unknown> {
   const held: string[] = [];
   const error = await openFileJournal({ fileLayer: notingLayer(held), ...options }).then(
@@ -28,7 +28,7 @@ async function refusal(options: FileJournalOptions): Promise<unknown> {
 }
 
 describe('opening a file journal', () => {
-  it('is refused while the directory is open, under any of its names, and possible again after closing', async () => {
+  it('locks the directory until close(), whichever path or symlink is used', async () => {
     const root = await temporaryDirectory();
     const directory = join(root, 'journal');
     const journal = await openForTest(directory);
@@ -43,7 +43,7 @@ describe('opening a file journal', () => {
     expect((await readdir(directory)).sort()).toEqual(['journal.json', 'segment-0000000000000000']);
   });
 
-  it('is possible again only when the one before has cut and closed its files', async () => {
+  it('releases the lock only after the files are truncated and closed', async () => {
     const directory = join(await temporaryDirectory(), 'journal');
     const steps: string[] = [];
     const note = <T>(name: string, step: () => Promise<T>) => step().finally(() => steps.push(name));
@@ -67,7 +67,7 @@ describe('opening a file journal', () => {
     expect(steps.slice(-3)).toEqual(['cut', 'closed', 'unlocked']);
   });
 
-  it('never admits two that start at the same moment', async () => {
+  it('lets at most one of several concurrent opens succeed', async () => {
     const directory = join(await temporaryDirectory(), 'journal');
     await (await openForTest(directory)).close();
     for (let attempt = 0; attempt < 20; attempt += 1) {
@@ -82,7 +82,7 @@ describe('opening a file journal', () => {
     await (await openForTest(directory)).close();
   });
 
-  it('is refused as locked when another one takes its beginning for a stale lock', async () => {
+  it('reports the directory as locked if another process removes its claim file as stale', async () => {
     const directory = join(await temporaryDirectory(), 'journal');
     await (await openForTest(directory)).close();
     const other = spawn('sh', ['-c', 'while :; do rm -f claim-*; done'], { cwd: directory, stdio: 'ignore' });
@@ -97,7 +97,7 @@ describe('opening a file journal', () => {
     }
   });
 
-  it('removes stale locks, and respects what answers', async () => {
+  it('removes stale locks, but respects a lock whose socket accepts connections', async () => {
     const directory = join(await temporaryDirectory(), 'journal');
     await (await openForTest(directory)).close();
     await writeFile(join(directory, 'lock-1-abc'), '');
@@ -113,20 +113,20 @@ describe('opening a file journal', () => {
     await (await openForTest(directory)).close();
   });
 
-  it('leaves a lock whose state other users can see', async () => {
+  it('creates a lock socket that other users can probe', async () => {
     const directory = join(await temporaryDirectory(), 'journal');
     await openForTest(directory);
     const name = (await readdir(directory)).find((other) => other.startsWith('lock-'))!;
     expect((await stat(join(directory, name))).mode & 0o222).toBe(0o222);
   });
 
-  it('names the lock of another user that it may not ask', async () => {
+  it("names another user's lock when it lacks permission to probe it", async () => {
     const root = await temporaryDirectory();
     const lock = join(root, 'lock-77-abc');
     const holder = createServer().listen(lock);
     await once(holder, 'listening');
     await chmod(lock, 0);
-    await chown(root, NOBODY, NOBODY).catch(() => undefined); // only the superuser can, whom no mode bits keep out
+    await chown(root, NOBODY, NOBODY).catch(() => undefined); // succeeds only as root, which bypasses mode bits and so must switch user
     const isSuperuser = process.geteuid!() === 0;
     if (isSuperuser) process.seteuid!(NOBODY);
     try {
@@ -138,7 +138,7 @@ describe('opening a file journal', () => {
     }
   });
 
-  it('tells a file system without sockets from a directory that may not be changed', async () => {
+  it('distinguishes a file system without sockets from an unwritable directory', async () => {
     const root = await temporaryDirectory();
     const error = Object.assign(new Error('listen EPERM'), { code: 'EPERM' });
     expect(await listenFailure(root, error)).toMatchObject({ code: 'journal-directory', cause: error });
@@ -171,7 +171,7 @@ describe('opening a file journal', () => {
     expect(await refusal(journalOptions(directory))).toMatchObject({ code: 'journal-locked' });
   });
 
-  it('is refused to another cluster, node or version', async () => {
+  it('rejects a mismatched cluster, node or format version', async () => {
     const directory = join(await temporaryDirectory(), 'journal');
     await (await openForTest(directory)).close();
     for (const other of [{ cluster: 'other' }, { node: 'other' }]) {
@@ -183,7 +183,7 @@ describe('opening a file journal', () => {
     expect(await refusal(journalOptions(directory))).toMatchObject({ code: 'journal-mismatch', path: metadata });
   });
 
-  it('reads a journal.json that an editor saved in its own way', async () => {
+  it('reads a journal.json saved with a BOM, CRLF or UTF-16, but not as Latin-1', async () => {
     const directory = join(await temporaryDirectory(), 'journal');
     await withJournal(journalOptions(directory), (journal) => journal.append([entry('g', 1)]));
     const path = join(directory, 'journal.json');
@@ -213,9 +213,9 @@ describe('opening a file journal', () => {
     }
   });
 
-  it('names a directory without permission, and the remedy', async () => {
+  it('reports a permission error with the directory and how to fix it', async () => {
     const directory = join(await temporaryDirectory(), 'journal');
-    // Injected, because no mode bits keep the superuser out.
+    // The error is injected because root bypasses mode bits.
     const denied = Object.assign(new Error('EACCES: permission denied'), { code: 'EACCES' });
     const fileLayer: FileLayer = { ...nodeFileLayer, lock: () => Promise.reject(denied) };
     const error = await refusal({ ...journalOptions(directory), fileLayer });
@@ -243,7 +243,7 @@ describe('opening a file journal', () => {
     await expect(readdir(directory)).rejects.toMatchObject({ code: 'ENOENT' });
   });
 
-  it('removes unfinished files of a crash and leaves foreign ones alone', async () => {
+  it('removes temporary files left by a crash, and keeps unrelated files', async () => {
     const directory = join(await temporaryDirectory(), 'journal');
     await withJournal(journalOptions(directory), async (journal) => {
       await journal.append([entry('g', 1)]);
@@ -258,7 +258,7 @@ describe('opening a file journal', () => {
     expect((await readdir(directory)).sort()).toEqual([...ours, ...foreign].sort());
   });
 
-  it('refuses a checkpoint under another name', async () => {
+  it('rejects a checkpoint file that was copied or renamed to another group', async () => {
     const directory = join(await temporaryDirectory(), 'journal');
     await withJournal(journalOptions(directory), (journal) =>
       journal.checkpoint('g', source('state'), { keepFrom: 1, carry: [] }),
@@ -269,7 +269,7 @@ describe('opening a file journal', () => {
     expect(isQuorateError(await refusal(journalOptions(directory)), 'journal-missing-file')).toBe(true);
   });
 
-  it('refuses a journal whose newest segments are gone, when a checkpoint tells', async () => {
+  it('refuses to open when a segment that a checkpoint refers to is missing', async () => {
     const directory = join(await temporaryDirectory(), 'journal');
     await withJournal(journalOptions(directory), async (journal) => {
       await journal.append([entry('g', 1), loose('g', 'vote')]);

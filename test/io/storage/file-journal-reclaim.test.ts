@@ -11,7 +11,7 @@ it.each([
   ['a vote', 0, 'last'],
   ['an entry', 1, 'first'],
   ['an entry', 1, 'last'],
-])('a quiet group keeps %s (index %i) that stands %s in a segment of a busy group', async (_, index, where) => {
+])("keeps a quiet group's record (%s, index %i) that is %s in a busy group's segment", async (_, index, where) => {
   const fileLayer = new ForgetfulFileLayer(seededRandom(1));
   const options = journalOptions('/journal', { fileLayer, segmentBytes: 4096 });
   const filler = loose('busy', 'x'.repeat(4096));
@@ -28,7 +28,7 @@ it.each([
   expect(await replayed(journal)).toEqual(kept);
 });
 
-it('replaced entries whose predecessors were freed do not come back after a restart', async () => {
+it('overwritten entries do not reappear on restart after earlier segments are reclaimed', async () => {
   const fileLayer = new ForgetfulFileLayer(seededRandom(1));
   const options = journalOptions('/journal', { fileLayer, segmentBytes: 4096 });
   const filler = loose('busy', 'x'.repeat(4096));
@@ -41,7 +41,7 @@ it('replaced entries whose predecessors were freed do not come back after a rest
   expect(await withJournal(options, replayed)).toEqual(['busy=state', 'g1:g1', 'g2:new']);
 });
 
-describe('a quiet group beside a busy one', () => {
+describe('a quiet group that shares segments with a busy group', () => {
   const keepAll = { keepFrom: 1, carry: [] };
 
   /** The quiet group has one record in each segment. Each segment has 4,400 bytes of records. */
@@ -67,18 +67,18 @@ describe('a quiet group beside a busy one', () => {
     [{ isLog: false, quietBytes: 1100 }, null],
     [{ stateBytes: 4 * 4428 }, { keepFrom: 5 }],
     [{ stateBytes: 4 * 4428 + 1 }, null],
-  ])('with %j is asked for the checkpoint %j', async (given, wanted) => {
+  ])('with %j, wantedCheckpoint returns %j', async (given, wanted) => {
     const journal = new EncryptedJournal(await shared(given), { keys: [new Uint8Array(32)] });
     expect(['q', 'b', 'new'].map((group) => journal.wantedCheckpoint(group))).toEqual([wanted, null, null]);
   });
 
-  it('frees the segments by that checkpoint', async () => {
+  it('frees the segments by writing the requested checkpoint', async () => {
     const journal = await shared({});
     await journal.checkpoint('q', source('state'), { ...journal.wantedCheckpoint('q')!, carry: [] });
     expect(journal.status().segmentBytes).toBe(28 + 4428);
   });
 
-  it('is not asked again during or after its own checkpoint', async () => {
+  it('gets no new checkpoint request during or after its own checkpoint', async () => {
     const journal = await shared({});
     const gate = gated('state');
     const stored = journal.checkpoint('q', gate.chunks, keepAll);

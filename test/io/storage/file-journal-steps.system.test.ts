@@ -11,7 +11,7 @@ import { journalOptions } from './temporary-place.js';
 const SEEDS = seedsFor(2, 12);
 const GROUPS = ['busy', 'idle'];
 
-/** One journal in memory with its history; a crash may hit any step of it. */
+/** A journal on a simulated disk that can crash at any step, with the history of its writes. */
 class Scene {
   readonly layer: ForgetfulFileLayer;
   readonly history = new History();
@@ -42,7 +42,7 @@ class Scene {
     this.history.open.delete(checkpoint);
   }
 
-  /** Many segments: some that only an idle group needs, and an old checkpoint. */
+  /** Writes an initial checkpoint and many segments, some of which only an idle group needs. */
   async prepare(): Promise<void> {
     const journal = await this.open();
     for (let index = 1; index <= 60; index += 5) {
@@ -55,7 +55,7 @@ class Scene {
     await journal.close();
   }
 
-  /** Opens, acts and closes; what was refused is known from the history. */
+  /** Opens the journal, runs `act` and closes. Errors are ignored, since the history tracks acknowledged writes. */
   async live(act: (scene: Scene, journal: FileJournal) => Promise<unknown>): Promise<void> {
     const journal = await this.open().catch(() => undefined);
     if (journal === undefined) return;
@@ -63,7 +63,7 @@ class Scene {
     await journal.close();
   }
 
-  /** Opens after whatever happened and compares with the history. */
+  /** Reopens the journal, and compares its contents with the history. */
   async check(): Promise<void> {
     const journal = await this.open();
     this.history.settle(await contentsOf(journal), GROUPS);
@@ -71,7 +71,7 @@ class Scene {
   }
 }
 
-/** Lets the power fail at each step after `act` called `arm`, with several outcomes each, and checks what is left. */
+/** Simulates a power loss at each disk operation after `act` calls `arm`, once per seed, and verifies recovery. */
 async function failAtEachStep(act: (scene: Scene, arm: () => void) => Promise<void>, seeds = SEEDS): Promise<number> {
   let steps = 1;
   for (let step = 1; step <= steps; step += 1) {
@@ -93,12 +93,13 @@ async function failAtEachStep(act: (scene: Scene, arm: () => void) => Promise<vo
   return steps;
 }
 
-/** What becomes of the process whose disk failed. */
+/** How the process ends after its disk has failed. */
 const ENDINGS = ['closes', 'dies', 'loses power'] as const;
 
 /**
- * Lets the disk fail at each step of `act`, closes the journal or lets it die, gives the space back, and checks what is
- * left. The quick tests try one ending for each step, in turns. A disk that is still full may refuse an opening, but only with the error that says so.
+ * Injects a disk fault at each step of `act`, closes or crashes the journal, clears the fault, and verifies recovery.
+ * Quick tests rotate through the endings, one per step. While the disk is still full, opening may fail, but only with
+ * `journal-full`.
  */
 async function refuseAtEachStep(kind: Fault, act: (scene: Scene, journal: FileJournal) => Promise<unknown>) {
   for (let step = 1; ; step += 1) {
@@ -129,7 +130,7 @@ describe.each<{ kind: Fault; what: string }>([
   { kind: 'short', what: 'a write that stops half way' },
   { kind: 'full', what: 'a disk that becomes full' },
 ])('$what at each step', ({ kind }) => {
-  it('of a checkpoint beside appends loses nothing acknowledged, and keeps nothing by halves', async () => {
+  it('causes no lost or partial writes during a checkpoint with concurrent appends', async () => {
     const steps = await refuseAtEachStep(kind, (scene, journal) =>
       Promise.all([
         scene.checkpoint(journal, 55, 'new'),
@@ -139,7 +140,7 @@ describe.each<{ kind: Fault; what: string }>([
     expect(steps).toBeGreaterThan(kind === 'full' ? 4 : 15);
   });
 
-  it('of appends in several segments loses nothing acknowledged, and keeps nothing by halves', async () => {
+  it('causes no lost or partial writes during appends that span segments', async () => {
     const steps = await refuseAtEachStep(kind, async (scene, journal) => {
       for (let index = 59; index <= 66; index += 1) await scene.append(journal, entry('busy', index, 'x'.repeat(1500)));
     });
@@ -148,7 +149,7 @@ describe.each<{ kind: Fault; what: string }>([
 });
 
 describe('a power loss at each step', () => {
-  it('of a checkpoint and of freeing what it supersedes leaves the old or the new state', async () => {
+  it('leaves the old or the new state when it interrupts a checkpoint and its cleanup', async () => {
     const steps = await failAtEachStep(async (scene, arm) => {
       arm();
       const journal = await scene.open();
@@ -161,7 +162,7 @@ describe('a power loss at each step', () => {
     expect(steps).toBeGreaterThan(15);
   });
 
-  it('of beginning a segment keeps everything acknowledged', async () => {
+  it('loses no acknowledged write when it interrupts segment rollover', async () => {
     const steps = await failAtEachStep(async (scene, arm) => {
       arm();
       const journal = await scene.open();
@@ -171,7 +172,7 @@ describe('a power loss at each step', () => {
     expect(steps).toBeGreaterThan(20);
   });
 
-  it('of an opening after a power loss keeps everything acknowledged', async () => {
+  it('loses no acknowledged write when it interrupts recovery from an earlier power loss', async () => {
     const steps = await failAtEachStep(async (scene, arm) => {
       const journal = await scene.open();
       scene.layer.fault = { kind: 'crash', at: scene.layer.operations + 5 };
@@ -184,7 +185,7 @@ describe('a power loss at each step', () => {
     expect(steps).toBeGreaterThan(3);
   });
 
-  it('of an opening after the process died at each step of a checkpoint leaves the old or the new state', async () => {
+  it('leaves the old or the new state when it interrupts recovery from a mid-checkpoint crash', async () => {
     let died = true;
     for (let death = 1; died; death += 1) {
       await failAtEachStep(

@@ -19,8 +19,8 @@ async function killedAfter(count: number, segmentBytes: number): Promise<Forgetf
   return layer;
 }
 
-describe('the zeros that a file journal writes ahead', () => {
-  it('are there while it is open, so that the next write does not lengthen the file', async () => {
+describe('segment preallocation', () => {
+  it('preallocates zeros, so that the next append does not grow the file', async () => {
     const one = (await killedAfter(1, 1 << 20)).content(FIRST);
     const three = (await killedAfter(3, 1 << 20)).content(FIRST);
     expect(one.length).toBeGreaterThan(HEADER_BYTES + 3 * FRAME_BYTES);
@@ -28,8 +28,8 @@ describe('the zeros that a file journal writes ahead', () => {
   });
 
   it.each([
-    ['come with a batch as large as they are', 65_536, 65_536],
-    ['do not come with a larger one: the next like it would not fit', 65_537, 0],
+    ['preallocates after a batch of up to 64 KiB', 65_536, 65_536],
+    ['skips preallocation after a batch over 64 KiB, since a similar batch would not fit', 65_537, 0],
   ])('%s', async (_, batchBytes, zeros) => {
     const layer = new ForgetfulFileLayer(seededRandom(1));
     const journal = await openFileJournal(journalOptions('/journal', { fileLayer: layer, segmentBytes: 1 << 20 }));
@@ -38,20 +38,20 @@ describe('the zeros that a file journal writes ahead', () => {
     expect(layer.content(FIRST).length).toBe(HEADER_BYTES + batchBytes + zeros);
   });
 
-  it('are cut off when it is closed', async () => {
+  it('trims the preallocated zeros on close()', async () => {
     const layer = new ForgetfulFileLayer(seededRandom(1));
     const options = journalOptions('/journal', { fileLayer: layer });
     await withJournal(options, (journal) => journal.append([entry('g', 1, content(1))]));
     expect(layer.content(FIRST).length).toBe(HEADER_BYTES + FRAME_BYTES);
   });
 
-  it('do not reach beyond the size of a segment, so that none are between two of them', async () => {
+  it('does not preallocate past `segmentBytes`, so full segments have no trailing zeros', async () => {
     const layer = await killedAfter(100, 4096);
-    expect(layer.content(FIRST).length).toBe(HEADER_BYTES + 82 * FRAME_BYTES); // the first to pass 4096 bytes ends it
+    expect(layer.content(FIRST).length).toBe(HEADER_BYTES + 82 * FRAME_BYTES); // the frame that crosses 4096 bytes is the segment's last
     expect(await withJournal(journalOptions('/journal', { fileLayer: layer }), replayed)).toHaveLength(100);
   });
 
-  it('are no obstacle to smaller segments after a crash', async () => {
+  it('recovers a preallocated segment when reopened with a smaller `segmentBytes`', async () => {
     const layer = await killedAfter(90, 1 << 20);
     const options = journalOptions('/journal', { fileLayer: layer, segmentBytes: 4096 });
     await withJournal(options, (journal) => journal.append([entry('g', 91, content(91))]));

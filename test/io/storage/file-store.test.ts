@@ -15,7 +15,7 @@ it('keeps its first failure, and changes no file after it', async () => {
   expect([touch.mock.calls.length, release.mock.calls.length]).toEqual([0, 1]);
 });
 
-it('lists and closes the checkpoint of each group, also if closing fails', async () => {
+it('lists and closes the checkpoint of each group, even if closing fails', async () => {
   const store = emptyStore();
   const release = vi.fn(() => Promise.reject(new Error('no')));
   store.group('without');

@@ -12,9 +12,9 @@ const PAGE = 4096;
 
 interface MemoryFile {
   readonly type: 'file';
-  /** What reads see: the cache. */
+  /** The page cache: the content that reads return. */
   visible: Buffer;
-  /** What the disk holds. */
+  /** The content on disk. */
   durable: Buffer;
   /** The content after each operation since the last sync. */
   versions: Buffer[];
@@ -26,52 +26,52 @@ interface MemoryDirectory {
   readonly type: 'directory';
   visible: Map<string, Node>;
   durable: Map<string, Node>;
-  /** Changes of names since the last sync; each happens as a whole or not at all. */
+  /** Directory entry changes since the last sync. Each is atomic. */
   pending: ((names: Map<string, Node>) => void)[];
 }
 
 type Node = MemoryFile | MemoryDirectory;
 
-/** What else there is to know of an operation. */
+/** Describes how an operation interacts with faults. */
 interface Operation {
-  /** The process that does it. */
+  /** The process generation that issued the operation. */
   readonly process?: number;
   readonly needsSpace?: boolean;
-  /** What a part of it does. */
+  /** Applies a partial effect, for a short write. */
   readonly partly?: () => void;
-  /** What it does to what is there when it fails. */
+  /** Applies the side effect of a failure. */
   readonly onFailure?: () => unknown;
 }
 
 const NEEDS_SPACE: Operation = { needsSpace: true };
 
 /**
- * What an operation does when it is hit by a fault:
+ * The kinds of injected fault:
  *
- * - `crash`: the process dies, before or after it;
- * - `fail`: it reports a failure, and may have happened all the same;
- * - `short`: a write puts down some of its bytes and reports a failure; another operation fails without effect;
- * - `full`: from here on nothing that needs space succeeds, and a write puts down some of its bytes.
+ * - `crash`: the process dies just before or after the operation;
+ * - `fail`: the operation reports a failure, but may still have taken effect;
+ * - `short`: a write stores some of its bytes and fails; any other operation fails without effect;
+ * - `full`: from then on, every operation that needs space fails, and a write stores only some of its bytes.
  */
 export type Fault = 'crash' | 'fail' | 'short' | 'full';
 
 /**
- * A file system in memory that forgets on `powerLoss` what was not synced: any subset of the changed names and of the
- * changed sectors survives, and a file may have any size between the old and the new one. All of it is drawn from
- * `random`, so a seed tells the whole story. All paths are absolute; `/` exists.
+ * An in-memory file system that loses unsynced data on `powerLoss`: any subset of the changed names and sectors
+ * survives, and a file may have any size between its old and new size. All choices come from `random`, so a seed
+ * reproduces a run. All paths are absolute; `/` exists.
  */
 export class ForgetfulFileLayer implements FileLayer {
   /** Syncs with this purpose do nothing. */
   ignored: SyncPurpose | undefined;
-  /** The fault that meets the operation with this number (see `operations`). */
+  /** The fault to inject at operation number `at` (see `operations`). */
   fault: { readonly kind: Fault; readonly at: number } | undefined;
-  /** Operations so far that change or sync something. */
+  /** The number of mutating or syncing operations so far. */
   operations = 0;
   /** Syncs that were made, in order. */
   readonly syncs: SyncPurpose[] = [];
   readonly #random: () => number;
   readonly #root: MemoryDirectory = newDirectory();
-  /** Grows when the process dies: what it had open is of no use any more. */
+  /** Incremented when the process dies, which invalidates its open files. */
   #process = 0;
   #crashed = false;
   #hit = false;
@@ -81,17 +81,17 @@ export class ForgetfulFileLayer implements FileLayer {
     this.#random = random;
   }
 
-  /** Whether the crash that was asked for has happened. */
+  /** Whether the injected crash has happened. */
   get crashed(): boolean {
     return this.#crashed;
   }
 
-  /** Whether the fault has met an operation. */
+  /** Whether the fault has been triggered. */
   get hit(): boolean {
     return this.#hit;
   }
 
-  /** The process dies; the caches of the system live on. */
+  /** Simulates a process crash. The OS page cache survives. */
   killProcess(): void {
     this.#process += 1;
     this.#crashed = false;
@@ -100,13 +100,13 @@ export class ForgetfulFileLayer implements FileLayer {
     this.#locks.clear();
   }
 
-  /** The machine dies: what was not synced is lost, or part of it. */
+  /** Simulates a power loss, which discards some or all unsynced data. */
   powerLoss(): void {
     this.killProcess();
     this.#forget(this.#root);
   }
 
-  /** The content of a file as reads see it, to look at or to damage. */
+  /** Returns a file's cached content, for a test to inspect or corrupt. */
   content(path: string): Buffer {
     return this.#file(path).visible;
   }
@@ -207,7 +207,7 @@ export class ForgetfulFileLayer implements FileLayer {
         if (purpose !== this.ignored) effect();
       },
       {
-        // As Linux does it: after a failed fsync the pages count as clean, and no later one writes them.
+        // As on Linux, a failed fsync marks the pages clean, so no later fsync writes them.
         onFailure: () => file !== undefined && ((file.versions = []), file.dirty.clear()),
       },
     );
@@ -277,7 +277,7 @@ function change(directory: MemoryDirectory, operation: (names: Map<string, Node>
 function syncFile(file: MemoryFile): void {
   let durable = resize(file.durable, file.visible.length);
   for (const page of file.dirty) {
-    if (page * PAGE >= durable.length) continue; // it was cut off
+    if (page * PAGE >= durable.length) continue; // the page was truncated away
     durable = overwrite(durable, page * PAGE, file.visible.subarray(page * PAGE, (page + 1) * PAGE));
   }
   file.durable = durable;
@@ -285,7 +285,7 @@ function syncFile(file: MemoryFile): void {
   file.dirty.clear();
 }
 
-/** Each sector is as it was after any one of the operations since the last sync. */
+/** Reverts each sector to a random version from among those since the last sync. */
 function forgetFile(file: MemoryFile, survives: () => boolean, random: () => number): void {
   const versions = [file.durable, ...file.versions];
   const newest = file.versions.at(-1) ?? file.durable;

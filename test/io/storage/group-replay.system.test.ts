@@ -8,26 +8,29 @@ import { entry, loose, source } from './records.js';
 import { journalOptions, openForTest, temporaryDirectory } from './temporary-place.js';
 
 describe('the replay of one group from a file journal', () => {
-  it.each([1, 100])('reads what that group has stored, beside %i times as many records of others', async (others) => {
-    const reads: number[] = [];
-    const disk = new ForgetfulFileLayer(seededRandom(1));
-    const fileLayer = faultyLayer(disk, { read: (bytes) => reads.push(bytes) });
-    await using journal = await openFileJournal(journalOptions('/journal', { fileLayer, segmentBytes: 100_000 }));
-    for (let index = 1; index <= 20; index++) {
-      const foreign = Array.from({ length: others }, (_, i) => entry(`other ${i}`, index, 'x'.repeat(500)));
-      await journal.append([...foreign, entry('g', index), loose('g', `vote ${index}`)]);
-    }
-    reads.length = 0;
-    let records = 0;
-    for await (const _ of journal.replay({ group: 'g' })) records++;
-    expect(records).toBe(40);
-    expect(reads.length).toBeLessThanOrEqual(20);
-    expect(reads.reduce((sum, bytes) => sum + bytes, 0)).toBeLessThan(20_000);
-  });
+  it.each([1, 100])(
+    "reads little more than the group's own records when %i other groups share the journal",
+    async (others) => {
+      const reads: number[] = [];
+      const disk = new ForgetfulFileLayer(seededRandom(1));
+      const fileLayer = faultyLayer(disk, { read: (bytes) => reads.push(bytes) });
+      await using journal = await openFileJournal(journalOptions('/journal', { fileLayer, segmentBytes: 100_000 }));
+      for (let index = 1; index <= 20; index++) {
+        const foreign = Array.from({ length: others }, (_, i) => entry(`other ${i}`, index, 'x'.repeat(500)));
+        await journal.append([...foreign, entry('g', index), loose('g', `vote ${index}`)]);
+      }
+      reads.length = 0;
+      let records = 0;
+      for await (const _ of journal.replay({ group: 'g' })) records++;
+      expect(records).toBe(40);
+      expect(reads.length).toBeLessThanOrEqual(20);
+      expect(reads.reduce((sum, bytes) => sum + bytes, 0)).toBeLessThan(20_000);
+    },
+  );
 });
 
 describe.each([{ options: {} }, { options: { group: 'g' } }])('a replay with options $options', ({ options }) => {
-  it('goes on when a checkpoint frees the files that it has yet to read, and then lets them go', async () => {
+  it('continues when a checkpoint frees its unread segments, and closes them afterwards', async () => {
     const held: string[] = [];
     const directory = join(await temporaryDirectory(), 'journal');
     const journal = await openForTest(directory, { fileLayer: notingLayer(held), segmentBytes: 4096 });
@@ -44,8 +47,8 @@ describe.each([{ options: {} }, { options: { group: 'g' } }])('a replay with opt
   });
 });
 
-describe('reading the entries of one group among those of others', () => {
-  it('returns records that do not keep the memory of the others', async () => {
+describe("reading one group's entries from a shared journal", () => {
+  it("returns records that do not retain buffers holding other groups' data", async () => {
     const fileLayer = new ForgetfulFileLayer(seededRandom(1));
     await using journal = await openFileJournal(journalOptions('/journal', { fileLayer }));
     for (let index = 1; index <= 50; index++)
